@@ -2,6 +2,7 @@
 
 pub mod accept;
 pub mod checksum;
+mod connect;
 pub mod disk;
 pub mod folder;
 pub mod frames;

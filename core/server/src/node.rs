@@ -18,10 +18,9 @@ use crate::directory::Directory;
 use crate::input::{Call, End, Input, LastStep, Then};
 use crate::internal::disk::{Disk, Payload};
 use crate::internal::frames::Frame;
-use crate::internal::store::{Cause, StoreError};
 use crate::metrics::{Kind, Requests, metrics_of};
 use crate::network::Network;
-use crate::opening::DAMAGED;
+use crate::opening::failure;
 use crate::{Error, Status, Stop};
 
 /// Most inputs in a round, so that a leader sends its heartbeats in time.
@@ -225,19 +224,4 @@ impl<M: StateMachine + Send> Node<M> {
     fn now_ms(&self) -> u64 {
         u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX)
     }
-}
-
-/// Says what an operator must do when a running node could not use its store.
-fn failure(error: &StoreError) -> String {
-    let advice = match error.cause() {
-        Cause::Full => "Free some space, then start this node again",
-        Cause::Damaged => DAMAGED,
-        // After a failed fsync the system may drop data from its cache at any time. Until then it reads them from there,
-        // so the next start would trust data that are not on the disk.
-        Cause::Other => {
-            "Recent data may be missing on the disk although they can still be read: restart the machine before you \
-             start this node again"
-        }
-    };
-    format!("the store has failed: {error}. {advice}")
 }

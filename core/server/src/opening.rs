@@ -59,3 +59,18 @@ pub(crate) fn owner(id: u64) -> Owner {
         format: FORMAT,
     }
 }
+
+/// Says what an operator must do when a running node could not use its store.
+pub(crate) fn failure(error: &StoreError) -> String {
+    let advice = match error.cause() {
+        Cause::Full => "Free some space, then start this node again",
+        Cause::Damaged => DAMAGED,
+        // After a failed fsync the system may drop data from its cache at any time. Until then it reads them from there,
+        // so the next start would trust data that are not on the disk.
+        Cause::Other => {
+            "Recent data may be missing on the disk although they can still be read: restart the machine before you \
+             start this node again"
+        }
+    };
+    format!("the store has failed: {error}. {advice}")
+}

@@ -32,7 +32,7 @@ impl Clients {
         #[cfg(unix)]
         let files = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
         #[cfg(not(unix))]
-        let files = None;
+        let files: Option<u64> = None;
         let places = files.unwrap_or(10_000).saturating_sub(OTHER_FILES);
         let places = usize::try_from(places.max(16)).unwrap_or(usize::MAX);
         let places = places.min(Semaphore::MAX_PERMITS);

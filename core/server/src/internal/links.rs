@@ -10,23 +10,18 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, split};
-use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::{Receiver, Sender, channel};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use tracing::{debug, info, warn};
 
-use super::frames::{Frame, read_frame, write_frame};
-use super::stream::{PATIENCE, Stream};
+pub use super::connect::{MAX_GREETING, connect};
+use super::frames::Frame;
+use super::stream::Stream;
 use super::tls::Tls;
 
 /// Number of frames that wait for a link. Later ones are dropped.
 const QUEUE: usize = 256;
-/// The longest first frame, in both directions.
-pub const MAX_GREETING: usize = 1 << 16;
-/// A connection that does not acknowledge bytes for this time counts as broken.
-#[cfg(target_os = "linux")]
-const SILENCE: Duration = Duration::from_secs(5);
 
 /// The first frames of a connection, in both directions.
 pub trait Greeter: Debug + Send + Sync {
@@ -35,44 +30,6 @@ pub trait Greeter: Debug + Send + Sync {
 
     /// Checks the frame that comes back. An error closes the connection.
     fn check(&self, to: u64, answer: &[u8]) -> Result<(), String>;
-}
-
-/// Connects, sends a first frame, and returns the one that comes back.
-pub async fn connect(
-    address: &str,
-    hello: &[u8],
-    tls: Option<&Tls>,
-) -> io::Result<(Stream, Vec<u8>)> {
-    let attempt = async {
-        let stream = TcpStream::connect(address).await?;
-        stream.set_nodelay(true)?;
-        notice_silence(&stream)?;
-        let Some(tls) = tls else {
-            return greet(Box::new(stream), hello).await;
-        };
-        let greeted = greet(tls.connect(stream, address).await?, hello).await;
-        // The other end checks the certificate of this one after the handshake.
-        greeted.map_err(|error| tls.explain(error))
-    };
-    let late = |_| io::Error::new(io::ErrorKind::TimedOut, "no answer in time");
-    timeout(PATIENCE, attempt).await.map_err(late)?
-}
-
-async fn greet(mut stream: Stream, hello: &[u8]) -> io::Result<(Stream, Vec<u8>)> {
-    write_frame(&mut stream, hello, MAX_GREETING).await?;
-    let answer = read_frame(&mut stream, MAX_GREETING).await?;
-    Ok((stream, answer))
-}
-
-/// Limits the time that a broken connection looks alive.
-///
-/// A machine without power closes no connection. The system would try again for a quarter of an hour, with longer and
-/// longer pauses, and notice late that the machine is back.
-fn notice_silence(stream: &TcpStream) -> io::Result<()> {
-    #[cfg(target_os = "linux")]
-    socket2::SockRef::from(stream).set_tcp_user_timeout(Some(SILENCE))?;
-    let _ = stream;
-    Ok(())
 }
 
 /// The properties of links that a program chooses.
