@@ -318,6 +318,13 @@ impl Format for Problem {
             Self::MemberLostData(id) => write!(f, "node {} has lost data", id),
             Self::MemberSilent(id) => write!(f, "node {} does not answer", id),
             Self::MemberTakesNothing(id) => write!(f, "node {} takes no log entries", id),
+            Self::MemberRejectsSnapshot(id) => write!(f, "node {} rejects the snapshot", id),
+            Self::SnapshotDamaged => write!(f, "the leader's snapshot has a wrong checksum"),
+            Self::LostData => write!(f, "this node has lost data and is excluded"),
+            Self::Unreachable { node } => write!(f, "cannot connect to node {}", node),
+            Self::RefusedBy { node } => write!(f, "node {} refuses this node", node),
+            Self::NotFounded => write!(f, "not all first nodes are up"),
+            Self::NotJoined => write!(f, "this node is not a member yet"),
         }
     }
 }

@@ -166,6 +166,7 @@ mod snapshots;
 
 mod members;
 
+mod notices;
 mod problems;
 mod queries;
 mod recovery;
@@ -188,6 +189,7 @@ pub use store::state::STATE_KEY;
 pub use store::stored::{Stored, StoredError};
 
 use members::contacts::Contacts;
+use notices::Exclusion;
 use outputs::envelope::ChunkReply;
 use outputs::state::OutputState;
 use payloads::PayloadLog;
@@ -220,7 +222,8 @@ pub struct Replica<P> {
     incoming: Option<Incoming>,
     /// How the other members answer, while this node leads.
     contacts: Contacts,
-    /// The answer to the newest chunk. It leaves with the next batch.
+    exclusion: Exclusion,
+    /// The answer to the newest chunk, or a notice. It leaves with the next batch.
     chunk_reply: Option<(NodeId, ChunkReply)>,
     /// Kept for their capacity: the list of a batch, and that of a call.
     spare_payloads: Vec<P>,

@@ -78,6 +78,49 @@ fn a_member_with_an_emptied_disk_is_named() {
     assert_eq!(problems(&mut cluster, 1), [Problem::MemberLostData(id(3))]);
 }
 
+#[test]
+fn excluded_members_know_it_until_they_get_entries_again() {
+    let mut cluster = Cluster::<Vec<u8>>::founded(5, &ReplicaOptions::default());
+    cluster.propose(1, b"a");
+    cluster.settle();
+    for node in [4, 5] {
+        cluster.member(node).store = Store::default();
+        cluster.crash(node);
+    }
+    (0..3).for_each(|_| cluster.beat(1));
+    for _ in 0..5 {
+        assert_eq!(problems(&mut cluster, 3), []);
+        assert_eq!(problems(&mut cluster, 4), [Problem::LostData]);
+        assert_eq!(problems(&mut cluster, 5), [Problem::LostData]);
+        cluster.propose(1, b"b");
+        cluster.beat(1);
+    }
+    cluster.replica(1).remove_member(id(5)).expect("it leads");
+    (0..3).for_each(|_| cluster.beat(1));
+    cluster.replica(1).add_member(id(5)).expect("it leads");
+    (0..3).for_each(|_| cluster.beat(1));
+    assert_eq!(problems(&mut cluster, 5), []);
+}
+
+#[test]
+fn both_ends_name_a_damaged_snapshot_until_it_arrives_whole() {
+    let mut cluster = crate::snapshots::behind();
+    cluster.member(1).store.bytes[3] ^= 1;
+    for _ in 0..300 {
+        cluster.beat(1);
+        assert_eq!(
+            problems(&mut cluster, 1),
+            [Problem::MemberRejectsSnapshot(id(3))]
+        );
+        assert_eq!(problems(&mut cluster, 3), [Problem::SnapshotDamaged]);
+    }
+    cluster.member(1).store.bytes[3] ^= 1;
+    (0..100).for_each(|_| cluster.beat(1));
+    assert_eq!(problems(&mut cluster, 1), []);
+    assert_eq!(problems(&mut cluster, 3), []);
+    cluster.assert_equal_states();
+}
+
 /// It cannot read a command that is longer than its own limits allow.
 #[test]
 fn a_member_that_cannot_read_an_entry_is_named_until_it_can() {
@@ -149,6 +192,16 @@ fn each_problem_says_what_to_do() {
             Problem::MemberTakesNothing(id(3)),
             "node 3 takes no log entries: check that its limits",
         ),
+        (
+            Problem::MemberRejectsSnapshot(id(3)),
+            "node 3 with a wrong checksum: let another node lead",
+        ),
+        (Problem::SnapshotDamaged, "checksum: let another node lead"),
+        (Problem::LostData, "is excluded: remove it"),
+        (Problem::Unreachable { node: id(3) }, "to node 3: check"),
+        (Problem::RefusedBy { node: id(3) }, "node 3 refuses"),
+        (Problem::NotFounded, "start the missing nodes"),
+        (Problem::NotJoined, "start it with `join`"),
     ] {
         assert!(problem.to_string().contains(text), "{problem}");
     }

@@ -102,7 +102,11 @@ fn damaged_bytes_that_no_batch_contains_are_not_acknowledged() {
     // All the rest at once, and with wrong bytes.
     cluster.receive(3, &[second.as_slice(), &[0; 24]].concat());
     assert_eq!(incoming(&mut cluster), Some((22, 0)));
-    assert_eq!(cluster.run(3), ["timer Follower"]);
+    cluster.run(3);
+    let sent: Vec<_> = cluster.wire.iter().filter(|it| it.from == 3).collect();
+    assert_eq!(sent.len(), 1);
+    // The notice of a wrong checksum, which names no snapshot and no bytes.
+    assert!(sent[0].bytes.ends_with(&[0, 0, 2, 0]));
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use core::fmt;
 
+use super::snapshots::incoming::Incoming;
 use super::{Payload, Replica};
 use crate::NodeId;
 
@@ -35,6 +36,26 @@ pub enum Problem {
     /// [`transfer_timeouts`](super::ReplicaOptions::transfer_timeouts) heartbeats. Often its limits are lower than
     /// those of the leader.
     MemberTakesNothing(NodeId),
+    /// The snapshot of this leader has arrived at the member with a wrong checksum. The leader keeps sending it.
+    MemberRejectsSnapshot(NodeId),
+    /// The leader's snapshot has arrived at this node with a wrong checksum.
+    SnapshotDamaged,
+    /// The leader has excluded this node, and lists it as [`MemberLostData`](Self::MemberLostData).
+    LostData,
+    /// This node cannot connect to another node. Reported by runtimes, not by [`Replica`].
+    Unreachable {
+        /// The other node.
+        node: NodeId,
+    },
+    /// Another node refuses the connections of this node. Reported by runtimes, not by [`Replica`].
+    RefusedBy {
+        /// The other node.
+        node: NodeId,
+    },
+    /// This node waits until all first nodes are up for the first time. Reported by runtimes, not by [`Replica`].
+    NotFounded,
+    /// This node is not a member of a cluster yet. Reported by runtimes, not by [`Replica`].
+    NotJoined,
 }
 
 impl<P: Payload> Replica<P> {
@@ -56,9 +77,26 @@ impl<P: Payload> Replica<P> {
     pub fn problems(&self) -> impl Iterator<Item = Problem> {
         let is_stalled = self.stalled_timeouts() >= self.output.options.silent_timeouts();
         let stalled = (is_stalled || self.is_stopped()).then_some(Problem::StoreStalled);
-        let leaderless = self.node.leader_id().is_none().then_some(Problem::NoLeader);
         let members = self.node.peers().filter_map(|id| self.problem_of(id));
-        stalled.into_iter().chain(leaderless).chain(members)
+        stalled
+            .into_iter()
+            .chain(self.problem_with_leader())
+            .chain(members)
+    }
+
+    /// Returns the reason why this node cannot follow a leader.
+    fn problem_with_leader(&self) -> Option<Problem> {
+        if self.node.role().is_leader() {
+            None
+        } else if self.node.leader_id().is_none() {
+            Some(Problem::NoLeader)
+        } else if self.is_excluded() {
+            Some(Problem::LostData)
+        } else if self.incoming.as_ref().is_some_and(Incoming::was_damaged) {
+            Some(Problem::SnapshotDamaged)
+        } else {
+            None
+        }
     }
 
     /// Returns what is wrong with another member, if this node leads.
@@ -70,6 +108,8 @@ impl<P: Payload> Replica<P> {
             Some(Problem::MemberLostData(id))
         } else if self.contacts.silent_timeouts(id) >= options.silent_timeouts() {
             Some(Problem::MemberSilent(id))
+        } else if self.output.sending.was_damaged(id) {
+            Some(Problem::MemberRejectsSnapshot(id))
         } else if self.contacts.idle_timeouts(id) >= options.transfer_timeouts.max(1) {
             Some(Problem::MemberTakesNothing(id))
         } else {
@@ -98,6 +138,33 @@ impl fmt::Display for Problem {
             Self::MemberTakesNothing(id) => write!(
                 f,
                 "node {id} takes no log entries: check that its limits are not lower than the leader's"
+            ),
+            Self::MemberRejectsSnapshot(id) => write!(
+                f,
+                "the snapshot of this node arrives at node {id} with a wrong checksum: \
+                 let another node lead, then replace this node"
+            ),
+            Self::SnapshotDamaged => f.write_str(
+                "the leader's snapshot arrives with a wrong checksum: \
+                 let another node lead, then replace the former leader",
+            ),
+            Self::LostData => f.write_str(
+                "this node has lost data and is excluded: remove it, then add it with an empty store and a new number",
+            ),
+            Self::Unreachable { node } => write!(
+                f,
+                "this node cannot connect to node {node}: check that node {node} is running and that its address is \
+                 right. The log of this node has the reason"
+            ),
+            Self::RefusedBy { node } => write!(
+                f,
+                "node {node} refuses the connections of this node: the log of this node has the reason and the remedy"
+            ),
+            Self::NotFounded => f.write_str(
+                "the cluster does not exist until all first nodes are up for the first time: start the missing nodes",
+            ),
+            Self::NotJoined => f.write_str(
+                "this node is not a member of a cluster yet: start it with `join` and the address of a member",
             ),
         }
     }

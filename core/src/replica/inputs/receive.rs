@@ -4,7 +4,7 @@ use crate::codec::{DecodeError, Payloads};
 use crate::replica::outputs::envelope::Received;
 use crate::replica::payloads::commands;
 use crate::replica::{Payload, Replica};
-use crate::{LogEntries, LogIndex, Message};
+use crate::{LogEntries, LogIndex, LogPosition, Message};
 
 impl<P: Payload> Replica<P> {
     /// Call this with each envelope that arrives: the bytes that [`Envelope::encode`](crate::replica::Envelope::encode)
@@ -27,10 +27,13 @@ impl<P: Payload> Replica<P> {
         match Received::decode(envelope, &self.output.options.envelope_limits())? {
             Received::Message(message, payloads) => self.receive_message(message, payloads),
             Received::Chunk(chunk) => self.receive_chunk(&chunk),
+            Received::ChunkReply(reply) if reply.term != self.node.current_term() => {}
+            Received::ChunkReply(reply) if reply.position == LogPosition::ZERO => {
+                self.receive_notice(reply);
+            }
             Received::ChunkReply(reply) => {
-                let is_current =
-                    self.node.role().is_leader() && reply.term == self.node.current_term();
-                if let Some(snapshot) = self.output.snapshot.as_ref().filter(|_| is_current) {
+                let is_leader = self.node.role().is_leader();
+                if let Some(snapshot) = self.output.snapshot.as_ref().filter(|_| is_leader) {
                     self.output
                         .sending
                         .note_reply(reply, snapshot, &self.output.options);

@@ -4,6 +4,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use crate::replica::members::contacts::Contacts;
+use crate::replica::notices::Exclusion;
 use crate::replica::options::ReplicaOptions;
 use crate::replica::outputs::flow::Flows;
 use crate::replica::outputs::outbox::Outbox;
@@ -88,6 +89,7 @@ impl<P: Payload> Replica<P> {
             own_snapshot: OwnSnapshot::None,
             incoming: None,
             contacts: Contacts::default(),
+            exclusion: Exclusion::default(),
             chunk_reply: None,
             spare_payloads: Vec::new(),
             spare_given: Vec::new(),

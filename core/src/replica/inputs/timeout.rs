@@ -20,6 +20,7 @@ impl<P: Payload> Replica<P> {
                 self.output.sending.note_timeout(max);
                 self.output.flows.note_timeout();
                 self.note_timeout_of_change();
+                self.notify_excluded();
             }
             // Its sender may be gone, and then it must not keep own snapshots from being taken.
             false => self.incoming.iter_mut().for_each(Incoming::note_timeout),

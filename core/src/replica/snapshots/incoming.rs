@@ -21,6 +21,8 @@ pub(crate) struct Incoming {
     unsaved: Option<Vec<u8>>,
     /// Whether no chunk has arrived since this node's last timeout.
     is_idle: bool,
+    /// Whether all bytes have arrived before, with a wrong checksum.
+    was_damaged: bool,
 }
 
 /// How to handle a received chunk.
@@ -30,6 +32,8 @@ pub(crate) enum Reception {
     Answer(u64),
     /// Say nothing. The leader sends the chunk again later.
     Nothing,
+    /// Tell the leader that the checksum is wrong. All bytes were dropped.
+    Damaged,
 }
 
 impl Incoming {
@@ -41,6 +45,7 @@ impl Incoming {
             crc: Crc32::new(),
             unsaved: None,
             is_idle: false,
+            was_damaged: false,
         }
     }
 
@@ -52,6 +57,10 @@ impl Incoming {
     /// Returns whether the transfer has come to a halt, with all that has arrived stored.
     pub(crate) fn is_idle(&self) -> bool {
         self.is_idle && self.unsaved.is_none()
+    }
+
+    pub(crate) fn was_damaged(&self) -> bool {
+        self.was_damaged
     }
 
     pub(crate) fn snapshot(&self) -> &Snapshot {
@@ -90,7 +99,8 @@ impl Incoming {
         self.offset = end;
         if self.is_complete() && self.crc.value() != self.snapshot.checksum() {
             *self = Self::new(self.term, chunk.snapshot.clone());
-            return Reception::Nothing;
+            self.was_damaged = true;
+            return Reception::Damaged;
         }
         let unsaved = self.unsaved.get_or_insert_default();
         unsaved.extend_from_slice(chunk.bytes);

@@ -2,6 +2,7 @@
 
 use super::incoming::{Incoming, Reception};
 use super::own::OwnSnapshot;
+use crate::replica::notices::Notice;
 use crate::replica::outputs::envelope::{Chunk, ChunkReply};
 use crate::replica::store::persist::Store;
 use crate::replica::{Payload, Replica};
@@ -27,12 +28,11 @@ impl<P: Payload> Replica<P> {
             let max_unsaved = self.output.options.max_snapshot_bytes_in_flight;
             match incoming.take(chunk, max_unsaved) {
                 Reception::Answer(next_offset) => next_offset,
-                Reception::Nothing => {
-                    // Bytes that turn out to be damaged are dropped, and must not be acknowledged.
-                    let offset = incoming.offset();
-                    self.chunk_reply
-                        .take_if(|(_, reply)| reply.next_offset > offset);
-                    return;
+                Reception::Nothing => return,
+                Reception::Damaged => {
+                    // The dropped bytes must not be acknowledged.
+                    self.chunk_reply = None;
+                    return self.notify(chunk.from, Notice::WRONG_CHECKSUM);
                 }
             }
         };

@@ -25,6 +25,8 @@ struct Transfer {
     resent_to: u64,
     /// Whether the bytes from `stored` on were sent again because the follower asked for them.
     has_gone_back: bool,
+    /// Whether the follower has reported a wrong checksum.
+    was_damaged: bool,
     window: Window,
     pace: Pace,
 }
@@ -90,6 +92,19 @@ impl Sending {
         }
     }
 
+    /// Notes that the snapshot has arrived at this follower with a wrong checksum.
+    pub(crate) fn note_wrong_checksum(&mut self, to: NodeId) {
+        if let Some(transfer) = self.0.iter_mut().find(|transfer| transfer.to == to) {
+            transfer.was_damaged = true;
+            transfer.pace.since_answer = 0;
+        }
+    }
+
+    /// Returns whether the snapshot has arrived at this follower with a wrong checksum.
+    pub(crate) fn was_damaged(&self, to: NodeId) -> bool {
+        self.0.iter().any(|it| it.to == to && it.was_damaged)
+    }
+
     /// Returns whether a chunk can be sent now.
     pub(crate) fn is_due(&self, options: &ReplicaOptions) -> bool {
         self.due(options).is_some()
@@ -130,6 +145,7 @@ impl Transfer {
             next: 0,
             resent_to: 0,
             has_gone_back: false,
+            was_damaged: false,
             window: Window::default(),
             pace: Pace::NEW,
         }
