@@ -7,9 +7,7 @@
 //! | … | the state, in the form of a snapshot |
 //! | 4 | the CRC-32 of all before it, little-endian |
 
-use std::ffi::OsString;
-use std::fs::{self, File};
-use std::io::{self, Write as _};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use raftbare::{LogIndex, LogPosition, Term};
@@ -18,7 +16,7 @@ use tokio::sync::oneshot;
 use tracing::info;
 
 use crate::internal::checksum::{Hasher, checksum};
-use crate::internal::folder;
+use crate::internal::replace::replace;
 
 const MAGIC: &[u8; 15] = b"raftbare backup";
 const FORMAT: u8 = 1;
@@ -56,17 +54,7 @@ fn write(path: &Path, end: LogPosition, state: &[u8]) -> io::Result<()> {
     digest.update(state);
     let checksum = digest.finalize().to_le_bytes();
 
-    let mut new = OsString::from(path);
-    new.push(".new");
-    let mut file = File::create(&new)?;
-    let parts = [&header[..], state, &checksum];
-    let written = parts.iter().try_for_each(|part| file.write_all(part));
-    let written = written.and_then(|()| file.sync_all());
-    if let Err(error) = written.and_then(|()| fs::rename(&new, path)) {
-        let _ = fs::remove_file(&new);
-        return Err(error);
-    }
-    folder::sync(path.parent().unwrap_or(Path::new("")))
+    replace(path, &[&header, state, &checksum])
 }
 
 /// Checks a backup, and returns the position of the last entry in the state, and the state.

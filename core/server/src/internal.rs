@@ -9,6 +9,7 @@ pub mod frames;
 pub mod gather;
 pub mod links;
 pub mod listen;
+pub(crate) mod replace;
 pub mod room;
 pub mod store;
 pub mod stream;

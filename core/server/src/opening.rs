@@ -24,7 +24,8 @@ pub(crate) const MAX_ROSTER: usize = 1 << 20;
 
 /// Advice for a store that is damaged.
 pub(crate) const DAMAGED: &str = "Leave this node off, the others go on without it. Do not start it with an empty \
-     folder: it has forgotten its votes, and the cluster could lose data";
+     folder: it has forgotten its votes, and the cluster could lose data. Remove this node, and let a new one join with \
+     a number that was never used. If no other node is left, restore a backup";
 
 /// Opens the store in this folder, or makes one.
 pub(crate) fn open(id: u64, folder: &Path) -> Opened {
@@ -45,10 +46,7 @@ pub(crate) fn open(id: u64, folder: &Path) -> Opened {
     });
     opened.map_err(|error: StoreError| {
         let path = path.display();
-        let advice = match error.cause() {
-            Cause::Damaged => format!(". {DAMAGED}"),
-            Cause::Full | Cause::Other => String::new(),
-        };
+        let advice = remedy(error.cause()).map_or_else(String::new, |it| format!(". {it}"));
         Stop::store(format!("the store {path} cannot be used: {error}{advice}"))
     })
 }
@@ -62,15 +60,69 @@ pub(crate) fn owner(id: u64) -> Owner {
 
 /// Says what an operator must do when a running node could not use its store.
 pub(crate) fn failure(error: &StoreError) -> String {
-    let advice = match error.cause() {
-        Cause::Full => "Free some space, then start this node again",
-        Cause::Damaged => DAMAGED,
-        // After a failed fsync the system may drop data from its cache at any time. Until then it reads them from there,
-        // so the next start would trust data that are not on the disk.
-        Cause::Other => {
-            "Recent data may be missing on the disk although they can still be read: restart the machine before you \
-             start this node again"
-        }
-    };
+    // After a failed fsync the system may drop data from its cache at any time. Until then it reads them from there,
+    // so the next start would trust data that are not on the disk.
+    let advice = remedy(error.cause()).unwrap_or(
+        "Recent data may be missing on the disk although they can still be read: restart the machine before you \
+         start this node again",
+    );
     format!("the store has failed: {error}. {advice}")
+}
+
+fn remedy(cause: Cause) -> Option<&'static str> {
+    Some(match cause {
+        Cause::Damaged => DAMAGED,
+        // Also if an fsync has reported it: the next start writes the last record again.
+        Cause::Full => "Free some space, then start this node again",
+        Cause::FileLimit => {
+            "Raise the limit on open files (`ulimit -n`, or `LimitNOFILE` of systemd), then start this node again"
+        }
+        Cause::Denied => {
+            "Let the user of this process read and write the folder and its files, then start this node again"
+        }
+        Cause::Other => return None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[cfg(unix)]
+    #[test]
+    fn the_advice_fits_the_cause() {
+        use rustix::io::Errno;
+        for (error, advice) in [
+            (Errno::MFILE, "`ulimit -n`"),
+            (Errno::ACCESS, "read and write the folder"),
+            (Errno::IO, "restart the machine"),
+        ] {
+            let text = failure(&std::io::Error::from(error).into());
+            assert!(text.contains(advice), "{text}");
+        }
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn other_users_cannot_read_a_new_store() {
+        use std::os::unix::fs::MetadataExt as _;
+        let above = tempfile::tempdir().unwrap();
+        open(1, &above.path().join("node")).unwrap();
+        for name in ["node", "node/store", "node/store/log-1"] {
+            let mode = above.path().join(name).metadata().unwrap().mode();
+            assert_eq!(mode & 0o077, 0, "{name}");
+        }
+    }
+
+    #[test]
+    fn a_second_start_leaves_a_store_alone_that_is_being_made() {
+        let folder = tempfile::tempdir().unwrap();
+        let made = LogStore::make(&folder.path().join(STORE), owner(1), |_| {
+            let text = open(1, folder.path()).unwrap_err().to_string();
+            assert!(text.contains("another process has it open"), "{text}");
+            Ok(())
+        });
+        made.unwrap();
+        open(1, folder.path()).unwrap();
+    }
 }

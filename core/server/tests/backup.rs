@@ -162,6 +162,34 @@ async fn damaged_backups_are_refused() {
 }
 
 #[tokio::test]
+async fn a_node_that_sends_a_damaged_snapshot_stops_and_says_why() {
+    let cluster = Cluster {
+        folder: tempfile::tempdir().unwrap(),
+        nodes: common::nodes(2),
+    };
+    let old = cluster.builder(1, "old").start().await.unwrap();
+    old.backup(cluster.path("backup")).await.unwrap();
+    restore(cluster.path("backup"), 1, cluster.path("1")).unwrap();
+    let first = cluster.builder(1, "1").address(&cluster.nodes[&1]);
+    let first = first.start().await.unwrap();
+    first.write(1).await.unwrap();
+
+    let mut files = fs::read_dir(cluster.path("1/store")).unwrap().flatten();
+    let snapshot = files.find(|it| it.file_name().to_string_lossy().starts_with("snapshot-"));
+    let snapshot = snapshot.unwrap().path();
+    let mut bytes = fs::read(&snapshot).unwrap();
+    bytes[0] ^= 1;
+    fs::write(snapshot, bytes).unwrap();
+
+    let second = cluster.builder(2, "2").address(&cluster.nodes[&2]);
+    tokio::spawn(second.join(&cluster.nodes[&1]).start());
+    let stop = tokio::time::timeout(std::time::Duration::from_secs(60), first.stopped());
+    let text = stop.await.unwrap().to_string();
+    assert!(text.contains("for node 2 has the wrong checksum"), "{text}");
+    assert!(text.contains("Remove this node"), "{text}");
+}
+
+#[tokio::test]
 async fn one_of_three_nodes_goes_on_alone() {
     let (cluster, services) = Cluster::start().await;
     let folder = cluster.path("1");

@@ -105,6 +105,18 @@ impl Client {
         self.change(&Request::RemoveNode { id }).await
     }
 
+    /// Returns whether the leader counts this node as a voter or a non-voter.
+    pub async fn is_member(&mut self, id: u64) -> Result<bool, Failure> {
+        // Every node tells its status, so any read must find the leader first.
+        self.get("leader").await?;
+        match self.ask(&Request::Status).await? {
+            Answer::Status(it) => Ok([it.voters, it.new_voters, it.non_voters]
+                .concat()
+                .contains(&id)),
+            other => Err(unexpected(&other)),
+        }
+    }
+
     /// Waits until the node leads.
     pub async fn transfer_leadership(&mut self, to: u64) -> Result<(), Failure> {
         self.change(&Request::TransferLeadership { to }).await

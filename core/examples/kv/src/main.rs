@@ -124,8 +124,16 @@ async fn run(command: Command) -> Result<(), Failure> {
             print_line(format_args!("node {id} is a voter"))
         }
         Command::RemoveNode { id, peers } => {
-            peers.client()?.remove_node(id).await?;
-            print_line(format_args!("node {id} is out of the cluster"))
+            let mut client = peers.client()?;
+            let was_member = client.is_member(id).await?;
+            client.remove_node(id).await?;
+            match was_member {
+                true => print_line(format_args!("node {id} is out of the cluster")),
+                // No failure, so that a script can retry a removal.
+                false => print_line(format_args!(
+                    "node {id} is not a member, so nothing was removed: `status` lists the members"
+                )),
+            }
         }
         Command::Transfer { id, peers } => {
             peers.client()?.transfer_leadership(id).await?;

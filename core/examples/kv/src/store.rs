@@ -19,6 +19,7 @@ use raftbare_server::internal::disk::Payload;
 use raftbare_server::internal::store::{LogStore, Owner, Store};
 use tracing::info;
 
+use crate::folder;
 use crate::state::State;
 pub use error::StoreError;
 pub use tables::Tables;
@@ -58,6 +59,10 @@ pub fn open(
 ) -> Result<(Box<dyn Store>, Loaded), StoreError> {
     let log = path.with_extension("store");
     let mut file = file::find(path)?;
+    // A conversion can have been killed before it synced the name of this file.
+    if syncs {
+        folder::sync_name(path)?;
+    }
     let has_log = match &mut file {
         Some(file) => is_marker(file)?,
         // The power may have failed before the marker was written.

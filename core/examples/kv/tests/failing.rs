@@ -94,11 +94,11 @@ fn a_failed_sync_ends_the_node_and_the_machine_must_be_restarted() {
 }
 
 #[test]
-fn after_a_full_disk_the_node_is_started_again() {
+fn a_sync_that_finds_the_disk_full_needs_space_and_a_restart_of_the_machine() {
     for full in [io::ErrorKind::StorageFull, io::ErrorKind::QuotaExceeded] {
         let text = end_of_a_node(full).to_string();
         assert!(text.contains("the disk is full"), "{text}");
-        let remedy = "Free some space, then start the node again";
-        assert!(text.ends_with(remedy), "{text}");
+        assert!(text.contains("free some space"), "{text}");
+        assert!(text.contains("Restart the machine before"), "{text}");
     }
 }

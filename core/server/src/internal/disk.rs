@@ -16,6 +16,7 @@ use super::store::{Store, StoreError};
 
 mod background;
 mod replayer;
+mod sent;
 mod times;
 
 pub use replayer::Then;
@@ -23,6 +24,7 @@ pub use times::StoreTimes;
 
 use background::Background;
 use replayer::{Purpose, Replayer};
+use sent::Sent;
 
 /// The form in which commands are kept in the log. The threads share them.
 pub type Payload = Arc<[u8]>;
@@ -67,6 +69,7 @@ impl Disk {
             links,
             replayer: Replayer::start::<S>(id, report.clone())?,
             times: times.clone(),
+            sent: Sent::default(),
             must_clean: true,
             background: VecDeque::new(),
         };
@@ -114,6 +117,7 @@ struct Worker {
     links: Links,
     replayer: Replayer,
     times: Arc<StoreTimes>,
+    sent: Sent,
     /// The store may have something to remove.
     must_clean: bool,
     background: VecDeque<Background>,
@@ -148,12 +152,16 @@ impl Worker {
                 let start = Instant::now();
                 self.store.save(&batch)?;
                 self.times.note(start.elapsed());
-                self.must_clean |= batch.snapshot().is_some();
+                if let Some(snapshot) = batch.snapshot() {
+                    self.must_clean = true;
+                    self.sent.replace(snapshot);
+                }
                 Some(Done::Stored(batch))
             }
             Job::SendChunk(to, chunk) => {
                 let mut snapshot = self.store.snapshot()?;
                 let part = snapshot.read(chunk.offset(), chunk.len())?;
+                self.sent.check(to, &chunk, &part)?;
                 let frame = Frame::new(|bytes| {
                     chunk.encode(&part, bytes).expect("a Vec has room");
                 });

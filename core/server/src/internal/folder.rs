@@ -1,18 +1,39 @@
 //! Folders that outlive a power failure, and those that do not.
 
-use std::fs;
-use std::io;
+use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::io::{self, ErrorKind};
+#[cfg(unix)]
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
-/// Makes a folder, with those above it, so that it is there after a power failure.
+/// Makes a private folder, with those above it, so that it is there after a power failure.
 pub fn make(path: &Path) -> io::Result<()> {
     let changed = changed_by_making(path, Path::is_dir);
-    fs::create_dir_all(path)?;
-    changed.iter().try_for_each(|folder| match sync(folder) {
-        // Making a folder takes no right to read the one above it; syncing does.
-        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(()),
-        result => result,
-    })
+    path.parent().map_or(Ok(()), fs::create_dir_all)?;
+    make_private(path)?;
+    for older in path.ancestors().skip(1 + changed.len()) {
+        // An earlier process can have been killed before its syncs. Errors are usual here, as on read-only volumes.
+        let _ = sync(older);
+    }
+    changed.iter().try_for_each(|it| sync_if_readable(it))
+}
+
+/// Makes a folder that other users cannot open, on Unix. An existing folder keeps its permissions.
+pub fn make_private(path: &Path) -> io::Result<()> {
+    let mut builder = DirBuilder::new();
+    #[cfg(unix)]
+    builder.mode(0o700);
+    builder.recursive(true).create(path)
+}
+
+/// Returns the options to write a file. If the file is new, other users cannot read it, on Unix.
+#[must_use]
+pub fn private_file() -> OpenOptions {
+    let mut options = File::options();
+    options.write(true);
+    #[cfg(unix)]
+    options.mode(0o600);
+    options
 }
 
 /// The folders that get a new entry when this path is made, if `exists` says which ones there are.
@@ -29,10 +50,38 @@ pub fn sync(path: &Path) -> io::Result<()> {
     {
         let is_here = path.as_os_str().is_empty();
         let path = if is_here { Path::new(".") } else { path };
-        fs::File::open(path)?.sync_all()?;
+        File::open(path)?
+            .sync_all()
+            .or_else(|it| after_failed_sync(&it))?;
     }
     let _ = path;
     Ok(())
+}
+
+#[cfg(unix)]
+fn after_failed_sync(error: &io::Error) -> io::Result<()> {
+    use rustix::io::Errno;
+    match Errno::from_io_error(error) {
+        // The file system has no fsync for folders, like the shared folders of VirtualBox.
+        Some(Errno::INVAL | Errno::BADF) => Ok(()),
+        // Not reported as a full disk: free space does not bring back the entries that this fsync has dropped.
+        _ => Err(io::Error::other(format!(
+            "the fsync of a folder has failed: {error}"
+        ))),
+    }
+}
+
+/// Syncs the entry that a file or folder has in the folder above it.
+pub fn sync_name(path: &Path) -> io::Result<()> {
+    path.parent().map_or(Ok(()), sync_if_readable)
+}
+
+fn sync_if_readable(path: &Path) -> io::Result<()> {
+    match sync(path) {
+        // Making a folder takes no right to read the one above it; syncing does.
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => Ok(()),
+        result => result,
+    }
 }
 
 /// Whether this folder is in memory (a tmpfs): syncs do nothing there, and a restart of the machine empties it.
@@ -76,5 +125,18 @@ mod tests {
         assert!(is_in_memory(Path::new("/dev")));
         assert!(!is_in_memory(Path::new("/proc")));
         assert!(!is_in_memory(Path::new("/nowhere")));
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn only_a_missing_fsync_for_folders_is_ignored() {
+        use rustix::io::Errno;
+        assert!(after_failed_sync(&Errno::INVAL.into()).is_ok());
+        for error in [Errno::IO, Errno::NOSPC] {
+            assert_eq!(
+                after_failed_sync(&error.into()).unwrap_err().kind(),
+                ErrorKind::Other
+            );
+        }
     }
 }

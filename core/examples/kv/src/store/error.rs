@@ -31,6 +31,10 @@ impl StoreError {
         match self.0.cause() {
             Cause::Damaged => "",
             Cause::Full => ". Free some space, then start the node again",
+            Cause::FileLimit => {
+                ". Raise the limit on open files (`ulimit -n`), then start the node again"
+            }
+            Cause::Denied => ". Correct the permissions, then start the node again",
             // After a failed fsync the system may drop the data from its cache at any time, and reads it from there
             // until then: the next start would trust what a power failure takes away.
             Cause::Other => {
@@ -79,7 +83,13 @@ impl From<redb::Error> for StoreError {
     fn from(error: redb::Error) -> Self {
         Self(match error {
             redb::Error::DatabaseAlreadyOpen => store::StoreError::in_use(),
-            redb::Error::Io(error) => error.into(),
+            redb::Error::Io(error) => match store::StoreError::from(error) {
+                // An fsync can have reported this. Unlike the log, redb does not write its last pages again when it opens.
+                full if full.cause() == Cause::Full => {
+                    store::StoreError::other(format!("{full}: free some space"))
+                }
+                error => error,
+            },
             // No file of these programs has one of these.
             error @ (redb::Error::Corrupted(_)
             | redb::Error::UpgradeRequired(_)

@@ -40,9 +40,8 @@ pub(super) fn make(
     fill: impl FnOnce(File) -> Result<(), StoreError>,
 ) -> Result<(), StoreError> {
     let new = path.with_extension("new");
-    let file = File::options()
+    let file = folder::private_file()
         .read(true)
-        .write(true)
         .create(true)
         .truncate(true)
         .open(&new)?;

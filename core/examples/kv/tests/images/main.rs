@@ -7,6 +7,7 @@
 //! hold what the last batch that was acknowledged has left, or, whole, the one that was on its way.
 
 mod disk;
+mod restarts;
 mod windows;
 mod work;
 

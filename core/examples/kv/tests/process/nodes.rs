@@ -133,6 +133,9 @@ fn nodes_join_and_leave() {
     assert_eq!(nodes.client(&["add-node", &second]).1, "node 2 is a voter");
     let (_, text, _) = nodes.client(&["status"]);
     assert!(text.contains("voters [1, 2]"), "{text}");
+    let (code, text, _) = nodes.client(&["remove-node", "99"]);
+    assert_eq!(code, Some(0));
+    assert!(text.starts_with("node 99 is not a member"), "{text}");
     let gone = nodes.client(&["remove-node", "1"]);
     assert_eq!(gone.1, "node 1 is out of the cluster", "{}", gone.2);
     assert_eq!(nodes.client(&["get", "color"]).1, "red");

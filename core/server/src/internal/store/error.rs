@@ -15,6 +15,10 @@ pub struct StoreError {
 pub enum Cause {
     Damaged,
     Full,
+    /// The process or the system has too many open files.
+    FileLimit,
+    /// The process lacks a permission.
+    Denied,
     Other,
 }
 
@@ -50,14 +54,34 @@ impl std::error::Error for StoreError {}
 
 impl From<io::Error> for StoreError {
     fn from(error: io::Error) -> Self {
-        use io::ErrorKind::{InvalidData, QuotaExceeded, StorageFull, UnexpectedEof};
+        use io::ErrorKind::{
+            InvalidData, PermissionDenied, QuotaExceeded, StorageFull, UnexpectedEof,
+        };
         match error.kind() {
             StorageFull | QuotaExceeded => Self {
                 cause: Cause::Full,
                 text: format!("the disk is full ({error})"),
             },
             InvalidData | UnexpectedEof => Self::damaged(error),
+            PermissionDenied => Self {
+                cause: Cause::Denied,
+                text: error.to_string(),
+            },
+            _ if is_file_limit(&error) => Self {
+                cause: Cause::FileLimit,
+                text: error.to_string(),
+            },
             _ => Self::other(error.to_string()),
         }
     }
+}
+
+fn is_file_limit(error: &io::Error) -> bool {
+    #[cfg(unix)]
+    let codes =
+        [rustix::io::Errno::MFILE, rustix::io::Errno::NFILE].map(rustix::io::Errno::raw_os_error);
+    // `ERROR_TOO_MANY_OPEN_FILES` of Windows.
+    #[cfg(not(unix))]
+    let codes = [4];
+    error.raw_os_error().is_some_and(|it| codes.contains(&it))
 }

@@ -57,7 +57,7 @@ const LOCK: &str = "lock";
 impl DiskFolder {
     /// Opens a folder, unless another process has it open. Without `syncs`, a power failure can take everything.
     pub fn open(path: &Path, syncs: bool) -> Result<Self, StoreError> {
-        let lock = File::options()
+        let lock = folder::private_file()
             .create(true)
             .truncate(false)
             .write(true)
@@ -95,7 +95,7 @@ impl Folder for DiskFolder {
     }
 
     fn create(&self, name: &str) -> io::Result<Box<dyn StoreFile>> {
-        let mut options = File::options();
+        let mut options = folder::private_file();
         options.read(true).write(true).create(true).truncate(true);
         Ok(self.file(options.open(self.path.join(name))?))
     }

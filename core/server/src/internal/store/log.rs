@@ -75,6 +75,10 @@ impl LogStore {
             });
         }
         let folder = Box::new(DiskFolder::open(path, syncs)?);
+        if syncs {
+            // The process that made the store can have been killed before it synced the name.
+            folder::sync_name(path)?;
+        }
         Self::open_in(folder, owner, Sizes::default())
     }
 
@@ -89,16 +93,16 @@ impl LogStore {
         let mut new = path.as_os_str().to_owned();
         new.push(".new");
         let new = Path::new(&new);
-        match fs::remove_dir_all(new) {
-            Err(error) if error.kind() != ErrorKind::NotFound => return Err(error.into()),
-            _ => fs::create_dir(new)?,
+        folder::make_private(new)?;
+        // The lock comes first: another process can be making this store, too.
+        let files = DiskFolder::open(new, true)?;
+        for left_over in files.names()? {
+            files.remove(&left_over)?;
         }
-        let mut store = Self::make_in(
-            Box::new(DiskFolder::open(new, true)?),
-            owner,
-            Sizes::default(),
-        )?;
+        let mut store = Self::make_in(Box::new(files), owner, Sizes::default())?;
         fill(&mut store)?;
+        // Windows renames no folder with open files. Elsewhere, the lock is held until the store has its name.
+        #[cfg(windows)]
         drop(store);
         fs::rename(new, path)?;
         Ok(folder::sync(path.parent().unwrap_or(Path::new("")))?)
@@ -138,6 +142,8 @@ impl LogStore {
         }
         store.snapshot.clone_from(&stored.snapshot);
         store.check_snapshot()?;
+        // Before old snapshots are removed: the log on the disk can still need one of them.
+        store.segments.make_durable(&*store.folder)?;
         let in_use = store.snapshot.as_ref().map(name_of);
         for name in store.folder.names()? {
             let is_snapshot = name.starts_with(SNAPSHOT) || name == OWN || name == RECEIVED;
