@@ -10,6 +10,7 @@ pub mod gather;
 pub mod links;
 pub mod listen;
 pub(crate) mod replace;
+mod resolve;
 pub mod room;
 pub mod store;
 pub mod stream;

@@ -9,11 +9,9 @@ use serde::Deserialize;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-use tokio_tungstenite::accept_hdr_async_with_config;
+use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::Message;
-use tokio_tungstenite::tungstenite::handshake::server::{ErrorResponse, Request, Response};
-use tokio_tungstenite::tungstenite::http::StatusCode;
-use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
+use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tracing::info;
 
 use crate::Stop;
@@ -22,6 +20,12 @@ use crate::internal::accept::Place;
 use crate::internal::stream::PATIENCE;
 use crate::protocol::{Question, Reply};
 
+mod origins;
+mod whole_frames;
+
+use origins::Origins;
+use whole_frames::WholeFrames;
+
 /// Most questions of a client that are being answered. Others wait.
 const QUESTIONS: usize = 64;
 
@@ -29,7 +33,7 @@ const QUESTIONS: usize = 64;
 #[derive(Debug, Clone)]
 pub(crate) struct Web {
     pub(crate) listen: String,
-    pub(crate) origins: Vec<String>,
+    pub(crate) origins: Origins,
 }
 
 /// A question, and the number that its answer gets.
@@ -73,19 +77,25 @@ impl<M: StateMachine + Send> Connections<M> {
     /// Serves the client in a browser until its connection ends.
     pub(crate) async fn serve_web(
         self,
-        stream: TcpStream,
+        mut stream: TcpStream,
         greeting: Place,
-        origins: Vec<String>,
+        origins: Origins,
     ) -> io::Result<()> {
         stream.set_nodelay(true)?;
-        let config = WebSocketConfig::default().max_message_size(Some(self.max_frame));
-        let check = |request: &Request, response| check_origin(request, response, &origins);
-        let socket = accept_hdr_async_with_config(stream, check, Some(config));
-        let mut socket = timeout(PATIENCE, socket).await?.map_err(io::Error::other)?;
+        if !timeout(PATIENCE, origins.admit(&mut stream)).await?? {
+            return Ok(());
+        }
         drop(greeting);
         let Some(_place) = self.clients.take() else {
             return Ok(());
         };
+        let max = Some(self.max_frame);
+        let config = WebSocketConfig::default()
+            .max_message_size(max)
+            .max_frame_size(max);
+        let (reader, writer) = stream.split();
+        let stream = tokio::io::join(WholeFrames::new(reader, self.max_frame), writer);
+        let mut socket = WebSocketStream::from_raw_socket(stream, Role::Server, Some(config)).await;
         // They end with the connection.
         let mut answers = JoinSet::new();
         loop {
@@ -148,26 +158,6 @@ fn to_json<M: StateMachine>(reply: Reply) -> (&'static str, String) {
         Reply::Invalid(reason) => ("invalid", text(&reason)),
         Reply::Failed => ("failed", "null".to_owned()),
     }
-}
-
-/// Refuses the pages of other websites. Programs that are no browsers send no origin.
-fn check_origin(
-    request: &Request,
-    response: Response,
-    origins: &[String],
-) -> Result<Response, ErrorResponse> {
-    let origin = request.headers().get("origin");
-    let is_allowed = |origin: &str| origins.iter().any(|it| it == origin);
-    if origin.is_none_or(|it| it.to_str().is_ok_and(is_allowed)) {
-        return Ok(response);
-    }
-    info!(
-        ?origin,
-        "the page of another website is refused: name it in `web`"
-    );
-    let mut refused = ErrorResponse::new(None);
-    *refused.status_mut() = StatusCode::FORBIDDEN;
-    Err(refused)
 }
 
 /// Reads a question and its number. The command gets the form that it has in the log.

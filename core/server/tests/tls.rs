@@ -223,7 +223,8 @@ async fn even_the_authority_is_renewed_while_the_nodes_run() {
 
     // While a file is missing, the node goes on and says so.
     fs::remove_file(&files.certificate).unwrap();
-    let _stream = TcpStream::connect(&cluster.nodes[&1]).await.unwrap();
+    let tls = cluster.authority.certify("client", "client.test", 2999);
+    reason(Client::connect_tls([cluster.nodes[&1].as_str()], tls).await);
     let text = format!(
         "cannot read the certificate {}:",
         files.certificate.display()
@@ -286,4 +287,16 @@ async fn wrong_files_are_named_at_the_start() {
             assert!(text.contains(&path.display().to_string()), "{text}");
         }
     }
+}
+
+#[tokio::test]
+async fn clients_learn_that_a_running_node_has_a_new_key_and_its_old_certificate() {
+    let cluster = Cluster::new(1);
+    let files = cluster.certify(1);
+    let _service = cluster.start(1, files.clone()).await;
+    let client = cluster.authority.certify("client", "127.0.0.1", 2999);
+    fs::copy(&client.key, files.key).unwrap();
+    let text = reason(cluster.client(client).await);
+    assert!(text.contains("cannot use its own TLS files"), "{text}");
+    logged("does not belong to the certificate").await;
 }

@@ -31,7 +31,11 @@ impl StateMachine for Poll {
 type Socket = WebSocketStream<TcpStream>;
 
 async fn connect(address: &str, origin: &str) -> Result<Socket, Error> {
-    let mut request = format!("ws://{address}/").into_client_request()?;
+    connect_with(address, "", origin).await
+}
+
+async fn connect_with(address: &str, query: &str, origin: &str) -> Result<Socket, Error> {
+    let mut request = format!("ws://{address}/{query}").into_client_request()?;
     let origin = origin.parse().expect("it is a header");
     request.headers_mut().insert("origin", origin);
     let stream = TcpStream::connect(address).await?;
@@ -105,6 +109,15 @@ async fn other_websites_and_unknown_commands_are_refused() {
         panic!("another website has connected");
     };
     assert_eq!(refused.status(), 403);
+    // A page cannot see the status, and asks for the reason. Its vote does not count.
+    let mut page = connect_with(&address, "?explain", "http://elsewhere")
+        .await
+        .unwrap();
+    send(&mut page, 1, vote(2, "yes")).await;
+    let Some(Ok(Message::Close(Some(close)))) = page.next().await else {
+        panic!("another website has got an answer");
+    };
+    assert!(close.reason.contains("`Builder::web`"), "{close}");
 
     let mut socket = connect(&address, "http://here").await.unwrap();
     let mut unknown = vote(1, "");
@@ -118,5 +131,17 @@ async fn other_websites_and_unknown_commands_are_refused() {
     assert_eq!(receive(&mut socket).await["id"], 0);
     // The connection goes on.
     send(&mut socket, 8, vote(1, "yes")).await;
+    assert_eq!(receive(&mut socket).await["reply"]["written"], 1);
+}
+
+#[tokio::test]
+async fn a_frame_can_have_more_than_16_mib() {
+    let folder = tempfile::tempdir().unwrap();
+    let address = common::nodes(1).remove(&1).unwrap();
+    let builder = Service::<Poll>::builder(1, folder.path()).web(&address, ["http://here/"]);
+    let _service = builder.start().await.unwrap();
+    let mut socket = connect(&address, "http://here").await.unwrap();
+    let text = json!({ "id": 1, "ask": vote(1, "yes") }).to_string() + &" ".repeat(16 << 20);
+    socket.send(Message::text(text)).await.unwrap();
     assert_eq!(receive(&mut socket).await["reply"]["written"], 1);
 }

@@ -6,17 +6,20 @@ use std::sync::Arc;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::sleep;
-use tracing::{debug, warn};
+use tracing::warn;
 
 use super::stream::PATIENCE;
 
-/// Most connections at a socket that have not said yet who is there.
-const GREETINGS: usize = 64;
+mod greetings;
+
+use greetings::Greetings;
+
 /// Number of files that the process needs besides its clients: for the store, the other nodes, and greetings.
 const OTHER_FILES: u64 = 250;
 
 /// The place of a connection. It is free again when this is dropped.
-pub type Place = OwnedSemaphorePermit;
+#[derive(Debug)]
+pub struct Place(Arc<OwnedSemaphorePermit>);
 
 /// The places for clients.
 #[derive(Debug, Clone)]
@@ -43,7 +46,8 @@ impl Clients {
     /// Returns the place for a client, if there is one.
     #[must_use]
     pub fn take(&self) -> Option<Place> {
-        self.free.clone().try_acquire_owned().ok()
+        let permit = self.free.clone().try_acquire_owned().ok()?;
+        Some(Place(Arc::new(permit)))
     }
 
     /// Returns the number of clients.
@@ -72,28 +76,87 @@ pub fn raise_file_limit() {
 }
 
 /// Serves each connection in a task of its own. `serve` must drop the place as soon as it knows who is there.
-pub async fn accept<F>(listener: TcpListener, serve: impl Fn(TcpStream, Place) -> F)
-where
+pub async fn accept<F>(
+    listener: TcpListener,
+    serve: impl Fn(TcpStream, Place) -> F + Send + Sync + 'static,
+) where
     F: Future<Output = io::Result<()>> + Send + 'static,
 {
-    let greetings = Arc::new(Semaphore::new(GREETINGS));
+    let (serve, mut greetings) = (Arc::new(serve), Greetings::new());
     loop {
-        let place = greetings.clone().acquire_owned().await;
-        let place = place.expect("the semaphore is never closed");
-        let stream = match listener.accept().await {
-            Ok((stream, _)) => stream,
+        match listener.accept().await {
+            Ok((stream, _)) => greetings.begin(stream, serve.clone()).await,
+            Err(error) if concerns_one_connection(&error) => {}
             Err(error) => {
                 // Too many open files, for example: some will be closed.
                 warn!(%error, "a connection cannot be taken");
                 sleep(PATIENCE).await;
-                continue;
             }
+        }
+    }
+}
+
+/// Whether the new connection has failed, and not the listener.
+fn concerns_one_connection(error: &io::Error) -> bool {
+    use io::ErrorKind::{
+        ConnectionAborted, ConnectionRefused, ConnectionReset, HostUnreachable, NetworkUnreachable,
+        TimedOut,
+    };
+    matches!(
+        error.kind(),
+        ConnectionAborted
+            | ConnectionRefused
+            | ConnectionReset
+            | HostUnreachable
+            | NetworkUnreachable
+            | TimedOut
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    use tokio::time::timeout;
+
+    use super::*;
+
+    /// Waits forever for a greeting of two bytes, then echoes.
+    async fn echo(mut stream: TcpStream, greeting: Place) -> io::Result<()> {
+        stream.read_u16().await?;
+        drop(greeting);
+        let (mut from, mut to) = stream.split();
+        tokio::io::copy(&mut from, &mut to).await.map(drop)
+    }
+
+    #[tokio::test]
+    async fn stalled_greetings_give_way_and_finished_ones_stay() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        tokio::spawn(accept(listener, echo));
+        let send = async |bytes: &[u8]| {
+            let mut stream = TcpStream::connect(address).await.unwrap();
+            stream.write_all(bytes).await.unwrap();
+            stream
         };
-        let connection = serve(stream, place);
-        tokio::spawn(async move {
-            if let Err(error) = connection.await {
-                debug!(%error, "a connection has ended");
-            }
-        });
+        let early = send(b"hi").await;
+        let mut stalled = Vec::new();
+        for number in 0..100 {
+            stalled.push(send(if number < 70 { b"h" } else { b"" }).await);
+        }
+        for mut member in [send(b"hi").await, early] {
+            member.write_u8(7).await.unwrap();
+            let answer = timeout(Duration::from_secs(60), member.read_u8()).await;
+            assert_eq!(answer.unwrap().unwrap(), 7);
+        }
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn a_client_that_has_hung_up_causes_no_pause() {
+        use rustix::io::Errno;
+        assert!(concerns_one_connection(&Errno::CONNABORTED.into()));
+        assert!(!concerns_one_connection(&Errno::MFILE.into()));
     }
 }

@@ -10,6 +10,8 @@ use super::checksum::checksum;
 
 /// The length and the checksum.
 const HEADER: usize = 8;
+/// Number of bytes that are allocated for a frame before any of them has arrived.
+const ADVANCE: usize = 1 << 16;
 
 /// A frame to send. Its header is computed last.
 #[derive(Debug)]
@@ -66,15 +68,30 @@ pub async fn read_frame(from: &mut (impl AsyncRead + Unpin), max: usize) -> io::
         }));
     }
     let expected = from.read_u32_le().await?;
-    // Nothing fills the memory with zeros before.
-    let mut bytes = Vec::with_capacity(len);
-    if from.take(len as u64).read_to_end(&mut bytes).await? < len {
-        return Err(io::ErrorKind::UnexpectedEof.into());
-    }
+    let mut bytes = Vec::new();
+    read_growing(from, &mut bytes, len).await?;
     match checksum(&bytes) == expected {
         true => Ok(bytes),
         false => Err(invalid("a frame has the wrong checksum")),
     }
+}
+
+/// Reads until there are `len` bytes. Memory grows with the bytes that arrive, not with the length that was announced.
+async fn read_growing(
+    from: &mut (impl AsyncRead + Unpin),
+    bytes: &mut Vec<u8>,
+    len: usize,
+) -> io::Result<()> {
+    while bytes.len() < len {
+        let missing = len - bytes.len();
+        if bytes.len() == bytes.capacity() {
+            bytes.try_reserve_exact(missing.min(bytes.len().max(ADVANCE)))?;
+        }
+        if from.take(missing as u64).read_buf(bytes).await? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+    }
+    Ok(())
 }
 
 /// Writes a value in postcard's form, as a frame.
@@ -153,5 +170,16 @@ mod tests {
                 assert!(read.is_err(), "bit {bit}");
             }
         });
+    }
+
+    #[test]
+    fn memory_grows_with_the_bytes_that_arrive() {
+        for sent in [10, 300_000] {
+            let (sent, mut bytes) = (vec![1; sent], Vec::new());
+            let read = block_on(read_growing(&mut &sent[..], &mut bytes, 60 << 20));
+            assert_eq!(read.unwrap_err().kind(), io::ErrorKind::UnexpectedEof);
+            assert_eq!(bytes, sent);
+            assert!(bytes.capacity() <= ADVANCE.max(2 * sent.len()));
+        }
     }
 }

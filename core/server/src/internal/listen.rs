@@ -8,17 +8,13 @@ use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 
+use if_addrs::{Interface, get_if_addrs};
 use tokio::net::{TcpListener, TcpSocket, lookup_host};
-use tokio::time::timeout;
 use tracing::{info, warn};
 
-use super::stream::PATIENCE;
+use super::resolve::{LOOPBACK, without_look_up};
 use crate::Stop;
 
-const LOOPBACK: [IpAddr; 2] = [
-    IpAddr::V4(Ipv4Addr::LOCALHOST),
-    IpAddr::V6(Ipv6Addr::LOCALHOST),
-];
 const ALL: [IpAddr; 2] = [
     IpAddr::V4(Ipv4Addr::UNSPECIFIED),
     IpAddr::V6(Ipv6Addr::UNSPECIFIED),
@@ -44,8 +40,8 @@ pub async fn listen(
     settings: Settings,
 ) -> Result<Vec<TcpListener>, Stop> {
     let Some(chosen) = chosen else {
-        let resolved = timeout(PATIENCE, lookup_host(address)).await;
-        let resolved: Vec<_> = resolved.into_iter().flatten().flatten().collect();
+        // No timeout: a late answer can still say that the name is a loopback address.
+        let resolved = look_up(address).await.unwrap_or_default();
         if !resolved.iter().any(is_here) {
             warn!(
                 address,
@@ -55,9 +51,16 @@ pub async fn listen(
         }
         return open(address, &places(address, &resolved, is_here)?, settings);
     };
-    match lookup_host(chosen).await {
-        Ok(resolved) => open(chosen, &resolved.collect::<Vec<_>>(), settings),
+    match look_up(chosen).await {
+        Ok(resolved) => open(chosen, &resolved, settings),
         Err(error) => Err(cannot_listen(chosen, &error, settings)),
+    }
+}
+
+async fn look_up(address: &str) -> io::Result<Vec<SocketAddr>> {
+    match without_look_up(address) {
+        Some(found) => Ok(found),
+        None => lookup_host(address).await.map(Iterator::collect),
     }
 }
 
@@ -100,7 +103,16 @@ fn places(
 fn is_here(address: &SocketAddr) -> bool {
     let mut any_port = *address;
     any_port.set_port(0);
+    // With `ip_nonlocal_bind`, Linux binds any address. In a sandbox, the list of interfaces can be out of reach.
+    let interfaces = get_if_addrs().ok();
     UdpSocket::bind(any_port).is_ok()
+        && interfaces.is_none_or(|it| is_among(address.ip(), it.iter().map(Interface::ip)))
+}
+
+/// Whether a machine whose interfaces have these addresses receives packets for `ip`.
+fn is_among(ip: IpAddr, interfaces: impl IntoIterator<Item = IpAddr>) -> bool {
+    let ip = ip.to_canonical();
+    ip.is_loopback() || ip.is_unspecified() || interfaces.into_iter().any(|it| it == ip)
 }
 
 /// Listens at all of these places that the machine has: it may lack one of the IP versions.
@@ -237,5 +249,16 @@ mod tests {
                 assert!(stream.is_ok(), "{ip}: {stream:?}");
             }
         });
+    }
+
+    #[test]
+    fn only_loopback_and_the_addresses_of_interfaces_are_here() {
+        let is_here = |ip: &str| is_among(ip.parse().unwrap(), [IpAddr::from([10, 0, 0, 1])]);
+        assert!(
+            ["10.0.0.1", "::ffff:10.0.0.1", "127.0.1.1"]
+                .into_iter()
+                .all(is_here)
+        );
+        assert!(!is_here("10.0.0.2"));
     }
 }

@@ -20,6 +20,9 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use super::stream::{PATIENCE, Stream};
 
+/// A TLS record with the fatal alert `internal_error`. Without usable files, rustls has no connection that could send it.
+const INTERNAL_ERROR: [u8; 7] = [21, 3, 3, 0, 2, 2, 80];
+
 /// The files with which a node or a client proves who it is and checks the others. All of them are in PEM form.
 ///
 /// They are read again for each connection, so you can renew certificates while the programs run.
@@ -71,16 +74,20 @@ impl Tls {
 
     /// Protects a connection that has come in, and checks who is there.
     pub(crate) async fn accept(&self, stream: TcpStream) -> io::Result<Stream> {
-        let acceptor = TlsAcceptor::from(self.read(Self::server).await?);
-        let accepted = timeout(PATIENCE, acceptor.accept(stream).into_fallible()).await?;
-        let (error, mut stream) = match accepted {
-            Ok(stream) => return Ok(Box::new(stream)),
-            Err(refused) => refused,
+        let acceptor = match self.read(Self::server).await {
+            Ok(config) => TlsAcceptor::from(config),
+            Err(error) => {
+                close(stream, &INTERNAL_ERROR).await;
+                return Err(error);
+            }
         };
-        // Closing a connection with unread bytes resets it, and the other end could miss the reason.
-        let _ = stream.shutdown().await;
-        let _ = timeout(PATIENCE, copy(&mut stream, &mut sink())).await;
-        Err(self.explain(error))
+        match timeout(PATIENCE, acceptor.accept(stream).into_fallible()).await? {
+            Ok(stream) => Ok(Box::new(stream)),
+            Err((error, stream)) => {
+                close(stream, &[]).await;
+                Err(self.explain(error))
+            }
+        }
     }
 
     /// Says why a connection was refused, and what to do.
@@ -120,6 +127,10 @@ impl Tls {
                 AlertDescription::UnknownCA | AlertDescription::DecryptError => format!(
                     "the other end refuses {certificate}, because it trusts another authority: use the same `ca` at both ends"
                 ),
+                AlertDescription::InternalError => {
+                    let remedy = "check that its key and its certificate belong together";
+                    format!("the other end cannot use its own TLS files: {remedy}, and see its log")
+                }
                 alert => format!("the other end refuses {certificate} ({alert:?}): see its log"),
             },
             reason => format!("TLS has failed: {reason}"),
@@ -184,6 +195,14 @@ impl Tls {
             _ => unusable(&self.key, "private key"),
         }
     }
+}
+
+/// Closes a connection that is refused, after these bytes.
+async fn close(mut stream: TcpStream, last: &[u8]) {
+    let _ = stream.write_all(last).await;
+    // Closing a connection with unread bytes resets it, and the other end could miss the reason.
+    let _ = stream.shutdown().await;
+    let _ = timeout(PATIENCE, copy(&mut stream, &mut sink())).await;
 }
 
 /// The cryptography, whatever else the program uses.
