@@ -7,7 +7,8 @@
 //! | GPIO3, GPIO10, GPIO20 | number of the node, less one, as bits 0, 1, 2: to ground for 1 |
 //! | GPIO21 | lamp: an LED |
 //! | USB | free, for a console |
-//! | GPIO0, GPIO1, GPIO2, GPIO8, GPIO9 | free: see [`Pins`] |
+//! | GPIO0, GPIO1 | free: see [`Pins`] |
+//! | GPIO2, GPIO8, GPIO9 | free, but strapping pins: pulled low during a reset, they can keep the firmware from starting |
 #![no_std]
 
 use core::cell::RefCell;
