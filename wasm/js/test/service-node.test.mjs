@@ -89,13 +89,14 @@ test("one process at a time uses a folder", { timeout: TIMEOUT }, async () => {
   };
   const { child, line } = await start("stay");
   assert.equal(line, "open");
-  await assert.rejects(folder(path).open(), (error) => error.message.endsWith(`in use by process ${child.pid}`));
+  await assert.rejects(folder(path).open(), (error) => error.message.includes(`in use by process ${child.pid}:`));
   child.kill("SIGKILL");
   await once(child, "exit");
   const store = folder(path);
   await store.open();
   await assert.rejects(folder(path).open(), /in use by another node of this process/);
-  assert.equal((await start()).line, `the folder ${path} is in use by process ${process.pid}`);
+  const remedy = `stop that process. If it is not a node, delete the file ${join(path, "lock")}`;
+  assert.equal((await start()).line, `the folder ${path} is in use by process ${process.pid}: ${remedy}`);
   await store.close();
 });
 

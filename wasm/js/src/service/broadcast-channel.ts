@@ -2,7 +2,7 @@ import { text } from "../check.js";
 import type { Transport } from "./transport.js";
 
 /**
- * Connects the tabs, frames and workers of one site in one browser. All nodes of a cluster use the same name, and other
+ * Connects the tabs, frames and workers of one origin in one browser. All nodes of a cluster use the same name, and other
  * clusters another one.
  */
 export function broadcastChannel(name: string): Transport {

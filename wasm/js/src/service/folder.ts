@@ -1,17 +1,21 @@
 import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
 import { type FileHandle, mkdir, open, readFile, rename, truncate } from "node:fs/promises";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { text } from "../check.js";
 import { lock } from "./lock.js";
 import type { Store } from "./store.js";
 
 type Rows = Map<number, Uint8Array>;
 type Changes = ReadonlyMap<number, Uint8Array | undefined>;
+type Span = { readonly start: number; readonly end: number };
 
 /** The length of the changes, and the beginning of their hash. */
 const HEAD = 16;
 /** The file is written anew when it has twice as many bytes as its rows, and this many more. */
 const SPARE = 1 << 20;
+/** The mode of new files: other users cannot read them. */
+const PRIVATE = 0o600;
 
 /**
  * Keeps the data of a node in a folder, in Node.js. Each write is synced to the disk.
@@ -29,7 +33,7 @@ export function folder(path: string): Store {
   /** Writes all rows into a new file, which then takes the place of the old one. */
   const compact = async (): Promise<void> => {
     const bytes = encode(rows);
-    const next = await open(`${file}.new`, "w");
+    const next = await open(`${file}.new`, "w", PRIVATE);
     try {
       await next.writeFile(bytes);
       await next.sync();
@@ -45,7 +49,7 @@ export function folder(path: string): Store {
   };
   return {
     async open() {
-      await mkdir(place, { recursive: true });
+      await makeFolder(place);
       unlock = await lock(join(place, "lock"), `the folder ${place}`);
       try {
         const bytes = await readFile(file).catch((error: NodeJS.ErrnoException) => {
@@ -53,9 +57,11 @@ export function folder(path: string): Store {
           throw error;
         });
         rows = new Map();
-        size = decode(bytes, rows, file);
+        const last = decode(bytes, rows, file);
+        size = last.end;
         if (size < bytes.length) await truncate(file, size);
-        handle = await open(file, "a");
+        if (size > 0) await rewrite(file, bytes, last);
+        handle = await open(file, "a", PRIVATE);
         await handle.sync(); // The last process can have ended between writing and syncing.
         await syncFolder(place);
         return new Map(rows);
@@ -90,11 +96,38 @@ function merge(rows: Rows, changes: Changes): void {
   }
 }
 
+/** Writes a part of a file again. After a failed fsync, the page cache serves these bytes, but no later fsync includes them. */
+async function rewrite(file: string, bytes: Buffer, { start, end }: Span): Promise<void> {
+  const handle = await open(file, "r+");
+  try {
+    for (let at = start; at < end;) at += (await handle.write(bytes, at, end - at, at)).bytesWritten;
+    await handle.datasync();
+  } finally {
+    await handle.close();
+  }
+}
+
+/** Makes a private folder, with those above it, so that it is there after a power failure. */
+async function makeFolder(path: string): Promise<void> {
+  if (!existsSync(dirname(path))) await mkdir(dirname(path), { recursive: true });
+  await mkdir(path, { recursive: true, mode: 0o700 });
+  for (let below = path; below !== dirname(below); below = dirname(below)) {
+    await syncFolder(dirname(below)).catch(ignore("EACCES", "EPERM", "EROFS", "ENOTSUP", "ERR_ACCESS_DENIED"));
+  }
+}
+
+function ignore(...codes: readonly string[]): (error: NodeJS.ErrnoException) => void {
+  return (error) => {
+    if (!codes.includes(error.code ?? "")) throw error;
+  };
+}
+
 /** Makes the new name of a file durable. */
 async function syncFolder(path: string): Promise<void> {
   if (process.platform === "win32") return; // Windows cannot sync folders.
   const handle = await open(path, "r");
-  await handle.sync().finally(() => handle.close());
+  // Some file systems have no fsync for folders, like the shared folders of VirtualBox.
+  await handle.sync().catch(ignore("EINVAL", "EBADF")).finally(() => handle.close());
 }
 
 function hash(bytes: Uint8Array): Buffer {
@@ -115,23 +148,23 @@ function encode(changes: Changes): Buffer {
   return Buffer.concat([length, hash(body), body]);
 }
 
-/** Reads all changes. Returns where the last whole ones end: a crash can have cut the ones after them short. */
-function decode(bytes: Buffer, rows: Rows, file: string): number {
-  let at = 0;
+/** Reads all changes. Returns where the last whole ones are: a crash can have cut the ones after them short. */
+function decode(bytes: Buffer, rows: Rows, file: string): Span {
+  let [last, at] = [0, 0];
   while (at + HEAD <= bytes.length) {
     const start = at + HEAD;
     const end = start + bytes.readDoubleLE(at);
     const body = bytes.subarray(start, Math.max(start, end));
     if (end > bytes.length || !hash(body).equals(bytes.subarray(at + 8, start))) break;
     merge(rows, decodeChanges(body));
-    at = end;
+    [last, at] = [at, end];
   }
   const rest = bytes.subarray(at);
   const isLast = rest.length < HEAD || !(at + HEAD + rest.readDoubleLE(0) < bytes.length);
   if (!isLast && rest.some((byte) => byte !== 0)) {
     throw new Error(`${file} is damaged at byte ${at}. Leave this node off: the others go on without it`);
   }
-  return at;
+  return { start: last, end: at };
 }
 
 function decodeChanges(body: Buffer): Changes {

@@ -15,16 +15,37 @@ function isRunning(pid: number): boolean {
   }
 }
 
+/** Returns the ID of this boot of the machine, and the start time of a process. Either is empty unless Linux tells it. */
+async function birthOf(pid: number): Promise<readonly string[]> {
+  const [boot, stat] = await Promise.all([readOrEmpty("/proc/sys/kernel/random/boot_id"), readOrEmpty(`/proc/${pid}/stat`)]);
+  // Field 22. Field 2 is the name, in parentheses, and can contain spaces.
+  return [boot.trim(), stat.slice(stat.lastIndexOf(")") + 2).split(" ")[19] ?? ""];
+}
+
+function readOrEmpty(path: string): Promise<string> {
+  return readFile(path, "utf8").catch(() => "");
+}
+
+/** Returns the process that has made a lock file, unless it has ended. Another process can have its number by now. */
+async function holderOf(path: string): Promise<number | undefined> {
+  const [number, , ...birth] = (await readOrEmpty(path)).split(" ");
+  const pid = Number(number);
+  if (!(pid > 0) || pid === process.pid || !isRunning(pid)) return undefined;
+  const isOther = (await birthOf(pid)).some((part, at) => part && birth[at] && part !== birth[at]);
+  return isOther ? undefined : pid;
+}
+
 /** Makes a file that says which process uses `what`, and returns a function that removes it. Throws if another one does. */
 export async function lock(path: string, what: string): Promise<() => Promise<void>> {
   if (held.has(path)) throw new Error(`${what} is in use by another node of this process: give each node its own`);
   held.add(path);
   try {
-    const name = `${process.pid} ${crypto.randomUUID()}`;
+    const name = [process.pid, crypto.randomUUID(), ...(await birthOf(process.pid))].join(" ");
     while (!(await create(path, name))) {
-      const pid = Number.parseInt(await readFile(path, "utf8").catch(() => ""), 10);
-      // The process number can be that of an ended process, as in a container.
-      if (pid > 0 && pid !== process.pid && isRunning(pid)) throw new Error(`${what} is in use by process ${pid}`);
+      const pid = await holderOf(path);
+      if (pid !== undefined) {
+        throw new Error(`${what} is in use by process ${pid}: stop that process. If it is not a node, delete the file ${path}`);
+      }
       await rm(path, { force: true });
     }
     await sleep(SETTLED_MS);
