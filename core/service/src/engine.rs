@@ -146,6 +146,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         })
     }
 
+    /// Replaces [`Options::about`].
+    pub fn set_about(&mut self, about: About) {
+        self.about = Some(about);
+    }
+
     /// Founds a cluster of these voters. Returns whether it did: not if there is one.
     pub fn found(&mut self, voters: &[NodeId]) -> bool {
         self.driver.replica_mut().create_cluster(voters)
@@ -185,7 +190,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Begins to apply a command, whichever node leads. [`Output::Answer`] follows.
     pub fn write(&mut self, command: Vec<u8>, now_ms: u64) -> Result<RequestId, Error> {
-        self.check_length(&command)?;
+        self.check_command(&command)?;
         self.requests.write(command, now_ms, &mut self.random)
     }
 
@@ -195,15 +200,17 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         write: ClientWrite,
         now_ms: u64,
     ) -> Result<RequestId, Error> {
-        self.check_length(&write.command)?;
+        self.check_command(&write.command)?;
         self.requests.write_for_client(write, now_ms)
     }
 
-    fn check_length(&self, command: &[u8]) -> Result<(), Error> {
-        match command.len() > self.max_command {
-            true => Err(Error::TooLong(self.max_command)),
-            false => Ok(()),
+    /// Keeps a command out of the log that would stop every node, at each start.
+    fn check_command(&self, command: &[u8]) -> Result<(), Error> {
+        if command.len() > self.max_command {
+            return Err(Error::TooLong(self.max_command));
         }
+        let checked = self.machine().check_raw(command);
+        checked.map_err(|_| Error::Unreadable)
     }
 
     /// Begins a linearizable read. [`Output::Answer`] follows when [`machine`](Self::machine) is fresh.
@@ -217,6 +224,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let id = self.requests.next_id()?;
         self.changes.begin(id, change, now_ms, self.timeout_ms);
         Ok(id)
+    }
+
+    /// Ends the oldest request for this change, because its sender is gone. Steps that the leader has begun go on.
+    pub fn withdraw(&mut self, change: &Change) {
+        self.changes.withdraw(change);
     }
 
     /// Returns how the log names a write that has no answer yet: by session and number.

@@ -5,6 +5,8 @@ use core::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::depth::Nested;
+
 /// A command, an answer or a state that cannot be read from its bytes, or not be written as bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FormatError;
@@ -29,5 +31,60 @@ pub(crate) fn read<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, FormatE
     match postcard::take_from_bytes(bytes) {
         Ok((value, [])) => Ok(value),
         _ => Err(FormatError),
+    }
+}
+
+/// Reads a value from all of `bytes`, unless it is nested more than `depth` levels deep.
+pub(crate) fn read_nested<'a, T: Deserialize<'a>>(
+    bytes: &'a [u8],
+    depth: usize,
+) -> Result<T, FormatError> {
+    let mut reader = postcard::Deserializer::from_bytes(bytes);
+    let value = T::deserialize(Nested(&mut reader, depth));
+    match (value, reader.finalize()) {
+        (Ok(value), Ok([])) => Ok(value),
+        _ => Err(FormatError),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::{boxed::Box, collections::BTreeMap, string::String, vec};
+    use core::net::Ipv4Addr;
+
+    use super::*;
+
+    #[derive(Debug, PartialEq, Serialize, Deserialize)]
+    enum Tree {
+        Leaf,
+        Option(Option<Box<Tree>>),
+        List(Vec<Tree>),
+        Map(BTreeMap<String, Tree>),
+        Tuple(i128, Box<Tree>),
+        // An address has another form in formats for people.
+        Struct { at: Ipv4Addr, next: Box<Tree> },
+    }
+
+    #[test]
+    fn each_kind_of_nesting_counts() {
+        let at = Ipv4Addr::LOCALHOST;
+        let kinds: [&dyn Fn(Tree) -> Tree; 5] = [
+            &|it| Tree::Option(Some(it.into())),
+            &|it| Tree::List(vec![Tree::Leaf, it, Tree::Leaf]),
+            &|it| Tree::Map([("key".into(), it)].into()),
+            &|it| Tree::Tuple(-1, it.into()),
+            &|it| Tree::Struct {
+                at,
+                next: it.into(),
+            },
+        ];
+        for wrap in kinds {
+            let (tree, mut bytes) = (wrap(wrap(Tree::Leaf)), Vec::new());
+            write(&tree, &mut bytes).unwrap();
+            assert_eq!(read_nested::<Tree>(&bytes, 4), Err(FormatError));
+            assert_eq!(read_nested(&bytes, 5), Ok(tree));
+            bytes.push(0);
+            assert_eq!(read_nested::<Tree>(&bytes, 5), Err(FormatError));
+        }
     }
 }

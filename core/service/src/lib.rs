@@ -32,6 +32,7 @@ extern crate alloc;
 
 mod check;
 mod clock;
+mod depth;
 #[doc(hidden)]
 pub mod driver;
 #[doc(hidden)]

@@ -33,6 +33,18 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     /// The result that the sender of a command gets.
     type Answer: Serialize + DeserializeOwned;
 
+    /// The name of this service. Default: no name.
+    ///
+    /// Servers refuse the clients, nodes, folders and backups of a service with another name, even if their bytes happen
+    /// to fit. You can give a running service a name, one node after the other. Never change the name afterwards.
+    const SERVICE_NAME: &'static str = "";
+
+    /// The deepest nesting of a command. Each collection, struct, enum and `Some` is a level.
+    ///
+    /// A deeper command is refused before it enters the log, because it could overflow the stack of every node. Lower
+    /// the limit for a recursive command on a microcontroller.
+    const MAX_COMMAND_DEPTH: usize = 128;
+
     /// Applies a committed command.
     ///
     /// This runs on every node, and again after a restart. So it must not have effects outside of the state: send the
@@ -67,6 +79,14 @@ pub trait RawMachine: 'static {
         answer: &mut Vec<u8>,
     ) -> Result<(), FormatError>;
 
+    /// Returns an error if [`apply_raw`](Self::apply_raw) could not read this command. Default: accepts all commands.
+    ///
+    /// The node that gets a command calls this, and so does the leader. A refused command never enters the log.
+    fn check_raw(&self, command: &[u8]) -> Result<(), FormatError> {
+        let _ = command;
+        Ok(())
+    }
+
     /// Appends the state to `bytes`.
     fn save(&self, bytes: &mut Vec<u8>) -> Result<(), FormatError>;
 
@@ -93,6 +113,10 @@ impl<M: StateMachine> RawMachine for M {
     ) -> Result<(), FormatError> {
         let command = format::read(command)?;
         format::write(&self.apply(command, context), answer)
+    }
+
+    fn check_raw(&self, command: &[u8]) -> Result<(), FormatError> {
+        format::read_nested::<M::Command>(command, M::MAX_COMMAND_DEPTH).map(drop)
     }
 
     fn save(&self, bytes: &mut Vec<u8>) -> Result<(), FormatError> {

@@ -10,7 +10,7 @@ use crate::store::{OpenError, StoreError};
 ///
 /// | Error | Was the command applied? | What you can do |
 /// |---|---|---|
-/// | `TooLong`, `Unwritable` | no | change the command |
+/// | `TooLong`, `Unwritable`, `Unreadable` | no | change the command |
 /// | `Refused` | no | change the request: the text says how |
 /// | `Busy` | no | try again later |
 /// | `StateTooLong` | unknown: perhaps later, at most once | give the snapshots more sectors in your next cluster, and keep the state smaller |
@@ -33,6 +33,8 @@ pub enum Error {
     TimedOut,
     /// This node has stopped.
     Stopped(Stop),
+    /// The leader cannot read the command: its firmware is older, or the command is nested too deeply.
+    Unreadable,
 }
 
 impl fmt::Display for Error {
@@ -40,6 +42,7 @@ impl fmt::Display for Error {
         match self {
             Self::TooLong(max) => engine::Error::TooLong(*max).fmt(f),
             Self::Unwritable => engine::Error::Unwritable.fmt(f),
+            Self::Unreadable => engine::Error::Unreadable.fmt(f),
             Self::Refused(refused) => refused.fmt(f),
             Self::Busy => engine::Error::Busy.fmt(f),
             Self::StateTooLong => f.write_str(
@@ -58,6 +61,7 @@ impl From<engine::Error> for Error {
         match error {
             engine::Error::TooLong(max) => Self::TooLong(max),
             engine::Error::Unwritable => Self::Unwritable,
+            engine::Error::Unreadable => Self::Unreadable,
             engine::Error::Refused(refused) => Self::Refused(refused.into()),
             engine::Error::Busy => Self::Busy,
             _ => Self::TimedOut,

@@ -20,11 +20,11 @@ impl fmt::Display for Stop {
             Self::UnreadableCommand(index) => write!(
                 f,
                 "this program cannot read the committed command {index}: it needs the version that has written it, or \
-                 a newer one"
+                 a newer one. Or the data is that of another service"
             ),
             Self::UnreadableSnapshot => f.write_str(
                 "this program cannot read or write a snapshot of its state: it needs the version that has written it, \
-                 or a newer one",
+                 or a newer one. Or the data is that of another service",
             ),
             Self::StoreFailed => {
                 f.write_str("the store has failed: restart this node when its disk works again")

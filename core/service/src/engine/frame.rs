@@ -68,6 +68,11 @@ pub(super) enum Frame<'a> {
         number: u64,
         max: usize,
     },
+    /// The leader cannot read this command. Versions before 0.1.4 drop this frame.
+    Unreadable {
+        session: u64,
+        number: u64,
+    },
 }
 
 impl<'a> Frame<'a> {

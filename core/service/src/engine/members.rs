@@ -4,8 +4,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
-use raftbare::NodeId;
 use raftbare::replica::{Payload, Refusal, Replica, Ticket};
+use raftbare::{ClusterConfig, LogPosition, NodeId};
 use serde::{Deserialize, Serialize};
 
 use super::requests::{End, Error, RequestId};
@@ -95,6 +95,14 @@ impl Changes {
         });
     }
 
+    /// Lets the oldest request for this change time out now.
+    pub(super) fn withdraw(&mut self, change: &Change) {
+        let mut open = self.waiting.iter_mut().filter(|it| it.end_ms > 0);
+        if let Some(waiting) = open.find(|it| it.change == *change) {
+            (waiting.ask_ms, waiting.end_ms) = (u64::MAX, 0);
+        }
+    }
+
     /// Returns whether this node, a voter, must tell the leader of itself now.
     pub(super) fn must_introduce(
         &mut self,
@@ -128,13 +136,16 @@ impl Changes {
         now_ms: u64,
         timeout_ms: u64,
     ) -> Option<End> {
-        let place = self.waiting.iter().position(|it| it.id == id)?;
+        let place = self
+            .waiting
+            .iter()
+            .position(|it| it.id == id && it.end_ms > 0)?;
         if progress == Ok(false) {
             let waiting = self.waiting.get_mut(place)?;
             waiting.end_ms = now_ms.saturating_add(timeout_ms);
             return None;
         }
-        self.waiting.swap_remove(place);
+        self.waiting.remove(place);
         let end = progress.map(|_| Vec::new());
         Some((id, end.map_err(Error::Refused)))
     }
@@ -178,6 +189,8 @@ pub(super) struct Steps {
     adding: Option<(Ticket, u64)>,
     /// A node that was taken out again, because it was silent.
     silent: Option<u64>,
+    /// The node whose removal this leader has last put into the log, and the position of that entry.
+    removed: Option<(u64, LogPosition)>,
 }
 
 impl Steps {
@@ -202,7 +215,7 @@ impl Steps {
                 };
                 self.add(replica, roster, new, time_ms)
             }
-            Change::Remove(id) => remove(replica, roster, *id, time_ms),
+            Change::Remove(id) => self.remove(replica, roster, *id, time_ms),
         })
     }
 
@@ -218,6 +231,9 @@ impl Steps {
         let old = roster.get(new.id);
         if old.is_some_and(|it| it.store != new.store || it.standing == Standing::Removed) {
             return Err(Refused::NumberUsed);
+        }
+        if self.is_removing(replica, new.id) {
+            return Ok(false);
         }
         if self.silent.take_if(|it| *it == new.id).is_some() {
             return Err(Refused::Silent);
@@ -244,6 +260,49 @@ impl Steps {
         Ok(false)
     }
 
+    /// First the node loses its vote, and then the roster says so.
+    fn remove<P: Payload>(
+        &mut self,
+        replica: &mut Replica<P>,
+        roster: &Roster,
+        id: u64,
+        time_ms: u64,
+    ) -> Progress {
+        let is_out = |config: &ClusterConfig| {
+            !config.contains(NodeId::new(id)) && !config.is_joint_consensus()
+        };
+        if !is_out(replica.node().config())
+            && let Err(refusal) = replica.remove_member(NodeId::new(id))
+        {
+            check(refusal)?;
+        }
+        // A node that is still joining is out at once. Its row must follow before it asks to be added again.
+        if !is_out(replica.node().config()) {
+            return Ok(false);
+        }
+        let old = roster.get(id);
+        let is_done = old.is_some_and(|it| it.standing == Standing::Removed);
+        let member = Member {
+            id,
+            address: String::new(),
+            store: old.map_or(0, |it| it.store),
+            standing: Standing::Removed,
+        };
+        if !is_done && !self.is_removing(replica, id) && tell(replica, member, time_ms) {
+            self.removed = Some((id, replica.node().log().last_position()));
+        }
+        Ok(is_done)
+    }
+
+    /// Returns whether the removal of this node is in the log, and not yet in the roster.
+    fn is_removing<P: Payload>(&self, replica: &Replica<P>, id: u64) -> bool {
+        self.removed.is_some_and(|(removed, at)| {
+            removed == id
+                && at.term == replica.node().current_term()
+                && at.index > replica.applied()
+        })
+    }
+
     /// Takes note of the end of a change: whether the node is a member now.
     pub(super) fn end(&mut self, ticket: Ticket, is_member: impl FnOnce(NodeId) -> bool) {
         if let Some((_, id)) = self.adding.take_if(|it| it.0 == ticket)
@@ -254,30 +313,17 @@ impl Steps {
     }
 }
 
-/// First the node loses its vote, and then the roster says so.
-fn remove<P: Payload>(
-    replica: &mut Replica<P>,
-    roster: &Roster,
-    id: u64,
-    time_ms: u64,
-) -> Progress {
-    let config = replica.node().config();
-    if config.contains(NodeId::new(id)) || config.is_joint_consensus() {
-        let refusal = replica.remove_member(NodeId::new(id)).err();
-        return refusal.map_or(Ok(()), check).map(|()| false);
-    }
-    let old = roster.get(id);
-    let is_done = old.is_some_and(|it| it.standing == Standing::Removed);
-    if !is_done {
-        let removed = Member {
-            id,
-            address: String::new(),
-            store: old.map_or(0, |it| it.store),
-            standing: Standing::Removed,
-        };
-        tell(replica, removed, time_ms);
-    }
-    Ok(is_done)
+/// Returns a node that has lost its vote, and is still a member in the roster. If it has asked for its own removal, it
+/// no longer knows a leader to ask for the rest.
+pub(super) fn half_removed(roster: &Roster, config: &ClusterConfig) -> Option<u64> {
+    let members = roster
+        .members()
+        .iter()
+        .filter(|it| it.standing == Standing::Member);
+    let gone = members
+        .map(|it| it.id)
+        .find(|id| !config.contains(NodeId::new(*id)));
+    gone.filter(|_| !config.is_joint_consensus())
 }
 
 /// Returns an error if asking again is useless.
@@ -288,7 +334,7 @@ fn check(refusal: Refusal) -> Result<(), Refused> {
     }
 }
 
-/// Puts what is known of a node into the log. If there is no room now, the next question comes soon.
-fn tell<P: Payload>(replica: &mut Replica<P>, member: Member, time_ms: u64) {
-    let _ = super::leading::propose(replica, &Entry::Member { time_ms, member });
+/// Puts the row of a node into the log. Returns `false` if there is no room now: the next question comes soon.
+fn tell<P: Payload>(replica: &mut Replica<P>, member: Member, time_ms: u64) -> bool {
+    super::leading::propose(replica, &Entry::Member { time_ms, member }).is_some()
 }

@@ -30,6 +30,10 @@ pub enum Error {
     TimedOut,
     /// The members cannot change in this way.
     Refused(Refused),
+    /// The state machine cannot read the command, so it has not entered the log.
+    Unreadable,
+    /// The session of a client elsewhere has expired, or is newer than the backup from which the cluster was restored.
+    UnknownSession,
 }
 
 impl fmt::Display for Error {
@@ -43,6 +47,11 @@ impl fmt::Display for Error {
                  most once",
             ),
             Self::Refused(refused) => refused.fmt(f),
+            Self::Unreadable => f.write_str(
+                "the cluster cannot read the command: check that it runs this service in this version, and that the \
+                 command is not nested deeper than MAX_COMMAND_DEPTH",
+            ),
+            Self::UnknownSession => f.write_str("unknown session: begin a new one"),
         }
     }
 }
@@ -284,7 +293,10 @@ impl Requests {
         let is_own = write.open_from.is_none();
         self.is_open |= is_own && answer.is_some();
         self.is_over |= is_own && answer.is_none();
-        let answer = answer.map(<[u8]>::to_vec).ok_or(Error::TimedOut);
+        let answer = answer.map(<[u8]>::to_vec).ok_or(match is_own {
+            true => Error::TimedOut,
+            false => Error::UnknownSession,
+        });
         Some((write.id, answer))
     }
 

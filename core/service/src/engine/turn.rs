@@ -6,7 +6,7 @@ use raftbare::NodeId;
 use raftbare::replica::Payload;
 
 use super::frame::{Frame, Packet};
-use super::members::{About, Change, Progress};
+use super::members::{About, Change, Progress, half_removed};
 use super::requests::{Ask, Error, RequestId};
 use super::{Engine, Output, Stop};
 use crate::driver::Event;
@@ -33,12 +33,15 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 command,
             } => {
                 if self.is_leader()
-                    && let Err(Error::TooLong(max)) = self.check_length(command)
+                    && let Err(error) = self.check_command(command)
                 {
-                    let frame = Frame::TooLong {
-                        session,
-                        number,
-                        max,
+                    let frame = match error {
+                        Error::TooLong(max) => Frame::TooLong {
+                            session,
+                            number,
+                            max,
+                        },
+                        _ => Frame::Unreadable { session, number },
                     };
                     return self.send(from, &frame);
                 }
@@ -53,11 +56,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 session,
                 number,
                 max,
-            } => {
-                let end = self.requests.end_write(session, number);
-                return self
-                    .ends
-                    .extend(end.map(|id| (id, Err(Error::TooLong(max)))));
+            } => return self.refuse(session, number, Error::TooLong(max)),
+            Frame::Unreadable { session, number } => {
+                return self.refuse(session, number, Error::Unreadable);
             }
             Frame::Read { question } => Ask::Read { question },
             Frame::Written {
@@ -85,6 +86,12 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         // If this node does not lead, or has no room, the other one asks again.
         let replica = self.driver.replica_mut();
         let _ = self.leading.lead(replica, ask, Some(from), time_ms);
+    }
+
+    /// Ends a write that the leader has refused.
+    fn refuse(&mut self, session: u64, number: u64, error: Error) {
+        let id = self.requests.end_write(session, number);
+        self.ends.extend(id.map(|id| (id, Err(error))));
     }
 
     /// Sends a frame at the end of this turn.
@@ -175,6 +182,12 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             let About { address, store } = about.clone();
             let id = id.get();
             asked.push((None, Change::Add { id, address, store }));
+        }
+        if leader == id
+            && self.driver.is_current()
+            && let Some(gone) = half_removed(roster, node.config())
+        {
+            asked.push((None, Change::Remove(gone)));
         }
         let time_ms = self.time_ms(now_ms);
         for (request, change) in asked {

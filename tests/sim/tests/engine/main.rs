@@ -7,7 +7,7 @@ mod members;
 use cluster::Cluster;
 use raftbare::NodeId;
 use raftbare::replica::Stored;
-use raftbare_service::engine::{Done, Engine, Error, Job, Options, Output, Stop};
+use raftbare_service::engine::{Done, Engine, Error, Job, Options, Output, Packet, Stop};
 use raftbare_service::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 
@@ -136,11 +136,36 @@ fn a_state_machine_wakes_in_time_and_once() {
 }
 
 #[test]
+fn a_command_that_the_leader_cannot_read_stays_out_of_the_log() {
+    let mut cluster = Cluster::new([1_000; 3]);
+    let node = cluster.leader().expect("somebody leads") % 3 + 1;
+    let now_ms = cluster.members[&node].now_ms();
+    assert_eq!(
+        cluster.engine(node).write(vec![9], now_ms),
+        Err(Error::Unreadable)
+    );
+    // The follower is a newer program: its frame has the command 9.
+    let (request, mut frames) = (cluster.note(node), Vec::new());
+    let outputs = cluster.engine(node).outputs(now_ms, |output| {
+        if let Output::Send(to, Packet::Frame(mut bytes)) = output {
+            *bytes.last_mut().unwrap() = 9;
+            frames.push((node, to.get(), bytes));
+        }
+    });
+    assert_eq!((outputs, frames.len()), (Ok(()), 1));
+    cluster.wire.extend(frames);
+    cluster.pass(50);
+    assert_eq!(cluster.answers[&(node, request)], Err(Error::Unreadable));
+    assert!(cluster.stops.is_empty());
+}
+
+#[test]
 fn a_node_that_cannot_read_a_command_stops() {
     let mut cluster = Cluster::new([1_000; 3]);
-    // A newer program sends a command that this one does not know.
-    let now_ms = cluster.members[&2].now_ms();
-    let unknown = cluster.engine(2).write(vec![9], now_ms);
+    // The leader is a newer program, which knows the command 9.
+    let leader = cluster.leader().expect("somebody leads");
+    let entry = vec![3, 7, 1, 1, 0, 1, 9];
+    let unknown = cluster.engine(leader).replica_mut().propose(entry);
     assert!(unknown.is_ok());
     cluster.pass(50);
     let stops: Vec<_> = cluster.stops.values().collect();
