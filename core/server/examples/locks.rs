@@ -12,6 +12,7 @@ struct Locks(BTreeMap<String, String>);
 impl StateMachine for Locks {
     type Command = (String, String);
     type Answer = bool;
+    const SERVICE_NAME: &str = "locks";
 
     /// Returns whether `owner` has the lock now.
     fn apply(&mut self, (lock, owner): (String, String), _context: &Context) -> bool {

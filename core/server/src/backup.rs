@@ -2,9 +2,10 @@
 //!
 //! | Bytes | Content |
 //! |---|---|
-//! | 16 | `raftbare backup` and the format, which is 1 |
+//! | 16 | `raftbare backup` and the format: 1, or 2 for a service with a name |
 //! | 3 × 8 | index and term of the last entry in the state, and the length of the state, little-endian |
 //! | … | the state, in the form of a snapshot |
+//! | … | in format 2, the name of the service |
 //! | 4 | the CRC-32 of all before it, little-endian |
 
 use std::io;
@@ -19,7 +20,8 @@ use crate::internal::checksum::{Hasher, checksum};
 use crate::internal::replace::replace;
 
 const MAGIC: &[u8; 15] = b"raftbare backup";
-const FORMAT: u8 = 1;
+const UNNAMED: u8 = 1;
+const NAMED: u8 = 2;
 const HEADER: usize = 40;
 const CHECKSUM: usize = 4;
 
@@ -27,6 +29,7 @@ const CHECKSUM: usize = 4;
 #[derive(Debug)]
 pub(crate) struct Backup {
     pub(crate) file: PathBuf,
+    pub(crate) service: &'static str,
     pub(crate) sender: oneshot::Sender<io::Result<()>>,
 }
 
@@ -34,7 +37,7 @@ impl Backup {
     /// Writes the file. `end` is the position of the last entry in the state.
     pub(crate) fn finish(self, end: LogPosition, state: Result<Vec<u8>, FormatError>) {
         let state = state.map_err(io::Error::other);
-        let result = state.and_then(|state| write(&self.file, end, &state));
+        let result = state.and_then(|state| write(&self.file, end, &state, self.service));
         if result.is_ok() {
             info!(file = %self.file.display(), position = %end, "has written a backup");
         }
@@ -42,39 +45,45 @@ impl Backup {
     }
 }
 
-fn write(path: &Path, end: LogPosition, state: &[u8]) -> io::Result<()> {
+fn write(path: &Path, end: LogPosition, state: &[u8], service: &str) -> io::Result<()> {
     let mut header = Vec::with_capacity(HEADER);
     header.extend_from_slice(MAGIC);
-    header.push(FORMAT);
+    header.push(if service.is_empty() { UNNAMED } else { NAMED });
     for number in [end.index.get(), end.term.get(), state.len() as u64] {
         header.extend_from_slice(&number.to_le_bytes());
     }
     let mut digest = Hasher::new();
     digest.update(&header);
     digest.update(state);
+    digest.update(service.as_bytes());
     let checksum = digest.finalize().to_le_bytes();
 
-    replace(path, &[&header, state, &checksum])
+    replace(path, &[&header, state, service.as_bytes(), &checksum])
 }
 
-/// Checks a backup, and returns the position of the last entry in the state, and the state.
-pub(crate) fn read(bytes: &[u8]) -> Result<(LogPosition, &[u8]), &'static str> {
+/// Checks a backup, and returns the position of the last entry in the state, the state, and the name of its service.
+pub(crate) fn read(bytes: &[u8]) -> Result<(LogPosition, &[u8], &str), &'static str> {
     const DAMAGED: &str = "it is damaged or not complete: take another backup";
     let format = bytes.strip_prefix(MAGIC).ok_or("it is not a backup")?;
-    if format.first().is_some_and(|it| *it != FORMAT) {
+    if format
+        .first()
+        .is_some_and(|it| ![UNNAMED, NAMED].contains(it))
+    {
         return Err("a newer version of this program has written it: use that version");
     }
     let (content, expected) = bytes.split_last_chunk::<CHECKSUM>().ok_or(DAMAGED)?;
-    let (header, state) = content.split_at_checked(HEADER).ok_or(DAMAGED)?;
+    let (header, rest) = content.split_at_checked(HEADER).ok_or(DAMAGED)?;
     let (numbers, _) = header.split_at(MAGIC.len() + 1).1.as_chunks::<8>();
     let &[index, term, len] = numbers else {
         return Err(DAMAGED);
     };
-    let is_whole = u64::from_le_bytes(len) == state.len() as u64;
-    if !is_whole || checksum(content) != u32::from_le_bytes(*expected) {
+    let len = usize::try_from(u64::from_le_bytes(len)).map_err(|_| DAMAGED)?;
+    let (state, service) = rest.split_at_checked(len).ok_or(DAMAGED)?;
+    let service = str::from_utf8(service).map_err(|_| DAMAGED)?;
+    if checksum(content) != u32::from_le_bytes(*expected) {
         return Err(DAMAGED);
     }
     let index = LogIndex::new(u64::from_le_bytes(index));
     let term = Term::new(u64::from_le_bytes(term));
-    Ok((LogPosition { term, index }, state))
+    Ok((LogPosition { term, index }, state, service))
 }

@@ -11,14 +11,15 @@ use raftbare::StableLeadership;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Options;
 
+use crate::greeting::check_address;
 use crate::internal::room::Room;
 use crate::internal::tls::Tls;
 use crate::network::Addresses;
-use crate::opening::{Open, open};
+use crate::opening::{Open, STORE, open};
 use crate::start::{Plan, start};
 #[cfg(feature = "web")]
 use crate::web::Web;
-use crate::{Service, Stop};
+use crate::{Service, Stop, naming};
 
 /// The longest answer to a command, and the longest state for a client.
 pub(crate) const MAX_ANSWER: usize = 64 << 20;
@@ -81,9 +82,11 @@ impl<M: StateMachine + Send> Builder<M> {
         self
     }
 
-    /// Sets the address at which the other nodes reach this one, as `HOST:PORT`. Default: its address in `first_nodes`.
+    /// Sets the address at which the other nodes reach this one, as `HOST:PORT`. Default: its address in `first_nodes`,
+    /// or else the one that it had before.
     ///
-    /// If the address has changed, start the node with the new one, and the others find it.
+    /// If the address has changed, start the node with the new one, and the others find it. If all nodes have moved,
+    /// give them the new addresses in `first_nodes`.
     pub fn address(mut self, address: impl Into<String>) -> Self {
         self.address = Some(address.into());
         self
@@ -93,7 +96,8 @@ impl<M: StateMachine + Send> Builder<M> {
     ///
     /// Use it in place of [`first_nodes`](Self::first_nodes), together with [`address`](Self::address), and with a number
     /// that no node of the cluster has ever had. [`start`](Self::start) then returns when this node has all data and is a
-    /// member. At later starts, the node continues from its folder, and `member` is ignored.
+    /// member. At later starts, the node continues from its folder, and `member` is ignored. If a start was interrupted
+    /// before the node was a member, the next one continues, also at another address.
     ///
     /// ```no_run
     /// # use raftbare_server::{Context, Service, StateMachine, Stop};
@@ -204,7 +208,11 @@ impl<M: StateMachine + Send> Builder<M> {
     /// Returns when the node runs. The other nodes need not be up yet: calls wait for them.
     pub async fn start(self) -> Result<Service<M>, Stop> {
         let (id, folder) = (self.id, self.folder.clone());
-        start(self.plan(Box::new(move || open(id, &folder)))?).await
+        let open = move || {
+            let opened = open(id, &folder)?;
+            naming::claim(&folder.join(STORE), M::SERVICE_NAME).map(|()| opened)
+        };
+        start(self.plan(Box::new(open))?).await
     }
 
     /// Checks the settings. The node gets its store from `open`.
@@ -229,6 +237,10 @@ impl<M: StateMachine + Send> Builder<M> {
             let text = "`join` needs `address`, and replaces `first_nodes`";
             return Err(Stop::usage(text));
         }
+        let others = nodes.iter().filter(|it| *it.0 != self.id).map(|it| it.1);
+        for address in others.chain(&self.join) {
+            check_address(address).map_err(Stop::usage)?;
+        }
         if let Some(tls) = &self.tls {
             tls.check().map_err(Stop::usage)?;
         }
@@ -248,6 +260,7 @@ impl<M: StateMachine + Send> Builder<M> {
             timeout: self.timeout,
             options,
             open,
+            folder: self.folder.join(STORE),
         })
     }
 

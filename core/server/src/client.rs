@@ -1,31 +1,36 @@
 //! [`Client`]: writes and reads from programs that are no nodes.
 
-use std::collections::BTreeSet;
 use std::fmt;
-use std::hash::{BuildHasher, RandomState};
-use std::io;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{encode_command, read_answer, read_state};
-use tokio::io::BufReader;
-use tokio::time::{Instant, sleep, timeout};
-use tracing::warn;
+use raftbare_service::engine::{self, encode_command, read_answer, read_state};
+use tokio::time::Instant;
+use tracing::{error, warn};
 
 use crate::Error;
 use crate::builder::MAX_ANSWER;
-use crate::identity::{Hello, Welcome, encode};
-use crate::internal::frames::{buffered, read_value, write_frame};
-use crate::internal::links::connect;
-use crate::internal::stream::Stream;
+use crate::internal::checksum::checksum;
 use crate::internal::tls::Tls;
+use crate::lock::lock;
 use crate::protocol::{Question, Reply};
+
+mod connection;
+mod nodes;
+mod session;
+
+use nodes::Nodes;
+use session::Sessions;
+
+/// The longest command that fits into a frame.
+const MAX_COMMAND: usize = MAX_ANSWER - 64;
 
 /// Access to a cluster for a program that is no node of it.
 ///
-/// It asks any of the nodes, and another one when the first does not answer. Share it between tasks in an [`Arc`].
+/// It asks any of the nodes, and another one when the first does not answer. The answers name the present
+/// members, so a client that is in use follows the cluster to new nodes. It also continues after
+/// [`restore`](crate::restore) and [`recover`](crate::recover). Share it between tasks in an [`Arc`].
 ///
 /// ```no_run
 /// # use raftbare_server::{Client, Context, Error, StateMachine};
@@ -47,71 +52,23 @@ use crate::protocol::{Question, Reply};
 /// # }
 /// ```
 pub struct Client<M> {
-    addresses: Vec<String>,
-    /// The node that has answered last.
-    place: AtomicUsize,
-    /// Connections that nobody uses now, with the places of their nodes.
-    idle: Mutex<Vec<(usize, BufReader<Stream>)>>,
-    session: Mutex<Session>,
-    /// The newest state that has come.
-    state: Mutex<Option<State<M>>>,
+    nodes: Nodes,
+    sessions: Sessions,
+    /// The last state that has come.
+    state: Mutex<Option<Arc<State<M>>>>,
     timeout: Duration,
-    tls: Option<Tls>,
 }
 
-type State<M> = Arc<(u64, M)>;
-
-/// The writes of a client have numbers, so that each is applied once.
-#[derive(Debug)]
-struct Session {
-    id: u64,
-    next: u64,
-    /// The numbers of the writes that wait for their answers.
-    open: BTreeSet<u64>,
-    /// Whether a write was answered.
-    is_known: bool,
-    used: Instant,
-}
-
-impl Session {
-    /// The cluster forgets a session after a day without a write.
-    const IDLE: Duration = Duration::from_secs(3_600);
-
-    fn new() -> Self {
-        Self {
-            id: RandomState::new().hash_one(()),
-            next: 1,
-            open: BTreeSet::new(),
-            is_known: false,
-            used: Instant::now(),
-        }
-    }
-
-    fn begin(&mut self) -> (u64, u64) {
-        if self.open.is_empty() && self.used.elapsed() > Self::IDLE {
-            *self = Self::new();
-        }
-        let number = self.next;
-        self.next += 1;
-        self.used = Instant::now();
-        self.open.insert(number);
-        (self.id, number)
-    }
-
-    /// Until a write was answered, the cluster may not know the session.
-    fn open_from(&self) -> u64 {
-        match self.is_known {
-            true => self.open.first().copied().unwrap_or(self.next),
-            false => 1,
-        }
-    }
+/// A state that a node has sent.
+struct State<M> {
+    /// The index only names the state in this run of this node.
+    run: u64,
+    index: u64,
+    checksum: u32,
+    machine: M,
 }
 
 impl<M: StateMachine + Send + Sync> Client<M> {
-    /// How long to wait for one node before another one is asked.
-    const PATIENCE: Duration = Duration::from_secs(2);
-    const PAUSE: Duration = Duration::from_millis(50);
-
     /// Connects to a cluster, of which these are addresses of nodes. One that answers is enough.
     pub async fn connect<A: Into<String>>(
         nodes: impl IntoIterator<Item = A>,
@@ -132,44 +89,13 @@ impl<M: StateMachine + Send + Sync> Client<M> {
     }
 
     async fn connect_with(addresses: Vec<String>, tls: Option<Tls>) -> Result<Self, Error> {
-        let this = Self {
-            addresses,
-            place: AtomicUsize::new(0),
-            idle: Mutex::default(),
-            session: Mutex::new(Session::new()),
+        let timeout = Duration::from_secs(10);
+        Ok(Self {
+            nodes: Nodes::connect(addresses, M::SERVICE_NAME, tls, timeout).await?,
+            sessions: Sessions::new(),
             state: Mutex::new(None),
-            timeout: Duration::from_secs(10),
-            tls,
-        };
-        if this.addresses.is_empty() {
-            return Err(Error::Invalid("no address of a node is given".into()));
-        }
-        let end = Instant::now() + this.timeout;
-        // Number of nodes in a row that no waiting can help.
-        let mut refusals = 0;
-        for place in (0..this.addresses.len()).cycle() {
-            let error = match this.open(place).await {
-                Ok(stream) => {
-                    this.keep(place, stream);
-                    break;
-                }
-                Err(error) => error,
-            };
-            refusals = match error.kind() {
-                io::ErrorKind::InvalidData => refusals + 1,
-                _ => 0,
-            };
-            if refusals == this.addresses.len() {
-                let address = &this.addresses[place];
-                let text = format!("cannot connect to {address}: {error}");
-                return Err(Error::Invalid(text));
-            }
-            if Instant::now() >= end {
-                return Err(this.give_up(place, &error));
-            }
-            sleep(Self::PAUSE).await;
-        }
-        Ok(this)
+            timeout,
+        })
     }
 
     /// Sets the longest time that a call waits for its answer. Default: 10 seconds.
@@ -182,24 +108,26 @@ impl<M: StateMachine + Send + Sync> Client<M> {
     /// Applies a command on all nodes, and returns its answer. See [`Service::write`](crate::Service::write).
     pub async fn write(&self, command: M::Command) -> Result<M::Answer, Error> {
         let command = encode_command::<M>(&command)?;
-        let (session, number) = lock(&self.session).begin();
-        let open = Open(&self.session, session, number);
-        let question = || {
-            let open_from = lock(&self.session).open_from();
-            Question::Write {
-                session,
-                number,
-                open_from,
-                command: command.clone(),
+        if command.len() > MAX_COMMAND {
+            return Err(engine::Error::TooLong(MAX_COMMAND).into());
+        }
+        let begun = Instant::now();
+        loop {
+            let mut write = self.sessions.begin_write();
+            let left = self.timeout.saturating_sub(begun.elapsed());
+            let (reply, _) = self.nodes.ask(left, |_| write.question(&command)).await?;
+            if let Reply::Written(answer) = reply {
+                write.note_answer();
+                return read_answer::<M>(&answer).map_err(|error| {
+                    error!(%error, "a command was applied, but its answer cannot be read");
+                    Error::TimedOut
+                });
             }
-        };
-        let reply = self.ask(question).await;
-        drop(open);
-        let Reply::Written(answer) = reply? else {
-            return Err(Error::TimedOut);
-        };
-        lock(&self.session).is_known |= true;
-        read_answer::<M>(&answer).map_err(|_| Error::TimedOut)
+            warn!("the cluster does not know the session of this client, which begins a new one");
+            if !(write.end_session() && matches!(reply, Reply::UnknownSession)) {
+                return Err(Error::TimedOut);
+            }
+        }
     }
 
     /// Calls `read` with the state, which contains every write that was acknowledged before.
@@ -208,10 +136,16 @@ impl<M: StateMachine + Send + Sync> Client<M> {
     /// returns a part of it.
     pub async fn read<T>(&self, read: impl FnOnce(&M) -> T) -> Result<T, Error> {
         let known = lock(&self.state).clone();
-        let index = known.as_ref().map_or(0, |it| it.0);
-        let reply = self.ask(|| Question::Read { known: index }).await?;
-        let state = self.take(known, reply)?;
-        Ok(read(&state.1))
+        let index = |run| {
+            known
+                .as_ref()
+                .filter(|it| it.run == run)
+                .map_or(0, |it| it.index)
+        };
+        let new = self
+            .fetch(|run| Question::Read { known: index(run) })
+            .await?;
+        Ok(read(&new.or(known).ok_or(Error::TimedOut)?.machine))
     }
 
     /// Returns the states that the nodes will have.
@@ -223,97 +157,26 @@ impl<M: StateMachine + Send + Sync> Client<M> {
         }
     }
 
-    fn take(&self, known: Option<State<M>>, reply: Reply) -> Result<State<M>, Error> {
-        match reply {
-            Reply::Known => known.ok_or(Error::TimedOut),
-            Reply::State { index, bytes } => {
-                let state =
+    /// Asks for a state. `None`: it is the one that the question names.
+    async fn fetch(
+        &self,
+        question: impl FnMut(u64) -> Question,
+    ) -> Result<Option<Arc<State<M>>>, Error> {
+        match self.nodes.ask(self.timeout, question).await? {
+            (Reply::Known, _) => Ok(None),
+            (Reply::State { index, bytes }, run) => {
+                let machine =
                     read_state(&bytes).map_err(|error| Error::Invalid(error.to_string()))?;
-                let state = Arc::new((index, state));
-                let mut newest = lock(&self.state);
-                if newest.as_ref().is_none_or(|it| it.0 < index) {
-                    *newest = Some(state.clone());
-                }
-                Ok(state)
+                let state = Arc::new(State {
+                    run,
+                    index,
+                    checksum: checksum(&bytes),
+                    machine,
+                });
+                *lock(&self.state) = Some(state.clone());
+                Ok(Some(state))
             }
             _ => Err(Error::TimedOut),
-        }
-    }
-
-    /// Asks one node after the other until one answers.
-    async fn ask(&self, question: impl Fn() -> Question) -> Result<Reply, Error> {
-        let end = Instant::now() + self.timeout;
-        loop {
-            let place = self.place.load(Ordering::Relaxed);
-            let error = match self.ask_node(place, &question()).await {
-                Ok(Reply::Invalid(reason)) => return Err(Error::Invalid(reason)),
-                Ok(Reply::Failed) => io::Error::other("the node cannot answer now"),
-                Err(error) => error,
-                Ok(reply) => return Ok(reply),
-            };
-            // Only the first one that notices moves on.
-            let next = (place + 1) % self.addresses.len();
-            let order = Ordering::Relaxed;
-            let _ = self.place.compare_exchange(place, next, order, order);
-            if Instant::now() + Self::PAUSE >= end {
-                return Err(self.give_up(place, &error));
-            }
-            sleep(Self::PAUSE).await;
-        }
-    }
-
-    /// Logs the last problem of a call that has taken too long.
-    fn give_up(&self, place: usize, error: &io::Error) -> Error {
-        warn!(address = self.addresses[place], %error, "no node has answered in time");
-        Error::TimedOut
-    }
-
-    async fn ask_node(&self, place: usize, question: &Question) -> io::Result<Reply> {
-        let idle = {
-            let mut idle = lock(&self.idle);
-            let found = idle.iter().position(|it| it.0 == place);
-            found.map(|it| idle.swap_remove(it).1)
-        };
-        let mut stream = match idle {
-            Some(stream) => stream,
-            None => self.open(place).await?,
-        };
-        let patience = match question {
-            Question::Watch { .. } => self.timeout.max(Self::PATIENCE * 15),
-            _ => Self::PATIENCE,
-        };
-        let reply = async {
-            write_frame(&mut stream, &encode(question), MAX_ANSWER).await?;
-            read_value(&mut stream, MAX_ANSWER).await
-        };
-        let reply = timeout(patience, reply).await??;
-        self.keep(place, stream);
-        Ok(reply)
-    }
-
-    async fn open(&self, place: usize) -> io::Result<BufReader<Stream>> {
-        let address = &self.addresses[place];
-        let (stream, answer) = connect(address, &encode(&Hello::Client), self.tls.as_ref()).await?;
-        let welcome = postcard::from_bytes::<Welcome>(&answer).map_err(io::Error::other)?;
-        match welcome {
-            Ok(_) => Ok(buffered(stream)),
-            Err(refusal) => Err(io::Error::other(refusal.to_string())),
-        }
-    }
-
-    fn keep(&self, place: usize, stream: BufReader<Stream>) {
-        lock(&self.idle).push((place, stream));
-    }
-}
-
-/// A write that waits for its answer, until this is dropped.
-struct Open<'a>(&'a Mutex<Session>, u64, u64);
-
-impl Drop for Open<'_> {
-    fn drop(&mut self) {
-        let mut session = lock(self.0);
-        if session.id == self.1 {
-            session.open.remove(&self.2);
         }
     }
 }
@@ -321,7 +184,7 @@ impl Drop for Open<'_> {
 /// The states of a cluster, as they change. [`Client::watch`] makes it.
 pub struct Watch<'a, M> {
     client: &'a Client<M>,
-    state: Option<State<M>>,
+    state: Option<Arc<State<M>>>,
 }
 
 impl<M: StateMachine + Send + Sync> Watch<'_, M> {
@@ -329,27 +192,29 @@ impl<M: StateMachine + Send + Sync> Watch<'_, M> {
     ///
     /// After an error you can call this again.
     pub async fn next(&mut self) -> Result<&M, Error> {
-        let known = self.state.as_ref().map_or(0, |it| it.0);
         loop {
-            let reply = self.client.ask(|| Question::Watch { known }).await?;
-            if matches!(reply, Reply::Known) {
+            let question = |run| match &self.state {
+                None => Question::Watch { known: 0 },
+                Some(it) if it.run == run => Question::Watch { known: it.index },
+                // Another node can lag, or have another past. A fresh state is right for both.
+                Some(_) => Question::Read { known: 0 },
+            };
+            let Some(state) = self.client.fetch(question).await? else {
                 continue;
+            };
+            let old = self.state.as_ref().map(|it| (it.index, it.checksum));
+            if old != Some((state.index, state.checksum)) {
+                return Ok(&self.state.insert(state).machine);
             }
-            let state = self.client.take(None, reply)?;
-            return Ok(&self.state.insert(state).1);
+            self.state = Some(state);
         }
     }
-}
-
-/// The values behind these locks are whole at every moment, even if a thread has panicked.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl<M> fmt::Debug for Client<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Client")
-            .field("addresses", &self.addresses)
+            .field("addresses", &self.nodes.given)
             .finish_non_exhaustive()
     }
 }

@@ -8,24 +8,27 @@ use std::time::Duration;
 use raftbare::NodeId;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Change;
-use tokio::io::BufReader;
+use tokio::io::{AsyncReadExt as _, BufReader};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tracing::info;
 
-use crate::founding::Joined;
-use crate::identity::{Card, Hello, Identity, Refusal, Welcome};
+use crate::Status;
+use crate::greeting::{Card, Details, Hello, Refusal, Welcome, decode};
+use crate::identity::Identity;
 use crate::input::{Call, Input, Then};
 use crate::internal::accept::{Clients, Place};
 use crate::internal::frames::{buffered, read_frame, read_value, write_value};
 use crate::internal::gather::Gather;
-use crate::internal::links::{Links, MAX_GREETING};
+use crate::internal::links::MAX_GREETING;
 use crate::internal::room::Room;
 use crate::internal::stream::{PATIENCE, Stream};
 use crate::internal::tls::Tls;
+use crate::joining::{Joined, until_gone};
+use crate::peers::Peers;
+use crate::protocol::Members;
 use crate::refusals::Refusals;
-use crate::{Error, Status};
 
 /// A connection without a frame for this time is closed. A node that is still there connects again.
 pub(crate) const IDLE: Duration = Duration::from_secs(60);
@@ -34,7 +37,7 @@ pub(crate) const IDLE: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub(crate) struct Connections<M> {
     pub(crate) identity: Arc<Identity>,
-    links: Links,
+    pub(crate) peers: Arc<Peers>,
     pub(crate) inbox: Sender<Input<M>>,
     pub(crate) status: watch::Receiver<Status>,
     /// For the frames of other nodes.
@@ -52,7 +55,7 @@ impl<M> Clone for Connections<M> {
     fn clone(&self) -> Self {
         Self {
             identity: self.identity.clone(),
-            links: self.links.clone(),
+            peers: self.peers.clone(),
             inbox: self.inbox.clone(),
             status: self.status.clone(),
             room: self.room.clone(),
@@ -68,8 +71,7 @@ impl<M> Clone for Connections<M> {
 
 impl<M: StateMachine + Send> Connections<M> {
     pub(crate) fn new(
-        identity: Arc<Identity>,
-        links: Links,
+        peers: Arc<Peers>,
         inbox: Sender<Input<M>>,
         status: watch::Receiver<Status>,
         max_frame: usize,
@@ -77,8 +79,8 @@ impl<M: StateMachine + Send> Connections<M> {
     ) -> Self {
         let calls = inbox.clone();
         Self {
-            identity,
-            links,
+            identity: peers.identity.clone(),
+            peers,
             // If the node has stopped, this drops the senders of the answers.
             calls: Gather::new(move |all| drop(calls.send(Input::Calls(all)))),
             inbox,
@@ -97,7 +99,7 @@ impl<M: StateMachine + Send> Connections<M> {
         stream.set_nodelay(true)?;
         let from = stream.peer_addr()?.ip();
         let greeted = self.greet(stream).await;
-        let (mut stream, hello) = greeted.inspect_err(|error| {
+        let (mut stream, (hello, details)) = greeted.inspect_err(|error| {
             if error.kind() == io::ErrorKind::InvalidData {
                 self.refusals.log(from, error);
             }
@@ -110,13 +112,17 @@ impl<M: StateMachine + Send> Connections<M> {
         };
         let welcome = match hello {
             Hello::Client if place.is_none() => Err(Refusal::Full(self.identity.id())),
-            _ => self.welcome(&hello),
+            _ => self.welcome(&hello, details.as_ref()),
         };
-        write_value(&mut stream, &welcome, MAX_GREETING).await?;
+        let (mut own, is_old) = (self.identity.details(), details.is_none());
+        if welcome.is_ok() {
+            own.nodes = self.members().nodes;
+        }
+        write_value(&mut stream, &(&welcome, own), MAX_GREETING).await?;
         match (welcome, hello) {
             (Ok(_), Hello::Node { card, .. }) => self.take_frames(stream, card).await,
-            (Ok(_), Hello::Join(card)) => self.add(stream, card).await,
-            (Ok(_), Hello::Client) => self.take_questions(stream).await,
+            (Ok(_), Hello::Join(card)) => self.add(stream, card, is_old).await,
+            (Ok(_), Hello::Client) => self.take_questions(stream, is_old).await,
             (Ok(_), Hello::Reserved) => Ok(()),
             (Err(refusal), _) => {
                 self.refusals.log(from, &refusal);
@@ -125,17 +131,22 @@ impl<M: StateMachine + Send> Connections<M> {
         }
     }
 
-    async fn greet(&self, stream: TcpStream) -> io::Result<(BufReader<Stream>, Hello)> {
+    async fn greet(
+        &self,
+        stream: TcpStream,
+    ) -> io::Result<(BufReader<Stream>, (Hello, Option<Details>))> {
         let stream = match &self.tls {
             Some(tls) => tls.accept(stream).await?,
             None => Box::new(stream),
         };
         let mut stream = buffered(stream);
-        let hello = timeout(PATIENCE, read_value(&mut stream, MAX_GREETING)).await??;
-        Ok((stream, hello))
+        let hello = timeout(PATIENCE, read_frame(&mut stream, MAX_GREETING)).await??;
+        Ok((stream, decode(&hello)?))
     }
 
-    fn welcome(&self, hello: &Hello) -> Welcome {
+    fn welcome(&self, hello: &Hello, details: Option<&Details>) -> Welcome {
+        self.identity
+            .check_service(details.map_or("", |it| &it.service))?;
         let own = self.identity.card();
         match hello {
             Hello::Node { to, .. } if *to != own.id => {
@@ -149,12 +160,19 @@ impl<M: StateMachine + Send> Connections<M> {
         Ok(own)
     }
 
+    fn members(&self) -> Members {
+        let mut ids: Vec<_> = self.identity.listed().into_keys().collect();
+        ids.extend(self.status.borrow().members.iter().map(|it| it.id));
+        Members {
+            cluster: self.identity.card().cluster,
+            nodes: self.peers.addresses(ids.into_iter()),
+        }
+    }
+
     /// Passes on the frames of another node.
     async fn take_frames(&self, mut stream: BufReader<Stream>, card: Card) -> io::Result<()> {
         // It knows best where it is.
-        if !card.address.is_empty() {
-            self.links.set_address(card.id, card.address.clone());
-        }
+        self.peers.confirm(card.id, card.address.clone());
         let mut version = self.identity.version();
         loop {
             let frame = timeout(IDLE, read_frame(&mut stream, self.max_frame)).await??;
@@ -176,26 +194,46 @@ impl<M: StateMachine + Send> Connections<M> {
     }
 
     /// Lets the cluster add a node, and sends it the result.
-    async fn add(&self, mut stream: BufReader<Stream>, card: Card) -> io::Result<()> {
+    async fn add(&self, mut stream: BufReader<Stream>, card: Card, is_old: bool) -> io::Result<()> {
         let Card {
             id, address, store, ..
         } = card;
         info!(id, address, "a node wants to join");
-        let change = Call::Change(Change::Add { id, address, store });
-        let joined: Joined = match self.call(change, |_| ()).await {
-            // The new node can ask another one.
-            Err(Error::Stopped(_)) => return Ok(()),
-            joined => joined.map_err(|error| error.to_string()),
+        let change = Change::Add { id, address, store };
+        let gone = async {
+            match is_old {
+                true => stream.read_u8().await.map(drop),
+                false => until_gone(&mut stream).await,
+            }
         };
+        let end = tokio::select! {
+            end = self.call(Call::Change(change.clone()), |_| ()) => end,
+            // Its next process can have another address, against which this request must not work.
+            gone = gone => {
+                let _ = self.inbox.send(Input::Withdraw(change));
+                return gone;
+            }
+        };
+        // If this node has stopped, the new one can ask another.
+        let Some(end) = end else { return Ok(()) };
+        let joined: Joined = end.map_err(|error| error.to_string());
         write_value(&mut stream, &joined, MAX_GREETING).await
     }
 
     /// Answers the questions of a client.
-    async fn take_questions(&self, mut stream: BufReader<Stream>) -> io::Result<()> {
+    async fn take_questions(&self, mut stream: BufReader<Stream>, is_old: bool) -> io::Result<()> {
+        let (mut sent, max) = (None, self.max_frame);
         loop {
-            let question = timeout(IDLE, read_value(&mut stream, self.max_frame)).await??;
+            let question = timeout(IDLE, read_value(&mut stream, max)).await??;
             let reply = self.answer(question).await;
-            write_value(&mut stream, &reply, self.max_frame).await?;
+            let version = self.identity.version();
+            if is_old {
+                write_value(&mut stream, &reply.for_old_client(), max).await?;
+            } else if sent.replace(version) == Some(version) {
+                write_value(&mut stream, &reply, max).await?;
+            } else {
+                write_value(&mut stream, &(reply, self.members()), max + MAX_GREETING).await?;
+            }
         }
     }
 }

@@ -11,6 +11,7 @@ use raftbare_service::engine;
 /// | `Invalid` | no | change the command |
 /// | `Busy` | no | try again later |
 /// | `TimedOut` | unknown: perhaps later, at most once | read the state before you send it again |
+/// | `Excluded` | unknown: perhaps later, at most once | follow the advice in the text: waiting does not help |
 /// | `Stopped` | unknown | end the process with [`Stop::exit_code`] |
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -23,14 +24,20 @@ pub enum Error {
     TimedOut,
     /// This node has stopped.
     Stopped(Stop),
+    /// No answer has arrived in time, because this node or client is kept out of the cluster, for this reason.
+    Excluded(String),
 }
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Invalid(reason) => f.write_str(reason),
+            Self::Invalid(reason) | Self::Excluded(reason) => f.write_str(reason),
             Self::Busy => engine::Error::Busy.fmt(f),
-            Self::TimedOut => engine::Error::TimedOut.fmt(f),
+            Self::TimedOut => write!(
+                f,
+                "{}. The log and `status().problems` of the nodes say what they wait for",
+                engine::Error::TimedOut
+            ),
             Self::Stopped(stop) => write!(f, "this node has stopped: {stop}"),
         }
     }

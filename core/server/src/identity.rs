@@ -5,103 +5,23 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::hash::{BuildHasher as _, RandomState};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use raftbare_service::engine::{Roster, Standing};
-use serde::{Deserialize, Serialize};
 
+use crate::greeting::{Card, Details, Hello, Refusal, Welcome, decode, encode};
 use crate::internal::links::Greeter;
-
-/// The card of a node, which it shows when it connects.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Card {
-    pub(crate) id: u64,
-    /// The address for other nodes. Empty if nobody needs it.
-    pub(crate) address: String,
-    pub(crate) store: u64,
-    /// The identity of its cluster, if it knows that.
-    cluster: Option<u64>,
-    /// The nodes with which it will make a cluster, if it has no data yet.
-    pub(crate) first_nodes: Option<BTreeMap<u64, String>>,
-}
-
-/// The first frame of a connection. [`Welcome`] is the answer.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum Hello {
-    /// A program that is no node.
-    Client,
-    /// The nodes of the key-value server begin with this number.
-    Reserved,
-    /// A node, which expects node `to` at the other end. Its frames follow.
-    Node { to: u64, card: Card },
-    /// A node that wants to become a member. The other end answers when it is one.
-    Join(Card),
-}
-
-pub(crate) type Welcome = Result<Card, Refusal>;
-
-/// Why a node or a client is refused.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Refusal {
-    OtherNode { expected: u64, found: u64 },
-    OtherCluster(u64),
-    OtherList(u64, u64),
-    NumberUsed(u64),
-    Removed(u64),
-    NoAddress(u64),
-    Full(u64),
-}
-
-impl Refusal {
-    /// Returns whether the refused node must stop, because it can never work in this cluster.
-    fn is_final(&self) -> bool {
-        matches!(self, Self::NumberUsed(_) | Self::Removed(_))
-    }
-}
-
-impl fmt::Display for Refusal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::OtherNode { expected, found } => write!(
-                f,
-                "this is node {found}, not node {expected}: correct the addresses"
-            ),
-            Self::OtherCluster(id) => write!(
-                f,
-                "node {id} belongs to another cluster: correct the addresses, or start it with an empty folder"
-            ),
-            Self::OtherList(a, b) => write!(
-                f,
-                "nodes {a} and {b} have different `first_nodes`: give all nodes the same list"
-            ),
-            Self::NumberUsed(id) => write!(
-                f,
-                "the cluster knows another node {id}. If node {id} has lost its data, it has forgotten its votes, too: \
-                 remove it, then start it with `join` and a number that was never used"
-            ),
-            Self::Removed(id) => write!(
-                f,
-                "node {id} was removed from the cluster. To add this machine again, start it with an empty folder, \
-                 `join` and a number that was never used"
-            ),
-            Self::NoAddress(id) => write!(
-                f,
-                "node {id} has no address, so no other node can join it: start it again with `first_nodes`"
-            ),
-            Self::Full(id) => write!(
-                f,
-                "node {id} has no room for more clients: close some, or let its process open more files (`ulimit -n`)"
-            ),
-        }
-    }
-}
+use crate::lock::lock;
 
 /// This node, and what it knows of the others.
 pub(crate) struct Identity {
     id: u64,
     address: String,
     store: u64,
+    service: &'static str,
+    run: u64,
     known: Mutex<Known>,
     /// Rises when the roster changes.
     version: AtomicU64,
@@ -112,6 +32,8 @@ pub(crate) struct Identity {
 #[derive(Debug)]
 struct Known {
     roster: Roster,
+    /// The cluster that this node has asked to join.
+    expected: Option<u64>,
     /// See [`Card::first_nodes`].
     first_nodes: Option<BTreeMap<u64, String>>,
 }
@@ -119,6 +41,7 @@ struct Known {
 impl Identity {
     pub(crate) fn new(
         card: (u64, String, u64),
+        service: &'static str,
         roster: Roster,
         first_nodes: Option<BTreeMap<u64, String>>,
         stop: impl Fn(Refusal) + Send + Sync + 'static,
@@ -128,7 +51,10 @@ impl Identity {
             id,
             address,
             store,
+            service,
+            run: RandomState::new().hash_one(()),
             known: Mutex::new(Known {
+                expected: None,
                 roster,
                 first_nodes,
             }),
@@ -147,9 +73,41 @@ impl Identity {
             id: self.id,
             address: self.address.clone(),
             store: self.store,
-            cluster: known.roster.cluster(),
+            cluster: known.roster.cluster().or(known.expected),
             first_nodes: known.first_nodes.clone(),
         }
+    }
+
+    pub(crate) fn details(&self) -> Details {
+        Details {
+            service: self.service.to_owned(),
+            run: self.run,
+            nodes: BTreeMap::new(),
+        }
+    }
+
+    /// Returns the addresses in the roster, without the nodes that were removed.
+    pub(crate) fn listed(&self) -> BTreeMap<u64, String> {
+        let known = self.known();
+        let present = known
+            .roster
+            .members()
+            .iter()
+            .filter(|it| it.standing != Standing::Removed);
+        present.map(|it| (it.id, it.address.clone())).collect()
+    }
+
+    pub(crate) fn is_removed(&self, id: u64) -> bool {
+        self.known()
+            .roster
+            .get(id)
+            .is_some_and(|it| it.standing == Standing::Removed)
+    }
+
+    /// Refuses other clusters from now on, although this node has no roster yet.
+    pub(crate) fn expect_cluster(&self, cluster: Option<u64>) {
+        let mut known = self.known();
+        known.expected = known.expected.or(cluster);
     }
 
     /// Takes note that this node belongs to a cluster now.
@@ -172,7 +130,7 @@ impl Identity {
     /// Returns an error if this node must not work with another one.
     pub(crate) fn check(&self, other: &Card) -> Result<(), Refusal> {
         let known = self.known();
-        let cluster = known.roster.cluster();
+        let cluster = known.roster.cluster().or(known.expected);
         if cluster.is_some() && other.cluster.is_some() && cluster != other.cluster {
             return Err(Refusal::OtherCluster(other.id));
         }
@@ -188,13 +146,29 @@ impl Identity {
         }
     }
 
+    /// Refuses another service. A program without a name fits all, so that a running cluster can get one.
+    pub(crate) fn check_service(&self, other: &str) -> Result<(), Refusal> {
+        match other == self.service || other.is_empty() || self.service.is_empty() {
+            true => Ok(()),
+            false => Err(Refusal::OtherService {
+                expected: other.chars().take(100).collect(),
+                found: self.service.to_owned(),
+            }),
+        }
+    }
+
+    /// Stops this node if a member refuses it for good.
+    pub(crate) fn obey(&self, welcome: &Welcome) {
+        if let Err(refusal) = welcome
+            && refusal.is_final()
+        {
+            (self.stop)(refusal.clone());
+        }
+    }
+
     /// Checks the answer of another node, and returns its card.
     pub(crate) fn check_welcome(&self, to: u64, welcome: Welcome) -> Result<Card, Refusal> {
-        let card = welcome.inspect_err(|refusal| {
-            if refusal.is_final() {
-                (self.stop)(refusal.clone());
-            }
-        })?;
+        let card = welcome?;
         if card.id != to {
             let found = card.id;
             let expected = to;
@@ -204,28 +178,22 @@ impl Identity {
     }
 
     fn known(&self) -> MutexGuard<'_, Known> {
-        // The values are whole at every moment, even if a thread has panicked.
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.known)
     }
 }
 
 impl Greeter for Identity {
     fn hello(&self, to: u64) -> Vec<u8> {
-        encode(&Hello::Node {
-            to,
-            card: self.card(),
-        })
+        let card = self.card();
+        encode(&(Hello::Node { to, card }, self.details()))
     }
 
     fn check(&self, to: u64, answer: &[u8]) -> Result<(), String> {
-        let welcome = postcard::from_bytes(answer).map_err(|error| error.to_string())?;
+        let (welcome, _) = decode::<_, ()>(answer).map_err(|error| error.to_string())?;
+        self.obey(&welcome);
         let card = self.check_welcome(to, welcome);
         card.map(drop).map_err(|refusal| refusal.to_string())
     }
-}
-
-pub(crate) fn encode(value: &impl Serialize) -> Vec<u8> {
-    postcard::to_allocvec(value).expect("a Vec has room")
 }
 
 impl fmt::Debug for Identity {

@@ -1,14 +1,14 @@
 //! [`Input`]: everything that comes to the thread of a node.
 
 use raftbare::NodeId;
-use raftbare_service::engine::{Change, ClientWrite, Replicated};
+use raftbare_service::engine::{Change, ClientWrite, Error, Replicated};
 use tokio::sync::oneshot;
 
-use crate::Error;
 use crate::backup::Backup;
-use crate::identity::Refusal;
+use crate::greeting::Refusal;
 use crate::internal::disk::Report;
 use crate::internal::room::Place;
+use crate::scout;
 
 /// Everything that a node waits for.
 pub(crate) enum Input<M> {
@@ -19,8 +19,10 @@ pub(crate) enum Input<M> {
     Calls(Vec<(Call, Then<M>)>),
     /// The end of a job for the disk.
     Done(Box<Report<Replicated<M>>>),
-    /// Create a cluster of these nodes, unless there is one.
-    CreateCluster(Vec<u64>),
+    /// The scout has greeted the other nodes.
+    Scouted(scout::Report),
+    /// The node that has asked for this change is gone.
+    Withdraw(Change),
     /// The cluster refuses this node for good.
     Refused(Refusal),
     BackUp(Backup),

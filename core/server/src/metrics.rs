@@ -24,6 +24,7 @@ pub(crate) fn metrics_of<M: StateMachine>(
     engine: &Engine<M, Payload>,
     requests: &Requests,
     times: &StoreTimes,
+    problems: usize,
 ) -> String {
     let replica = engine.replica();
     let (raft, snapshot) = (replica.node(), replica.snapshot());
@@ -47,7 +48,7 @@ pub(crate) fn metrics_of<M: StateMachine>(
     text.gauge("snapshot_bytes", "Length of the snapshot.", len);
 
     let help = "Number of problems that an operator should look at.";
-    text.gauge("problems", help, replica.problems().count());
+    text.gauge("problems", help, problems);
 
     let last = raft.log().last_position().index;
     let lag = |id| Some((id, last.get().saturating_sub(raft.match_index(id)?.get())));

@@ -14,14 +14,15 @@ use tokio::task::JoinSet;
 use tracing::info;
 
 use crate::connection::Connections;
-use crate::founding::wait_for_cluster;
 use crate::identity::Identity;
 use crate::input::Input;
 use crate::internal::accept::accept;
 use crate::internal::links::{LinkOptions, Links};
 use crate::internal::listen::{Settings, listen};
 use crate::internal::tls::Tls;
-use crate::{Status, Stop};
+use crate::peers::Peers;
+use crate::scout::Scout;
+use crate::{Status, Stop, problems};
 
 const SETTINGS: Settings = Settings {
     id: "the number of this node",
@@ -50,6 +51,7 @@ pub(crate) struct Addresses {
 #[derive(Debug)]
 pub(crate) struct Network {
     pub(crate) links: Links,
+    pub(crate) peers: Arc<Peers>,
     end: Option<oneshot::Sender<()>>,
     thread: Option<JoinHandle<()>>,
 }
@@ -78,12 +80,19 @@ impl Network {
             no_address: "the address is not known yet",
             tls: tls.clone(),
         };
-        let nodes = addresses.nodes.clone();
-        let links = Links::new(nodes, runtime.handle().clone(), options, identity.clone());
+        let links = Links::new(
+            BTreeMap::new(),
+            runtime.handle().clone(),
+            options,
+            identity.clone(),
+        );
+        let nodes = addresses.nodes.clone().into_iter().chain(identity.listed());
+        let peers = Arc::new(Peers::new(identity, links.clone(), tls.clone()));
+        nodes.for_each(|(id, address)| peers.suggest(id, address));
         let (end, ended) = oneshot::channel();
         let (opened, is_open) = channel();
         let thread = thread::Builder::new().name(format!("raft-net-{}", addresses.id));
-        let connections = Connections::new(identity, links.clone(), inbox, status, max_frame, tls);
+        let connections = Connections::new(peers.clone(), inbox, status, max_frame, tls);
         let run = move || {
             run(runtime, &addresses, &connections, ended, |result| {
                 let _ = opened.send(result);
@@ -92,6 +101,7 @@ impl Network {
         let thread = thread.spawn(run).map_err(cannot)?;
         let this = Self {
             links,
+            peers,
             end: Some(end),
             thread: Some(thread),
         };
@@ -133,13 +143,14 @@ fn run<M: StateMachine + Send>(
             };
             tasks.spawn(accept(listener, serve));
         }
-        let (identity, inbox) = (connections.identity.clone(), connections.inbox.clone());
-        let (nodes, tls) = (addresses.nodes.clone(), addresses.tls.clone());
-        tasks.spawn(async move {
-            if wait_for_cluster(&identity, &nodes, tls.as_ref()).await {
-                let _ = inbox.send(Input::CreateCluster(nodes.into_keys().collect()));
-            }
-        });
+        let (inbox, status) = (connections.inbox.clone(), connections.status.clone());
+        let scout = Scout::new(
+            connections.peers.clone(),
+            status.clone(),
+            addresses.nodes.clone(),
+        );
+        tasks.spawn(scout.run(move |report| drop(inbox.send(Input::Scouted(report)))));
+        tasks.spawn(problems::log(addresses.id, status));
         opened(Ok(()));
         let _ = ended.await;
     });

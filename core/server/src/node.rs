@@ -21,7 +21,7 @@ use crate::internal::frames::Frame;
 use crate::metrics::{Kind, Requests, metrics_of};
 use crate::network::Network;
 use crate::opening::failure;
-use crate::{Error, Status, Stop};
+use crate::{Problem, Status, Stop, problems};
 
 /// Most inputs in a round, so that a leader sends its heartbeats in time.
 const INPUTS_PER_ROUND: usize = 1_024;
@@ -48,6 +48,10 @@ pub(crate) struct Node<M> {
     pub(crate) leaving: Option<Leaving>,
     /// Backups that have not begun.
     pub(crate) backups: Vec<Backup>,
+    /// Whether this is one of the first nodes, and has started without data.
+    pub(crate) is_founder: bool,
+    /// The problems that the scout has found.
+    pub(crate) scouted: Vec<Problem>,
 }
 
 impl<M> fmt::Debug for Node<M> {
@@ -114,16 +118,22 @@ impl<M: StateMachine + Send> Node<M> {
                     thread::spawn(move || drop(old));
                 }
             }
-            Input::CreateCluster(nodes) => {
-                let voters: Vec<_> = nodes.into_iter().map(NodeId::new).collect();
-                if self.engine.found(&voters) {
-                    info!(?voters, "creates a cluster");
+            Input::Scouted(report) => {
+                if let Some(founders) = report.founders {
+                    let voters: Vec<_> = founders.into_iter().map(NodeId::new).collect();
+                    if self.engine.found(&voters) {
+                        info!(?voters, "creates a cluster");
+                    }
                 }
+                self.scouted = report.problems;
+                self.publish(true);
             }
+            Input::Withdraw(change) => self.engine.withdraw(&change),
             Input::Refused(refusal) => return Err(Stop::store(refusal.to_string())),
             Input::BackUp(backup) => self.backups.push(backup),
             Input::Measure(sender) => {
-                let metrics = metrics_of(&self.engine, &self.requests, self.disk.times());
+                let problems = self.status.borrow().problems.len();
+                let metrics = metrics_of(&self.engine, &self.requests, self.disk.times(), problems);
                 let _ = sender.send(metrics);
             }
             Input::ShutDown => {
@@ -151,7 +161,7 @@ impl<M: StateMachine + Send> Node<M> {
             Ok(id) => drop(self.waiting.insert(id, (kind, then))),
             Err(error) => {
                 self.requests.note(kind, false);
-                self.last_steps.extend(then(Err(error.into())));
+                self.last_steps.extend(then(Err(error)));
             }
         }
     }
@@ -182,10 +192,12 @@ impl<M: StateMachine + Send> Node<M> {
                 None => self.backups.push(backup),
             }
         }
+        // Before the answers, so that a caller finds their effects in the status.
+        self.publish(false);
         for (id, answer) in answers {
             if let Some((kind, then)) = self.waiting.remove(&id) {
                 self.requests.note(kind, answer.is_ok());
-                let last_step = then(answer.map(|it| self.end(it)).map_err(Error::from));
+                let last_step = then(answer.map(|it| self.end(it)));
                 self.last_steps.extend(last_step);
             }
         }
@@ -194,7 +206,6 @@ impl<M: StateMachine + Send> Node<M> {
             let run = async { last_steps.into_iter().for_each(|step| step()) };
             self.network.links.runtime().spawn(run);
         }
-        self.publish();
         Ok(())
     }
 
@@ -206,13 +217,19 @@ impl<M: StateMachine + Send> Node<M> {
         }
     }
 
-    fn publish(&mut self) {
+    pub(crate) fn publish(&mut self, is_scouted: bool) {
         let (engine, links) = (&self.engine, &self.network.links);
-        let has_new_roster = self.directory.update(engine, links);
+        let has_new_addresses = self.directory.update(engine, &self.network.peers) || is_scouted;
+        let problems = problems::of(engine.replica(), self.is_founder, &self.scouted);
         self.status.send_if_modified(|status| {
             let before = (status.role, status.term);
-            let is_changed =
-                status.update(engine.replica(), engine.applied(), links, has_new_roster);
+            let is_changed = status.update(
+                engine.replica(),
+                engine.applied(),
+                links,
+                has_new_addresses,
+                problems,
+            );
             let (role, term) = (status.role, status.term);
             if before != (role, term) && (role == Role::Leader || before.0 == Role::Leader) {
                 info!(%role, term, "the role of this node has changed");

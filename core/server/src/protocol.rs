@@ -1,8 +1,13 @@
 //! The questions of clients, and the answers. Both are frames, and take turns.
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use raftbare_service::engine;
 use serde::{Deserialize, Serialize};
 
-use crate::Error;
+/// How long a client waits for a new state before it must ask again.
+pub(crate) const WATCH: Duration = Duration::from_secs(20);
 
 /// A question of a client.
 #[derive(Debug, Serialize, Deserialize)]
@@ -35,13 +40,35 @@ pub(crate) enum Reply {
     Invalid(String),
     /// This node cannot answer now. Another one may.
     Failed,
+    /// The session has expired, or is newer than the state with which the cluster was restored or recovered.
+    UnknownSession,
+    /// This node is kept out of its cluster, for this reason. Another one may answer.
+    Excluded(String),
 }
 
-impl From<Error> for Reply {
-    fn from(error: Error) -> Self {
-        match error {
-            Error::Invalid(reason) => Self::Invalid(reason),
-            Error::Busy | Error::TimedOut | Error::Stopped(_) => Self::Failed,
+impl Reply {
+    /// Returns the reply as clients before version 0.1.4 can read it.
+    pub(crate) fn for_old_client(self) -> Self {
+        match self {
+            Self::UnknownSession | Self::Excluded(_) => Self::Failed,
+            reply => reply,
         }
     }
+}
+
+impl From<engine::Error> for Reply {
+    fn from(error: engine::Error) -> Self {
+        match error {
+            engine::Error::Busy | engine::Error::TimedOut => Self::Failed,
+            engine::Error::UnknownSession => Self::UnknownSession,
+            error => Self::Invalid(error.to_string()),
+        }
+    }
+}
+
+/// The members of a cluster. When they have changed, they follow the next reply in its frame.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Members {
+    pub(crate) cluster: Option<u64>,
+    pub(crate) nodes: BTreeMap<u64, String>,
 }

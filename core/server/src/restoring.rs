@@ -7,18 +7,19 @@ use raftbare::replica::{Replica, Snapshot, Stored};
 use raftbare::{LogPosition, NodeId};
 use raftbare_service::engine::{Member, Standing};
 
-use crate::Stop;
 use crate::backup::read;
 use crate::internal::disk::Payload;
 use crate::internal::folder;
 use crate::internal::store::{LogStore, Store as _, StoreError};
 use crate::opening::{STORE, owner};
 use crate::recovery::{lead_alone, options};
+use crate::{Stop, naming};
 
 /// Makes the store of node `id` from a [backup](crate::Service::backup), as the only node of a new cluster.
 ///
 /// The folder must not have a store yet. Then start the node, and add others with [`Builder::join`](crate::Builder::join).
-/// The nodes of the old cluster are refused, whatever their numbers.
+/// The nodes of the old cluster are refused, whatever their numbers. A node with another
+/// [`SERVICE_NAME`](crate::StateMachine::SERVICE_NAME) than that in the backup does not start.
 ///
 /// ```no_run
 /// # use raftbare_server::{Context, Service, StateMachine, Stop, restore};
@@ -45,7 +46,7 @@ pub fn restore(file: impl AsRef<Path>, id: u64, folder: impl AsRef<Path>) -> Res
         Stop::store(format!("cannot restore the backup {file}: {reason}"))
     };
     let bytes = fs::read(file).map_err(|error| cannot(&error))?;
-    let (position, state) = read(&bytes).map_err(|reason| cannot(&reason))?;
+    let (position, state, service) = read(&bytes).map_err(|reason| cannot(&reason))?;
     let path = folder.join(STORE);
     if fs::symlink_metadata(&path).is_ok() {
         let path = path.display();
@@ -53,7 +54,10 @@ pub fn restore(file: impl AsRef<Path>, id: u64, folder: impl AsRef<Path>) -> Res
         return Err(cannot(&reason));
     }
     folder::make(folder).map_err(|error| cannot(&error))?;
-    let made = LogStore::make(&path, owner(id), |store| fill(store, id, position, state));
+    let made = LogStore::make(&path, owner(id), |store| {
+        naming::write(&LogStore::unfinished(&path), service)?;
+        fill(store, id, position, state)
+    });
     made.map_err(|error| cannot(&error))
 }
 

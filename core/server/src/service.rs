@@ -8,15 +8,17 @@ use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Change, encode_command, read_answer};
+use raftbare_service::engine::{self, Change, encode_command, read_answer};
 use tokio::sync::{oneshot, watch};
 use tokio::time::timeout;
 use tracing::error;
 
 use crate::backup::Backup;
+use crate::greeting::Refusal;
 use crate::input::{Call, End, Input};
 use crate::internal::room::Room;
 use crate::metrics::metrics_of_none;
+use crate::problems::exclusion;
 use crate::{Error, Status, Stop};
 
 /// A node of a replicated state machine.
@@ -47,7 +49,7 @@ pub struct Service<M: StateMachine + Send> {
     pub(crate) inbox: Sender<Input<M>>,
     room: Room,
     timeout: Duration,
-    status: watch::Receiver<Status>,
+    pub(crate) status: watch::Receiver<Status>,
     stop: watch::Receiver<Option<Stop>>,
 }
 
@@ -125,7 +127,13 @@ impl<M: StateMachine + Send> Service<M> {
         if self.status().members.iter().all(|it| it.id != id) {
             return Err(Error::Invalid(format!("the cluster has no node {id}")));
         }
-        self.call(Call::Change(Change::Remove(id)), 0, |_| ()).await
+        match self.call(Call::Change(Change::Remove(id)), 0, |_| ()).await {
+            // This node has removed itself.
+            Err(Error::Stopped(stop)) if stop == Stop::store(Refusal::Removed(id).to_string()) => {
+                Ok(())
+            }
+            result => result,
+        }
     }
 
     /// Returns the role of this node, its leader, and the members of the cluster.
@@ -179,7 +187,11 @@ impl<M: StateMachine + Send> Service<M> {
         let file = file.into();
         self.read(|_| ()).await.map_err(io::Error::other)?;
         let (sender, end) = oneshot::channel();
-        let _ = self.inbox.send(Input::BackUp(Backup { file, sender }));
+        let _ = self.inbox.send(Input::BackUp(Backup {
+            file,
+            service: M::SERVICE_NAME,
+            sender,
+        }));
         match end.await {
             Ok(result) => result,
             Err(_) => Err(io::Error::other(Error::Stopped(self.stopped().await))),
@@ -210,6 +222,11 @@ impl<M: StateMachine + Send> Service<M> {
         metrics.await.unwrap_or_else(|_| metrics_of_none())
     }
 
+    fn timed_out(&self) -> Error {
+        let problem = exclusion(&self.status.borrow());
+        problem.map_or(Error::TimedOut, |it| Error::Excluded(it.to_string()))
+    }
+
     /// Makes a call, and lets the node run `then` with its result.
     async fn call<T: Send + 'static>(
         &self,
@@ -221,7 +238,7 @@ impl<M: StateMachine + Send> Service<M> {
         let mut is_sent = false;
         let answer = async {
             let place = self.room.take(len).await;
-            let then = move |result: Result<End<'_, M>, Error>| {
+            let then = move |result: Result<End<'_, M>, engine::Error>| {
                 // A panic belongs to the task of the caller, and not to the node.
                 let run = |end| catch_unwind(AssertUnwindSafe(|| then(end)));
                 let _ = sender.send(result.map(run));
@@ -235,9 +252,10 @@ impl<M: StateMachine + Send> Service<M> {
         };
         let answer = timeout(self.timeout, answer).await;
         match answer {
+            Ok(Ok(Err(engine::Error::TimedOut))) => Err(self.timed_out()),
             Ok(Ok(result)) => result?.map_err(|panic| resume_unwind(panic)),
             Ok(Err(_)) => Err(Error::Stopped(self.stopped().await)),
-            Err(_) if is_sent => Err(Error::TimedOut),
+            Err(_) if is_sent => Err(self.timed_out()),
             Err(_) => Err(Error::Busy),
         }
     }

@@ -1,19 +1,14 @@
 //! Answers the questions of clients.
 
-use std::time::Duration;
-
-use raftbare_service::engine::ClientWrite;
+use raftbare_service::engine::{ClientWrite, Error};
 use raftbare_service::{RawMachine as _, StateMachine};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use crate::connection::Connections;
 use crate::input::{Call, End, LastStep};
-use crate::protocol::{Question, Reply};
-use crate::{Error, Stop};
-
-/// How long a client waits for a new state before it must ask again.
-const WATCH: Duration = Duration::from_secs(20);
+use crate::problems::exclusion;
+use crate::protocol::{Question, Reply, WATCH};
 
 /// Writes a state. After an error, it says why this is impossible.
 type Encode<M> = fn(&M, &mut Vec<u8>) -> Result<(), String>;
@@ -27,6 +22,9 @@ impl<M: StateMachine + Send> Connections<M> {
 
     /// Answers a question, with the state in another form.
     pub(crate) async fn answer_as(&self, question: Question, encode: Encode<M>) -> Reply {
+        if let Some(problem) = exclusion(&self.status.borrow()) {
+            return Reply::Excluded(problem.to_string());
+        }
         match question {
             Question::Write {
                 session,
@@ -40,26 +38,33 @@ impl<M: StateMachine + Send> Connections<M> {
                     open_from,
                     command,
                 };
-                let answer = self.call(Call::ClientWrite(write), |end| end.answer);
-                answer.await.map_or_else(Reply::from, Reply::Written)
+                self.reply(Call::ClientWrite(write), |end| Reply::Written(end.answer))
+                    .await
             }
             Question::Read { known } => self.state(Call::Read, known, encode).await,
-            Question::Watch { known } => {
-                let mut status = self.status.clone();
-                let is_new = async { status.wait_for(|it| it.applied > known).await.is_ok() };
-                match timeout(WATCH, is_new).await {
-                    Ok(true) => self.state(Call::Peek, known, encode).await,
-                    Ok(false) => Reply::Failed,
-                    Err(_) => Reply::Known,
-                }
-            }
+            Question::Watch { known } => self.next_state(known, encode).await,
+        }
+    }
+
+    async fn next_state(&self, known: u64, encode: Encode<M>) -> Reply {
+        let mut status = self.status.clone();
+        // Either this node lags, or the client has a state from before a restore. A fresh read is right for both.
+        if status.borrow().applied < known {
+            return self.state(Call::Read, known, encode).await;
+        }
+        let is_new = async { status.wait_for(|it| it.applied > known).await.is_ok() };
+        match timeout(WATCH, is_new).await {
+            Ok(true) => self.state(Call::Peek, known, encode).await,
+            // Without a leader, this node would not hear of changes.
+            Err(_) if self.status.borrow().leader.is_some() => Reply::Known,
+            _ => Reply::Failed,
         }
     }
 
     async fn state(&self, call: Call, known: u64, encode: Encode<M>) -> Reply {
         let max = self.max_frame;
         let read = move |end: End<'_, M>| {
-            if end.applied <= known {
+            if end.applied == known {
                 return Reply::Known;
             }
             let (index, mut bytes) = (end.applied, Vec::new());
@@ -72,15 +77,24 @@ impl<M: StateMachine + Send> Connections<M> {
                 Err(error) => Reply::Invalid(error),
             }
         };
-        self.call(call, read).await.unwrap_or_else(Reply::from)
+        self.reply(call, read).await
     }
 
-    /// Makes a call of this node, and returns what `then` makes of its end.
+    async fn reply(
+        &self,
+        call: Call,
+        then: impl FnOnce(End<'_, M>) -> Reply + Send + 'static,
+    ) -> Reply {
+        let end = self.call(call, then).await;
+        end.map_or(Reply::Failed, |it| it.unwrap_or_else(Reply::from))
+    }
+
+    /// Makes a call of this node, and returns what `then` makes of its end. `None`: the node has stopped.
     pub(crate) async fn call<T: Send + 'static>(
         &self,
         call: Call,
         then: impl FnOnce(End<'_, M>) -> T + Send + 'static,
-    ) -> Result<T, Error> {
+    ) -> Option<Result<T, Error>> {
         let place = self.questions.take(0).await;
         let (sender, answer) = oneshot::channel();
         let then = move |end: Result<End<'_, M>, Error>| {
@@ -93,7 +107,6 @@ impl<M: StateMachine + Send> Connections<M> {
             Some(Box::new(last_step) as LastStep)
         };
         self.calls.push((call, Box::new(then)));
-        let stopped = |_| Error::Stopped(Stop::failed("the node has stopped"));
-        answer.await.map_err(stopped)?
+        answer.await.ok()
     }
 }

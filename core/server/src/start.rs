@@ -4,6 +4,7 @@ use std::any::Any;
 use std::collections::HashMap;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
@@ -12,16 +13,16 @@ use std::time::{Duration, Instant};
 use raftbare::NodeId;
 use raftbare::replica::Snapshot;
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{About, Engine, Options, Replicated, Standing, roster_in_log};
+use raftbare_service::engine::{About, Engine, Options, Replicated, roster_in_log};
 use tokio::sync::{oneshot, watch};
 use tracing::info;
 
 use crate::directory::Directory;
-use crate::founding::join;
 use crate::identity::Identity;
 use crate::input::Input;
 use crate::internal::disk::Disk;
 use crate::internal::store::Store as _;
+use crate::joining::{self, join};
 use crate::metrics::Requests;
 use crate::network::{Addresses, Network};
 use crate::node::Node;
@@ -34,39 +35,50 @@ pub(crate) struct Plan {
     pub(crate) timeout: Duration,
     pub(crate) options: Options,
     pub(crate) open: Open,
+    /// The folder of the store.
+    pub(crate) folder: PathBuf,
 }
 
 /// Starts a node on threads of its own.
 pub(crate) async fn start<M: StateMachine + Send>(plan: Plan) -> Result<Service<M>, Stop> {
     let (started, service) = oneshot::channel();
     let (member, patience) = (plan.addresses.join.clone(), plan.timeout);
-    let tls = plan.addresses.tls.clone();
+    let folder = plan.folder.clone();
     let thread = thread::Builder::new().name(format!("raft-{}", plan.addresses.id));
     let run = move || {
         let (inbox, inputs) = channel();
         let (status, status_receiver) = watch::channel(Status::new());
         let (stop, stop_receiver) = watch::channel(None);
         let timeout = plan.timeout;
-        let node = match begin::<M>(plan, inbox.clone(), inputs, status) {
+        let mut node = match begin::<M>(plan, inbox.clone(), inputs, status) {
             Ok(node) => node,
             Err(error) => return drop(started.send(Err(error))),
         };
         let service = Service::new(inbox, timeout, status_receiver, stop_receiver);
-        let identity = node.directory.identity.clone();
-        let is_new = node.engine.replica().node().config().voters.is_empty();
+        node.publish(false);
         // If nobody waits for the service, this drops it, and the node ends.
-        drop(started.send(Ok((service, identity, is_new))));
+        drop(started.send(Ok((service, node.network.peers.clone()))));
         stop.send_replace(Some(run_to_its_end(node)));
     };
     thread.spawn(run).map_err(|error| cannot_start(&error))?;
     let started = service.await;
     let started =
         started.unwrap_or_else(|_| Err(Stop::failed("the start has panicked: this is a bug")));
-    let (service, identity, is_new) = started?;
-    if let Some(member) = member.filter(|_| is_new) {
-        join(&identity, &member, tls.as_ref(), patience).await?;
+    let (service, peers) = started?;
+    // A node can have the whole log and no vote, if its last process ended while it joined.
+    let Some(member) = member.filter(|_| !service.status().has_vote) else {
+        return Ok(service);
+    };
+    let joined = tokio::select! {
+        joined = join(&peers, &service.status, &folder, &member, patience) => joined,
+        stop = service.stopped() => Err(stop),
+    };
+    if joined.is_err() {
+        // The caller may try again at once, with the same folder and port.
+        let _ = service.inbox.send(Input::End);
+        service.stopped().await;
     }
-    Ok(service)
+    joined.map(|()| service)
 }
 
 fn begin<M: StateMachine + Send>(
@@ -79,6 +91,7 @@ fn begin<M: StateMachine + Send>(
         mut addresses,
         mut options,
         open,
+        folder,
         ..
     } = plan;
     let (id, nodes) = (addresses.id, addresses.nodes.clone());
@@ -88,13 +101,7 @@ fn begin<M: StateMachine + Send>(
         Stop::store(text)
     };
     let identity = store.identity();
-    let address = addresses.own.clone();
     options.driver.replays = true;
-    options.about = Some(About {
-        address,
-        store: identity,
-    })
-    .filter(|it| !it.address.is_empty());
     let engine = Engine::restart(NodeId::new(id), M::default(), options, stored, 0);
     let mut engine = engine.map_err(|error| damaged(&error))?;
 
@@ -105,29 +112,45 @@ fn begin<M: StateMachine + Send>(
         engine.replica(),
         &snapshot.map_err(|error| damaged(&error))?,
     );
+    let has_peers = engine.replica().node().peers().next().is_some();
+    if addresses.own.is_empty() && has_peers {
+        addresses.own = roster
+            .get(id)
+            .map(|it| it.address.clone())
+            .unwrap_or_default();
+        if addresses.own.is_empty() && addresses.listen.is_none() {
+            return Err(Stop::usage(format!(
+                "the other nodes cannot reach node {id}: start it with `address`"
+            )));
+        }
+    }
+    if !addresses.own.is_empty() {
+        engine.set_about(About {
+            address: addresses.own.clone(),
+            store: identity,
+        });
+    }
     let node = engine.replica().node();
-    let is_new = node.config().unique_nodes().next().is_none();
+    let is_new = node.config().unique_nodes().next().is_none() && !joining::has_begun(&folder);
     let last = node.log().last_position().index.get();
     if is_new && nodes.is_empty() && addresses.join.is_none() {
         engine.found(&[NodeId::new(id)]);
         info!("creates a cluster of this node alone");
     }
     let first_nodes = (is_new && !nodes.is_empty()).then_some(nodes);
-    let listed = roster.members().iter();
-    let present = listed.filter(|it| it.standing != Standing::Removed);
-    let present = present.map(|it| (it.id, it.address.clone()));
-    addresses.nodes.extend(present);
+    let is_founder = first_nodes.is_some();
     let card = (id, addresses.own.clone(), identity);
     let refused = inbox.clone();
     let refuse = move |refusal| drop(refused.send(Input::Refused(refusal)));
-    let identity = Arc::new(Identity::new(card, roster.clone(), first_nodes, refuse));
+    let identity = Arc::new(Identity::new(
+        card,
+        M::SERVICE_NAME,
+        roster.clone(),
+        first_nodes,
+        refuse,
+    ));
 
-    let network = Network::start(
-        addresses,
-        identity.clone(),
-        inbox.clone(),
-        status.subscribe(),
-    )?;
+    let network = Network::start(addresses, identity, inbox.clone(), status.subscribe())?;
     let report = move |done| drop(inbox.send(Input::Done(Box::new(done))));
     let disk = Disk::start::<Replicated<M>>(id, Box::new(store), network.links.clone(), report);
     Ok(Node {
@@ -136,13 +159,15 @@ fn begin<M: StateMachine + Send>(
         inbox: inputs,
         disk: disk.map_err(|error| cannot_start(&error))?,
         network,
-        directory: Directory::new(roster, last, identity),
+        directory: Directory::new(roster, last),
         status,
         waiting: HashMap::new(),
         last_steps: Vec::new(),
         requests: Requests::default(),
         leaving: None,
         backups: Vec::new(),
+        is_founder,
+        scouted: Vec::new(),
     })
 }
 

@@ -19,10 +19,12 @@ pub struct Status {
     pub applied: u64,
     /// The nodes of the cluster. Empty if this node has not heard of the cluster yet.
     pub members: Vec<Member>,
-    /// Problems that an operator should look at. Those with other members are only known to the leader.
+    /// Problems that an operator should look at. The leader knows most about other members.
     ///
     /// The text of each problem says what to do. [`Problem::NoLeader`] is normal for a moment, during an election.
     pub problems: Vec<Problem>,
+    /// Whether this node is a voter, and no longer on its way to become one.
+    pub(crate) has_vote: bool,
 }
 
 /// A node of a cluster.
@@ -46,6 +48,7 @@ impl Status {
             applied: 0,
             members: Vec::new(),
             problems: vec![Problem::NoLeader],
+            has_vote: false,
         }
     }
 
@@ -55,7 +58,8 @@ impl Status {
         replica: &Replica<P>,
         applied: u64,
         links: &Links,
-        has_new_roster: bool,
+        has_new_addresses: bool,
+        problems: Vec<Problem>,
     ) -> bool {
         let node = replica.node();
         let new = (
@@ -73,7 +77,7 @@ impl Status {
         };
         let ids = || node.config().unique_nodes();
         let members = || self.members.iter().map(|it| (it.id, it.lag));
-        let is_same = !has_new_roster && ids().map(|id| (id.get(), lag(id))).eq(members());
+        let is_same = !has_new_addresses && ids().map(|id| (id.get(), lag(id))).eq(members());
         if !is_same {
             let member = |id: NodeId| Member {
                 id: id.get(),
@@ -82,10 +86,9 @@ impl Status {
             };
             self.members = ids().map(member).collect();
         }
-        let has_same_problems = replica.problems().eq(self.problems.iter().copied());
-        if !has_same_problems {
-            self.problems = replica.problems().collect();
-        }
+        self.has_vote = node.config().voters.contains(&node.id());
+        let has_same_problems = problems == self.problems;
+        self.problems = problems;
         old != new || !is_same || !has_same_problems
     }
 

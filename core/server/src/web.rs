@@ -28,6 +28,8 @@ use whole_frames::WholeFrames;
 
 /// Most questions of a client that are being answered. Others wait.
 const QUESTIONS: usize = 64;
+/// Most bytes of an answer in one message, if the client takes parts.
+const PART: usize = 16 << 10;
 
 /// The address of a node for browsers, and the websites that may connect.
 #[derive(Debug, Clone)]
@@ -38,9 +40,12 @@ pub(crate) struct Web {
 
 /// A question, and the number that its answer gets.
 #[derive(Debug, Deserialize)]
-struct Numbered<C> {
+struct Numbered<A> {
     id: u64,
-    ask: Ask<C>,
+    ask: A,
+    /// Whether a long answer can come in [`parts`].
+    #[serde(default)]
+    parts: bool,
 }
 
 /// See [`Question`].
@@ -97,14 +102,15 @@ impl<M: StateMachine + Send> Connections<M> {
         let stream = tokio::io::join(WholeFrames::new(reader, self.max_frame), writer);
         let mut socket = WebSocketStream::from_raw_socket(stream, Role::Server, Some(config)).await;
         // They end with the connection.
-        let mut answers = JoinSet::new();
+        let mut answers = JoinSet::<Vec<String>>::new();
         loop {
             let is_free = answers.len() < QUESTIONS;
             tokio::select! {
                 Some(answer) = answers.join_next() => {
-                    let answer: String = answer.map_err(io::Error::other)?;
-                    let sent = timeout(IDLE, socket.send(Message::text(answer))).await?;
-                    sent.map_err(io::Error::other)?;
+                    for part in answer.map_err(io::Error::other)? {
+                        let sent = timeout(IDLE, socket.send(Message::text(part))).await?;
+                        sent.map_err(io::Error::other)?;
+                    }
                 }
                 message = timeout(IDLE, socket.next()), if is_free => match message? {
                     Some(Ok(Message::Text(text))) => {
@@ -120,14 +126,35 @@ impl<M: StateMachine + Send> Connections<M> {
         }
     }
 
-    async fn answer_json(&self, text: &str) -> String {
-        let (id, reply) = match read::<M>(text) {
-            Ok((id, question)) => (id, self.answer_as(question, encode).await),
-            Err((id, reason)) => (id, Reply::Invalid(reason)),
+    /// Returns the messages that answer a question.
+    async fn answer_json(&self, text: &str) -> Vec<String> {
+        let (id, in_parts, reply) = match read::<M>(text) {
+            Ok(it) => (it.id, it.parts, self.answer_as(it.ask, encode).await),
+            Err((id, reason)) => (id, false, Reply::Invalid(reason)),
         };
         let (kind, value) = to_json::<M>(reply);
-        format!(r#"{{"id":{id},"reply":{{"{kind}":{value}}}}}"#)
+        let answer = format!(r#"{{"id":{id},"reply":{{"{kind}":{value}}}}}"#);
+        match in_parts {
+            true => parts(&answer),
+            false => vec![answer],
+        }
     }
+}
+
+/// Cuts a long answer into messages that begin with `+`, and a last one that begins with `=`.
+///
+/// A page sees only whole messages. Without parts, it cannot tell a slow link from a silent node.
+fn parts(mut rest: &str) -> Vec<String> {
+    let mut parts = Vec::new();
+    while rest.len() > PART {
+        let split = (0..=PART).rev().find_map(|at| rest.split_at_checked(at));
+        let (part, after) = split.expect("0 is a boundary");
+        parts.push(format!("+{part}"));
+        rest = after;
+    }
+    let mark = if parts.is_empty() { "" } else { "=" };
+    parts.push(format!("{mark}{rest}"));
+    parts
 }
 
 fn encode<M: StateMachine>(state: &M, bytes: &mut Vec<u8>) -> Result<(), String> {
@@ -156,14 +183,14 @@ fn to_json<M: StateMachine>(reply: Reply) -> (&'static str, String) {
             ("state", format!(r#"{{"index":{index},"value":{state}}}"#))
         }
         Reply::Invalid(reason) => ("invalid", text(&reason)),
-        Reply::Failed => ("failed", "null".to_owned()),
+        Reply::Failed | Reply::UnknownSession | Reply::Excluded(_) => ("failed", "null".to_owned()),
     }
 }
 
 /// Reads a question and its number. The command gets the form that it has in the log.
-fn read<M: StateMachine>(text: &str) -> Result<(u64, Question), (u64, String)> {
-    let read = serde_json::from_str::<Numbered<M::Command>>(text);
-    let Numbered { id, ask } = read.map_err(|error| {
+fn read<M: StateMachine>(text: &str) -> Result<Numbered<Question>, (u64, String)> {
+    let read = serde_json::from_str::<Numbered<Ask<M::Command>>>(text);
+    let Numbered { id, ask, parts } = read.map_err(|error| {
         // The client must learn which question was wrong.
         let number = serde_json::from_str::<Number>(text);
         let id = number.map_or(0, |it| it.id);
@@ -172,7 +199,7 @@ fn read<M: StateMachine>(text: &str) -> Result<(u64, Question), (u64, String)> {
             format!("this cluster does not know such a command: {error}"),
         )
     })?;
-    let question = match ask {
+    let ask = match ask {
         Ask::Read { known } => Question::Read { known },
         Ask::Watch { known } => Question::Watch { known },
         Ask::Write {
@@ -187,7 +214,7 @@ fn read<M: StateMachine>(text: &str) -> Result<(u64, Question), (u64, String)> {
             command: encode_command::<M>(&command).map_err(|it| (id, it.to_string()))?,
         },
     };
-    Ok((id, question))
+    Ok(Numbered { id, ask, parts })
 }
 
 #[derive(Debug, Deserialize)]

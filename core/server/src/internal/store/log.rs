@@ -5,13 +5,14 @@
 //! | `log-*` | the log: one [record](super::record) for each batch, with its [rows](super::rows) |
 //! | `snapshot-INDEX-CHECKSUM` | the snapshot up to this index |
 //! | `own.new`, `received.new` | the next snapshot, as far as it was written or has arrived |
+//! | `service`, `joined` | notes of a service: its name, and that this node has begun to join a cluster |
 //! | `lock` | nothing: it keeps a second process out |
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::hash::{BuildHasher, RandomState};
 use std::io::ErrorKind;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use raftbare::replica::{Batch, STATE_KEY, Snapshot, Stored};
 use tracing::info;
@@ -90,9 +91,7 @@ impl LogStore {
         fill: impl FnOnce(&mut Self) -> Result<(), StoreError>,
     ) -> Result<(), StoreError> {
         info!(path = %path.display(), "makes a store");
-        let mut new = path.as_os_str().to_owned();
-        new.push(".new");
-        let new = Path::new(&new);
+        let new = &Self::unfinished(path);
         folder::make_private(new)?;
         // The lock comes first: another process can be making this store, too.
         let files = DiskFolder::open(new, true)?;
@@ -106,6 +105,13 @@ impl LogStore {
         drop(store);
         fs::rename(new, path)?;
         Ok(folder::sync(path.parent().unwrap_or(Path::new("")))?)
+    }
+
+    /// Returns the folder in which [`make`](Self::make) fills a store.
+    pub fn unfinished(path: &Path) -> PathBuf {
+        let mut new = path.as_os_str().to_owned();
+        new.push(".new");
+        new.into()
     }
 
     /// Makes a store in an empty folder.

@@ -1,0 +1,36 @@
+//! The file `service` in a store, with the [name](crate::StateMachine::SERVICE_NAME) of the service that owns the data.
+//!
+//! The store of a service without a name has no such file.
+
+use std::fs;
+use std::io::{self, ErrorKind};
+use std::path::Path;
+
+use crate::Stop;
+use crate::internal::replace::replace;
+
+const FILE: &str = "service";
+
+/// Refuses the store of another service. A store without a name gets this one.
+pub(crate) fn claim(store: &Path, name: &str) -> Result<(), Stop> {
+    let path = store.join(FILE);
+    let cannot = |error| Stop::store(format!("cannot use the file {}: {error}", path.display()));
+    match fs::read_to_string(&path) {
+        Ok(found) if found == name => Ok(()),
+        Ok(found) => Err(Stop::store(format!(
+            "the store {} has the data of the service {found:?}, but the `SERVICE_NAME` of this program is {name:?}: \
+             choose the folder or the backup of this service. If the name in the store is wrong, delete its file `{FILE}`",
+            store.display()
+        ))),
+        Err(error) if error.kind() == ErrorKind::NotFound => write(store, name).map_err(cannot),
+        Err(error) => Err(cannot(error)),
+    }
+}
+
+/// Gives a store its name. The caller must have the lock of the store.
+pub(crate) fn write(store: &Path, name: &str) -> io::Result<()> {
+    if name.is_empty() {
+        return Ok(());
+    }
+    replace(&store.join(FILE), &[name.as_bytes()])
+}

@@ -1,0 +1,92 @@
+//! [`Peers`]: the addresses at which this node looks for the others.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::{Arc, Mutex};
+
+use tokio::sync::Notify;
+
+use crate::greeting::{Greeted, Hello, greet};
+use crate::identity::Identity;
+use crate::internal::links::Links;
+use crate::internal::tls::Tls;
+use crate::lock::lock;
+
+/// The other nodes. An address that a node has confirmed counts more than one from the log or from a third node.
+#[derive(Debug)]
+pub(crate) struct Peers {
+    pub(crate) identity: Arc<Identity>,
+    pub(crate) links: Links,
+    /// Wakes the scout.
+    pub(crate) changed: Notify,
+    tls: Option<Tls>,
+    /// Whether each node has confirmed its address since this one has started.
+    confirmed: Mutex<BTreeMap<u64, bool>>,
+}
+
+impl Peers {
+    pub(crate) fn new(identity: Arc<Identity>, links: Links, tls: Option<Tls>) -> Self {
+        let own = identity.card();
+        let this = Self {
+            identity,
+            links,
+            changed: Notify::new(),
+            tls,
+            confirmed: Mutex::default(),
+        };
+        this.confirm(own.id, own.address);
+        this
+    }
+
+    /// Uses the address that a node has named itself, or at which it has answered.
+    pub(crate) fn confirm(&self, id: u64, address: String) {
+        self.set(id, address, true);
+    }
+
+    /// Uses an address that can be old, unless the node has confirmed one.
+    pub(crate) fn suggest(&self, id: u64, address: String) {
+        self.set(id, address, false);
+    }
+
+    fn set(&self, id: u64, address: String, is_confirmed: bool) {
+        if address.is_empty() {
+            return;
+        }
+        let mut confirmed = lock(&self.confirmed);
+        if self.links.address(id).as_ref() != Some(&address) {
+            self.changed.notify_one();
+        }
+        if is_confirmed || confirmed.get(&id) != Some(&true) {
+            confirmed.insert(id, is_confirmed);
+            self.links.set_address(id, address);
+        }
+    }
+
+    /// Returns the addresses of all other nodes that this one has heard of.
+    pub(crate) fn others(&self) -> Vec<String> {
+        let ids = self
+            .heard_of()
+            .into_iter()
+            .filter(|id| *id != self.identity.id());
+        self.addresses(ids).into_values().collect()
+    }
+
+    /// Returns the numbers of all nodes that this one has heard of, without those that were removed.
+    pub(crate) fn heard_of(&self) -> Vec<u64> {
+        let ids: Vec<_> = lock(&self.confirmed).keys().copied().collect();
+        ids.into_iter()
+            .filter(|id| !self.identity.is_removed(*id))
+            .collect()
+    }
+
+    /// Returns the addresses of these nodes, as far as they are known.
+    pub(crate) fn addresses(&self, ids: impl Iterator<Item = u64>) -> BTreeMap<u64, String> {
+        ids.filter_map(|id| Some((id, self.links.address(id)?)))
+            .collect()
+    }
+
+    /// Connects to an address, and returns the answer to a greeting.
+    pub(crate) async fn greet(&self, address: &str, hello: &Hello) -> io::Result<Greeted> {
+        greet(address, hello, &self.identity.details(), self.tls.as_ref()).await
+    }
+}

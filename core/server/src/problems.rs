@@ -1,0 +1,63 @@
+//! The problems of a node: which it has, which keep it out of its cluster, and their lines in the log.
+
+use std::time::Duration;
+
+use raftbare::replica::{Payload, Problem, Replica};
+use tokio::sync::watch;
+use tokio::time::sleep;
+use tracing::{info, warn};
+
+use crate::Status;
+
+/// Returns the problems of the replica, of its membership, and those that the scout has found.
+pub(crate) fn of<P: Payload>(
+    replica: &Replica<P>,
+    is_founder: bool,
+    scouted: &[Problem],
+) -> Vec<Problem> {
+    let mut problems: Vec<_> = replica.problems().collect();
+    let node = replica.node();
+    if is_founder && node.config().voters.is_empty() {
+        // It is normal that the first nodes start some seconds apart.
+        problems.extend(scouted.first().map(|_| Problem::NotFounded));
+    } else if !node.config().voters.contains(&node.id()) {
+        problems.push(Problem::NotJoined);
+    }
+    for &problem in scouted {
+        // A leader has better knowledge of its own.
+        if !(matches!(problem, Problem::Unreachable { .. }) && node.role().is_leader()) {
+            problems.push(problem);
+        }
+    }
+    problems
+}
+
+/// Returns the problem that keeps this node out of its cluster, even if all other nodes are up.
+pub(crate) fn exclusion(status: &Status) -> Option<Problem> {
+    let problems = || status.problems.iter().copied();
+    let is_refusal = |it: &Problem| matches!(it, Problem::RefusedBy { .. });
+    let has_no_majority =
+        status.has_vote && 2 * problems().filter(is_refusal).count() >= status.members.len();
+    problems().find(|it| {
+        matches!(it, Problem::LostData | Problem::NotJoined) || (has_no_majority && is_refusal(it))
+    })
+}
+
+/// Logs each problem that lasts, and its end.
+pub(crate) async fn log(id: u64, status: watch::Receiver<Status>) {
+    let (mut before, mut logged) = (Vec::new(), Vec::new());
+    loop {
+        sleep(Duration::from_secs(1)).await;
+        let now = status.borrow().problems.clone();
+        for problem in logged.extract_if(.., |it| !now.contains(it)) {
+            info!(id, %problem, "a problem is solved");
+        }
+        for &problem in now.iter().filter(|it| before.contains(*it)) {
+            if !logged.contains(&problem) {
+                warn!(id, "{problem}");
+                logged.push(problem);
+            }
+        }
+        before = now;
+    }
+}
