@@ -145,3 +145,25 @@ async fn a_frame_can_have_more_than_16_mib() {
     socket.send(Message::text(text)).await.unwrap();
     assert_eq!(receive(&mut socket).await["reply"]["written"], 1);
 }
+
+#[tokio::test]
+async fn a_long_answer_comes_in_parts_only_on_request() {
+    let folder = tempfile::tempdir().unwrap();
+    let address = common::nodes(1).remove(&1).unwrap();
+    let builder = Service::<Poll>::builder(1, folder.path()).web(&address, ["http://here"]);
+    let service = builder.start().await.unwrap();
+    service.write("€".repeat(14_000)).await.unwrap();
+    let mut socket = connect(&address, "http://here").await.unwrap();
+    let read = json!({ "read": { "known": 0 } });
+    send(&mut socket, 1, read.clone()).await;
+    let whole = receive(&mut socket).await;
+
+    let question = json!({ "id": 1, "ask": read, "parts": true }).to_string();
+    socket.send(Message::text(question)).await.unwrap();
+    let mut joined = String::new();
+    for mark in ['+', '+', '='] {
+        let part = socket.next().await.unwrap().unwrap();
+        joined += part.to_text().unwrap().strip_prefix(mark).unwrap();
+    }
+    assert_eq!(serde_json::from_str::<Value>(&joined).unwrap(), whole);
+}

@@ -37,7 +37,7 @@ export class Client<State, Command, Answer = unknown> {
   readonly #urls: readonly string[];
   readonly #Socket: SocketClass;
   readonly #timeoutMs: number;
-  readonly #session = new Session();
+  #session = new Session();
   readonly #listeners = new Set<(state: State) => void>();
   /** The node that is asked now. */
   #place = 0;
@@ -89,17 +89,20 @@ export class Client<State, Command, Answer = unknown> {
    */
   async write(command: Command): Promise<Answer> {
     const sent = plain(structuredClone(command), "the command", "send what serde reads");
-    const name = this.#session.begin();
+    if (this.#session.isOver) this.#session = new Session();
+    const session = this.#session;
+    const number = session.begin();
     let isAnswered = false;
     try {
       const reply = await this.#ask(() => ({
-        write: { ...name, openFrom: this.#session.openFrom, command: sent },
+        write: { session: session.id, number, openFrom: session.openFrom, command: sent },
       }));
       isAnswered = "written" in reply;
       if ("written" in reply) return reply.written as Answer;
-      throw timedOut();
+      session.forget();
+      throw unknownSession();
     } finally {
-      this.#session.end(name, isAnswered);
+      session.end(number, isAnswered);
     }
   }
 
@@ -131,9 +134,10 @@ export class Client<State, Command, Answer = unknown> {
   async #watch(): Promise<void> {
     while (!this.#isClosed) {
       try {
-        this.#take(await this.#ask(() => ({ watch: { known: this.#index } }), WATCH_MS));
+        this.#take(await this.#ask(() => ({ watch: { known: this.#index } }), WATCH_MS, Infinity));
       } catch {
-        // No node has answered: the next round asks all of them again.
+        // The nodes refuse this page, or cannot send this state. Both can change.
+        if (!this.#isClosed) await sleep(PATIENCE_MS);
       }
     }
   }
@@ -152,30 +156,47 @@ export class Client<State, Command, Answer = unknown> {
   }
 
   /** Asks one node after the other until one answers. */
-  async #ask(question: () => Question, patienceMs = PATIENCE_MS): Promise<Reply> {
-    const end = performance.now() + Math.max(this.#timeoutMs, patienceMs);
+  async #ask(question: () => Question, patienceMs = PATIENCE_MS, timeoutMs = this.#timeoutMs): Promise<Reply> {
+    const end = performance.now() + Math.max(timeoutMs, patienceMs);
+    const refusals = new Map<number, string>();
+    let [attempts, silences] = [0, 0];
     for (;;) {
       if (this.#isClosed) throw new ServiceError("stopped", "this client was closed");
       const place = this.#place;
       const connection = (this.#connection ??= new Connection(this.#Socket, this.#urls[place]!));
-      const left = end - performance.now();
-      const reply = await connection.ask(question(), Math.min(patienceMs, left));
+      // If all nodes seem silent, the link can be slow.
+      const rounds = Math.floor(silences / this.#urls.length);
+      const reply = await connection.ask(question(), Math.min(patienceMs * 2 ** rounds, WATCH_MS), end);
       if ("invalid" in reply) throw new ServiceError("invalid", reply.invalid);
-      if (!("failed" in reply)) return reply;
+      if (!("failed" in reply) || reply.failed === "unknownSession") return reply;
       // Only the first call that notices moves on.
       if (this.#connection === connection) {
         connection.close();
         this.#connection = undefined;
         this.#place = (place + 1) % this.#urls.length;
       }
-      if (performance.now() + PAUSE_MS >= end) throw timedOut();
-      await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+      attempts += 1;
+      if (connection.wasSilent) silences += 1;
+      if (connection.refusal !== undefined) refusals.set(place, `${this.#urls[place]} refuses the connection: ${connection.refusal}`);
+      const [refusal] = refusals.values();
+      // After any other failure, a command can have arrived.
+      if (refusals.size === this.#urls.length && refusals.size === attempts) throw new ServiceError("invalid", refusal!);
+      if (performance.now() + PAUSE_MS >= end) throw timedOut(refusal);
+      await sleep(PAUSE_MS);
     }
   }
 }
 
-function timedOut(): ServiceError {
-  const text = "no node has answered in time: a majority of the nodes must run, and be reachable from here. "
-    + "A command can still be applied later, at most once";
+function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
+}
+
+function timedOut(reason = "a majority of the nodes must run, and be reachable from here"): ServiceError {
+  return new ServiceError("timed-out", `no node has answered in time: ${reason}. A command can still be applied later, at most once`);
+}
+
+function unknownSession(): ServiceError {
+  const text = "the session of this client has expired, or the cluster was restored, so the outcome of this command is unknown: "
+    + "read the state before you send the command again. The next write begins a new session";
   return new ServiceError("timed-out", text);
 }

@@ -15,51 +15,83 @@ export type Question =
   | { readonly read: { readonly known: number } }
   | { readonly watch: { readonly known: number } };
 
-/** An answer. `failed`: another node may know it. */
+/** An answer. `failed`: another node may know it, unless the cluster does not know the session of a write. */
 export type Reply =
   | { readonly written: unknown }
   | { readonly known: null }
   | { readonly state: { readonly index: number; readonly value: unknown } }
   | { readonly invalid: string }
-  | { readonly failed: null };
+  | { readonly failed: null | "unknownSession" };
+
+/** The close code with which a node refuses a page before it reads any question. Proxies use it with other reasons. */
+const POLICY_VIOLATION = 1008;
+/** A page cannot see how much of a question has arrived, so long questions get the time for this speed: 0.8 Mbit/s. */
+const CHARACTERS_PER_MS = 100;
+/** The longest delay that timers accept. */
+const MAX_DELAY_MS = 2 ** 31 - 1;
 
 /** A connection to one node. */
 export class Connection {
+  /** The reason, if the node has refused this page. */
+  refusal: string | undefined;
+  /** Whether a question has failed because the node was silent. */
+  wasSilent = false;
   readonly #socket: ClientSocket;
   readonly #waiting = new Map<number, (reply: Reply) => void>();
+  readonly #opened: Promise<void>;
   #last = 0;
-  readonly #isOpen: Promise<boolean>;
+  #hasEnded = false;
+  /** The parts of a long answer that have arrived. */
+  #parts = "";
+  /** The time at which the last part has arrived. */
+  #partMs = 0;
+  /** The time until which a long question probably occupies the link. */
+  #busyMs = 0;
 
   constructor(Socket: SocketClass, url: string) {
-    const socket = new Socket(url);
+    // With this query, a node tells why it refuses a page. A proxy can depend on a query that is there already.
+    const socket = new Socket(url.includes("?") ? url : `${url}?explain`);
     this.#socket = socket;
-    this.#isOpen = new Promise((resolve) => {
-      socket.addEventListener("open", () => resolve(true));
-      socket.addEventListener("close", () => resolve(false));
+    this.#opened = new Promise((resolve) => socket.addEventListener("open", () => resolve()));
+    socket.addEventListener("message", ({ data }) => this.#receive(String(data)));
+    socket.addEventListener("close", (event?: { readonly code: number; readonly reason: string }) => {
+      if (event?.code === POLICY_VIOLATION && event.reason.includes("Builder::web")) this.refusal = event.reason;
+      this.#end();
     });
-    socket.addEventListener("message", ({ data }) => {
-      const { id, reply } = JSON.parse(String(data)) as { id: number; reply: Reply };
-      this.#waiting.get(id)?.(reply);
-      this.#waiting.delete(id);
-    });
-    socket.addEventListener("close", () => this.#end());
     // The end of the connection follows. Without a listener, some sockets throw.
     socket.addEventListener("error", () => {});
   }
 
-  /** Resolves to the answer, or to `failed` if none comes in this time. */
-  async ask(question: Question, patienceMs: number): Promise<Reply> {
+  /** Resolves to the answer. Resolves to `failed` after `patienceMs` without progress, and at the time `endMs`. */
+  ask(question: Question, patienceMs: number, endMs: number): Promise<Reply> {
+    if (this.#hasEnded) return Promise.resolve({ failed: null });
     const id = (this.#last += 1);
-    const reply = new Promise<Reply>((resolve) => {
-      const timer = setTimeout(() => resolve({ failed: null }), patienceMs);
-      this.#waiting.set(id, (it) => {
+    const text = JSON.stringify({ id, ask: question, parts: true });
+    const now = performance.now();
+    this.#busyMs = Math.max(this.#busyMs, now + text.length / CHARACTERS_PER_MS);
+    return new Promise((resolve) => {
+      let timer: ReturnType<typeof setTimeout> | undefined;
+      const finish = (reply: Reply): void => {
         clearTimeout(timer);
-        resolve(it);
-      });
+        this.#waiting.delete(id);
+        resolve(reply);
+      };
+      const sentMs = this.#busyMs;
+      const wait = (): void => {
+        const left = Math.min(Math.max(sentMs, this.#partMs) + patienceMs, endMs) - performance.now();
+        if (left > 0) {
+          timer = setTimeout(wait, Math.min(left, MAX_DELAY_MS));
+        } else {
+          this.wasSilent = true;
+          finish({ failed: null });
+        }
+      };
+      this.#waiting.set(id, finish);
+      wait();
+      this.#opened.then(() => {
+        if (this.#waiting.has(id)) this.#socket.send(text);
+      }).catch(() => finish({ failed: null }));
     });
-    if (!(await Promise.race([this.#isOpen, reply.then(() => false)]))) return { failed: null };
-    this.#socket.send(JSON.stringify({ id, ask: question }));
-    return reply;
   }
 
   close(): void {
@@ -67,8 +99,20 @@ export class Connection {
     this.#end();
   }
 
+  /** Takes a message: an answer, a part of one after `+`, or the last part after `=`. */
+  #receive(text: string): void {
+    const isPart = text.startsWith("+") || text.startsWith("=");
+    if (isPart) this.#partMs = performance.now();
+    this.#parts += isPart ? text.slice(1) : text;
+    if (text.startsWith("+")) return;
+    const whole = this.#parts;
+    this.#parts = "";
+    const { id, reply } = JSON.parse(whole) as { id: number; reply: Reply };
+    this.#waiting.get(id)?.(reply);
+  }
+
   #end(): void {
-    for (const resolve of this.#waiting.values()) resolve({ failed: null });
-    this.#waiting.clear();
+    this.#hasEnded = true;
+    for (const finish of this.#waiting.values()) finish({ failed: null });
   }
 }

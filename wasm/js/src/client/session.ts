@@ -1,32 +1,29 @@
 /** The cluster forgets a session after a day without a write. */
 const IDLE_MS = 3_600_000;
 
-/** How a write is named, so that it is applied once, however often it is sent. */
-export interface Name {
-  readonly session: number;
-  readonly number: number;
-}
-
-/** The writes of a client. */
+/** Numbers the writes of a client, so that each is applied once, however often it is sent. A write never changes its session. */
 export class Session {
-  #id = newId();
+  readonly id = newId();
   #next = 1;
   /** The numbers of the writes that wait for their answers. */
-  #open = new Set<number>();
+  readonly #open = new Set<number>();
   /** Whether a write was answered. Until then, the cluster may not know the session. */
   #isKnown = false;
-  #usedMs = performance.now();
+  #isForgotten = false;
+  /** By the wall clock: `performance.now()` stands still while the machine sleeps. */
+  #usedMs = Date.now();
 
-  begin(): Name {
-    const now = performance.now();
-    if (this.#open.size === 0 && now - this.#usedMs > IDLE_MS) {
-      [this.#id, this.#next, this.#isKnown] = [newId(), 1, false];
-    }
-    this.#usedMs = now;
+  /** Whether new writes need another session. */
+  get isOver(): boolean {
+    return this.#isForgotten || Math.abs(Date.now() - this.#usedMs) > IDLE_MS;
+  }
+
+  /** Returns the number of a new write. */
+  begin(): number {
     const number = this.#next;
     this.#next += 1;
     this.#open.add(number);
-    return { session: this.#id, number };
+    return number;
   }
 
   /** All writes with lower numbers are answered. */
@@ -34,10 +31,14 @@ export class Session {
     return this.#isKnown ? Math.min(this.#next, ...this.#open) : 1;
   }
 
-  end({ session, number }: Name, isAnswered: boolean): void {
-    if (session !== this.#id) return;
-    this.#isKnown ||= isAnswered;
+  end(number: number, isAnswered: boolean): void {
+    if (isAnswered) [this.#isKnown, this.#usedMs] = [true, Date.now()];
     this.#open.delete(number);
+  }
+
+  /** Call this when the cluster no longer knows the session. */
+  forget(): void {
+    this.#isForgotten = true;
   }
 }
 

@@ -1,0 +1,107 @@
+//! Clients that stay open while their cluster changes.
+
+use std::sync::Arc;
+
+use raftbare_server::{Client, recover, restore};
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use crate::cluster::{Cluster, FOREVER, Numbers, push};
+
+/// The new cluster has a lower index than the clients have seen, the same one, and a higher one.
+#[tokio::test]
+async fn clients_continue_after_a_restore() {
+    let mut cluster = Cluster::new(1).await;
+    cluster.nodes[&1]
+        .backup(cluster.path("backup"))
+        .await
+        .unwrap();
+    let writer = cluster.client([1]).await;
+    for number in 1..=10 {
+        writer.write(push(number)).await.unwrap();
+    }
+    let mut watch = writer.watch();
+    assert_eq!(watch.next().await.unwrap().0.len(), 11);
+    let mut readers = Vec::new();
+    for _ in 0..12 {
+        let reader = cluster.client([1]).await;
+        assert_eq!(reader.read(|it| it.0.len()).await, Ok(11));
+        readers.push(reader);
+    }
+
+    cluster.kill(1).await;
+    restore(cluster.path("backup"), 2, cluster.path(2)).unwrap();
+    cluster.start(2, 1).await;
+    let mut expected = vec![0];
+    assert_eq!(
+        timeout(FOREVER, watch.next()).await.unwrap().unwrap().0,
+        expected
+    );
+    for (number, reader) in (100..).zip(readers) {
+        assert_eq!(reader.read(|it| it.0.clone()).await.unwrap(), expected);
+        assert_eq!(writer.write(push(number)).await, Ok(expected.len()));
+        expected.push(number);
+    }
+}
+
+#[tokio::test]
+async fn clients_continue_after_the_recovery_of_a_node_that_lagged() {
+    let mut cluster = Cluster::new(3).await;
+    cluster.kill(3).await;
+    cluster.nodes[&1].write(push(1)).await.unwrap();
+    let client = cluster.client([1, 3]).await;
+    for number in 2..10 {
+        client.write(push(number)).await.unwrap();
+    }
+    assert_eq!(client.read(|it| it.0.len()).await, Ok(10));
+    cluster.kill_all().await;
+    recover(3, cluster.path(3), &[1, 2]).unwrap();
+    cluster.start(3, 3).await;
+    let kept = cluster.agree().await;
+    assert!(kept.len() <= 1, "{kept:?}");
+    assert_eq!(client.write(push(10)).await, Ok(kept.len()));
+    assert_eq!(
+        client.read(|it| it.0.clone()).await,
+        Ok([kept, vec![10]].concat())
+    );
+}
+
+#[tokio::test]
+async fn a_client_follows_its_cluster_to_new_nodes() {
+    let mut cluster = Cluster::new(1).await;
+    let client = cluster.client([1]).await;
+    for (old, place) in [(1, 2), (2, 3)] {
+        cluster.join(old + 1, place).await;
+        client.write(push(old)).await.unwrap();
+        cluster.nodes[&(old + 1)].remove_node(old).await.unwrap();
+        cluster.kill(old).await;
+    }
+    assert_eq!(client.read(|it| it.0.clone()).await, Ok(vec![0, 1, 2]));
+}
+
+#[tokio::test]
+async fn dead_connections_cost_no_attempts() {
+    let mut cluster = Cluster::new(1).await;
+    // With the default timeout, there is time for 200 attempts.
+    let client = Client::<Numbers>::connect([&cluster.wires[1].back]);
+    let client = Arc::new(client.await.unwrap());
+    let read = |client: Arc<Client<_>>| async move { client.read(|_| ()).await.unwrap() };
+    JoinSet::from_iter((0..300).map(|_| read(client.clone())))
+        .join_all()
+        .await;
+    cluster.kill(1).await;
+    cluster.start(1, 1).await;
+    assert_eq!(client.write(push(1)).await, Ok(1));
+}
+
+#[tokio::test]
+async fn a_read_continues_while_bytes_arrive() {
+    let cluster = Cluster::new(1).await;
+    cluster.nodes[&1]
+        .write((1, "x".repeat(300_000)))
+        .await
+        .unwrap();
+    let client = cluster.client([1]).await;
+    cluster.wires[1].set_rate(100_000);
+    assert_eq!(client.read(|it| it.1.len()).await, Ok(300_000));
+}

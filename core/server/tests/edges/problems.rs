@@ -1,0 +1,86 @@
+//! A node that waits, is refused or is excluded says so itself: in its status, its log and its errors.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use raftbare::NodeId;
+use raftbare_server::{Error, Problem, Service};
+
+use crate::cluster::{Cluster, Numbers, push, until};
+use crate::log::logged;
+
+const SHORT: Duration = Duration::from_millis(300);
+
+async fn reports(node: &Service<Numbers>, problem: Problem) {
+    let text = problem.to_string();
+    until(&text, || node.status().problems.contains(&problem)).await;
+    logged(&text).await;
+}
+
+#[tokio::test]
+async fn a_first_node_names_the_one_that_it_waits_for() {
+    let cluster = Cluster::empty().await;
+    let first = [(1, &cluster.wires[1].front), (71, &cluster.wires[2].front)];
+    let node = cluster.at(1, 1).first_nodes(first).start().await.unwrap();
+    reports(&node, Problem::NotFounded).await;
+    reports(
+        &node,
+        Problem::Unreachable {
+            node: NodeId::new(71),
+        },
+    )
+    .await;
+    let _other = cluster.at(71, 2).first_nodes(first).start().await.unwrap();
+    until("the problems end", || node.status().problems.is_empty()).await;
+}
+
+#[tokio::test]
+async fn a_node_whose_partner_was_replaced_by_a_stranger_says_so() {
+    let mut cluster = Cluster::new(2).await;
+    cluster.kill_all().await;
+    cluster.start(9, 2).await;
+    let node = cluster.at(1, 1).timeout(SHORT).start().await.unwrap();
+    let problem = Problem::RefusedBy {
+        node: NodeId::new(2),
+    };
+    reports(&node, problem).await;
+    logged("this is node 9, not node 2").await;
+    assert_eq!(
+        node.write(push(1)).await,
+        Err(Error::Excluded(problem.to_string()))
+    );
+}
+
+#[tokio::test]
+async fn a_node_whose_disk_went_back_says_so() {
+    let mut cluster = Cluster::new(3).await;
+    cluster.kill(3).await;
+    let store = cluster.path(3).join("store");
+    copy(&store, &cluster.path("copy"));
+    cluster.nodes[&1].write(push(1)).await.unwrap();
+    cluster.start(3, 3).await;
+    let knows_it_has_all = |node: &Service<Numbers>| node.status().members[2].lag == Some(0);
+    until("node 3 has caught up", || {
+        cluster.nodes.values().any(knows_it_has_all)
+    })
+    .await;
+    cluster.kill(3).await;
+    fs::remove_dir_all(&store).unwrap();
+    copy(&cluster.path("copy"), &store);
+
+    let node = cluster.at(3, 3).timeout(SHORT).start().await.unwrap();
+    reports(&node, Problem::LostData).await;
+    assert_eq!(
+        node.read(|_| ()).await,
+        Err(Error::Excluded(Problem::LostData.to_string()))
+    );
+    assert_eq!(cluster.client([3, 1]).await.write(push(2)).await, Ok(2));
+}
+
+fn copy(from: &Path, to: &Path) {
+    fs::create_dir(to).unwrap();
+    for file in fs::read_dir(from).unwrap().map(Result::unwrap) {
+        fs::copy(file.path(), to.join(file.file_name())).unwrap();
+    }
+}

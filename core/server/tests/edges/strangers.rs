@@ -1,0 +1,138 @@
+//! Commands, clients, nodes and data of other services do no harm.
+
+use std::fmt::{Debug, Display};
+use std::marker::PhantomData;
+
+use raftbare_server::internal::frames::{read_frame, write_value};
+use raftbare_server::{Client, Context, Error, StateMachine, restore};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use tokio::net::TcpListener;
+
+use crate::cluster::{Cluster, Numbers, push};
+
+/// A service that takes commands of this type, with the name "other" or with no name.
+#[derive(Default, Serialize, Deserialize)]
+struct Other<C, const IS_NAMED: bool>(PhantomData<C>);
+
+impl<C: Default + Serialize + DeserializeOwned + 'static, const IS_NAMED: bool> StateMachine
+    for Other<C, IS_NAMED>
+{
+    type Command = C;
+    type Answer = ();
+    const SERVICE_NAME: &str = if IS_NAMED { "other" } else { "" };
+
+    fn apply(&mut self, _: C, _: &Context) {}
+}
+
+/// The commands of [`Numbers`] fit this service.
+type Twin = Other<(u64, String), true>;
+
+#[derive(Default, Serialize, Deserialize)]
+struct Chain(Option<Box<Chain>>);
+
+#[track_caller]
+fn assert_refused(result: Result<impl Debug, impl Display>, expected: &str) {
+    let text = result.unwrap_err().to_string();
+    assert!(text.contains(expected), "{text}");
+}
+
+#[tokio::test]
+async fn a_command_of_another_type_does_not_enter_the_log() {
+    let cluster = Cluster::new(3).await;
+    for wire in &cluster.wires[1..=3] {
+        let client = Client::<Other<i64, false>>::connect([&wire.front])
+            .await
+            .unwrap();
+        assert_refused(client.write(5).await, "cannot read the command");
+    }
+    assert_eq!(cluster.nodes[&1].write(push(1)).await, Ok(1));
+    assert_eq!(cluster.agree().await, [0, 1]);
+}
+
+#[tokio::test]
+async fn a_command_that_is_nested_too_deeply_does_not_enter_the_log() {
+    let cluster = Cluster::empty().await;
+    let node = cluster
+        .behind::<Other<(u64, Chain), false>>(1, 1)
+        .start()
+        .await
+        .unwrap();
+    let chain = |len| {
+        (
+            0,
+            (0..len).fold(Chain(None), |it, _| Chain(Some(it.into()))),
+        )
+    };
+    assert_refused(node.write(chain(128)).await, "MAX_COMMAND_DEPTH");
+    // These bytes are a number and a chain of 100,000 links.
+    let client = Client::<Other<String, false>>::connect([&cluster.wires[1].front])
+        .await
+        .unwrap();
+    assert_refused(
+        client.write("\u{1}".repeat(100_000) + "\0").await,
+        "MAX_COMMAND_DEPTH",
+    );
+    assert_eq!(client.write("\u{1}\u{1}\0".to_owned()).await, Ok(()));
+    assert_eq!(node.write(chain(127)).await, Ok(()));
+}
+
+#[tokio::test]
+async fn a_service_with_another_name_is_refused_everywhere() {
+    let mut cluster = Cluster::new(1).await;
+    let (address, text) = (&cluster.wires[1].front, r#"service "numbers""#);
+    assert_refused(Client::<Twin>::connect([address]).await, text);
+    let joining = cluster
+        .behind::<Twin>(2, 2)
+        .address(&cluster.wires[2].front);
+    assert_refused(joining.join(address).start().await, text);
+    cluster.nodes[&1]
+        .backup(cluster.path("backup"))
+        .await
+        .unwrap();
+    restore(cluster.path("backup"), 3, cluster.path(3)).unwrap();
+    assert_refused(cluster.behind::<Twin>(3, 3).start().await, text);
+    cluster.kill(1).await;
+    assert_refused(cluster.behind::<Twin>(1, 1).start().await, text);
+    cluster.start(1, 1).await;
+    assert_eq!(cluster.agree().await, [0]);
+}
+
+#[tokio::test]
+async fn a_service_gets_its_name_later() {
+    let mut cluster = Cluster::empty().await;
+    let unnamed = cluster
+        .behind::<Other<(u64, String), false>>(1, 1)
+        .start()
+        .await
+        .unwrap();
+    unnamed.write(push(7)).await.unwrap();
+    unnamed.shutdown().await.unwrap();
+    cluster.start(1, 1).await;
+    assert_eq!(cluster.agree().await, [7]);
+}
+
+#[tokio::test]
+async fn a_command_that_fits_into_no_frame_is_refused() {
+    let cluster = Cluster::new(1).await;
+    let refused = cluster
+        .client([1])
+        .await
+        .write((1, "x".repeat(65 << 20)))
+        .await;
+    assert_refused(refused, "the command is longer than");
+}
+
+#[tokio::test]
+async fn a_client_notices_the_port_of_the_key_value_server() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    tokio::spawn(async move {
+        let (mut stream, _) = listener.accept().await?;
+        read_frame(&mut stream, 100).await?;
+        write_value(&mut stream, &Ok::<(), String>(()), 100).await
+    });
+    let refused = Client::<Numbers>::connect([address]).await;
+    assert!(matches!(refused, Err(Error::Invalid(_))), "{refused:?}");
+    assert_refused(refused, "another kind of program");
+}
