@@ -183,7 +183,10 @@ fn to_json<M: StateMachine>(reply: Reply) -> (&'static str, String) {
             ("state", format!(r#"{{"index":{index},"value":{state}}}"#))
         }
         Reply::Invalid(reason) => ("invalid", text(&reason)),
-        Reply::Failed | Reply::UnknownSession | Reply::Excluded(_) => ("failed", "null".to_owned()),
+        Reply::Failed => ("failed", "null".to_owned()),
+        // Older pages ignore the value, and ask another node.
+        Reply::UnknownSession => ("failed", text("unknownSession")),
+        Reply::Excluded(reason) => ("failed", format!(r#"{{"excluded":{}}}"#, text(&reason))),
     }
 }
 

@@ -129,6 +129,13 @@ async fn other_websites_and_unknown_commands_are_refused() {
     assert!(reason.contains("does not know such a command"), "{reason}");
     socket.send(Message::text("[")).await.unwrap();
     assert_eq!(receive(&mut socket).await["id"], 0);
+    let mut expired = vote(9, "yes");
+    expired["write"]["openFrom"] = json!(9);
+    send(&mut socket, 9, expired).await;
+    assert_eq!(
+        receive(&mut socket).await["reply"],
+        json!({ "failed": "unknownSession" })
+    );
     // The connection goes on.
     send(&mut socket, 8, vote(1, "yes")).await;
     assert_eq!(receive(&mut socket).await["reply"]["written"], 1);

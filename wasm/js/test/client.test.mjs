@@ -94,6 +94,18 @@ test("wrong arguments and commands are refused", { timeout: TIMEOUT }, async () 
   poll.close();
 });
 
+test("a page of another origin learns why it is refused", { timeout: TIMEOUT }, async (t) => {
+  const context = await browser.newContext();
+  t.after(() => context.close());
+  const page = await context.newPage();
+  await page.goto(`${await serve(t, here, { pages: { "/empty.html": "<title>Empty</title>" } })}/empty.html`);
+  const error = await page.evaluate(async (nodes) => {
+    const { Client } = await import("/node_modules/raftbare/dist/client/api.js");
+    return Client.connect(nodes).catch(({ message }) => message);
+  }, urls);
+  assert.match(error, /the origin of this page is not allowed/);
+});
+
 test("a page votes, and shows the votes of others", { timeout: TIMEOUT }, async (t) => {
   const context = await browser.newContext();
   t.after(() => context.close());

@@ -107,7 +107,7 @@ impl Client {
 
     /// Returns whether the leader counts this node as a voter or a non-voter.
     pub async fn is_member(&mut self, id: u64) -> Result<bool, Failure> {
-        // Every node tells its status, so any read must find the leader first.
+        // Every node reports its status, so any read must find the leader first.
         self.get("leader").await?;
         match self.ask(&Request::Status).await? {
             Answer::Status(it) => Ok([it.voters, it.new_voters, it.non_voters]

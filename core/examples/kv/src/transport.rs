@@ -52,7 +52,7 @@ pub async fn connect(address: &str, hello: &Hello) -> io::Result<Stream> {
     Ok(stream)
 }
 
-/// Returns a greeting, and the version of the program that has sent it. Version 0.1.0 tells none, and reads none.
+/// Returns a greeting, and the version of the program that has sent it. Version 0.1.0 sends none, and reads none.
 pub fn read_hello(bytes: &[u8]) -> io::Result<(Hello, u8)> {
     let read = postcard::take_from_bytes(bytes);
     let (hello, rest) = read.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;

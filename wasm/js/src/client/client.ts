@@ -108,7 +108,7 @@ export class Client<State, Command, Answer = unknown> {
 
   /** Resolves to a state that has all commands that were confirmed anywhere before this call. */
   async read(): Promise<State> {
-    this.#take(await this.#ask(() => ({ read: { known: this.#index } })));
+    await this.#ask((known) => ({ read: { known } }));
     return this.#state;
   }
 
@@ -134,7 +134,8 @@ export class Client<State, Command, Answer = unknown> {
   async #watch(): Promise<void> {
     while (!this.#isClosed) {
       try {
-        this.#take(await this.#ask(() => ({ watch: { known: this.#index } }), WATCH_MS, Infinity));
+        // A new connection begins with a read, so that a node that lags cannot take the state back.
+        await this.#ask((known) => (known === 0 ? { read: { known } } : { watch: { known } }), WATCH_MS, Infinity);
       } catch {
         // The nodes refuse this page, or cannot send this state. Both can change.
         if (!this.#isClosed) await sleep(PATIENCE_MS);
@@ -142,10 +143,12 @@ export class Client<State, Command, Answer = unknown> {
     }
   }
 
-  #take(reply: Reply): void {
-    if (!("state" in reply) || reply.state.index <= this.#index) return;
-    this.#index = reply.state.index;
-    this.#state = reply.state.value as State;
+  #take(connection: Connection, index: number, state: State): void {
+    if (index <= connection.known) return;
+    connection.known = index;
+    if (index === this.#index && JSON.stringify(state) === JSON.stringify(this.#state)) return;
+    this.#index = index;
+    this.#state = state;
     for (const listener of [...this.#listeners]) {
       try {
         listener(this.#state);
@@ -156,18 +159,20 @@ export class Client<State, Command, Answer = unknown> {
   }
 
   /** Asks one node after the other until one answers. */
-  async #ask(question: () => Question, patienceMs = PATIENCE_MS, timeoutMs = this.#timeoutMs): Promise<Reply> {
+  async #ask(question: (known: number) => Question, patienceMs = PATIENCE_MS, timeoutMs = this.#timeoutMs): Promise<Reply> {
     const end = performance.now() + Math.max(timeoutMs, patienceMs);
     const refusals = new Map<number, string>();
     let [attempts, silences] = [0, 0];
+    let problem: string | undefined;
     for (;;) {
       if (this.#isClosed) throw new ServiceError("stopped", "this client was closed");
       const place = this.#place;
       const connection = (this.#connection ??= new Connection(this.#Socket, this.#urls[place]!));
       // If all nodes seem silent, the link can be slow.
       const rounds = Math.floor(silences / this.#urls.length);
-      const reply = await connection.ask(question(), Math.min(patienceMs * 2 ** rounds, WATCH_MS), end);
+      const reply = await connection.ask(question(connection.known), Math.min(patienceMs * 2 ** rounds, WATCH_MS), end);
       if ("invalid" in reply) throw new ServiceError("invalid", reply.invalid);
+      if ("state" in reply) this.#take(connection, reply.state.index, reply.state.value as State);
       if (!("failed" in reply) || reply.failed === "unknownSession") return reply;
       // Only the first call that notices moves on.
       if (this.#connection === connection) {
@@ -176,12 +181,13 @@ export class Client<State, Command, Answer = unknown> {
         this.#place = (place + 1) % this.#urls.length;
       }
       attempts += 1;
+      problem = reply.failed?.excluded ?? problem;
       if (connection.wasSilent) silences += 1;
       if (connection.refusal !== undefined) refusals.set(place, `${this.#urls[place]} refuses the connection: ${connection.refusal}`);
       const [refusal] = refusals.values();
       // After any other failure, a command can have arrived.
       if (refusals.size === this.#urls.length && refusals.size === attempts) throw new ServiceError("invalid", refusal!);
-      if (performance.now() + PAUSE_MS >= end) throw timedOut(refusal);
+      if (performance.now() + PAUSE_MS >= end) throw timedOut(problem ?? refusal);
       await sleep(PAUSE_MS);
     }
   }

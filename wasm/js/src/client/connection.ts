@@ -21,17 +21,22 @@ export type Reply =
   | { readonly known: null }
   | { readonly state: { readonly index: number; readonly value: unknown } }
   | { readonly invalid: string }
-  | { readonly failed: null | "unknownSession" };
+  | { readonly failed: null | "unknownSession" | { readonly excluded: string } };
 
 /** The close code with which a node refuses a page before it reads any question. Proxies use it with other reasons. */
 const POLICY_VIOLATION = 1008;
-/** A page cannot see how much of a question has arrived, so long questions get the time for this speed: 0.8 Mbit/s. */
+/** A page cannot see the progress of an upload, so it assumes this speed: 0.8 Mbit/s. */
 const CHARACTERS_PER_MS = 100;
 /** The longest delay that timers accept. */
 const MAX_DELAY_MS = 2 ** 31 - 1;
 
 /** A connection to one node. */
 export class Connection {
+  /**
+   * The index of the newest state that has come over this connection. Indexes of other connections do not count: after a
+   * restore or a recovery, the same index can name another state.
+   */
+  known = 0;
   /** The reason, if the node has refused this page. */
   refusal: string | undefined;
   /** Whether a question has failed because the node was silent. */
@@ -49,7 +54,7 @@ export class Connection {
   #busyMs = 0;
 
   constructor(Socket: SocketClass, url: string) {
-    // With this query, a node tells why it refuses a page. A proxy can depend on a query that is there already.
+    // With this query, a node reports why it refuses a page. A proxy can depend on a query that is there already.
     const socket = new Socket(url.includes("?") ? url : `${url}?explain`);
     this.#socket = socket;
     this.#opened = new Promise((resolve) => socket.addEventListener("open", () => resolve()));

@@ -15,7 +15,7 @@ function isRunning(pid: number): boolean {
   }
 }
 
-/** Returns the ID of this boot of the machine, and the start time of a process. Either is empty unless Linux tells it. */
+/** Returns the ID of this boot of the machine, and the start time of a process. Either is empty unless Linux reports it. */
 async function birthOf(pid: number): Promise<readonly string[]> {
   const [boot, stat] = await Promise.all([readOrEmpty("/proc/sys/kernel/random/boot_id"), readOrEmpty(`/proc/${pid}/stat`)]);
   // Field 22. Field 2 is the name, in parentheses, and can contain spaces.

@@ -1,4 +1,4 @@
-//! Finds the end of a segment, and tells damage from the traces of a crash.
+//! Finds the end of a segment, and distinguishes damage from the traces of a crash.
 
 use std::ops::Range;
 
