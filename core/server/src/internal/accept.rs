@@ -159,4 +159,14 @@ mod tests {
         assert!(concerns_one_connection(&Errno::CONNABORTED.into()));
         assert!(!concerns_one_connection(&Errno::MFILE.into()));
     }
+
+    #[tokio::test]
+    async fn a_silent_connection_is_closed_without_being_served() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let serve = |mut stream: TcpStream, _| async move { stream.write_u8(1).await };
+        tokio::spawn(accept(listener, serve));
+        let mut silent = TcpStream::connect(address).await.unwrap();
+        assert_eq!(silent.read(&mut [0]).await.unwrap(), 0);
+    }
 }

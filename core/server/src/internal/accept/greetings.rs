@@ -66,7 +66,7 @@ impl Greetings {
         let has_spoken = Arc::new(AtomicBool::new(false));
         let speaks = has_spoken.clone();
         let connection = async move {
-            timeout(PATIENCE, stream.readable()).await??;
+            timeout(PATIENCE, stream.peek(&mut [0])).await??;
             speaks.store(true, Ordering::Relaxed);
             serve(stream, taken).await
         };
