@@ -50,6 +50,7 @@ const LAYERS: &[&[&str]] = &[
     &["node"],
     &[
         "node::candidate",
+        "node::contact",
         "node::events",
         "node::follower",
         "node::inputs",
@@ -106,6 +107,7 @@ const LAYERS: &[&[&str]] = &[
     // Then the methods of a replica.
     &[
         "replica::members::change",
+        "replica::notices",
         "replica::outputs::release",
         "replica::problems",
         "replica::recovery",

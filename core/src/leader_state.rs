@@ -219,6 +219,21 @@ impl LeaderState {
         self.silent_timeouts
     }
 
+    /// thesis §6.2: lowers the count of [`check_quorum`](Self::check_quorum) to the silence of a majority.
+    pub(crate) fn shorten_silence(
+        &mut self,
+        config: &ClusterConfig,
+        silence_of: impl Fn(NodeId) -> u32,
+    ) {
+        while let Some(fewer) = self.silent_timeouts.checked_sub(1)
+            && is_majority(config, &|id| {
+                id == self.id || silence_of(id) <= u32::from(fewer)
+            })
+        {
+            self.silent_timeouts = fewer;
+        }
+    }
+
     /// thesis §3.10: the target of the current leadership transfer.
     pub(crate) fn transfer_target(&self) -> Option<NodeId> {
         self.transfer.map(|(target, _)| target)

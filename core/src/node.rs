@@ -71,6 +71,7 @@ mod term;
 
 mod queries;
 
+mod contact;
 mod events;
 
 use events::Events;

@@ -284,7 +284,7 @@ fn b_a_follower_whose_log_is_full_takes_no_more_until_it_has_a_snapshot() {
     while last(&mut cluster).get() < 2 + 100 {
         assert!(cluster.replica(3).wants_snapshot());
         assert!(cluster.snapshot(3));
-        // Entries that it could not take are repeated after 64 heartbeats at the latest.
+        // Entries that it could not take are repeated after 38 heartbeats at the latest.
         (0..64).for_each(|_| cluster.beat(1));
         snapshots += 1;
         assert_eq!(

@@ -20,6 +20,7 @@ mod limits;
 mod live; // the harness: replicas whose timers run
 mod members;
 mod members_under_load;
+mod narrow;
 mod order;
 mod outputs; // the harness: what comes out, executed and checked
 mod payloads;

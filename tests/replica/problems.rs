@@ -141,7 +141,7 @@ fn a_member_that_cannot_read_an_entry_is_named_until_it_can() {
     assert_eq!(problems(&mut cluster, 1), [problem]);
     cluster.options = options;
     cluster.restart(3);
-    // The leader repeats a call after 64 heartbeats at most.
+    // The leader repeats a call after 38 heartbeats at most.
     for _ in 0..65 {
         write_and_beat(&mut cluster, &mut 0);
     }

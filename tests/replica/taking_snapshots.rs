@@ -216,7 +216,8 @@ fn a_slow_transfer_is_not_a_dead_one() {
         cluster.run(1);
         assert_eq!(cluster.replica(1).snapshot_progress(id(3)), Some(bytes));
         cluster.wire.clear(); // the next chunk
-        (0..8).for_each(|_| cluster.replica(1).handle_timeout());
+        (0..7).for_each(|_| cluster.beat(1));
+        cluster.replica(1).handle_timeout();
         cluster.run(1);
         cluster.deliver();
     }

@@ -15,6 +15,7 @@ use tokio::time::timeout;
 use tracing::info;
 
 use crate::Status;
+use crate::arriving::Arriving;
 use crate::greeting::{Card, Details, Hello, Refusal, Welcome, decode};
 use crate::identity::Identity;
 use crate::input::{Call, Input, Then};
@@ -175,6 +176,8 @@ impl<M: StateMachine + Send> Connections<M> {
         self.peers.confirm(card.id, card.address.clone());
         let mut version = self.identity.version();
         loop {
+            let report = || drop(self.inbox.send(Input::Arriving(NodeId::new(card.id))));
+            let mut stream = Arriving::new(&mut stream, report);
             let frame = timeout(IDLE, read_frame(&mut stream, self.max_frame)).await??;
             let place = self.room.take(frame.len()).await;
             let present = self.identity.version();

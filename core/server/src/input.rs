@@ -14,6 +14,8 @@ use crate::scout;
 pub(crate) enum Input<M> {
     /// A frame from another node.
     Frame(NodeId, Vec<u8>, Place),
+    /// More bytes of an incomplete frame have arrived from another node.
+    Arriving(NodeId),
     Call(Call, Then<M>),
     /// Calls of clients.
     Calls(Vec<(Call, Then<M>)>),

@@ -42,6 +42,7 @@
 //!   `tls`: then all connections are encrypted and need a certificate.
 //! - A node needs up to five times the memory of its state, because it makes snapshots beside the running one.
 
+mod arriving;
 mod backup;
 mod builder;
 mod client;

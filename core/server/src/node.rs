@@ -104,6 +104,7 @@ impl<M: StateMachine + Send> Node<M> {
                 self.engine.receive(from, &bytes, now_ms);
                 drop(place);
             }
+            Input::Arriving(from) => self.engine.replica_mut().handle_partial_envelope(from),
             Input::Call(call, then) if self.leaving.is_none() => self.begin(call, then, now_ms),
             Input::Calls(calls) if self.leaving.is_none() => {
                 let begin = |(call, then)| self.begin(call, then, now_ms);

@@ -21,6 +21,7 @@ mod leading;
 mod members;
 mod recovery;
 mod requests;
+mod retry;
 mod turn;
 
 pub use crate::driver::{Done, Job, Replay, Stop};

@@ -1,6 +1,6 @@
 //! Snapshots, in every role (§7).
 
-use super::{Node, RoleState};
+use super::Node;
 use crate::{ClusterConfig, LogEntries, LogIndex, LogPosition, Message, NodeId, Term};
 
 impl Node {
@@ -117,10 +117,8 @@ impl Node {
 
     /// §5.2, §7: resets the timer on a part of a snapshot from the leader of this term, as on a heartbeat.
     pub(crate) fn note_chunk(&mut self, from: NodeId, term: Term) {
-        let is_follower = matches!(self.role, RoleState::Follower);
-        if is_follower && term == self.current_term && self.voted_for == Some(from) {
+        if term == self.current_term && self.keep_following(from) {
             self.has_contact = true;
-            self.actions.set_election_timeout = true;
         }
     }
 }

@@ -1,4 +1,4 @@
-//! [`Notice`]: facts that replicas tell each other outside of Raft. Safety depends on none of them.
+//! [`Notice`]: facts that replicas send each other outside of Raft. Safety depends on none of them.
 //!
 //! A notice is encoded as the reply to a chunk of the snapshot at position zero. No such snapshot exists, so versions
 //! without notices accept the envelope and ignore it.
@@ -16,14 +16,16 @@ impl Notice {
     const EXCLUDED: Self = Self(1);
     /// To the leader: its snapshot has arrived with a wrong checksum.
     pub(super) const WRONG_CHECKSUM: Self = Self(2);
+    /// To the leader: a long envelope is arriving, so the heartbeats behind it have no answers yet.
+    pub(super) const RECEIVING: Self = Self(3);
 }
 
 /// The state of notices about excluded followers.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Exclusion {
-    /// The follower that this leader told at its last timeout.
-    told: Option<NodeId>,
-    /// The term and commit index of this follower when it was last told.
+    /// The follower that this leader notified at its last timeout.
+    notified: Option<NodeId>,
+    /// The term and commit index of this follower when it was last notified.
     learned_at: Option<(Term, LogIndex)>,
 }
 
@@ -47,15 +49,17 @@ impl<P: Payload> Replica<P> {
                 self.exclusion.learned_at = Some((reply.term, self.node.commit_index()));
             }
             Notice::WRONG_CHECKSUM => self.output.sending.note_wrong_checksum(reply.from),
+            Notice::RECEIVING => self.note_alive(reply.from),
             _ => {}
         }
     }
 
-    /// Tells the excluded followers in turn, one at each timeout of the leader.
+    /// Notifies the excluded followers in turn, one at each timeout of the leader.
     pub(super) fn notify_excluded(&mut self) {
-        let is_next = |&id: &NodeId| Some(id) > self.exclusion.told && self.node.has_lost_tail(id);
-        self.exclusion.told = self.node.peers().find(is_next);
-        if let Some(to) = self.exclusion.told {
+        let is_next =
+            |&id: &NodeId| Some(id) > self.exclusion.notified && self.node.has_lost_tail(id);
+        self.exclusion.notified = self.node.peers().find(is_next);
+        if let Some(to) = self.exclusion.notified {
             self.notify(to, Notice::EXCLUDED);
         }
     }

@@ -42,6 +42,7 @@ entry_points! {
     replica_push: any::<&mut Stored<Payload>>().push(any::<&[u8]>()).is_ok();
     replica_create_cluster: any::<&mut Replica<Payload>>().create_cluster(any::<&[NodeId]>());
     replica_receive: any::<&mut Replica<Payload>>().receive(any::<&[u8]>()).is_ok();
+    replica_handle_partial_envelope: any::<&mut Replica<Payload>>().handle_partial_envelope(any::<NodeId>());
     replica_handle_timeout: any::<&mut Replica<Payload>>().handle_timeout();
     replica_propose: any::<&mut Replica<Payload>>().propose(any::<Payload>()).is_ok();
     replica_propose_config: any::<&mut Replica<Payload>>().propose_config(any::<ClusterConfig>()).is_ok();

@@ -3,10 +3,11 @@
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-use raftbare::NodeId;
 use raftbare::replica::{Payload, ReadTicket, Replica, Ticket};
+use raftbare::{NodeId, Term};
 
 use super::requests::Ask;
+use super::retry::FEW_BYTES;
 use crate::entry::Entry;
 
 /// The requests that this node has taken into its log.
@@ -16,6 +17,8 @@ pub(super) struct Leading {
     writes: VecDeque<(NodeId, u64, u64)>,
     /// Most of them. Others ask again.
     max_writes: usize,
+    /// The long commands that are in the log and not applied yet, each with its term, session and number.
+    long: Vec<(Ticket, (Term, u64, u64))>,
     reads: Vec<(ReadTicket, Reader)>,
     /// The entry that brings the time to the state machine.
     wake: Option<Ticket>,
@@ -33,6 +36,7 @@ impl Leading {
         Self {
             writes: VecDeque::new(),
             max_writes,
+            long: Vec::new(),
             reads: Vec::new(),
             wake: None,
         }
@@ -61,7 +65,10 @@ impl Leading {
                     time_ms,
                     command,
                 };
-                let is_taken = propose(replica, &entry).is_some();
+                let is_taken = match command.len() > FEW_BYTES {
+                    true => self.propose_once(replica, &entry, session, number),
+                    false => propose(replica, &entry).is_some(),
+                };
                 let writer = from.map(|from| (from, session, number));
                 let writer = writer.filter(|it| is_taken && !self.writes.contains(it));
                 if let Some(writer) = writer {
@@ -81,6 +88,24 @@ impl Leading {
                 true
             }
         }
+    }
+
+    /// Proposes a write, unless it is being replicated. Returns whether it is in the log.
+    fn propose_once<P: Payload>(
+        &mut self,
+        replica: &mut Replica<P>,
+        entry: &Entry<'_>,
+        session: u64,
+        number: u64,
+    ) -> bool {
+        let name = (replica.node().current_term(), session, number);
+        if self.long.iter().all(|it| it.1 != name) {
+            let Some(ticket) = propose(replica, entry) else {
+                return false;
+            };
+            self.long.push((ticket, name));
+        }
+        true
     }
 
     pub(super) fn is_waking(&self) -> bool {
@@ -111,6 +136,7 @@ impl Leading {
 
     /// Takes note of the end of a proposal.
     pub(super) fn end(&mut self, ticket: Ticket) {
+        self.long.retain(|it| it.0 != ticket);
         self.wake.take_if(|it| *it == ticket);
     }
 }

@@ -4,11 +4,12 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::fmt;
 
-use raftbare::NodeId;
+use raftbare::{NodeId, Term};
 use serde::{Deserialize, Serialize};
 
 use super::Options;
 use super::members::Refused;
+use super::retry::{FEW_BYTES, Probe, Retry, retry_at};
 use crate::ledger::{FIRST_NUMBER, SESSION_MS};
 use crate::random::Random;
 
@@ -75,14 +76,15 @@ pub(super) struct Requests {
     used_ms: u64,
     timeout_ms: u64,
     max: usize,
-    /// The leader that was asked.
-    leader: Option<NodeId>,
+    /// The term of the leader that was asked.
+    term: Term,
     /// In the order in which they came.
     writes: VecDeque<Write>,
     /// Reads that no question to the leader includes yet.
     new_reads: Vec<Read>,
     question: Option<Question>,
     questions: u64,
+    probe: Probe,
     /// Reads that wait for the state to have all entries up to an index.
     confirmed: VecDeque<(u64, Vec<Read>)>,
 }
@@ -96,7 +98,7 @@ struct Write {
     open_from: Option<u64>,
     command: Vec<u8>,
     /// When to ask the leader, for the first time or again.
-    ask_ms: u64,
+    retry: Retry,
     end_ms: u64,
 }
 
@@ -139,9 +141,6 @@ pub(super) enum Ask<'a> {
 }
 
 impl Requests {
-    /// How long to wait for an answer before asking again.
-    const RETRY_MS: u64 = 300;
-
     pub(super) fn new(session: u64, options: &Options) -> Self {
         Self {
             session,
@@ -153,11 +152,12 @@ impl Requests {
             used_ms: 0,
             timeout_ms: options.timeout_ms,
             max: options.max_requests,
-            leader: None,
+            term: Term::ZERO,
             writes: VecDeque::new(),
             new_reads: Vec::new(),
             question: None,
             questions: session >> 1,
+            probe: Probe::default(),
             confirmed: VecDeque::new(),
         }
     }
@@ -185,7 +185,7 @@ impl Requests {
             number: self.next_number,
             open_from: None,
             command,
-            ask_ms: now_ms,
+            retry: Retry::NOW,
             end_ms: now_ms.saturating_add(self.timeout_ms),
         });
         self.next_number = self.next_number.saturating_add(1);
@@ -205,7 +205,7 @@ impl Requests {
             number: write.number,
             open_from: Some(write.open_from),
             command: write.command,
-            ask_ms: now_ms,
+            retry: Retry::NOW,
             end_ms: now_ms.saturating_add(self.timeout_ms),
         });
         Ok(id)
@@ -245,32 +245,59 @@ impl Requests {
     /// Gives out all that the leader must be asked now. `ask` returns whether the question has left.
     pub(super) fn ask(
         &mut self,
-        leader: NodeId,
+        term: Term,
+        is_leader: bool,
+        applied: u64,
         now_ms: u64,
         mut ask: impl FnMut(Ask<'_>) -> bool,
     ) {
-        if self.leader.replace(leader) != Some(leader) {
-            self.writes.iter_mut().for_each(|it| it.ask_ms = now_ms);
+        if core::mem::replace(&mut self.term, term) != term {
+            // The log of the former leader can end at an index that is never reached.
+            self.probe = Probe::default();
+            self.question.take_if(|it| it.number & Probe::MARK != 0);
+            self.writes.iter_mut().for_each(|it| it.retry = Retry::NOW);
             self.question.iter_mut().for_each(|it| it.ask_ms = now_ms);
         }
         let open_from = match self.is_open {
             true => self.first_own_write().unwrap_or(self.next_number),
             false => FIRST_NUMBER,
         };
-        for write in self.writes.iter_mut().filter(|it| it.ask_ms <= now_ms) {
+        let lengths = self.writes.iter().map(|it| it.command.len());
+        let may_be_slow = !is_leader && lengths.fold(0, usize::saturating_add) > FEW_BYTES;
+        let is_behind = applied < self.probe.index;
+        let mut needs_probe = false;
+        for write in self.writes.iter_mut().filter(|it| it.retry.at_ms <= now_ms) {
+            if may_be_slow && write.retry.is_in_doubt(self.probe, applied) {
+                needs_probe = !is_behind;
+                write.retry.at_ms = retry_at(now_ms, false);
+                continue;
+            }
             let is_asked = ask(Ask::Write {
                 session: write.session,
                 number: write.number,
                 open_from: write.open_from.unwrap_or(open_from),
                 command: &write.command,
             });
-            write.ask_ms = retry_at(now_ms, is_asked);
+            write.retry = match is_leader && is_asked {
+                true => Retry::NEVER,
+                false => Retry {
+                    at_ms: retry_at(now_ms, is_asked),
+                    question: self.questions.wrapping_add(1) | Probe::MARK,
+                },
+            };
         }
-        if self.question.is_none() && !self.new_reads.is_empty() {
+        if self.question.is_none() && (needs_probe || !self.new_reads.is_empty()) {
             self.questions = self.questions.wrapping_add(1);
+            let (number, reads) = match needs_probe {
+                true => (self.questions | Probe::MARK, Vec::new()),
+                false => (
+                    self.questions & !Probe::MARK,
+                    core::mem::take(&mut self.new_reads),
+                ),
+            };
             self.question = Some(Question {
-                number: self.questions,
-                reads: core::mem::take(&mut self.new_reads),
+                number,
+                reads,
                 ask_ms: now_ms,
             });
         }
@@ -282,22 +309,28 @@ impl Requests {
         }
     }
 
-    /// Takes note of what the log has decided about a write. Returns the end of a request.
+    /// Takes note of what the log has decided about a write, and ends its requests.
     pub(super) fn note_written(
         &mut self,
         session: u64,
         number: u64,
         answer: Option<&[u8]>,
-    ) -> Option<End> {
-        let write = self.take_write(session, number)?;
-        let is_own = write.open_from.is_none();
-        self.is_open |= is_own && answer.is_some();
-        self.is_over |= is_own && answer.is_none();
-        let answer = answer.map(<[u8]>::to_vec).ok_or(match is_own {
-            true => Error::TimedOut,
-            false => Error::UnknownSession,
-        });
-        Some((write.id, answer))
+        ends: &mut Vec<End>,
+    ) {
+        while let Some(write) = self.take_write(session, number) {
+            let is_own = write.open_from.is_none();
+            self.is_open |= is_own && answer.is_some();
+            self.is_over |= is_own && answer.is_none();
+            let answer = answer.map(<[u8]>::to_vec).ok_or(match is_own {
+                true => Error::TimedOut,
+                false => Error::UnknownSession,
+            });
+            ends.push((write.id, answer));
+            // If a client repeats a long command, all its requests share one entry.
+            if write.command.len() <= FEW_BYTES {
+                break;
+            }
+        }
     }
 
     /// Ends a write that was not taken into the log. Returns its request.
@@ -315,7 +348,10 @@ impl Requests {
     /// Takes the leader's answer to a question.
     pub(super) fn note_read_index(&mut self, question: u64, index: u64) {
         if let Some(asked) = self.question.take_if(|it| it.number == question) {
-            self.confirmed.push_back((index, asked.reads));
+            match question & Probe::MARK {
+                0 => self.confirmed.push_back((index, asked.reads)),
+                _ => self.probe = Probe { question, index },
+            }
         }
     }
 
@@ -373,17 +409,8 @@ impl Requests {
     /// When something must be asked, or has waited for too long.
     pub(super) fn deadline(&self, leader: Option<NodeId>) -> u64 {
         let question = self.question.iter().map(|it| it.ask_ms);
-        let asks = self.writes.iter().map(|it| it.ask_ms).chain(question);
+        let asks = self.writes.iter().map(|it| it.retry.at_ms).chain(question);
         let first_ask = asks.filter(|_| leader.is_some()).min().unwrap_or(u64::MAX);
         first_ask.min(self.first_end())
     }
-}
-
-/// When to ask again. A leader that cannot take a command yet soon can.
-fn retry_at(now_ms: u64, is_asked: bool) -> u64 {
-    let wait = match is_asked {
-        true => Requests::RETRY_MS,
-        false => Requests::RETRY_MS / 16,
-    };
-    now_ms.saturating_add(wait)
 }

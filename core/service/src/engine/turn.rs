@@ -8,6 +8,7 @@ use raftbare::replica::Payload;
 use super::frame::{Frame, Packet};
 use super::members::{About, Change, Progress, half_removed};
 use super::requests::{Ask, Error, RequestId};
+use super::retry::Probe;
 use super::{Engine, Output, Stop};
 use crate::driver::Event;
 use crate::ledger::Written;
@@ -66,8 +67,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 number,
                 answer,
             } => {
-                let end = self.requests.note_written(session, number, answer);
-                return self.ends.extend(end);
+                let ends = &mut self.ends;
+                return self.requests.note_written(session, number, answer, ends);
             }
             Frame::ReadIndex { question, index } => {
                 return self.requests.note_read_index(question, index);
@@ -136,34 +137,36 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Sends the requests of this node to the leader.
     fn ask_leader(&mut self, now_ms: u64) {
         let node = self.replica().node();
-        let id = node.id();
+        let (id, term) = (node.id(), node.current_term());
         let Some(leader) = node.leader_id() else {
             return;
         };
         let time_ms = self.time_ms(now_ms);
+        let applied = self.applied();
         let replica = self.driver.replica_mut();
         let (leading, frames) = (&mut self.leading, &mut self.frames);
-        self.requests.ask(leader, now_ms, |ask| {
-            if leader == id {
-                return leading.lead(replica, ask, None, time_ms);
-            }
-            let frame = match ask {
-                Ask::Write {
-                    session,
-                    number,
-                    open_from,
-                    command,
-                } => Frame::Write {
-                    session,
-                    number,
-                    open_from,
-                    command,
-                },
-                Ask::Read { question } => Frame::Read { question },
-            };
-            frames.extend(frame.encode().map(|bytes| (leader, bytes)));
-            true
-        });
+        self.requests
+            .ask(term, leader == id, applied, now_ms, |ask| {
+                if leader == id {
+                    return leading.lead(replica, ask, None, time_ms);
+                }
+                let frame = match ask {
+                    Ask::Write {
+                        session,
+                        number,
+                        open_from,
+                        command,
+                    } => Frame::Write {
+                        session,
+                        number,
+                        open_from,
+                        command,
+                    },
+                    Ask::Read { question } => Frame::Read { question },
+                };
+                frames.extend(frame.encode().map(|bytes| (leader, bytes)));
+                true
+            });
     }
 
     /// Asks the leader for changes of the members, one of which can be that it learns the address of this node.
@@ -248,9 +251,12 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             Event::ReadLost(ticket) => drop(leading.take_reader(ticket)),
         });
         writes.into_iter().for_each(|it| self.answer(it));
-        let index = self.replica().applied().get();
         for reader in reads {
             let question = reader.question;
+            let index = match question & Probe::MARK {
+                0 => self.replica().applied().get(),
+                _ => self.replica().node().log().last_position().index.get(),
+            };
             match reader.from {
                 None => self.requests.note_read_index(question, index),
                 Some(from) => self.send(from, &Frame::ReadIndex { question, index }),
@@ -267,8 +273,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             answer,
         } = written;
         let answer = answer.as_deref();
-        self.ends
-            .extend(self.requests.note_written(session, number, answer));
+        self.requests
+            .note_written(session, number, answer, &mut self.ends);
         if let Some(from) = self.leading.take_writer(session, number) {
             let frame = Frame::Written {
                 session,

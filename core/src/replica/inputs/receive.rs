@@ -1,10 +1,11 @@
 //! Envelopes from other nodes.
 
 use crate::codec::{DecodeError, Payloads};
+use crate::replica::notices::Notice;
 use crate::replica::outputs::envelope::Received;
 use crate::replica::payloads::commands;
 use crate::replica::{Payload, Replica};
-use crate::{LogEntries, LogIndex, LogPosition, Message};
+use crate::{LogEntries, LogIndex, LogPosition, Message, NodeId};
 
 impl<P: Payload> Replica<P> {
     /// Call this with each envelope that arrives: the bytes that [`Envelope::encode`](crate::replica::Envelope::encode)
@@ -42,6 +43,34 @@ impl<P: Payload> Replica<P> {
         }
         self.continue_change();
         Ok(())
+    }
+
+    /// Call this about once per heartbeat interval while bytes of an incomplete envelope keep arriving from this node.
+    ///
+    /// You need this only if one envelope can occupy a link for as long as an election timeout. Its bytes then count in
+    /// place of the heartbeats or answers that wait behind it: a follower resets its timer and notifies its leader, and a
+    /// leader does not step down. Do not call it if no new bytes have arrived, or a failed leader is never replaced.
+    ///
+    /// ```
+    /// # use raftbare::replica::{Replica, ReplicaOptions};
+    /// # use raftbare::NodeId;
+    /// # let mut replica = Replica::<Vec<u8>>::start(NodeId::new(1), ReplicaOptions::default());
+    /// replica.handle_partial_envelope(NodeId::new(2));
+    /// assert!(replica.next_batch().is_none()); // node 2 is not its leader
+    /// ```
+    pub fn handle_partial_envelope(&mut self, from: NodeId) {
+        match self.node.keep_following(from) {
+            true => self.notify(from, Notice::RECEIVING),
+            false => self.note_alive(from),
+        }
+    }
+
+    /// Notes that a follower is up, although its answers are delayed.
+    pub(crate) fn note_alive(&mut self, id: NodeId) {
+        if !self.node.has_lost_tail(id) {
+            self.contacts.note_alive(id);
+            self.output.flows.note_alive(id);
+        }
     }
 
     /// Gives a message to the node, and keeps the payloads of the entries that it takes into its log.

@@ -17,7 +17,8 @@ impl<P: Payload> Replica<P> {
         match self.node.role().is_leader() {
             true => {
                 let max = self.output.options.transfer_timeouts;
-                self.output.sending.note_timeout(max);
+                let has_answered = |id| self.contacts.has_answered(&self.node, id, 0);
+                self.output.sending.note_timeout(max, has_answered);
                 self.output.flows.note_timeout();
                 self.note_timeout_of_change();
                 self.notify_excluded();
@@ -28,6 +29,8 @@ impl<P: Payload> Replica<P> {
         let sending = &self.output.sending;
         self.contacts
             .note_timeout(&self.node, has_sent, |id| sending.progress(id));
+        self.node
+            .note_silences(|id| self.contacts.silent_timeouts(id));
         self.continue_change();
     }
 }

@@ -16,7 +16,9 @@ struct Contact {
     id: NodeId,
     /// The newest call that it had answered at the last timeout.
     answered: Option<MessageSeqNo>,
-    /// Number of timeouts since the last answer.
+    /// Whether it has given another sign of life since the last timeout.
+    is_alive: bool,
+    /// Number of timeouts since the last answer or other sign of life.
     silent_timeouts: u32,
     progress: Progress,
     /// Number of timeouts before which it has answered, without any progress since.
@@ -62,6 +64,13 @@ impl Contacts {
         }
     }
 
+    /// Notes a sign of life other than an answer.
+    pub(crate) fn note_alive(&mut self, id: NodeId) {
+        if let Some(row) = self.rows.iter_mut().find(|row| row.id == id) {
+            row.is_alive = true;
+        }
+    }
+
     /// Returns whether this member has answered during the last `timeouts` timeouts.
     pub(crate) fn has_answered(&self, node: &Node, id: NodeId, timeouts: u32) -> bool {
         let answered = node.last_answer(id);
@@ -91,6 +100,7 @@ impl Contact {
         Self {
             id,
             answered: None,
+            is_alive: false,
             silent_timeouts: 0,
             progress: Progress {
                 match_index: LogIndex::ZERO,
@@ -108,7 +118,7 @@ impl Contact {
         has_sent: bool,
     ) {
         let has_answered = answered != self.answered;
-        if has_answered {
+        if core::mem::take(&mut self.is_alive) || has_answered {
             self.silent_timeouts = 0;
         } else if has_sent {
             self.silent_timeouts = self.silent_timeouts.saturating_add(1);

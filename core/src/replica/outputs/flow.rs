@@ -42,7 +42,7 @@ enum Repair {
     /// The entries after an index.
     Entries {
         after: LogIndex,
-        /// How often they were sent again, up to 5.
+        /// How often they were sent again, up to 3.
         repeats: u8,
         /// Number of heartbeats before which they are not sent once more.
         wait: u8,
@@ -178,6 +178,13 @@ impl Flows {
         }
     }
 
+    /// Notes that a follower is up, although it does not answer.
+    pub(crate) fn note_alive(&mut self, id: NodeId) {
+        if let Some(row) = self.row_mut(id) {
+            row.silence = 0;
+        }
+    }
+
     fn row_mut(&mut self, id: NodeId) -> Option<&mut Flow> {
         let place = self.rows.binary_search_by_key(&id, |row| row.id).ok()?;
         self.rows.get_mut(place)
@@ -185,6 +192,10 @@ impl Flows {
 }
 
 impl Flow {
+    /// Number of heartbeats between later repetitions: just under two seconds with heartbeats of 50 ms. A follower waits
+    /// this long at most if it restarts with higher limits too quickly for the leader to notice.
+    const LONGEST_WAIT: u8 = 38;
+
     fn new(id: NodeId) -> Self {
         Self {
             id,
@@ -212,7 +223,7 @@ impl Flow {
     /// Returns whether to send this follower the first `len` of these entries, which it turns out to lack.
     ///
     /// If it has answered and still lacks the same entries, perhaps it can never take them: they are sent again after
-    /// 2, 4, 8 and up to 64 heartbeats.
+    /// 2, 4 and 8 heartbeats, and then after [`LONGEST_WAIT`](Self::LONGEST_WAIT).
     fn may_repair(&mut self, entries: &LogEntries, len: usize) -> bool {
         let after = entries.prev_position().index;
         if self.sent.is_none_or(|sent| sent > after) {
@@ -225,13 +236,17 @@ impl Flow {
         let repeats = match self.repair {
             Repair::Entries { after: last, .. } if last != after => 0,
             Repair::Entries { wait, .. } if wait > 0 => return false,
-            Repair::Entries { repeats, .. } => repeats.saturating_add(1).min(5),
+            Repair::Entries { repeats, .. } => repeats.saturating_add(1).min(3),
             Repair::None | Repair::Probe => 0,
         };
         self.repair = Repair::Entries {
             after,
             repeats,
-            wait: 2 << repeats,
+            wait: if repeats < 3 {
+                2 << repeats
+            } else {
+                Self::LONGEST_WAIT
+            },
         };
         true
     }

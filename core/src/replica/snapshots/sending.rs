@@ -39,6 +39,8 @@ struct Pace {
     longest_pause: u32,
     /// Timeouts without progress after which bytes are sent again.
     resend_after: u32,
+    /// Whether the follower has answered a call although its chunks are overdue.
+    is_overtaken: bool,
 }
 
 impl Sending {
@@ -67,9 +69,15 @@ impl Sending {
     }
 
     /// Notes a timeout of the leader. Ends transfers whose followers did not answer for more than
-    /// `max_timeouts`.
-    pub(crate) fn note_timeout(&mut self, max_timeouts: u32) {
-        self.0.iter_mut().for_each(Transfer::note_timeout);
+    /// `max_timeouts`. `has_answered` returns whether a follower has answered a call since the last timeout.
+    pub(crate) fn note_timeout(
+        &mut self,
+        max_timeouts: u32,
+        has_answered: impl Fn(NodeId) -> bool,
+    ) {
+        for transfer in &mut self.0 {
+            transfer.note_timeout(has_answered(transfer.to));
+        }
         self.0
             .retain(|transfer| transfer.pace.since_answer <= max_timeouts);
     }
@@ -159,9 +167,9 @@ impl Transfer {
         self.next < self.len.max(1) && (in_flight == 0 || has_room)
     }
 
-    fn note_timeout(&mut self) {
+    fn note_timeout(&mut self, has_answered: bool) {
         self.window.note_timeout();
-        if self.pace.note_timeout() {
+        if self.pace.note_timeout(has_answered) {
             self.go_back(self.stored);
         }
     }
@@ -216,6 +224,7 @@ impl Pace {
         since_progress: 0,
         longest_pause: 0,
         resend_after: Self::FIRST_RESEND,
+        is_overtaken: false,
     };
 
     /// The pause that is ordinary for this follower.
@@ -236,20 +245,26 @@ impl Pace {
             self.longest_pause = self.longest_pause.max(self.since_progress);
         }
         self.since_progress = 0;
+        self.is_overtaken = false;
         self.resend_after = self.patience();
     }
 
     /// Notes a timeout. Returns whether to send bytes again.
-    fn note_timeout(&mut self) -> bool {
+    ///
+    /// Chunks count as lost only if the follower answers the heartbeats behind them. Otherwise they are still in flight, or
+    /// the follower is down. One answer is not enough: it can overtake the reply to a chunk that is being stored.
+    fn note_timeout(&mut self, has_answered: bool) -> bool {
         self.since_answer = self.since_answer.saturating_add(1);
         self.since_progress = self.since_progress.saturating_add(1);
-        let resends = self.since_progress >= self.resend_after;
+        let resends = has_answered && self.is_overtaken;
         if resends {
             let patience = self.patience();
             let wait = self.resend_after.saturating_add(patience);
             let wait = wait.min(Self::LONGEST_WAIT).max(patience);
-            self.resend_after = self.resend_after.saturating_add(wait);
+            self.resend_after = self.since_progress.saturating_add(wait);
         }
+        let is_due_next = self.since_progress.saturating_add(1) >= self.resend_after;
+        self.is_overtaken = is_due_next && (self.is_overtaken || has_answered);
         resends
     }
 }

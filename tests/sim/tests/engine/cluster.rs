@@ -43,6 +43,7 @@ impl Member {
 
 /// Nodes with packets that take a millisecond.
 pub(crate) struct Cluster {
+    max_command: usize,
     /// How long the disks take for a batch: no time, unless a test says otherwise.
     pub(crate) disk_ms: u64,
     pub(crate) members: BTreeMap<u64, Member>,
@@ -56,7 +57,13 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Starts nodes 1 to 3, whose clocks run at these rates.
     pub(crate) fn new(rates: [u64; 3]) -> Self {
+        Self::with_max_command(rates, 1 << 15)
+    }
+
+    /// The same, with nodes that take commands of this length.
+    pub(crate) fn with_max_command(rates: [u64; 3], max_command: usize) -> Self {
         let mut this = Self {
+            max_command,
             disk_ms: 0,
             members: BTreeMap::new(),
             wire: VecDeque::new(),
@@ -81,7 +88,7 @@ impl Cluster {
             store,
             clock_us: 0,
             rate,
-            max_command: 1 << 15,
+            max_command: self.max_command,
             writing: None,
         };
         self.members.insert(id, member);

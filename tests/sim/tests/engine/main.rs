@@ -3,6 +3,7 @@
 
 mod cluster;
 mod members;
+mod narrow;
 
 use cluster::Cluster;
 use raftbare::NodeId;

@@ -1,0 +1,22 @@
+//! Signs of life other than heartbeats and their answers, which can wait for long on a narrow link.
+//!
+//! Only `Replica` calls these functions. They delay timeouts, and confirm neither entries nor reads.
+
+use super::{Node, RoleState};
+use crate::NodeId;
+
+impl Node {
+    /// §5.2: resets the timer if this node follows `id`, or has voted for it in this term. Returns whether it has.
+    pub(crate) fn keep_following(&mut self, id: NodeId) -> bool {
+        let follows = matches!(self.role, RoleState::Follower) && self.voted_for == Some(id);
+        self.actions.set_election_timeout |= follows;
+        follows
+    }
+
+    /// thesis §6.2: notes for how many timeouts of this leader each follower has given no sign of life.
+    pub(crate) fn note_silences(&mut self, silence_of: impl Fn(NodeId) -> u32) {
+        if let RoleState::Leader(leader) = &mut self.role {
+            leader.shorten_silence(self.log.latest_config(), silence_of);
+        }
+    }
+}
