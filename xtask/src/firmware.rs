@@ -14,7 +14,7 @@ mod uf2;
 
 use anyhow::{Context, Result, ensure};
 pub(crate) use applications::images as applications;
-pub(crate) use build::images;
+pub(crate) use build::{board_build, convert, images};
 use clap::{Args, Subcommand, builder::PossibleValuesParser};
 use std::{
     fs::{self, File},
@@ -88,7 +88,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
             true => build::fast_board(name).map(drop),
             false => build::board(name).map(drop),
         },
-        Some(Task::Convert { board, program }) => build::convert(board, program).map(drop),
+        Some(Task::Convert { board, program }) => convert(board, program).map(drop),
         Some(Task::Check) => checks::all(),
         Some(Task::Flash { board }) => build::flash(board),
         None => emulate(options),

@@ -54,6 +54,7 @@ pub(crate) fn clippy() -> Result<()> {
     compile(
         cargo_all("clippy")
             .args(["--all-targets", "--features", "raftbare/defmt"])
+            .args(["--features", "raftbare-released/servers"])
             .args(["--", "-D", "warnings"]),
     )?;
     let libraries = LIBRARIES.iter().flat_map(|name| ["-p", name]);

@@ -115,6 +115,10 @@ enum Task {
     Release,
     /// Run released programs on today's crates, and mixed clusters of released and current servers
     Released,
+    /// Compile released firmware on today's board packages, and run it in emulators
+    ReleasedBoards,
+    /// Run released JavaScript programs on today's npm package
+    ReleasedNpm,
     /// Kill, stop and disconnect real servers and check their answers
     Chaos(chaos::Options),
     /// Show exact numbers of messages, entries and timers
@@ -169,6 +173,8 @@ fn main() -> ExitCode {
         Task::Kv => kv::run(),
         Task::Release => release::run(),
         Task::Released => released::run(),
+        Task::ReleasedBoards => released::boards(),
+        Task::ReleasedNpm => released::npm(),
         Task::Chaos(options) => chaos::run(&options),
         Task::Counts => host::counts(),
         Task::Explore { arguments } => search::explore(&arguments),

@@ -8,7 +8,7 @@ use crate::{
         ask, compile as compile_command, is_installed, npm, program, root, run, run_and_read,
         target_dir,
     },
-    released, say,
+    say,
     toolchain::{Toolchain, remapped_paths},
     tools::Tool,
     workspace,
@@ -101,8 +101,7 @@ pub(crate) fn run_all() -> Result<()> {
     install_packages(&js())?;
     let browser = find_browser()?;
     let packed = pack()?;
-    test(&packed, &browser)?;
-    released::test_package(&packed, &browser)
+    test(&packed, &browser)
 }
 
 /// The most bytes of the module with `Node`, compressed with gzip, of which 3,000 are what goes beyond the document:

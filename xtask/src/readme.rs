@@ -1,36 +1,48 @@
-//! The program of the README, built against the packed crates and run as three processes.
+//! Finds the programs in READMEs, and runs those that are servers.
 
 use crate::process::root;
 use anyhow::{Context, Result, ensure};
 use std::{
     fs,
     io::{BufRead, BufReader, Write},
-    net::TcpListener,
+    net::{TcpListener, TcpStream},
     path::Path,
     process::{self, Child, ChildStdout, Command, Stdio},
 };
 
-/// The port in the program: that of node 1 is one higher.
+/// The port in the program of the main README: that of node 1 is one higher.
 const PORT: &str = "7100";
+/// The environment variable that replaces it, so that a compiled program can use any free ports.
+const VARIABLE: &str = "RAFTBARE_PORT";
 
-/// Returns the program, with ports that are free.
+/// Returns the program, ready for [`run`].
 pub(crate) fn program() -> Result<String> {
     let readme = fs::read_to_string(root().join("README.md"))?;
-    let program = first_program(&readme).context("the README has no program")?;
+    let program = blocks(&readme, "rust").next();
+    with_any_ports(program.context("the README has no program")?)
+}
+
+/// Changes the program so that [`run`] can choose its ports.
+pub(crate) fn with_any_ports(program: &str) -> Result<String> {
     ensure!(program.contains(PORT), "the program does not use {PORT}");
-    Ok(program.replace(PORT, &free_port()?.to_string()))
+    let port = format!("std::env::var({VARIABLE:?}).unwrap().parse::<u64>().unwrap()");
+    Ok(program.replace(PORT, &port))
 }
 
-fn first_program(readme: &str) -> Option<&str> {
-    let start = readme.split_once("```rust,ignore\n")?.1;
-    start.split_once("```").map(|(program, _)| program)
+/// The code blocks of a page in this language, with or without attributes such as `ignore`.
+pub(crate) fn blocks<'a>(page: &'a str, language: &str) -> impl Iterator<Item = &'a str> {
+    let blocks = page.split("```").skip(1).step_by(2);
+    blocks.filter_map(move |block| {
+        let (info, code) = block.split_once('\n')?;
+        (info.split(',').next() == Some(language)).then_some(code)
+    })
 }
 
-/// Returns a port after which three are free. No outgoing connection gets them: systems give those higher ones.
+/// Returns a port after which six are free. No outgoing connection gets them: systems give those higher ones.
 fn free_port() -> Result<u16> {
     let first = u16::try_from(10_000 + process::id() % 20_000)?;
     let is_free = |port: &u16| {
-        let mut next = (1..=3).map(|more| TcpListener::bind(("127.0.0.1", port + more)));
+        let mut next = (1..=6).map(|more| TcpListener::bind(("127.0.0.1", port + more)));
         next.all(|it| it.is_ok())
     };
     (first..30_000)
@@ -53,9 +65,7 @@ impl Drop for Node {
 }
 
 impl Node {
-    fn start(program: &Path, folder: &Path, id: u64) -> Result<Self> {
-        let mut command = Command::new(program);
-        command.arg(id.to_string()).current_dir(folder);
+    fn start(command: &mut Command) -> Result<Self> {
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut process = command.spawn()?;
         let output = process.stdout.take().context("no output")?;
@@ -67,13 +77,24 @@ impl Node {
     fn take(&mut self, lock: &str) -> Result<[String; 2]> {
         let input = self.process.stdin.as_mut().context("no input")?;
         writeln!(input, "{lock}")?;
-        let mut line = || {
-            let mut line = String::new();
-            self.output.read_line(&mut line)?;
-            Ok::<_, anyhow::Error>(line.trim_end().to_owned())
-        };
-        Ok([line()?, line()?])
+        Ok([self.line()?, self.line()?])
     }
+
+    fn line(&mut self) -> Result<String> {
+        let mut line = String::new();
+        self.output.read_line(&mut line)?;
+        Ok(line.trim_end().to_owned())
+    }
+}
+
+/// Starts a node of the example `poll`, and checks that it listens for browsers.
+pub(crate) fn start_poll(command: &mut Command) -> Result<()> {
+    let port = free_port()? + 1;
+    let mut node = Node::start(command.args(["1", &port.to_string()]))?;
+    let line = node.line()?;
+    ensure!(line.starts_with("Node 1 runs"), "the node says {line:?}");
+    TcpStream::connect(("127.0.0.1", port)).context("the node does not listen")?;
+    Ok(())
 }
 
 /// Runs three nodes, and takes locks as a reader of the README would.
@@ -82,7 +103,12 @@ pub(crate) fn run(program: &Path, folder: &Path) -> Result<()> {
         fs::remove_dir_all(folder)?;
     }
     fs::create_dir_all(folder)?;
-    let start = |id| Node::start(program, folder, id);
+    let port = free_port()?.to_string();
+    let start = |id: u64| {
+        let mut command = Command::new(program);
+        command.arg(id.to_string()).env(VARIABLE, &port);
+        Node::start(command.current_dir(folder))
+    };
     let mut nodes = [start(1)?, start(2)?, start(3)?];
     let held = r#"held: {"pump": "node 1"}"#;
     for (node, mine) in nodes.iter_mut().zip(["true", "false", "false"]) {
@@ -103,13 +129,12 @@ pub(crate) fn run(program: &Path, folder: &Path) -> Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use super::first_program;
+    use super::blocks;
 
     #[test]
-    fn the_program_is_found() {
-        let readme =
-            "a\n```sh\nb\n```\n```rust,ignore\nfn main() {}\n```\n```rust,ignore\nc\n```\n";
-        assert_eq!(first_program(readme), Some("fn main() {}\n"));
-        assert_eq!(first_program("# a\n"), None);
+    fn the_blocks_of_a_language_are_found() {
+        let page = "a\n```sh\nb\n```\n```rust,ignore\nc\n```\nrust\n```rust\nd\n```\n";
+        assert_eq!(blocks(page, "rust").collect::<Vec<_>>(), ["c\n", "d\n"]);
+        assert_eq!(blocks(page, "toml").next(), None);
     }
 }

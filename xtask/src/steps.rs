@@ -94,7 +94,13 @@ pub(crate) const STEPS: &[Step] = &[
         .without(&["README.md", "core/examples", "core/server", "tests/bench", "tests/explore", "tests/fuzz", "tests/paper", "tests/released", "tests/replica", "wasm"]),
     Step::new("released", "released programs, mixed clusters", released::run)
         .live().with(&[Tool::History])
-        .without(&["tests/bench", "tests/explore", "tests/fuzz", "tests/paper", "tests/pico", "tests/replica", "wasm"]),
+        .without(&["tests/bench", "tests/explore", "tests/fuzz", "tests/paper", "tests/pico", "tests/replica", "wasm/js", "wasm/visualizer"]),
+    Step::new("released-boards", "released firmware, in emulators", released::boards)
+        .live().after(&["firmware-test"]).with(&[Tool::History, Tool::Cross, Tool::Qemu, Tool::Node])
+        .without(&["README.md", "core/examples", "core/server", "tests/bench", "tests/explore", "tests/fuzz", "tests/paper", "tests/replica", "wasm"]),
+    Step::new("released-npm", "released JavaScript programs", released::npm)
+        .live().after(&["npm"]).with(&[Tool::History, Tool::Cross, Tool::Node, Tool::Browser])
+        .without(&["README.md", "core/examples", "embedded-example", "tests/bench", "tests/explore", "tests/fuzz", "tests/paper", "tests/pico", "tests/replica", "wasm/visualizer"]),
     Step::new("examples", "example programs", examples::run)
         .live()
         .without(&["embedded-example", "tests/bench", "tests/explore", "tests/fuzz", "tests/paper", "tests/pico", "tests/released", "tests/replica", "wasm"]),

@@ -1,5 +1,4 @@
-//! The key-value server of the released version beside today's: in one cluster, as client and server, and on the
-//! command line.
+//! Released servers beside today's: in one cluster, as client and server, and on the command line.
 //!
 //! `cargo xtask released` builds the programs, and runs these tests.
 
@@ -11,6 +10,10 @@ mod command_line;
 mod nodes;
 #[path = "upgrade/programs.rs"]
 mod programs;
+#[path = "upgrade/services.rs"]
+mod services;
+#[path = "upgrade/sum.rs"]
+mod sum;
 
 use clients::{Clients, Once};
 use nodes::End::{Killed, Stopped};

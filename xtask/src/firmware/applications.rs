@@ -4,7 +4,10 @@ use super::{
     boards::{Board, find},
     build,
 };
-use crate::process::{root, run};
+use crate::{
+    process::{root, run},
+    readme::blocks,
+};
 use anyhow::{Context, Result};
 use std::{
     env, fs,
@@ -37,8 +40,9 @@ struct Program {
 /// Builds the program of the README and the examples; returns the name and the image of each.
 pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
     let readme = fs::read_to_string(root().join("embedded-example/README.md"))?;
-    let main = block(&readme, "rust").context("the README has no program")?;
-    let manifest = block(&readme, "toml").context("the README has no manifest")?;
+    let block = |language| blocks(&readme, language).next();
+    let main = block("rust").context("the README has no program")?;
+    let manifest = block("toml").context("the README has no manifest")?;
     let own = Program {
         main: main.to_owned(),
         modules: Vec::new(),
@@ -52,12 +56,6 @@ pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
     programs
         .map(|(name, program)| Ok((name, image(name, &program, manifest)?)))
         .collect()
-}
-
-/// The first block of this language.
-fn block<'a>(readme: &'a str, language: &str) -> Option<&'a str> {
-    let (_, rest) = readme.split_once(&format!("\n```{language}\n"))?;
-    rest.split_once("```").map(|(block, _)| block)
 }
 
 /// Takes a program out of this repository. Modules that it borrows from other folders go with it.
@@ -124,16 +122,4 @@ fn write(path: &Path, text: &str) -> Result<()> {
     }
     fs::create_dir_all(path.parent().context("it is in a folder")?)?;
     fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::block;
-
-    #[test]
-    fn the_first_block_of_a_language_is_found() {
-        let readme = "# a\n```sh\nb\n```\n```toml\n[c]\n```\n```toml\nd\n```\n";
-        assert_eq!(block(readme, "toml"), Some("[c]\n"));
-        assert_eq!(block(readme, "rust"), None);
-    }
 }

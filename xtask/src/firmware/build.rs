@@ -129,6 +129,13 @@ pub(crate) fn packages(names: &[&str], target: &str, features: &[&str]) -> Resul
     Ok(programs)
 }
 
+/// The command with which [`tests`] builds a board, and the target of the board.
+pub(crate) fn board_build(name: &str) -> Result<(Command, &'static str)> {
+    let board = find(name)?;
+    let (cargo, _) = package_build(&[board.package], board.target, board.features)?;
+    Ok((cargo, board.target))
+}
+
 fn package_build(names: &[&str], target: &str, features: &[&str]) -> Result<(Command, PathBuf)> {
     let (mut cargo, programs) = cargo_build(target)?;
     cargo

@@ -1,154 +1,118 @@
 //! The released sources, out of git history.
 
-use super::{
-    folder,
-    versions::{RELEASES, Release},
-};
-use crate::process::{cargo, program, root, run, target_dir};
+use super::versions::Release;
+use crate::process::{ask, program, run, target_dir};
 use anyhow::{Context, Result, ensure};
 use std::{
     fs,
     path::{Path, PathBuf},
-    process::Command,
 };
 
-const RELEASE: Release = RELEASES[0];
-
-/// The libraries that programs use.
-const LIBRARIES: [&str; 2] = ["core", "embedded-example"];
-/// Those of today, with what they need.
-const TODAYS: [&str; 3] = ["core", "core/service", "embedded-example"];
-const SERVER: &str = "core/examples/kv";
-/// The names of these packages.
-const NAMES: [&str; 3] = ["raftbare", "raftbare-embedded", "raftbare-kv"];
-
-/// Unpacks released files and folders into a folder that holds nothing else afterwards.
-pub(super) fn unpack(paths: &[&str], folder: &Path) -> Result<()> {
-    let Release { version, commit } = RELEASE;
-    run(program("git").args(["cat-file", "-e", &format!("{commit}^{{commit}}")])).with_context(|| format!(
-        "the git history here lacks the commit of version {version}. If this clone is shallow, run `git fetch --unshallow`",
-    ))?;
-    if folder.exists() {
-        fs::remove_dir_all(folder)?;
+impl Release {
+    /// The folder for everything that is made from this release.
+    pub(super) fn folder(self) -> PathBuf {
+        target_dir().join("released").join(self.version)
     }
-    fs::create_dir_all(folder)?;
-    let packed = folder.with_extension("tar");
-    let mut archive = program("git");
-    archive.args(["archive", "--output"]).arg(&packed);
-    run(archive.arg(commit).args(paths))?;
-    run(program("tar").arg("-xf").arg(&packed).arg("-C").arg(folder))
+
+    /// The root of the released tree. It is unpacked once, and never changed.
+    pub(super) fn sources(self) -> Result<PathBuf> {
+        let Self { version, commit } = self;
+        let sources = self.folder().join(&commit[..7]);
+        if sources.exists() {
+            return Ok(sources);
+        }
+        ensure!(
+            ask(program("git").args(["cat-file", "-e", commit])).is_some(),
+            "the git history here lacks the commit of version {version}. If this clone is shallow, run `git fetch --unshallow`",
+        );
+        // An interrupted run must not leave half a tree under the final name.
+        let partial = emptied(sources.with_extension("partial"))?;
+        let packed = sources.with_extension("tar");
+        let (mut git, mut tar) = (program("git"), program("tar"));
+        run(git.args(["archive", "--output"]).arg(&packed).arg(commit))?;
+        run(tar.arg("-xf").arg(&packed).arg("-C").arg(&partial))?;
+        fs::remove_file(packed)?;
+        fs::rename(partial, &sources)?;
+        Ok(sources)
+    }
+
+    /// Writes a source that the release does not have as a file, such as a program from a README.
+    pub(super) fn write(self, name: &str, text: &str) -> Result<PathBuf> {
+        let file = self.folder().join(format!("{name}.rs"));
+        fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))?;
+        Ok(file)
+    }
 }
 
-/// Replaces a text in an unpacked file.
+/// Creates a folder, or removes everything in it.
+pub(super) fn emptied(folder: PathBuf) -> Result<PathBuf> {
+    if folder.exists() {
+        fs::remove_dir_all(&folder)?;
+    }
+    fs::create_dir_all(&folder)?;
+    Ok(folder)
+}
+
+pub(super) fn read(file: &Path) -> Result<String> {
+    fs::read_to_string(file).with_context(|| format!("cannot read {}", file.display()))
+}
+
+/// Replaces a text in a copy of a released file.
 pub(super) fn change(file: &Path, from: &str, to: &str) -> Result<()> {
-    let text = fs::read_to_string(file)?;
+    let text = read(file)?;
     ensure!(text.contains(from), "{} lacks `{from}`", file.display());
     fs::write(file, text.replace(from, to)).context("cannot write the changed file")
 }
 
-/// The released libraries and server, as a workspace.
-///
-/// Cargo identifies packages by their paths inside the workspace. The sources are in a folder with the name of the
-/// workspace, so that it can share the target folder, and the dependencies in it, with today's workspace.
-pub(super) struct Workspace {
-    name: &'static str,
+/// The code of a crate with all its modules, without empty lines and lines of comments. Two programs with the same code
+/// need only one test.
+pub(super) fn code(root: &Path) -> Result<String> {
+    module(root, root.parent().context("a crate is in a folder")?)
 }
 
-impl Workspace {
-    /// With the released manifests and lock file.
-    pub(super) fn as_released(name: &'static str) -> Result<Self> {
-        let workspace = Self::unpack(name)?;
-        workspace.write_root(&workspace.sources())?;
-        Ok(workspace)
-    }
-
-    /// With today's libraries and lock file.
-    pub(super) fn on_todays_crates(name: &'static str) -> Result<Self> {
-        let workspace = Self::unpack(name)?;
-        workspace.write_root(&root())?;
-        for library in TODAYS {
-            let today = root().join(library);
-            let folder = workspace.sources().join(library);
-            fs::create_dir_all(&folder)?;
-            let manifest = fs::read_to_string(today.join("Cargo.toml"))?;
-            let code = today.join("src/lib.rs");
-            fs::write(
-                folder.join("Cargo.toml"),
-                format!("{manifest}\n[lib]\npath = {code:?}\n"),
-            )?;
+/// The code of a file whose modules are in `folder`.
+fn module(file: &Path, folder: &Path) -> Result<String> {
+    let mut code = String::new();
+    let mut path = None;
+    for line in read(file)?.lines() {
+        if line.is_empty() || line.trim_start().starts_with("//") {
+            continue;
         }
-        Ok(workspace)
+        code.extend([line, "\n"]);
+        if let Some(rest) = line.strip_prefix("#[path = \"") {
+            path = rest.strip_suffix("\"]");
+        } else if let Some(name) = declared_module(line) {
+            let inner = folder.join(name);
+            code += &match path.take() {
+                Some(path) => self::code(&file.with_file_name(path)),
+                None => module(&inner.with_extension("rs"), &inner),
+            }?;
+        }
     }
-
-    fn unpack(name: &'static str) -> Result<Self> {
-        let workspace = Self { name };
-        let paths = [&["Cargo.toml", "Cargo.lock"], &LIBRARIES[..]].concat();
-        unpack(&paths, &workspace.sources())?;
-        Ok(workspace)
-    }
-
-    fn folder(&self) -> PathBuf {
-        folder().join(self.name)
-    }
-
-    pub(super) fn sources(&self) -> PathBuf {
-        self.folder().join(self.name)
-    }
-
-    /// Writes the files of the workspace's root after those in another root.
-    fn write_root(&self, model: &Path) -> Result<()> {
-        let manifest = fs::read_to_string(model.join("Cargo.toml"))?;
-        fs::copy(model.join("Cargo.lock"), self.folder().join("Cargo.lock"))?;
-        fs::remove_file(self.sources().join("Cargo.toml"))?;
-        let manifest = reduced(&manifest, self.name)?;
-        fs::write(self.folder().join("Cargo.toml"), manifest).context("cannot write the workspace")
-    }
-
-    pub(super) fn cargo(&self, task: &str) -> Command {
-        let mut command = cargo();
-        command.arg(task).arg("--manifest-path");
-        command.arg(self.folder().join("Cargo.toml"));
-        command.arg("--target-dir").arg(target_dir());
-        command
-    }
-
-    /// Runs an example, whose temporary files go to the folder of the workspace.
-    pub(super) fn example(&self, package: &str, name: &str) -> Command {
-        let mut command = self.cargo("run");
-        command.args(["--profile", "test", "-p", package, "--example", name]);
-        command.env("TMPDIR", self.folder());
-        command
-    }
+    Ok(code)
 }
 
-/// The manifest of a workspace, with the released packages in `folder` as its members. These are compiled fast, and
-/// their dependencies as in today's workspace.
-fn reduced(manifest: &str, folder: &str) -> Result<String> {
-    let shared = manifest.split_once("[workspace.package]");
-    let (_, shared) = shared.context("the workspace has no [workspace.package]")?;
-    let shared = shared.replace("path = \"", &format!("path = \"{folder}/"));
-    let members = LIBRARIES.iter().chain([&SERVER]);
-    let members: Vec<_> = members.map(|member| format!("{folder}/{member}")).collect();
-    let fast = NAMES.map(|name| format!("\n[profile.test.package.{name}]\nopt-level = 0\n"));
-    Ok(format!(
-        "[workspace]\nresolver = \"3\"\nmembers = {members:?}\n\n[workspace.package]{shared}{}",
-        fast.concat()
-    ))
+/// The name in `mod name;`, with any visibility.
+fn declared_module(line: &str) -> Option<&str> {
+    let (before, name) = line.strip_suffix(';')?.split_once("mod ")?;
+    (before.is_empty() || before.starts_with("pub")).then_some(name)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::reduced;
+    use super::code;
+    use crate::process::root;
 
     #[test]
-    fn members_and_paths_are_in_the_folder() {
-        let manifest = "[workspace]\nmembers = [\"a\"]\n\n[workspace.package]\nedition = \"2024\"\n\n\
-                        [workspace.dependencies]\nraftbare = { path = \"core\" }\n";
-        let expected = "[workspace]\nresolver = \"3\"\n\
-                        members = [\"old/core\", \"old/embedded-example\", \"old/core/examples/kv\"]\n\n\
-                        [workspace.package]\nedition = \"2024\"\n\n\
-                        [workspace.dependencies]\nraftbare = { path = \"old/core\" }\n";
-        let reduced = reduced(manifest, "old").unwrap();
-        assert!(reduced.starts_with(expected), "{reduced}");
+    fn code_has_modules_and_no_comments() {
+        let xtask = code(&root().join("xtask/src/main.rs")).unwrap();
+        assert!(xtask.contains("fn code_has_modules_and_no_comments"));
+        assert!(!xtask.lines().any(|line| line.starts_with("//")));
+    }
+
+    #[test]
+    fn code_has_modules_from_other_folders() {
+        let code = |path| code(&root().join("embedded-example").join(path)).unwrap();
+        assert!(code("boards/pico-pump/src/main.rs").contains(&code("examples/locks/locks.rs")));
     }
 }

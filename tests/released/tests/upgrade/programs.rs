@@ -1,8 +1,15 @@
-//! The key-value servers that `cargo xtask released` has built.
+//! The servers that `cargo xtask released` has built.
 
 use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
 
+/// The program that an environment variable names.
+pub(crate) fn built(variable: &str) -> PathBuf {
+    let path = std::env::var_os(variable).map(PathBuf::from);
+    path.unwrap_or_else(|| panic!("{variable} is not set: run `cargo xtask released`"))
+}
+
+/// A key-value server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Program {
     /// As it was released.
@@ -16,12 +23,10 @@ pub(crate) enum Program {
 
 impl Program {
     pub(crate) fn path(self) -> PathBuf {
-        let folder = std::env::var_os("RAFTBARE_SERVERS");
-        let folder = folder.expect("`cargo xtask released` builds the servers, and sets this");
-        PathBuf::from(folder).join(match self {
-            Self::Released => "released",
-            Self::Adapted => "adapted",
-            Self::Today | Self::TodayWithRedb => "today",
+        built(match self {
+            Self::Released => "RAFTBARE_KV_RELEASED",
+            Self::Adapted => "RAFTBARE_KV_ADAPTED",
+            Self::Today | Self::TodayWithRedb => "RAFTBARE_KV_TODAY",
         })
     }
 

@@ -1,0 +1,51 @@
+// `node pico.mjs EMULATOR IMAGE...`: runs released firmware on three emulated Picos. `cargo xtask released-boards` builds
+// the emulator of `tests/pico` and the images. The name of an image says which program it holds.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { basename, join, relative } from "node:path";
+import test from "node:test";
+import { pathToFileURL } from "node:url";
+
+const [emulator, ...images] = process.argv.slice(2);
+const load = (name) => import(pathToFileURL(join(emulator, "dist/src", name)));
+const { Cluster } = await load("cluster.js");
+const { pages } = await load("uf2.js");
+
+/** The pin of the pump, and of the green light of a junction. */
+const OUTPUT = 15;
+
+const active = (cluster) => cluster.until("an output", () => cluster.boards.find((board) => board.isHigh(OUTPUT)));
+
+/** Finds the leader without a console: only its lamp is on almost all the time. */
+function leaderByLamp(cluster) {
+  return cluster.until("the lamp of a leader", () => {
+    const before = cluster.boards.map((board) => board.lampTime(cluster.now));
+    cluster.run(2000);
+    return cluster.boards.find((board, at) => board.hasPower && board.lampTime(cluster.now) - before[at] > 1.8e9);
+  });
+}
+
+const checks = {
+  pico(cluster) {
+    cluster.found();
+    cluster.put("colour", "green");
+    cluster.powerOff(cluster.leader());
+    assert.equal(cluster.get("colour"), "green");
+  },
+  "pico-junction"(cluster) {
+    const first = active(cluster);
+    cluster.until("a red light", () => !first.isHigh(OUTPUT));
+  },
+  "pico-pump"(cluster) {
+    cluster.powerOff(active(cluster));
+    active(cluster);
+  },
+  readme(cluster) {
+    cluster.powerOff(leaderByLamp(cluster));
+    leaderByLamp(cluster);
+  },
+};
+
+for (const image of images) {
+  test(relative(".", image), () => checks[basename(image, ".uf2")](new Cluster(pages(readFileSync(image)), 3, 1)));
+}
