@@ -15,6 +15,7 @@ extern crate alloc;
 pub mod app;
 mod board;
 pub mod console;
+mod exclusion;
 mod flash;
 pub mod link;
 pub mod node;

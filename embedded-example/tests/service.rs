@@ -281,6 +281,22 @@ fn a_member_with_an_empty_flash_stops() {
 }
 
 #[test]
+fn a_member_with_an_older_flash_says_that_it_is_excluded() {
+    let mut cluster = Cluster::started(3, 8);
+    cluster.boards.run(2_000);
+    cluster.boards.power_off(3);
+    let older = cluster.boards.image(3);
+    assert_eq!(cluster.write(1, 1), Ok(2));
+    cluster.power_on(3);
+    assert_eq!(cluster.read(3), Ok(vec![0, 1]));
+    cluster.boards.run(1_000);
+    cluster.boards.power_off(3);
+    cluster.boards.write_image(3, older);
+    cluster.power_on(3);
+    assert_eq!(cluster.read(3), Err(Error::Excluded));
+}
+
+#[test]
 fn a_broken_board_is_replaced_by_one_with_a_new_number() {
     let mut cluster = Cluster::new(4, 14);
     cluster.first_nodes = vec![1, 2, 3];

@@ -10,6 +10,7 @@ use super::event_loop::EventLoop;
 use super::events::Ids;
 use crate::app::{MAX_SETTINGS, Payload};
 use crate::board::Board;
+use crate::exclusion::{self, is_excluded};
 use crate::options::address;
 
 impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
@@ -26,6 +27,11 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
             Err(error) => self.handler.ok(format_args!("node {id} {rest}: {error}")),
             Ok(driver) => {
                 let (replica, node) = (driver.replica(), driver.replica().node());
+                if is_excluded(replica) {
+                    self.handler
+                        .console
+                        .say(format_args!("* {}", exclusion::TEXT));
+                }
                 let log = node.log();
                 self.handler.ok(format_args!(
                     "node {id} {} term {} commit {} applied {} last {} snapshot {} settings {}/{MAX_SETTINGS} {rest}",

@@ -15,6 +15,7 @@ use crate::store::{OpenError, StoreError};
 /// | `Busy` | no | try again later |
 /// | `StateTooLong` | unknown: perhaps later, at most once | give the snapshots more sectors in your next cluster, and keep the state smaller |
 /// | `TimedOut` | unknown: perhaps later, at most once | read the state before you send it again |
+/// | `Excluded` | as for `TimedOut` | remove this node, erase its flash, and add it with a new number |
 /// | `Stopped` | unknown | see [`Stop`] |
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -35,6 +36,8 @@ pub enum Error {
     Stopped(Stop),
     /// The leader cannot read the command: its firmware is older, or the command is nested too deeply.
     Unreadable,
+    /// The leader has excluded this node, because its flash went back to an older content.
+    Excluded,
 }
 
 impl fmt::Display for Error {
@@ -43,6 +46,7 @@ impl fmt::Display for Error {
             Self::TooLong(max) => engine::Error::TooLong(*max).fmt(f),
             Self::Unwritable => engine::Error::Unwritable.fmt(f),
             Self::Unreadable => engine::Error::Unreadable.fmt(f),
+            Self::Excluded => f.write_str(crate::exclusion::TEXT),
             Self::Refused(refused) => refused.fmt(f),
             Self::Busy => engine::Error::Busy.fmt(f),
             Self::StateTooLong => f.write_str(

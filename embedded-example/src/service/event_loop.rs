@@ -17,6 +17,7 @@ use super::freshness::Freshness;
 use super::roll_call::{RollCall, Standing, nodes};
 use super::{Error, Payload, Service, Stop};
 use crate::board::{Board, Lamp, Light};
+use crate::exclusion::is_excluded;
 use crate::flash::{Done, Job, Jobs};
 use crate::link::{Kind, Network, payload};
 use crate::options::{HEAP_RESERVE, address};
@@ -242,6 +243,9 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         let answer = match (answer, read) {
             (Err(engine::Error::TimedOut), _) if self.too_long.is_some() => {
                 Err(Error::StateTooLong)
+            }
+            (Err(engine::Error::TimedOut), _) if is_excluded(self.engine.replica()) => {
+                Err(Error::Excluded)
             }
             (Err(error), _) => Err(Error::from(error)),
             (Ok(answer), None) => Ok(Answer::Written(answer)),

@@ -171,6 +171,15 @@ impl Boards {
         }
     }
 
+    /// Returns a copy of the flash of a board.
+    pub(crate) fn image(&self, id: usize) -> Vec<u8> {
+        self.boards[id - 1].flash.bytes()
+    }
+
+    pub(crate) fn write_image(&mut self, id: usize, image: Vec<u8>) {
+        self.boards[id - 1].flash = Flash::holding(image);
+    }
+
     /// Takes the flash out of a board, and puts an empty one in.
     pub(crate) fn replace_flash(&mut self, id: usize) {
         self.boards[id - 1].flash = Flash::erased(LAYOUT.sectors());

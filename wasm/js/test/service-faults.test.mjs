@@ -145,6 +145,23 @@ test("a node that has lost its data is refused, and so is a second one with the 
   await stop([...services.slice(0, 2), third]);
 });
 
+test("a node whose store went back says that it is excluded", async () => {
+  const disks = ids.map(() => new Disk());
+  const { services, network } = await start({ stores: disks.map((disk) => disk.store()) });
+  await ended(Promise.all(services.map((service) => service.write("item"))));
+  const place = services.findIndex(({ status }) => status.role === "follower");
+  const older = new Map(disks[place].rows);
+  await ended(services[place].write("more"));
+  await ended(wait(1_000));
+  await stop([services[place]]);
+  disks[place].rows = older;
+  const store = disks[place].store();
+  [services[place]] = (await start({ network, nodes: [ids[place]], stores: ids.map(() => store) })).services;
+  await assert.rejects(ended(services[place].read()), { code: "timed-out", message: /has lost data and is excluded/ });
+  assert.match(services[place].status.problems.join(), /has lost data and is excluded/);
+  await stop(services);
+});
+
 test("without a majority, calls end with an error", async () => {
   const { services, network } = await start();
   await ended(services[0].write("item"));

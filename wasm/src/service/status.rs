@@ -22,6 +22,9 @@ enum Trouble {
     /// A first node has another list.
     OtherList,
     Strangers,
+    LostData,
+    SnapshotDamaged,
+    MemberRejectsSnapshot,
 }
 
 impl Member {
@@ -73,6 +76,10 @@ fn trouble(problem: Problem) -> (Trouble, u64) {
         Problem::NoLeader => (Trouble::NoLeader, 0),
         Problem::MemberSilent(id) => (Trouble::MemberSilent, id.get()),
         Problem::MemberLostData(id) => (Trouble::MemberLostData, id.get()),
+        Problem::LostData => (Trouble::LostData, 0),
+        Problem::SnapshotDamaged => (Trouble::SnapshotDamaged, 0),
+        Problem::MemberRejectsSnapshot(id) => (Trouble::MemberRejectsSnapshot, id.get()),
+        Problem::MemberTakesNothing(id) => (Trouble::Other, id.get()),
         _ => (Trouble::Other, 0),
     }
 }

@@ -60,13 +60,13 @@ static BOARDS: [Board; 10] = [
     Board {
         name: "pico-pump",
         package: "pico-pump",
-        most: Sizes::new(209_000, 64_800),
+        most: Sizes::new(214_000, 64_800),
         ..PICO
     },
     Board {
         name: "pico-junction",
         package: "pico-junction",
-        most: Sizes::new(200_200, 64_800),
+        most: Sizes::new(205_000, 64_800),
         ..PICO
     },
     Board {

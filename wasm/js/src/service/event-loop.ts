@@ -19,9 +19,10 @@ const MOST_TURNS = 8;
 /** A node that stops waits for this time until its state has the last commands that were answered. */
 const PATIENCE_MS = 1_000;
 
-const ERRORS: Readonly<Record<Exclude<Outcome, "done">, () => ServiceError>> = {
-  "timed-out": () => new ServiceError("timed-out", "no answer in time: a majority of the nodes must be open and connected. "
-    + "A command can still be applied later, at most once"),
+const ERRORS: Readonly<Record<Exclude<Outcome, "done">, (problems?: readonly string[]) => ServiceError>> = {
+  "timed-out": (problems = []) => new ServiceError("timed-out", "no answer in time: "
+    + (problems.join("; ") || "a majority of the nodes must be open and connected")
+    + ". A command can still be applied later, at most once"),
   "too-long": () => new ServiceError("invalid", "the command has more than 1,048,576 bytes as JSON"),
   busy: () => new ServiceError("busy", "4,096 calls are waiting already: wait for some of them first"),
 };
@@ -166,7 +167,7 @@ export class EventLoop<State, Command> {
     const call = this.#calls.get(number);
     this.#calls.delete(number);
     if (call === undefined) return;
-    if (outcome !== "done") return call.reject(ERRORS[outcome]());
+    if (outcome !== "done") return call.reject(ERRORS[outcome](this.#engine.status(this.#now()).problems));
     if (index <= this.#applied) return call.resolve(this.#machine.state);
     const others = this.#answered.get(index) ?? [];
     this.#answered.set(index, [...others, call]);

@@ -29,6 +29,9 @@ const PROBLEMS: readonly ((id: number) => string)[] = [
   (id) => `a new cluster begins when all first nodes are open: open node ${id}`,
   (id) => `node ${id} has other \`firstNodes\`: give all nodes the same list`,
   () => "another cluster uses the same transport: give each cluster its own",
+  () => "this node has lost data and is excluded: close it, and do not use its number again",
+  () => "the snapshot of the leader is damaged: close the leader",
+  (id) => `the snapshot of this node arrives damaged at node ${id}: close this node`,
 ];
 
 /** Reads a status that the module has written. */

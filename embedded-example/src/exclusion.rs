@@ -1,0 +1,10 @@
+//! A node whose flash went back to an older content is excluded by the leader, and must say so.
+
+use raftbare::replica::{Payload, Problem, Replica};
+
+/// The text of the problem. `Display` would bring the texts of all problems into the firmware.
+pub(crate) const TEXT: &str = "this node has lost data and is excluded: remove it, then add it with an empty flash and a new number";
+
+pub(crate) fn is_excluded<P: Payload>(replica: &Replica<P>) -> bool {
+    replica.problems().any(|it| it == Problem::LostData)
+}
