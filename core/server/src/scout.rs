@@ -162,7 +162,7 @@ impl Scout {
         if (is_founding || has_lasted) && logged.insert(reason.clone()) {
             match is_founding {
                 true => {
-                    info!(id, address, %reason, "waits for this node before the cluster can begin")
+                    info!(id, address, %reason, "waits for this node before the cluster can begin");
                 }
                 false => warn!(id, address, %reason, "cannot connect to this node"),
             }

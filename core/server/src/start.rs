@@ -26,7 +26,7 @@ use crate::joining::{self, join};
 use crate::metrics::Requests;
 use crate::network::{Addresses, Network};
 use crate::node::Node;
-use crate::opening::{DAMAGED, MAX_ROSTER, Open};
+use crate::opening::{DAMAGED, MAX_ROSTER, Open, failure};
 use crate::{Service, Status, Stop};
 
 /// Everything that a node needs to start.
@@ -110,7 +110,7 @@ fn begin<M: StateMachine + Send>(
     let snapshot = store.snapshot().and_then(|mut it| it.read(0, len));
     let roster = roster_in_log(
         engine.replica(),
-        &snapshot.map_err(|error| damaged(&error))?,
+        &snapshot.map_err(|error| Stop::store(failure(&error)))?,
     );
     let has_peers = engine.replica().node().peers().next().is_some();
     if addresses.own.is_empty() && has_peers {

@@ -64,8 +64,11 @@ fn encode(hello: &Hello) -> Vec<u8> {
 }
 
 fn check(answer: &[u8]) -> Result<(), String> {
-    let welcome: Result<Welcome, _> = postcard::from_bytes(answer);
-    welcome.map_err(|error| error.to_string())?
+    match postcard::take_from_bytes::<Welcome>(answer) {
+        Ok((welcome, [])) => welcome,
+        // The welcome of a node of `raftbare-server` begins in the same way, and is longer.
+        _ => Err("the other end is not a key-value server: check the address and its port".into()),
+    }
 }
 
 /// The number of this node, which is in its greeting.
