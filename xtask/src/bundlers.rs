@@ -5,7 +5,7 @@
 //! `test`.
 
 use crate::{
-    npm,
+    javascript, npm,
     process::{root, run as run_command, target_dir},
 };
 use anyhow::{Context, Result};
@@ -15,7 +15,7 @@ use std::fs;
 const SHARED: [&str; 2] = ["chromium.mjs", "tools.mjs"];
 
 pub(crate) fn run() -> Result<()> {
-    npm::require_node()?;
+    javascript::require_node()?;
     let browser = npm::find_browser()?;
     let packed = npm::pack_all()?;
     let folder = target_dir().join("bundlers");

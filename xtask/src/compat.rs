@@ -131,7 +131,7 @@ fn generate(folder: &Path, published: &Path) -> Result<PathBuf> {
     let core = root().join("core");
     let dependencies = format!(
         "[dependencies]\n{CRATE} = {{ path = {:?} }}\n\n{}\n\
-         [profile.test]\nopt-level = 1\ndebug-assertions = true\noverflow-checks = true\n",
+         [profile.test]\nopt-level = 1\ndebug = false\nincremental = false\ncodegen-units = 1\ndebug-assertions = true\noverflow-checks = true\n",
         core.display().to_string(),
         dev_dependencies(&manifest)
     );

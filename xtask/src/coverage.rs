@@ -1,9 +1,9 @@
 //! `cargo xtask coverage`: which lines of the core no test reaches.
 
 use crate::{
+    debian::is_debian_root,
     process::{ask, cargo, program, read, root, run, target_dir},
     say,
-    toolchain::is_debian_root,
 };
 use anyhow::{Context, Result, bail};
 use std::{

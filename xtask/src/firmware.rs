@@ -14,7 +14,7 @@ mod uf2;
 
 use anyhow::{Context, Result, ensure};
 pub(crate) use applications::images as applications;
-pub(crate) use build::{board_build, convert, images};
+pub(crate) use build::{board_build, cargo_like_boards, convert, images, other_chips};
 use clap::{Args, Subcommand, builder::PossibleValuesParser};
 use std::{
     fs::{self, File},
@@ -125,10 +125,18 @@ fn decode(wires: &Path, recording: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Builds all boards, checks the core on an emulated one, and runs every script.
+/// Builds the firmware that runs in emulators.
+pub(crate) fn emulated() -> Result<()> {
+    for name in build::EMULATED {
+        build::board(name)?;
+    }
+    checks::compile()?;
+    applications().map(drop)
+}
+
+/// Checks the core on an emulated one, and runs every script.
 pub(crate) fn tests() -> Result<()> {
     scripts::check()?;
-    build::tests()?;
     checks::all()?;
     let folder = root().join("embedded-example/scripts");
     let files = fs::read_dir(&folder)?.collect::<io::Result<Vec<_>>>()?;

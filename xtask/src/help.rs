@@ -5,10 +5,15 @@ use clap::Command;
 /// The groups, and the names of their commands.
 pub(crate) const GROUPS: [(&str, &[&str]); 5] = [
     ("Try it", &["visualizer", "firmware"]),
-    ("Test", &["test", "bundlers", "coverage", "mutants"]),
+    (
+        "Test",
+        &[
+            "paper", "test", "windows", "bundlers", "coverage", "mutants",
+        ],
+    ),
     (
         "Search for rare bugs as long as you like",
-        &["simulate", "explore", "chaos", "fuzz"],
+        &["simulate", "explore", "chaos", "faults", "fuzz"],
     ),
     ("Measure", &["bench", "counts"]),
     ("Build", &["npm", "release"]),

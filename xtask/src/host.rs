@@ -36,6 +36,9 @@ const DOCUMENTED: [&str; 4] = [
     "raftbare-sim",
 ];
 
+const WORLDS: [&str; 3] = ["raftbare-explore", "raftbare-fuzz", "raftbare-sim"];
+const EMBEDDED: [&str; 1] = ["raftbare-embedded"];
+
 /// Checks the formatting of every package.
 pub(crate) fn fmt() -> Result<()> {
     require("fmt", "rustfmt", "rustfmt-web")?;
@@ -60,10 +63,14 @@ pub(crate) fn clippy() -> Result<()> {
     let libraries = LIBRARIES.iter().flat_map(|name| ["-p", name]);
     compile(
         cargo()
-            .args(["check", "--locked", "--lib"])
+            .args(["clippy", "--locked", "--lib"])
             .args(libraries)
-            .env("RUSTFLAGS", "-D warnings"),
-    )?;
+            .args(["--", "-D", "warnings"]),
+    )
+}
+
+/// Lints the comparison of servers, which has many dependencies of its own.
+pub(crate) fn bench_lint() -> Result<()> {
     compile(
         cargo()
             .args(["clippy", "--locked"])
@@ -88,10 +95,21 @@ pub(crate) fn docs() -> Result<()> {
     Ok(())
 }
 
-/// Runs all tests on this machine but those of the servers, and all examples in the documentation.
+/// Runs the simulated clusters, the exhaustive searches and the fuzz targets.
+pub(crate) fn worlds() -> Result<()> {
+    workspace::run_all(&workspace::tests(&WORLDS)?)
+}
+
+/// Runs the tests of the library for microcontrollers, on this machine.
+pub(crate) fn embedded() -> Result<()> {
+    workspace::run_all(&workspace::tests(&EMBEDDED)?)
+}
+
+/// Runs the tests of the packages that have no step of their own, and all examples in the documentation.
 pub(crate) fn tests() -> Result<()> {
+    let others = [&kv::PACKAGES[..], &WORLDS, &EMBEDDED].concat();
     let mut tests = workspace::tests(&[])?;
-    tests.retain(|tests| !kv::PACKAGES.contains(&&*tests.package));
+    tests.retain(|tests| !others.contains(&&*tests.package));
     workspace::run_all(&tests)?;
     compile(cargo_all("test").arg("--doc"))
 }

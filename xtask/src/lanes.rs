@@ -1,12 +1,12 @@
-//! Runs steps two at a time: while one waits for sockets, browsers and emulators, or links on one core, the other compiles.
+//! Runs steps side by side: while one waits for sockets, browsers and emulators, two others compute with a lower priority.
 //!
 //! Each step is a process of its own, whose output goes to a file. It is shown if the step fails.
 
 use crate::{
-    process::target_dir,
+    once::TOGETHER,
+    process::{in_background, target_dir},
     say::{self, Look, paint},
     steps::Step,
-    workspace::TOGETHER,
 };
 use anyhow::{Context, Result, anyhow};
 use std::{
@@ -19,12 +19,23 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Steps that run at the same time.
-const LANES: usize = 2;
+/// Steps that run at the same time. One lane is kept for the live steps.
+const LANES: usize = 3;
+/// The folder for the files of one run.
+const RUN: &str = "run";
 /// How often the running steps are shown.
 const PROGRESS: Duration = Duration::from_secs(30);
 /// Lines of output that are shown of a failed step.
 const SHOWN: usize = 400;
+
+/// How the steps run.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Manner {
+    /// Whether steps start after a failure.
+    pub(crate) keeps_going: bool,
+    /// Whether tests with random inputs take their full number.
+    pub(crate) is_long: bool,
+}
 
 /// How a step has ended.
 #[derive(Debug)]
@@ -39,6 +50,7 @@ struct State<'a> {
     waiting: Vec<&'a Step>,
     running: Vec<&'a Step>,
     ends: Vec<End<'a>>,
+    keeps_going: bool,
 }
 
 impl<'a> State<'a> {
@@ -53,12 +65,16 @@ impl<'a> State<'a> {
     fn can_start(&self, step: &Step) -> bool {
         let mut unfinished = self.waiting.iter().chain(&self.running);
         let is_ready = !unfinished.any(|other| step.after.contains(&other.name));
-        is_ready && !(step.is_live && self.running.iter().any(|other| other.is_live))
+        let alike = self
+            .running
+            .iter()
+            .filter(|other| other.is_live == step.is_live);
+        is_ready && alike.count() < if step.is_live { 1 } else { LANES - 1 }
     }
 
-    /// After a failure, no other step starts.
     fn is_over(&self) -> bool {
-        self.waiting.is_empty() || self.ends.iter().any(|end| !end.is_success)
+        self.waiting.is_empty()
+            || (!self.keeps_going && self.ends.iter().any(|end| !end.is_success))
     }
 
     fn end(&mut self, end: End<'a>) {
@@ -67,17 +83,22 @@ impl<'a> State<'a> {
     }
 }
 
-/// Runs the steps until all have succeeded or one has failed. Calls `succeeded` after each success.
+/// Runs the steps up to the first failure, or all of them. Calls `ended` with the result of each.
 pub(crate) fn run<'a>(
     steps: &[&'a Step],
-    succeeded: impl Fn(&Step) -> Result<()> + Sync,
+    Manner {
+        keeps_going,
+        is_long,
+    }: Manner,
+    ended: impl Fn(&Step, bool) -> Result<()> + Sync,
 ) -> Result<Vec<End<'a>>> {
     let folder = target_dir().join("test");
-    fs::create_dir_all(&folder)?;
+    begin_run(&folder)?;
     let state = Mutex::new(State {
         waiting: steps.to_vec(),
         running: Vec::new(),
         ends: Vec::new(),
+        keeps_going,
     });
     let (changed, count) = (Condvar::new(), steps.len());
     let work = || -> Result<()> {
@@ -89,7 +110,7 @@ pub(crate) fn run<'a>(
             };
             drop(now);
             let start = Instant::now();
-            let result = run_step(step, &folder);
+            let result = run_step(step, &folder, is_long);
             let is_success = *result.as_ref().unwrap_or(&false);
             now = lock(&state);
             now.end(End {
@@ -100,9 +121,7 @@ pub(crate) fn run<'a>(
             show_end(&now, count);
             changed.notify_all();
             result?;
-            if is_success {
-                succeeded(step)?;
-            }
+            ended(step, is_success)?;
         }
         Ok(())
     };
@@ -129,14 +148,36 @@ fn lock<'a, 'b>(state: &'a Mutex<State<'b>>) -> MutexGuard<'a, State<'b>> {
     state.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// Forgets the last run, and copies this program: the build of the workspace replaces its file.
+fn begin_run(folder: &Path) -> Result<()> {
+    let run = folder.join(RUN);
+    if run.exists() {
+        fs::remove_dir_all(&run)?;
+    }
+    fs::create_dir_all(&run)?;
+    fs::copy(env::current_exe()?, own_copy(folder))?;
+    Ok(())
+}
+
+fn own_copy(folder: &Path) -> PathBuf {
+    folder
+        .join(RUN)
+        .join("xtask")
+        .with_extension(env::consts::EXE_EXTENSION)
+}
+
 /// Runs `cargo xtask STEP`; returns whether it has succeeded.
-fn run_step(step: &Step, folder: &Path) -> Result<bool> {
+fn run_step(step: &Step, folder: &Path, is_long: bool) -> Result<bool> {
     let path = log(step, folder);
     let output = File::create(&path).with_context(|| format!("cannot write {}", path.display()))?;
     let errors = output.try_clone()?;
-    let status = Command::new(env::current_exe()?)
-        .arg(step.name)
-        .env(TOGETHER, "1")
+    let mut command = Command::new(own_copy(folder));
+    command.arg(step.name).env(TOGETHER, folder.join(RUN));
+    command.envs(is_long.then_some(("RAFTBARE_LONG", "1")));
+    if !step.is_live {
+        command = in_background(&command);
+    }
+    let status = command
         .stdin(Stdio::null())
         .stdout(output)
         .stderr(errors)
@@ -172,7 +213,7 @@ fn show_end(state: &State<'_>, count: usize) {
     };
     let (number, name, seconds) = (state.ends.len(), step.name, time.as_secs());
     eprintln!("{number:>2} of {count}  {name}: {result} after {seconds} s");
-    if !is_success && !state.running.is_empty() {
+    if !is_success && state.is_over() && !state.running.is_empty() {
         let names: Vec<_> = state.running.iter().map(|step| step.name).collect();
         let names = names.join(" and ");
         say::note(&format!("waiting for {names} to end; Ctrl-C ends it now"));
@@ -219,6 +260,7 @@ mod tests {
             waiting: steps.iter().collect(),
             running: Vec::new(),
             ends: Vec::new(),
+            keeps_going: false,
         };
         let next = |state: &mut State<'_>| state.next().map(|step| step.name);
         assert_eq!(next(&mut state), Some("package"));

@@ -2,6 +2,7 @@
 //!
 //! Exit codes: 0 success, 1 a step failed, 2 wrong usage.
 
+mod areas;
 mod bench;
 mod bundlers;
 mod callgrind;
@@ -9,18 +10,24 @@ mod chaos;
 mod checksums;
 mod compat;
 mod coverage;
+mod debian;
 mod examples;
+mod faults;
 mod firmware;
 mod fuzz;
 mod help;
 mod host;
+mod javascript;
 mod kv;
 mod lanes;
 mod mutants;
 mod npm;
+mod once;
 mod package;
 mod panics;
+mod paper;
 mod pico;
+mod prepare;
 mod process;
 mod readme;
 mod release;
@@ -34,6 +41,7 @@ mod test;
 mod toolchain;
 mod tools;
 mod visualizer;
+mod windows;
 mod workspace;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, builder::PossibleValuesParser};
@@ -56,13 +64,33 @@ enum Task {
     /// Run all tests, step by step, as CI does
     #[command(after_help = test::steps())]
     Test(test::Options),
+    /// Test the core against the Raft paper: quick, and needs only Rust
+    Paper,
+    /// Compile all tests and programs for this machine
+    Build,
+    /// Build the firmware that runs in emulators
+    Images,
+    /// Build the firmware for the chips that have no emulator, and check its size
+    Chips,
+    /// Compile the WebAssembly modules, and pack the npm package
+    Pack,
+    /// Check that the servers compile for Windows; with `--wine`, test them
+    Windows(windows::Options),
+    /// Restore, recover, move and replace the nodes of a service under its clients
+    Faults(faults::Options),
     /// Check the formatting of the Rust code
     Fmt,
     /// Run clippy with and without features; warnings are errors
     Clippy,
     /// Build the documentation, including private items; warnings are errors
     Docs,
-    /// Run the Rust tests on this machine, including doc-tests
+    /// Run clippy on the comparison with other servers
+    BenchLint,
+    /// Run the simulated clusters, the exhaustive searches and the fuzz targets
+    Worlds,
+    /// Test the library for microcontrollers on this machine
+    Embedded,
+    /// Run the tests of the core and the tools, and all doc-tests
     #[command(alias = "host")]
     Rust,
     /// Run the same scenarios on this crate, `raftbare` 0.2.2 and `noraft`
@@ -92,9 +120,12 @@ enum Task {
     /// Run the visualizer's unit and browser tests
     #[command(name = "e2e", alias = "journeys")]
     EndToEnd,
+    /// Test the visualizer on running servers and emulated boards
+    #[command(name = "e2e-live")]
+    EndToEndLive,
     /// Run a cluster of emulated microcontrollers; build or flash firmware
     Firmware(firmware::Options),
-    /// Build the firmware for all boards, and test it in QEMU
+    /// Test the firmware in QEMU
     #[command(alias = "boards")]
     FirmwareTest,
     /// Test the Raspberry Pi Pico's firmware on emulated chips
@@ -149,9 +180,19 @@ fn main() -> ExitCode {
     };
     let done = match task {
         Task::Test(options) => test::run(&options),
+        Task::Paper => paper::run(),
+        Task::Build => workspace::build(),
+        Task::Images => firmware::emulated(),
+        Task::Chips => firmware::other_chips(),
+        Task::Pack => npm::pack_all().map(drop),
+        Task::Windows(options) => windows::run_with(&options),
+        Task::Faults(options) => faults::run(&options),
         Task::Fmt => host::fmt(),
         Task::Clippy => host::clippy(),
         Task::Docs => host::docs(),
+        Task::BenchLint => host::bench_lint(),
+        Task::Worlds => host::worlds(),
+        Task::Embedded => host::embedded(),
         Task::Rust => host::tests(),
         Task::Compare => host::compare(),
         Task::Examples => examples::run(),
@@ -163,6 +204,7 @@ fn main() -> ExitCode {
         Task::Npm(options) => npm::run_with(&options),
         Task::Bundlers => bundlers::run(),
         Task::Visualizer(options) => visualizer::run(&options),
+        Task::EndToEndLive => visualizer::test_live(),
         Task::EndToEnd => visualizer::test(),
         Task::Firmware(options) => firmware::run(&options),
         Task::FirmwareTest => firmware::tests(),

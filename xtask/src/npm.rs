@@ -4,47 +4,49 @@
 //! `target/npm/raftbare.tgz`.
 
 use crate::{
-    process::{
-        ask, compile as compile_command, is_installed, npm, program, root, run, run_and_read,
-        target_dir,
-    },
+    javascript::{browser, require_node},
+    once::make_once,
+    process::{compile as compile_command, npm, program, root, run, run_and_read, target_dir},
     say,
     toolchain::{Toolchain, remapped_paths},
     tools::Tool,
     workspace,
 };
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use clap::Args;
-use std::{env, fs, path::Path, path::PathBuf, process::Command};
+use std::{fs, path::Path, path::PathBuf, process::Command};
 
 const TARGET: &str = "wasm32-unknown-unknown";
 
 /// A module of the package.
 struct Module {
     name: &'static str,
-    profile: &'static str,
+    /// Settings for the packages in [`OWN`]. The modules of a profile share everything else.
+    settings: &'static [&'static str],
     features: &'static str,
 }
+
+const OWN: [&str; 3] = ["raftbare", "raftbare-sim", "raftbare-wasm"];
 
 const MODULES: [Module; 4] = [
     Module {
         name: "raftbare",
-        profile: "wasm",
+        settings: &[],
         features: "wasm-bindgen",
     },
     Module {
         name: "raftbare_dev",
-        profile: "wasm-dev",
+        settings: &["debug-assertions=true", "overflow-checks=true"],
         features: "wasm-bindgen,messages",
     },
     Module {
         name: "service",
-        profile: "wasm",
+        settings: &[],
         features: "service",
     },
     Module {
         name: "simulator",
-        profile: "wasm-simulator",
+        settings: &["opt-level=3"],
         features: "simulator,messages",
     },
 ];
@@ -57,19 +59,8 @@ const SMALL: [&str; 4] = [
     "-Zinline-mir-threshold=25",
 ];
 
-/// The oldest node that the tools of the package run on.
-const NODE: (u32, u32) = (20, 19);
-
-/// How browsers are called, in the order in which they are looked for.
-const BROWSERS: [&str; 4] = [
-    "chromium",
-    "chromium-browser",
-    "google-chrome",
-    "google-chrome-stable",
-];
-
 /// How many steps of how many worlds must have the same hash in both builds of the simulator: 10^7 basic ones, and of
-/// each other kind some.
+/// each other kind some. Only a long run takes all worlds, and other runs a fifth.
 const TRACES: [(&str, u64, u64); 4] = [
     ("basic", 100_000, 100),
     ("options", 20_000, 30),
@@ -98,9 +89,8 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
 
 pub(crate) fn run_all() -> Result<()> {
     require_node()?;
-    install_packages(&js())?;
     let browser = find_browser()?;
-    let packed = pack()?;
+    let packed = pack_all()?;
     test(&packed, &browser)
 }
 
@@ -131,28 +121,6 @@ fn folder() -> PathBuf {
     target_dir().join("npm")
 }
 
-/// Fails with what to install if node is missing or too old.
-pub(crate) fn require_node() -> Result<()> {
-    let (major, minor) = NODE;
-    let found = ask(program("node").arg("--version"));
-    let is_enough = found.as_deref().and_then(version) >= Some(NODE);
-    if !is_enough || !is_installed("npm") {
-        bail!(
-            "node {major}.{minor} or newer with npm is needed, and {} was found; on Debian, nodejs of a release that \
-             has it, else from the makers of node",
-            found.as_deref().unwrap_or("none")
-        );
-    }
-    Ok(())
-}
-
-/// The first two numbers of `v20.19.4`.
-fn version(text: &str) -> Option<(u32, u32)> {
-    let mut numbers = text.strip_prefix('v')?.split('.');
-    let mut next = || numbers.next()?.parse().ok();
-    Some((next()?, next()?))
-}
-
 /// Installs what the lock file in a folder says, unless that is there already.
 pub(crate) fn install_packages(folder: &Path) -> Result<()> {
     let wanted = fs::read_to_string(folder.join("package-lock.json"))?;
@@ -172,35 +140,22 @@ pub(crate) fn find_browser() -> Result<PathBuf> {
     browser().context("there is no browser")
 }
 
-/// The browser that the user has named, or one that is installed.
-pub(crate) fn browser() -> Option<PathBuf> {
-    env::var_os("CHROMIUM").map_or_else(installed_browser, |path| Some(path.into()))
-}
-
-fn installed_browser() -> Option<PathBuf> {
-    let path = env::var_os("PATH")?;
-    let folders: Vec<_> = env::split_paths(&path).collect();
-    let candidates = BROWSERS
-        .iter()
-        .flat_map(|name| folders.iter().map(move |folder| folder.join(name)));
-    candidates.into_iter().find(|path| path.is_file())
-}
-
 /// Installs the development dependencies and makes the package. Returns the packed file, which is always
 /// `npm/raftbare.tgz` in the folder of builds.
 pub(crate) fn pack_all() -> Result<PathBuf> {
     require_node()?;
-    install_packages(&js())?;
-    pack()
+    make_once("npm package", pack)?;
+    Ok(folder().join("raftbare.tgz"))
 }
 
-/// Compiles the modules and makes the package; returns the packed file.
-fn pack() -> Result<PathBuf> {
+/// Compiles the modules and makes the package.
+fn pack() -> Result<()> {
+    install_packages(&js())?;
     let modules = js().join("src/wasm");
     fs::create_dir_all(&modules)?;
+    let compiled: Vec<_> = MODULES.iter().map(compile).collect::<Result<_>>()?;
     let bindgen = workspace::program("raftbare-bindgen")?;
-    for module in &MODULES {
-        let compiled = compile(module)?;
+    for (module, compiled) in MODULES.iter().zip(compiled) {
         let mut bindgen = program(&bindgen);
         bindgen.arg(compiled).arg(&modules).arg(module.name);
         run(&mut bindgen)?;
@@ -208,8 +163,7 @@ fn pack() -> Result<PathBuf> {
     fs::create_dir_all(folder())?;
     run(program("node")
         .arg(js().join("scripts/pack.mjs"))
-        .arg(folder()))?;
-    Ok(folder().join("raftbare.tgz"))
+        .arg(folder()))
 }
 
 /// Compiles one module; returns its file.
@@ -217,15 +171,26 @@ fn compile(module: &Module) -> Result<PathBuf> {
     let toolchain = Toolchain::for_target(TARGET)?;
     let build = folder().join("build");
     let mut command = toolchain.cargo("build");
+    let has_messages = module.features.contains("messages");
+    let profile = if has_messages {
+        "wasm-messages"
+    } else {
+        "wasm"
+    };
     let builds_library = builds_library(&command);
     command
         .args(["--locked", "-p", "raftbare-wasm", "--lib"])
-        .args(["--profile", module.profile])
+        .args(["--profile", profile])
         .args(["--no-default-features", "--features", module.features])
         .arg("--target-dir")
         .arg(&build);
+    for setting in module.settings {
+        command.args(
+            OWN.map(|package| format!("--config=profile.{profile}.package.{package}.{setting}")),
+        );
+    }
     let mut flags = remapped_paths();
-    if builds_library && !module.features.contains("messages") {
+    if builds_library && !has_messages {
         // Nobody reads the messages of this module, so the library is compiled without them, and for size: small
         // functions go into their callers before there is code for each, which LLVM leaves alone at this level.
         command.arg("-Zbuild-std-features=optimize_for_size");
@@ -233,10 +198,13 @@ fn compile(module: &Module) -> Result<PathBuf> {
     }
     command.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\u{1f}"));
     compile_command(&mut command)?;
-    Ok(build
-        .join(TARGET)
-        .join(module.profile)
-        .join("raftbare_wasm.wasm"))
+    // The next module is built to the same place.
+    let copy = build.join(module.name).with_extension("wasm");
+    fs::copy(
+        build.join(TARGET).join(profile).join("raftbare_wasm.wasm"),
+        &copy,
+    )?;
+    Ok(copy)
 }
 
 /// Installs the packed file in a folder of its own, and runs the tests there.
@@ -253,6 +221,7 @@ fn test(packed: &Path, browser: &Path) -> Result<()> {
     install_packed(packed, &consumer)?;
     let mut trace = program(workspace::example("raftbare-wasm", "traces")?);
     for (kind, steps, worlds) in TRACES {
+        let worlds = std::env::var_os("RAFTBARE_LONG").map_or(worlds / 5, |_| worlds);
         trace.args([kind.to_owned(), steps.to_string(), worlds.to_string()]);
     }
     fs::write(consumer.join("trace.txt"), run_and_read(&mut trace)?)?;
@@ -298,17 +267,4 @@ pub(crate) fn copy(from: &Path, to: &Path) -> Result<()> {
         }
     }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn versions_of_node_are_compared_as_numbers() {
-        assert_eq!(version("v20.19.4"), Some((20, 19)));
-        assert!(version("v20.9.0") < Some(NODE));
-        assert!(version("v22.0.0") >= Some(NODE));
-        assert_eq!(version("20"), None);
-    }
 }

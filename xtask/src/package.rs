@@ -4,9 +4,9 @@
 //! workspace, so that nothing of this workspace can help them.
 
 use crate::{
+    firmware::cargo_like_boards,
     process::{self, cargo, program, root, target_dir},
     readme,
-    toolchain::Toolchain,
 };
 use anyhow::{Context, Result, bail};
 use std::{
@@ -42,9 +42,8 @@ pub(crate) fn run() -> Result<()> {
             &build,
         ))?;
         if name == "no_std" {
-            let cross = target_dir().join("cross");
-            let toolchain = Toolchain::for_target(BOARD)?;
-            process::run(in_package(&mut toolchain.cargo("build"), &package, &cross))?;
+            let mut cross = cargo_like_boards(BOARD)?;
+            process::run(cross.arg("--manifest-path").arg(package.join("Cargo.toml")))?;
         }
     }
     let package = lay_out("server", &folder)?;
@@ -135,6 +134,7 @@ fn lay_out(name: &str, folder: &Path) -> Result<PathBuf> {
 fn in_package<'a>(command: &'a mut Command, package: &Path, build: &Path) -> &'a mut Command {
     let manifest = package.join("Cargo.toml");
     command
+        .env("CARGO_PROFILE_DEV_DEBUG", "false")
         .arg("--manifest-path")
         .arg(manifest)
         .arg("--target-dir")

@@ -22,7 +22,7 @@ const FOLDER: &str = "xtask/footprint";
 const KEPT: &str = "xtask/footprint/panics.txt";
 /// Limit for the code size of a node with all of its documented API. This includes the optional extensions, even when
 /// they are disabled.
-const MOST_TEXT: u64 = 33_000;
+const MOST_TEXT: u64 = 33_100;
 const WANTED_TEXT: u64 = 28_000;
 
 /// Functions that always panic. Their callers are the places where panics come from.

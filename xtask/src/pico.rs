@@ -2,7 +2,9 @@
 
 use crate::{
     firmware,
-    npm::{copy, install_packages, require_node},
+    javascript::require_node,
+    npm::{copy, install_packages},
+    once::make_once,
     process::{program, root, run, target_dir},
 };
 use anyhow::{Context, Result, ensure};
@@ -36,10 +38,12 @@ pub(crate) fn tests() -> Result<()> {
 pub(crate) fn emulator() -> Result<PathBuf> {
     require_node()?;
     let folder = target_dir().join("pico");
-    bring(&folder)?;
-    run(program("node")
-        .current_dir(&folder)
-        .arg("node_modules/typescript/bin/tsc"))?;
+    make_once("emulator of the Pico", || {
+        bring(&folder)?;
+        run(program("node")
+            .current_dir(&folder)
+            .arg("node_modules/typescript/bin/tsc"))
+    })?;
     Ok(folder)
 }
 

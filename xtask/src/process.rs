@@ -1,6 +1,6 @@
 //! Running programs and knowing folders: the only file that starts a process.
 
-use crate::say;
+use crate::{once::once, say};
 use anyhow::{Context, Result, bail, ensure};
 use std::{
     env,
@@ -70,10 +70,17 @@ pub(crate) fn compile(command: &mut Command) -> Result<()> {
     status(&mut in_background(command), &line)
 }
 
-/// As [`compile`], and returns what the command wrote to standard output, without showing it.
+/// The argument with which cargo names the files that it has built, on standard output.
+pub(crate) const JSON: &str = "--message-format=json-render-diagnostics";
+
+/// As [`compile`], and returns the standard output without showing it. The test command runs each such command once.
 pub(crate) fn compile_and_read(command: &mut Command) -> Result<String> {
     let line = shown(command);
-    say::command(&line);
+    once(&line, || output_of_compiler(command, &line))
+}
+
+fn output_of_compiler(command: &Command, line: &str) -> Result<String> {
+    say::command(line);
     let mut command = in_background(command);
     let output = command
         .stderr(Stdio::inherit())
@@ -88,7 +95,7 @@ pub(crate) fn compile_and_read(command: &mut Command) -> Result<String> {
 }
 
 /// The same command with a lower priority, where there is a program for that.
-fn in_background(command: &Command) -> Command {
+pub(crate) fn in_background(command: &Command) -> Command {
     let mut same = if cfg!(unix) && is_installed("nice") {
         let mut nice = Command::new("nice");
         nice.args(["-n", "10"]).arg(command.get_program());

@@ -2,7 +2,7 @@
 
 use crate::{
     checksums::{self, SUMS, sha256},
-    firmware, npm,
+    firmware, javascript, npm,
     process::{ask, program, run as run_command, target_dir},
     say::{self, Look, paint},
     toolchain::{Toolchain, host, remapped_paths},
@@ -32,7 +32,7 @@ const PARTS: [Part; 3] = [
 ];
 
 pub(crate) fn run() -> Result<()> {
-    npm::require_node()?;
+    javascript::require_node()?;
     say::note(
         "on two cores this takes about 15 minutes when nothing is built yet, else one or two",
     );

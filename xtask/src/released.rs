@@ -17,7 +17,6 @@ use compiler::Compiler;
 pub(crate) use firmware::test as boards;
 use libraries::Libraries;
 pub(crate) use package::test as npm;
-pub(crate) use versions::VERSION;
 
 /// Runs the released programs for this machine, and clusters of released and current servers.
 pub(crate) fn run() -> Result<()> {

@@ -1,6 +1,7 @@
 //! Remembers with which files a step has succeeded, so that it need not run again with the same ones.
 
 use crate::{
+    areas::Area,
     process::{ask, program, root, target_dir},
     steps::Step,
 };
@@ -45,19 +46,21 @@ impl Stamps {
         old.is_none() || old != self.of(step)
     }
 
-    /// Notes that the step has succeeded.
-    pub(crate) fn note(&self, step: &Step) -> Result<()> {
-        let Some(stamp_now) = self.of(step) else {
-            return Ok(());
-        };
-        fs::write(stamp(step), stamp_now).context("cannot note that a step has succeeded")
+    /// Notes how the step has ended. A step that has failed runs again, even if it once succeeded with these files.
+    pub(crate) fn note(&self, step: &Step, is_success: bool) -> Result<()> {
+        let now = self.of(step).filter(|_| is_success).unwrap_or_default();
+        fs::write(stamp(step), now).context("cannot note the end of a step")
     }
 
     fn of(&self, step: &Step) -> Option<String> {
         let mut hasher = DefaultHasher::new();
         self.tools.hash(&mut hasher);
         for file in self.files.as_ref()? {
-            if !step.unused.iter().any(|unused| is_in(&file.0, unused)) {
+            if step
+                .areas
+                .zip(Area::of(&file.0))
+                .is_none_or(|(areas, area)| areas.contains(&area))
+            {
                 file.hash(&mut hasher);
             }
         }
@@ -70,11 +73,6 @@ fn stamp(step: &Step) -> std::path::PathBuf {
         .join("test")
         .join(step.name)
         .with_extension("done")
-}
-
-fn is_in(file: &str, folder: &str) -> bool {
-    let rest = file.strip_prefix(folder);
-    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 /// Reads the files with these names, which end with zeros.
@@ -101,7 +99,7 @@ mod tests {
     #[test]
     fn only_files_that_a_step_reads_count() {
         let step = Step {
-            unused: &["wasm", "README.md"],
+            areas: Some(&[Area::Page]),
             ..Step::new("a", "", || Ok(()))
         };
         let of = |files: &[(&str, u64)], tools: &str| {
@@ -112,6 +110,10 @@ mod tests {
         };
         let now = of(&[("core/a.rs", 1), ("wasm/b.ts", 2)], "1.95");
         assert!(now.is_some());
+        assert_ne!(
+            now,
+            of(&[("core/a.rs", 1), ("wasm/visualizer/c.ts", 2)], "1.95")
+        );
         assert_eq!(now, of(&[("core/a.rs", 1), ("README.md", 9)], "1.95"));
         assert_ne!(now, of(&[("core/a.rs", 2)], "1.95"));
         assert_ne!(now, of(&[("core/a.rs", 1)], "1.96"));

@@ -1,8 +1,10 @@
 //! The table of the steps of `cargo xtask test`.
 
 use crate::{
+    areas::Area::{self, *},
     bench, compat, examples, firmware, host, kv, npm, package, panics, pico, released, targets,
-    tools::Tool, visualizer,
+    tools::Tool::{self, *},
+    visualizer, windows, workspace,
 };
 use anyhow::Result;
 
@@ -16,8 +18,8 @@ pub(crate) struct Step {
     pub(crate) after: &'static [&'static str],
     /// Whether its tests wait for real time. Then no other such step runs beside it.
     pub(crate) is_live: bool,
-    /// Files and folders that it does not read. It runs again when any other file has changed.
-    pub(crate) unused: &'static [&'static str],
+    /// The areas that it reads. `None`: all.
+    pub(crate) areas: Option<&'static [Area]>,
     pub(crate) tools: &'static [Tool],
 }
 
@@ -33,7 +35,7 @@ impl Step {
             run,
             after: &[],
             is_live: false,
-            unused: &[],
+            areas: None,
             tools: &[],
         }
     }
@@ -49,8 +51,11 @@ impl Step {
         Self { after, ..self }
     }
 
-    const fn without(self, unused: &'static [&'static str]) -> Self {
-        Self { unused, ..self }
+    const fn reads(self, areas: &'static [Area]) -> Self {
+        Self {
+            areas: Some(areas),
+            ..self
+        }
     }
 
     const fn with(self, tools: &'static [Tool]) -> Self {
@@ -75,68 +80,69 @@ impl Step {
 #[rustfmt::skip]
 pub(crate) const STEPS: &[Step] = &[
     Step::new("fmt", "formatting", host::fmt),
-    Step::new("rust", "tests on this machine, without the servers", host::tests)
-        .without(&["core/examples/kv/tests", "core/server/tests", "embedded-example/boards", "tests/bench", "tests/pico", "wasm/js/src", "wasm/visualizer/src"]),
-    Step::new("firmware-test", "firmware, in QEMU", firmware::tests)
-        .live().with(&[Tool::Cross, Tool::Qemu])
-        .without(&["README.md", "core/examples", "core/server", "tests/bench", "tests/explore", "tests/fuzz", "tests/paper", "tests/pico", "tests/released", "tests/replica", "wasm"]),
-    Step::new("npm", "npm package, in Node.js and Chromium", npm::run_all)
-        .live().with(&[Tool::Cross, Tool::Node, Tool::Browser])
-        .without(&["core/examples", "embedded-example", "tests/bench", "tests/explore", "tests/fuzz", "tests/paper", "tests/pico", "tests/replica", "wasm/visualizer"]),
+    Step::new("build", "compiles the tests for this machine", workspace::build),
+    Step::new("images", "compiles the firmware that runs in emulators", firmware::emulated)
+        .with(&[Cross]).reads(&[Boards, Embedded, Service, Simulator]),
+    Step::new("pack", "compiles the npm package", || npm::pack_all().map(drop))
+        .with(&[Cross, Node]).reads(&[Npm, Service, Simulator]),
     Step::new("kv", "servers, with faults", kv::run)
-        .live()
-        .without(&["embedded-example", "tests/bench", "tests/explore", "tests/fuzz", "tests/paper", "tests/pico", "tests/released", "tests/replica", "wasm"]),
+        .live().after(&["build"]).reads(&[Kv, Server, ServerTests, Service, Simulator]),
+    Step::new("firmware-test", "firmware, in QEMU", firmware::tests)
+        .live().after(&["build", "images"]).with(&[Cross, Qemu]).reads(&[Boards, Embedded, Service, Simulator]),
+    Step::new("npm", "npm package, in Node.js and Chromium", npm::run_all)
+        .live().after(&["pack"]).with(&[Cross, Node, Browser]).reads(&[Npm, Released, Server, Service, Simulator]),
     Step::new("e2e", "the visualizer, in a browser", visualizer::test)
-        .live().after(&["npm", "firmware-test"]).with(&[Tool::Cross, Tool::Node, Tool::Browser])
-        .without(&["tests/bench", "tests/explore", "tests/fuzz", "tests/paper", "tests/replica"]),
-    Step::new("pico", "Pico firmware, on emulated chips", pico::tests)
-        .live().after(&["firmware-test", "e2e"]).with(&[Tool::Cross, Tool::Node])
-        .without(&["README.md", "core/examples", "core/server", "tests/bench", "tests/explore", "tests/fuzz", "tests/paper", "tests/released", "tests/replica", "wasm"]),
+        .live().after(&["pack"]).with(&[Cross, Node, Browser]).reads(&[Npm, Page, Released, Service, Simulator]),
+    Step::new("e2e-live", "the visualizer, on running servers and boards", visualizer::test_live)
+        .live().after(&["pack", "images"]).with(&[Cross, Node, Browser])
+        .reads(&[Boards, Embedded, Kv, Npm, Page, Server, Service, Simulator]),
     Step::new("released", "released programs, mixed clusters", released::run)
-        .live().with(&[Tool::History])
-        .without(&["tests/bench", "tests/explore", "tests/fuzz", "tests/paper", "tests/pico", "tests/replica", "wasm/js", "wasm/visualizer"]),
-    Step::new("released-boards", "released firmware, in emulators", released::boards)
-        .live().after(&["firmware-test"]).with(&[Tool::History, Tool::Cross, Tool::Qemu, Tool::Node])
-        .without(&["README.md", "core/examples", "core/server", "tests/bench", "tests/explore", "tests/fuzz", "tests/paper", "tests/replica", "wasm"]),
+        .live().after(&["build"]).with(&[History]).reads(&[Embedded, Kv, Npm, Readme, Released, Server, Service, Simulator]),
     Step::new("released-npm", "released JavaScript programs", released::npm)
-        .live().after(&["npm"]).with(&[Tool::History, Tool::Cross, Tool::Node, Tool::Browser])
-        .without(&["README.md", "core/examples", "embedded-example", "tests/bench", "tests/explore", "tests/fuzz", "tests/paper", "tests/pico", "tests/replica", "wasm/visualizer"]),
+        .live().after(&["pack"]).with(&[History, Cross, Node, Browser]).reads(&[Npm, Released, Server, Service, Simulator]),
     Step::new("examples", "example programs", examples::run)
-        .live()
-        .without(&["embedded-example", "tests/bench", "tests/explore", "tests/fuzz", "tests/paper", "tests/pico", "tests/released", "tests/replica", "wasm"]),
+        .live().after(&["build"]).reads(&[Kv, Readme, Server, Service, Simulator]),
+    Step::new("chips", "firmware for the chips without an emulator", firmware::other_chips)
+        .after(&["images"]).with(&[Cross]).reads(&[Boards, Embedded, Service]),
+    Step::new("released-boards", "released firmware, in emulators", released::boards)
+        .live().after(&["build", "chips"]).with(&[History, Cross, Qemu, Node]).reads(&[Boards, Embedded, Released, Service]),
+    Step::new("rust", "the core, the tools, and all doc-tests", host::tests)
+        .after(&["build"]),
     Step::new("clippy", "lints, with and without features", host::clippy)
-        .without(&["embedded-example/boards", "tests/pico", "wasm/js", "wasm/visualizer"]),
-    Step::new("docs", "documentation, without warnings", host::docs)
-        .without(&["core/examples", "embedded-example", "tests/bench", "tests/explore", "tests/fuzz", "tests/paper", "tests/pico", "tests/released", "tests/replica", "wasm"]),
-    Step::new("limits", "limits for instructions", bench::check_limits)
-        .with(&[Tool::Valgrind])
-        .without(&["README.md", "core/examples", "core/server", "core/service", "embedded-example", "tests/explore", "tests/fuzz", "tests/paper", "tests/pico", "tests/released", "tests/replica", "tests/sim", "wasm"]),
-    Step::new("compare", "the same scenarios on other crates", host::compare)
-        .without(&["README.md", "core/examples", "core/server", "core/service", "embedded-example", "tests/explore", "tests/fuzz", "tests/paper", "tests/pico", "tests/released", "tests/replica", "tests/sim", "wasm"]),
-    Step::new("targets", "core for the smallest microcontrollers", targets::strictest)
-        .with(&[Tool::Cross])
-        .without(&["README.md", "core/examples", "core/server", "embedded-example", "tests/bench", "tests/explore", "tests/fuzz", "tests/paper", "tests/pico", "tests/released", "tests/replica", "wasm"]),
-    Step::new("panics", "panics, code and stack on a microcontroller", panics::run_all)
-        .with(&[Tool::Cross])
-        .without(&["README.md", "core/examples", "core/server", "core/service", "embedded-example", "tests", "wasm"]),
+        .after(&["build"]),
+    Step::new("worlds", "simulations, searches and fuzz targets", host::worlds)
+        .after(&["build"]).reads(&[Searches, Service, Simulator]),
+    Step::new("embedded", "the library for microcontrollers", host::embedded)
+        .after(&["build"]).reads(&[Embedded, Service, Simulator]),
+    Step::new("pico", "Pico firmware, on emulated chips", pico::tests)
+        .after(&["images"]).with(&[Cross, Node]).reads(&[Boards, Embedded, Service]),
     Step::new("package", "programs with the packaged crates", package::run)
-        .with(&[Tool::Cross])
-        .without(&["core/examples", "embedded-example", "tests", "wasm"]),
+        .after(&["chips"]).with(&[Cross]).reads(&[Readme, Server, Service]),
+    Step::new("bench-lint", "lints of the comparison with other servers", host::bench_lint)
+        .reads(&[Bench, Kv, Server, Service]),
+    Step::new("limits", "limits for instructions", bench::check_limits)
+        .with(&[Valgrind]).reads(&[Bench]),
+    Step::new("panics", "panics, code and stack on a microcontroller", panics::run_all)
+        .with(&[Cross]).reads(&[]),
+    Step::new("docs", "documentation, without warnings", host::docs)
+        .reads(&[Server, Service, Simulator]),
+    Step::new("compare", "the same scenarios on other crates", host::compare)
+        .reads(&[Bench]),
+    Step::new("windows", "the servers compile for Windows", windows::check)
+        .after(&["released"]).with(&[Cross]).reads(&[Kv, Server, Service]),
+    Step::new("targets", "core for the smallest microcontrollers", targets::strictest)
+        .with(&[Cross]).reads(&[Service, Simulator]),
     Step::new("compat", "test suite of raftbare 0.2.2", compat::run)
-        .without(&["README.md", "core/examples", "core/server", "core/service", "embedded-example", "tests", "wasm"]),
+        .reads(&[]),
 ];
 
 #[cfg(test)]
 mod tests {
     use super::STEPS;
-    use crate::process::root;
 
     #[test]
-    fn names_of_files_and_steps_are_right() {
+    fn steps_only_wait_for_earlier_ones() {
         for (place, step) in STEPS.iter().enumerate() {
-            for path in step.unused {
-                assert!(root().join(path).exists(), "{path} of {}", step.name);
-            }
             for name in step.after {
                 let is_it = |earlier: &super::Step| earlier.name == *name;
                 assert!(

@@ -1,11 +1,11 @@
-//! `cargo xtask test`: all steps, two at a time. A step whose files have not changed since it last succeeded is skipped.
+//! `cargo xtask test`: all steps, side by side. A step whose files have not changed since it last succeeded is skipped.
 
 use crate::{
-    lanes::{self, End},
+    lanes::{self, End, Manner},
+    prepare::prepare,
     say::{self, Look, paint},
     stamps::Stamps,
     steps::{STEPS, Step},
-    tools,
 };
 use anyhow::{Result, bail};
 use clap::{
@@ -19,6 +19,12 @@ pub(crate) struct Options {
     /// Also run the steps whose files have not changed
     #[arg(long)]
     all: bool,
+    /// Run all steps, with four to five times the random inputs in the slowest tests
+    #[arg(long, conflicts_with = "only")]
+    long: bool,
+    /// Run the other steps after one has failed
+    #[arg(long)]
+    keep_going: bool,
     /// List the steps, without running them
     #[arg(long)]
     list: bool,
@@ -48,11 +54,11 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         return (step.run)();
     }
     let start = Instant::now();
-    tools::prepare(&chosen)?;
+    prepare(&chosen)?;
     let stamps = Stamps::read()?;
     let (waiting, unchanged): (Vec<_>, Vec<_>) = chosen
         .into_iter()
-        .partition(|step| options.all || stamps.is_changed(step));
+        .partition(|step| options.all || options.long || stamps.is_changed(step));
     if !unchanged.is_empty() {
         let names: Vec<_> = unchanged.iter().map(|step| step.name).collect();
         say::note(&format!(
@@ -60,7 +66,13 @@ pub(crate) fn run(options: &Options) -> Result<()> {
             names.join(", ")
         ));
     }
-    let ends = lanes::run(&waiting, |step| stamps.note(step))?;
+    let manner = Manner {
+        keeps_going: options.keep_going,
+        is_long: options.long,
+    };
+    let ends = lanes::run(&waiting, manner, |step, is_success| {
+        stamps.note(step, is_success)
+    })?;
     eprint!("{}", summary(&ends, unchanged.len(), start.elapsed()));
     let failed = ends.iter().filter(|end| !end.is_success);
     let failed: Vec<_> = failed.map(|end| end.step.name).collect();
@@ -90,7 +102,7 @@ pub(crate) fn steps() -> String {
 }
 
 fn list(steps: &[&Step]) -> String {
-    let row = |step: &&Step| format!("{:<13}  {}\n", step.name, step.what);
+    let row = |step: &&Step| format!("{:<15}  {}\n", step.name, step.what);
     steps.iter().map(row).collect()
 }
 
@@ -115,7 +127,7 @@ fn summary(ends: &[End<'_>], unchanged: usize, all: Duration) -> String {
             false => paint(Look::Bad, "failed"),
         };
         let (name, seconds) = (step.name, time.as_secs());
-        text += &format!("{name:<13} {seconds:>5} s  {result}\n");
+        text += &format!("{name:<15} {seconds:>5} s  {result}\n");
     }
     if unchanged > 0 {
         text += &format!("{unchanged} unchanged\n");
@@ -135,6 +147,8 @@ mod tests {
     fn chosen(from: Option<&str>, only: Option<&str>, skip: &[&str]) -> Vec<&'static str> {
         let options = Options {
             all: false,
+            long: false,
+            keep_going: false,
             list: false,
             from: from.map(str::to_owned),
             only: only.map(str::to_owned),
@@ -162,7 +176,7 @@ mod tests {
         };
         let ends = [end(&STEPS[0], 2, true), end(&STEPS[1], 61, false)];
         let text = summary(&ends, 3, Duration::from_secs(62));
-        assert!(text.contains("fmt               2 s  ok\n"), "{text}");
+        assert!(text.contains("fmt                 2 s  ok\n"), "{text}");
         assert!(text.contains(" 61 s  failed\n3 unchanged\n"), "{text}");
         assert!(text.ends_with("all together   1 min  2 s\n"), "{text}");
     }

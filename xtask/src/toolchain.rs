@@ -1,13 +1,17 @@
 //! Which toolchain builds for a cross target: the one place that decides, and installs what is missing.
 //!
-//! In this order: the active toolchain has the target; else, on Debian as root, Debian's packages bring a compiler
-//! and the sources of the library; else, where rustup manages the toolchain, rustup adds the target; else a message
-//! says what to install.
+//! In this order: the active toolchain has the target; else `micromamba` brings the sources of its library; else, on
+//! Debian as root, Debian's packages bring a compiler and those sources; else, where rustup manages the toolchain, rustup
+//! adds the target; else a message says what to install.
+
+mod conda;
+
+pub(crate) use conda::WINDOWS;
 
 use crate::{
-    process::{ask, cargo, is_installed, program, root, run},
+    debian::{self, Found, has_package, is_debian_root},
+    process::{ask, cargo, is_installed, program, root, run, target_dir},
     say,
-    tools::{self, Found},
 };
 use anyhow::{Context, Result, bail};
 use std::{
@@ -16,24 +20,34 @@ use std::{
     fs,
     path::{Path, PathBuf},
     process::Command,
+    sync::LazyLock,
 };
 
 /// Debian's compiler, cargo and library sources, newer than its plain packages of these names.
 const DEBIAN_PACKAGES: [&str; 3] = ["rustc-web", "cargo-web", "rust-web-src"];
 const DEBIAN_BIN: &str = "/usr/bin";
 
+/// The library of the active compiler from conda-forge. It is installed when it is first needed.
+static CONDA: LazyLock<Option<PathBuf>> = LazyLock::new(|| {
+    find_rust_lld()?;
+    conda::sysroot(ask(rustc().arg("--version"))?.split(' ').nth(1)?)
+});
+
 /// The facts that the decision depends on.
 #[derive(Debug, Clone, Copy)]
 struct Facts {
     has_target: bool,
+    conda: bool,
     debian_root: bool,
     rustup: bool,
 }
 
 impl Facts {
     fn of(target: &str) -> Self {
+        let has_target = has_target(target);
         Self {
-            has_target: has_target(target),
+            has_target,
+            conda: !has_target && CONDA.is_some(),
             debian_root: is_debian_root(),
             rustup: env::var_os("RUSTUP_TOOLCHAIN").is_some() && is_installed("rustup"),
         }
@@ -45,6 +59,8 @@ impl Facts {
 enum Plan {
     /// The active toolchain has it.
     Active,
+    /// From conda-forge, for the active compiler.
+    Conda,
     /// Built from the sources in Debian's packages, with Debian's compiler.
     Debian,
     /// Added by rustup first.
@@ -58,6 +74,7 @@ const fn decide(facts: Facts) -> Plan {
         Facts {
             has_target: true, ..
         } => Plan::Active,
+        Facts { conda: true, .. } => Plan::Conda,
         Facts {
             debian_root: true, ..
         } => Plan::Debian,
@@ -72,14 +89,17 @@ pub(crate) struct Toolchain {
     target: String,
     /// The linker, where the library is built with Debian's compiler.
     debian_linker: Option<PathBuf>,
+    /// The sysroot, where the library is from conda-forge.
+    conda: Option<PathBuf>,
 }
 
 impl Toolchain {
     /// Finds or installs what `target` needs.
     pub(crate) fn for_target(target: &str) -> Result<Self> {
-        let mut debian_linker = None;
+        let (mut debian_linker, mut conda) = (None, None);
         match decide(Facts::of(target)) {
             Plan::Active => {}
+            Plan::Conda => conda.clone_from(&CONDA),
             Plan::Debian => debian_linker = Some(install_debian_packages(target)?),
             Plan::RustupAdd => {
                 say::note(&format!("rustup manages this toolchain and adds {target}"));
@@ -91,6 +111,7 @@ impl Toolchain {
         Ok(Self {
             target,
             debian_linker,
+            conda,
         })
     }
 
@@ -122,17 +143,49 @@ impl Toolchain {
             let path = [PathBuf::from(DEBIAN_BIN)]
                 .into_iter()
                 .chain(env::split_paths(&path));
-            command
-                .env(
-                    "PATH",
-                    env::join_paths(path).unwrap_or_else(|_| DEBIAN_BIN.into()),
-                )
-                .env("RUSTC_BOOTSTRAP", "1")
-                .env(linker_variable(&self.target), linker)
-                .arg("-Zbuild-std=core,alloc");
+            command.env(
+                "PATH",
+                env::join_paths(path).unwrap_or_else(|_| DEBIAN_BIN.into()),
+            );
+            if !self.has_system() {
+                command.env(linker_variable(&self.target), linker);
+            }
+            self.build_library(&mut command);
+        }
+        match &self.conda {
+            Some(sysroot) if self.target == WINDOWS => {
+                command.env(
+                    "CARGO_ENCODED_RUSTFLAGS",
+                    format!("--sysroot={}", sysroot.display()),
+                );
+            }
+            Some(sysroot) => {
+                // Cargo has no other way to take the sources from outside of the toolchain.
+                command.env(
+                    "__CARGO_TESTS_ONLY_SRC_ROOT",
+                    sysroot.join("lib/rustlib/src/rust/library"),
+                );
+                self.build_library(&mut command);
+            }
+            None => {}
         }
         command.args(["--target", &self.target]);
         command
+    }
+
+    fn build_library(&self, cargo: &mut Command) {
+        let parts = if self.has_system() {
+            "std"
+        } else {
+            "core,alloc"
+        };
+        cargo
+            .env("RUSTC_BOOTSTRAP", "1")
+            .arg(format!("-Zbuild-std={parts}"));
+    }
+
+    fn has_system(&self) -> bool {
+        self.target.contains("windows")
     }
 }
 
@@ -145,7 +198,7 @@ pub(crate) fn remapped_paths() -> Vec<String> {
         .flatten()
         .flatten()
         .map(|entry| (entry.path(), "crates"));
-    [(root(), ".")]
+    [(root(), "."), (target_dir().join("library"), "")]
         .into_iter()
         .chain(registries)
         .map(|(path, name)| format!("--remap-path-prefix={}={name}", path.display()))
@@ -204,24 +257,12 @@ fn has_target(target: &str) -> bool {
         .is_some_and(|folder| Path::new(&folder).is_dir())
 }
 
-pub(crate) fn is_debian_root() -> bool {
-    let release = fs::read_to_string("/etc/os-release").unwrap_or_default();
-    is_debian(&release) && ask(program("id").arg("-u")).as_deref() == Some("0")
-}
-
-fn is_debian(os_release: &str) -> bool {
-    os_release
-        .lines()
-        .filter_map(|line| line.strip_prefix("ID="))
-        .any(|id| id.trim_matches('"') == "debian")
-}
-
 /// Installs Debian's compiler and library sources if they are missing, and returns the linker to use with them.
 fn install_debian_packages(target: &str) -> Result<PathBuf> {
     let lld = find_rust_lld();
     let missing = missing_debian_packages(lld.is_some());
     if !missing.is_empty() {
-        tools::install(&missing).with_context(|| {
+        debian::install(&missing).with_context(|| {
             format!("these packages are needed, unless the active toolchain has {target}")
         })?;
     }
@@ -240,7 +281,7 @@ fn missing_debian_packages(has_linker: bool) -> Vec<&'static str> {
 pub(crate) fn find() -> Found {
     let target = "thumbv6m-none-eabi";
     match decide(Facts::of(target)) {
-        Plan::Active | Plan::RustupAdd => Found::Ready,
+        Plan::Active | Plan::Conda | Plan::RustupAdd => Found::Ready,
         Plan::Debian => match missing_debian_packages(find_rust_lld().is_some()) {
             missing if missing.is_empty() => Found::Ready,
             missing => Found::Debian(missing),
@@ -254,11 +295,6 @@ fn how_to_install(target: &str) -> String {
         "the standard library for {target} is missing; with rustup: `rustup target add {target}`, else install it for \
          the `rustc` that is first in PATH (on Debian, root gets it from packages)"
     )
-}
-
-fn has_package(package: &str) -> bool {
-    ask(program("dpkg-query").args(["-W", "-f", "${db:Status-Status}", package])).as_deref()
-        == Some("installed")
 }
 
 /// A linker for microcontrollers.
@@ -282,6 +318,7 @@ mod tests {
         let plan = |has_target, debian_root, rustup| {
             decide(Facts {
                 has_target,
+                conda: false,
                 debian_root,
                 rustup,
             })
@@ -289,6 +326,13 @@ mod tests {
         for (debian_root, rustup) in [(false, false), (false, true), (true, false), (true, true)] {
             assert_eq!(plan(true, debian_root, rustup), Plan::Active);
         }
+        let all = Facts {
+            has_target: false,
+            conda: true,
+            debian_root: true,
+            rustup: true,
+        };
+        assert_eq!(decide(all), Plan::Conda);
         // Debian's packages come before rustup, which may have no way to fetch anything.
         assert_eq!(plan(false, true, true), Plan::Debian);
         assert_eq!(plan(false, true, false), Plan::Debian);
@@ -339,14 +383,6 @@ mod tests {
         let host = host().unwrap();
         assert!(has_target(&host), "{host}");
         assert!(!has_target("there-is-no-such-target"));
-    }
-
-    #[test]
-    fn debian_is_told_from_its_children() {
-        assert!(is_debian("NAME=Debian\nID=debian\n"));
-        assert!(is_debian("ID=\"debian\"\n"));
-        assert!(!is_debian("ID=ubuntu\nID_LIKE=debian\n"));
-        assert!(!is_debian(""));
     }
 
     #[test]

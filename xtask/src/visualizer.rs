@@ -3,8 +3,10 @@
 //! The page is one file, `target/visualizer/raft.html`, which opens without a server, too.
 
 use crate::{
-    firmware, npm, pico,
-    process::{npm as npm_program, program, root, run as run_command, target_dir},
+    firmware, javascript, npm,
+    once::make_once,
+    pico,
+    process::{program, root, run as run_command, target_dir},
     say, workspace,
 };
 use anyhow::{Context, Result, bail};
@@ -31,10 +33,12 @@ pub(crate) struct Options {
 /// Folders in `wasm/visualizer` that the page does not need.
 const LEFT_OUT: [&str; 2] = ["node_modules", "screenshots"];
 
+/// The tests that need servers or boards.
+const LIVE: [&str; 2] = ["e2e/boards.test.ts", "e2e/live.test.ts"];
+
 pub(crate) fn run(options: &Options) -> Result<()> {
-    npm::require_node()?;
-    let build = prepare(&npm::pack_all()?)?;
-    let page = make_page(&build)?;
+    javascript::require_node()?;
+    let (build, page) = built()?;
     if options.screenshots {
         return take_screenshots(&build, &page);
     }
@@ -54,34 +58,57 @@ pub(crate) fn run(options: &Options) -> Result<()> {
 
 /// Checks types and functions, and the page in a browser. Rust then replays the scenarios that were saved there.
 pub(crate) fn test() -> Result<()> {
-    npm::require_node()?;
-    let browser = npm::find_browser()?;
-    let build = prepare(&npm::pack_all()?)?;
+    javascript::require_node()?;
+    let (build, _) = built()?;
     run_command(tool(&build, "typescript").args(["--project", "."]))?;
     run_command(
         tool(&build, "vitest")
             .arg("run")
             .env("RAFTBARE_ROOT", root()),
     )?;
-    let page = make_page(&build)?;
-    let server = server()?;
-    let (image, emulator) = (firmware::image("pico")?, pico::emulator()?);
     let scenarios = folder().join("scenarios");
     if scenarios.exists() {
         fs::remove_dir_all(&scenarios)?;
     }
+    let others = LIVE.map(|file| format!("--exclude={file}"));
     run_command(
-        tool(&build, "vitest")
-            .args(["run", "--config", "vitest.e2e.ts"])
-            .env("RAFTBARE_ROOT", root())
-            .env("RAFTBARE_PAGE", &page)
-            .env("RAFTBARE_KV", server)
-            .env("RAFTBARE_UF2", image)
-            .env("RAFTBARE_PICO", emulator)
-            .env("RAFTBARE_SCENARIOS", &scenarios)
-            .env("CHROMIUM", browser),
+        in_browser()?
+            .args(others)
+            .env("RAFTBARE_SCENARIOS", &scenarios),
     )?;
     play(&scenarios)
+}
+
+/// Tests the page on running servers and emulated boards.
+pub(crate) fn test_live() -> Result<()> {
+    run_command(
+        in_browser()?
+            .args(LIVE)
+            .env("RAFTBARE_KV", server()?)
+            .env("RAFTBARE_UF2", firmware::image("pico")?)
+            .env("RAFTBARE_PICO", pico::emulator()?),
+    )
+}
+
+fn in_browser() -> Result<Command> {
+    let (browser, (build, page)) = (npm::find_browser()?, built()?);
+    let mut command = tool(&build, "vitest");
+    command
+        .args(["run", "--config", "vitest.e2e.ts"])
+        .env("RAFTBARE_ROOT", root())
+        .env("RAFTBARE_PAGE", page)
+        .env("CHROMIUM", browser);
+    Ok(command)
+}
+
+/// Builds the page. Returns the folder with its sources and tools, and its file.
+fn built() -> Result<(PathBuf, PathBuf)> {
+    let (build, page) = (folder().join("build"), folder().join("raft.html"));
+    make_once("visualizer", || {
+        prepare(&build, &npm::pack_all()?)?;
+        make_page(&build, &page)
+    })?;
+    Ok((build, page))
 }
 
 /// Replays the scenarios that the browser tests have saved. The results must be equal.
@@ -105,13 +132,18 @@ fn site() -> PathBuf {
     folder().join("site")
 }
 
-/// Puts the sources and their packages into an empty folder, the packed npm package among them.
-fn prepare(packed: &Path) -> Result<PathBuf> {
-    let build = folder().join("build");
-    if build.exists() {
-        fs::remove_dir_all(&build)?;
+/// Replaces the sources in a folder, and installs their packages, the packed npm package among them.
+fn prepare(build: &Path, packed: &Path) -> Result<()> {
+    fs::create_dir_all(build)?;
+    let old = fs::read_dir(build)?.flatten().map(|entry| entry.path());
+    let old = old.filter(|path| !path.ends_with("node_modules"));
+    for path in old.chain([build.join("node_modules/raftbare")]) {
+        if path.is_dir() {
+            fs::remove_dir_all(path)?;
+        } else if path.exists() {
+            fs::remove_file(path)?;
+        }
     }
-    fs::create_dir_all(&build)?;
     for entry in fs::read_dir(root().join("wasm/visualizer"))?.flatten() {
         let name = entry.file_name();
         let target = build.join(&name);
@@ -123,18 +155,8 @@ fn prepare(packed: &Path) -> Result<PathBuf> {
             false => drop(fs::copy(entry.path(), target)?),
         }
     }
-    let npm = || {
-        let mut command = npm_program();
-        command.current_dir(&build);
-        command
-    };
-    run_command(npm().args(["ci", "--no-audit", "--no-fund"]))?;
-    run_command(
-        npm()
-            .args(["install", "--no-save", "--no-audit", "--no-fund"])
-            .arg(packed),
-    )?;
-    Ok(build)
+    npm::install_packages(build)?;
+    npm::install_packed(packed, build)
 }
 
 /// A program of a package, in the build folder.
@@ -152,8 +174,7 @@ fn tool(build: &Path, name: &str) -> Command {
 }
 
 /// Builds the page, and makes one file of it.
-fn make_page(build: &Path) -> Result<PathBuf> {
-    let page = folder().join("raft.html");
+fn make_page(build: &Path, page: &Path) -> Result<()> {
     let dist = folder().join("dist");
     run_command(
         tool(build, "vite")
@@ -165,11 +186,11 @@ fn make_page(build: &Path) -> Result<PathBuf> {
         program("node")
             .current_dir(build)
             .arg("scripts/single.mjs")
-            .args([&dist, &page]),
+            .args([&dist, page]),
     )?;
     fs::create_dir_all(site())?;
-    fs::copy(&page, site().join("index.html"))?;
-    Ok(page)
+    fs::copy(page, site().join("index.html"))?;
+    Ok(())
 }
 
 /// Builds the key-value server, which also serves the page.

@@ -4,7 +4,10 @@
 //! again for each choice. So the steps of the test command always ask for all packages. A command for itself only asks for
 //! what it needs.
 
-use crate::process::{cargo, compile, compile_and_read, run, target_dir};
+use crate::{
+    once::TOGETHER,
+    process::{JSON, cargo, compile_and_read, run, target_dir},
+};
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use serde_json::Value;
 use std::{
@@ -19,9 +22,6 @@ use std::{
 /// this machine only links if it logs nothing.
 const FEATURES: &str =
     "raftbare-server/tls,raftbare-server/web,raftbare-sim/service,raftbare-wasm/simulator";
-
-/// The environment variable by which the test command tells its steps to ask for all packages.
-pub(crate) const TOGETHER: &str = "RAFTBARE_TOGETHER";
 
 /// `cargo <task>` for all packages.
 pub(crate) fn cargo_all(task: &str) -> Command {
@@ -57,8 +57,19 @@ pub(crate) fn example(package: &str, name: &str) -> Result<PathBuf> {
     built(package, &format!("examples/{name}"))
 }
 
+/// Compiles all tests, programs and examples.
+pub(crate) fn build() -> Result<()> {
+    tests(&[])?;
+    build_programs(&[])
+}
+
+fn build_programs(packages: &[&str]) -> Result<()> {
+    let arguments = ["--bins", "--examples", "--profile", "test", JSON];
+    compile_and_read(cargo_for("build", packages).args(arguments)).map(drop)
+}
+
 fn built(package: &str, file: &str) -> Result<PathBuf> {
-    compile(cargo_for("build", &[package]).args(["--bins", "--examples", "--profile", "test"]))?;
+    build_programs(&[package])?;
     let file = target_dir()
         .join("debug")
         .join(format!("{file}{EXE_SUFFIX}"));
@@ -87,7 +98,7 @@ pub(crate) fn tests(packages: &[&str]) -> Result<Vec<Tests>> {
 }
 
 /// The arguments with which cargo compiles tests, and names their programs on standard output.
-pub(crate) const NO_RUN: [&str; 2] = ["--no-run", "--message-format=json-render-diagnostics"];
+pub(crate) const NO_RUN: [&str; 2] = ["--no-run", JSON];
 
 /// The programs in cargo's messages, one message per line.
 pub(crate) fn tests_in(messages: &str) -> Result<Vec<Tests>> {
@@ -209,5 +220,40 @@ mod tests {
         assert_eq!(found[0].folder, Path::new("/x/core"));
         assert_eq!(found[1].program, Path::new("/t/paper-2"));
         assert!(tests_in("error: no such package").is_err());
+    }
+
+    #[test]
+    fn all_locked_packages_build_with_the_rust_of_the_readme() {
+        use crate::process::{ask, root};
+        let numbers = |text: &str| -> Vec<u32> {
+            text.split('.')
+                .chain(["0"])
+                .take(3)
+                .map(|it| it.parse().unwrap())
+                .collect()
+        };
+        let readme = std::fs::read_to_string(root().join("README.md")).unwrap();
+        let named = readme
+            .split_once("You need Rust ")
+            .unwrap()
+            .1
+            .split(' ')
+            .next()
+            .unwrap();
+        let all = ask(cargo().args([
+            "metadata",
+            "--locked",
+            "--all-features",
+            "--format-version=1",
+        ]));
+        let all: Value = serde_json::from_str(&all.unwrap()).unwrap();
+        let packages = all["packages"].as_array().unwrap().iter();
+        let needs = packages
+            .filter_map(|it| Some((numbers(it["rust_version"].as_str()?), it["name"].as_str()?)));
+        let (highest, name) = needs.max().unwrap();
+        assert!(
+            highest <= numbers(named),
+            "{name} needs Rust {highest:?}, and the README says {named}"
+        );
     }
 }

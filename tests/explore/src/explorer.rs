@@ -287,7 +287,7 @@ impl Explorer {
                     made.get_or_insert(*label);
                 }
             });
-            debug_assert!(verdict.is_ok(), "this state was passed before");
+            assert!(verdict.is_ok(), "this state was passed before");
             path.extend(made.map(|label| self.describe(label)));
             number = parent;
         }

@@ -43,7 +43,7 @@ impl Rows {
     ///
     /// If there are more than 2^32 of anything.
     pub fn insert(&mut self, row: &mut [u32]) -> (u32, bool) {
-        debug_assert_eq!(row.len(), self.width);
+        assert_eq!(row.len(), self.width);
         let mut is_new = false;
         let mut rest = row.len();
         for tables in &mut self.levels {

@@ -65,6 +65,8 @@ fn run((name, run): Target, bytes: &[u8], what: &str, counts: &mut BTreeMap<&'st
 }
 
 /// Runs the saved inputs and `executions` others, and requires that they have reached enough situations.
+///
+/// Only `cargo xtask test --long` runs all executions. Other runs take the first quarter.
 fn fuzz(name: &str, executions: u64, longest: u64, expected: &[(&str, u64)]) {
     let target = TARGETS.into_iter().find(|&(known, _)| known == name);
     let target = target.expect("a target of that name");
@@ -79,6 +81,8 @@ fn fuzz(name: &str, executions: u64, longest: u64, expected: &[(&str, u64)]) {
         run(target, input, &format!("kept input {number}"), &mut counts);
     }
     let mut random = Random::new(executions);
+    let parts = std::env::var_os("RAFTBARE_LONG").map_or(4, |_| 1);
+    let executions = executions / parts;
     for number in 0..executions {
         let bytes = bytes(&mut random, &kept, longest);
         run(target, &bytes, &format!("execution {number}"), &mut counts);
@@ -89,7 +93,8 @@ fn fuzz(name: &str, executions: u64, longest: u64, expected: &[(&str, u64)]) {
     );
     for (what, least) in expected {
         let count = counts.get(what).copied().unwrap_or_default();
-        assert!(count >= *least, "{name}: {what} {count} times, not {least}");
+        let least = least.div_ceil(parts);
+        assert!(count >= least, "{name}: {what} {count} times, not {least}");
     }
 }
 

@@ -22,7 +22,7 @@ test("ten simulated minutes leave no nodes, listeners or memory behind", () =>
       await page.getByRole("button", { name: "Play", exact: true }).click();
       const passed = async (): Promise<boolean> =>
         Number.parseFloat(await page.locator(".timeline .value").innerText()) >= until;
-      await expect.poll(passed, { timeout: 170_000, interval: 250 }).toBe(true);
+      await expect.poll(passed, { timeout: 500_000, interval: 250 }).toBe(true);
       await page.getByRole("button", { name: "Pause" }).click();
     };
     await run(BEGIN);

@@ -5,7 +5,7 @@ use super::{
     build,
 };
 use crate::{
-    process::{root, run},
+    process::{JSON, compile_and_read, root},
     readme::blocks,
 };
 use anyhow::{Context, Result};
@@ -96,7 +96,12 @@ fn image(name: &str, program: &Program, manifest: &str) -> Result<PathBuf> {
         )?;
     }
     let (mut cargo, programs) = build::cargo_build(find(BOARD)?.target)?;
-    run(cargo.arg("--manifest-path").arg(package.join("Cargo.toml")))?;
+    compile_and_read(
+        cargo
+            .arg(JSON)
+            .arg("--manifest-path")
+            .arg(package.join("Cargo.toml")),
+    )?;
     let built = programs.join(name);
     if EXAMPLES.contains(&name) {
         build::check_sizes(find(&board_name(name))?, &built)?;

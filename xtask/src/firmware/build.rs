@@ -6,7 +6,8 @@ use super::elf;
 use super::published;
 use super::sizes::Sizes;
 use crate::{
-    process::{cargo, is_installed, program, root, run, target_dir},
+    once::once,
+    process::{JSON, cargo, compile_and_read, is_installed, program, root, run, target_dir},
     say,
     toolchain::{Toolchain, remapped_paths},
 };
@@ -23,8 +24,11 @@ const MANIFEST: &str = "embedded-example/boards/Cargo.toml";
 /// Packages beside those of the boards.
 const OTHERS: [&str; 4] = ["board-common", "board-usb", "qemu-checks", "qemu-small"];
 
-/// Checks the formatting of the boards, and builds one firmware for each type. `cargo xtask pico` builds the applications.
-pub(crate) fn tests() -> Result<()> {
+/// The boards whose firmware runs in the tests.
+pub(crate) const EMULATED: [&str; 2] = ["qemu-mps2", "pico"];
+
+/// Checks the formatting of all boards, and builds one firmware for each chip that has no emulator.
+pub(crate) fn other_chips() -> Result<()> {
     let mut fmt = cargo();
     fmt.args(["fmt", "--check", "--manifest-path", MANIFEST]);
     for package in OTHERS.into_iter().chain(boards::packages()) {
@@ -33,7 +37,7 @@ pub(crate) fn tests() -> Result<()> {
     run(&mut fmt)?;
     build(|board| {
         let is_variant = !board.features.is_empty();
-        !is_variant && !applications::is_example(board)
+        !is_variant && !EMULATED.contains(&board.name) && !applications::is_example(board)
     })?;
     // The features of a board are in its library. The same program with others would take a minute more.
     let variants = boards::groups().flatten();
@@ -67,7 +71,8 @@ fn build(is_wanted: impl Fn(&Board) -> bool) -> Result<Vec<(PathBuf, &'static st
 
 /// Builds one board; returns where its firmware is.
 pub(crate) fn board(name: &str) -> Result<PathBuf> {
-    board_with(name, &[])
+    let build = || Ok(board_with(name, &[])?.display().to_string());
+    once(name, build).map(PathBuf::from)
 }
 
 /// As [`board`], with links at 1,000,000 baud.
@@ -125,11 +130,11 @@ pub(crate) fn flash(name: &str) -> Result<()> {
 /// Builds packages of the boards, with features or without; returns the folder of their programs.
 pub(crate) fn packages(names: &[&str], target: &str, features: &[&str]) -> Result<PathBuf> {
     let (mut cargo, programs) = package_build(names, target, features)?;
-    run(&mut cargo)?;
+    compile_and_read(cargo.arg(JSON))?;
     Ok(programs)
 }
 
-/// The command with which [`tests`] builds a board, and the target of the board.
+/// The command with which [`board`] builds a board, and the target of the board.
 pub(crate) fn board_build(name: &str) -> Result<(Command, &'static str)> {
     let board = find(name)?;
     let (cargo, _) = package_build(&[board.package], board.target, board.features)?;
@@ -156,6 +161,21 @@ pub(crate) fn cargo_build(target: &str) -> Result<(Command, PathBuf)> {
         .arg("--target-dir")
         .arg(&folder);
     Ok((cargo, folder.join(target).join("release")))
+}
+
+/// `cargo build` with the profile of the boards, so that the standard library is not built again.
+///
+/// Do not use it for the main workspace: there the library has other paths, and would replace that of the boards.
+pub(crate) fn cargo_like_boards(target: &str) -> Result<Command> {
+    let manifest = fs::read_to_string(root().join(MANIFEST))?;
+    let profile = manifest
+        .lines()
+        .skip_while(|line| *line != "[profile.release]")
+        .skip(1);
+    let settings = profile.take_while(|line| !line.is_empty());
+    let (mut cargo, _) = cargo_build(target)?;
+    cargo.args(settings.map(|line| format!("--config=profile.release.{line}")));
+    Ok(cargo)
 }
 
 fn board_with(name: &str, features: &[&str]) -> Result<PathBuf> {

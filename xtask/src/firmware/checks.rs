@@ -1,7 +1,10 @@
 //! Programs that check the core on an emulated Cortex-M3, in a time of its own: the same in each run.
 
 use anyhow::{Context, Result, anyhow, ensure};
-use std::{path::Path, thread};
+use std::{
+    path::{Path, PathBuf},
+    thread,
+};
 
 use super::build;
 use crate::process::{program, run_and_read};
@@ -11,10 +14,15 @@ use crate::{say, tools::Tool, workspace};
 const STEPS: &str = "100000";
 const SEEDS: [&str; 2] = ["1", "2"];
 
+/// Builds all of them; returns their folder.
+pub(crate) fn compile() -> Result<PathBuf> {
+    build::packages(&["qemu-checks", "qemu-small"], "thumbv7m-none-eabi", &[])
+}
+
 /// Runs all of them.
 pub(crate) fn all() -> Result<()> {
     Tool::Qemu.require()?;
-    let programs = build::packages(&["qemu-checks", "qemu-small"], "thumbv7m-none-eabi", &[])?;
+    let programs = compile()?;
     for program in ["memory", "service", "minimal"] {
         emulate(&programs.join(program), &[])?;
     }

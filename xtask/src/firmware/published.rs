@@ -3,7 +3,6 @@
 use crate::{
     checksums::{self, SUMS},
     process::target_dir,
-    released::VERSION,
 };
 use anyhow::{Context, Result};
 use std::{
@@ -21,7 +20,8 @@ pub(crate) fn add(board: &str, image: &Path) -> Result<PathBuf> {
         }
     }
     let form = image.extension().context("an image has a form")?;
-    let name = format!("raftbare-{board}-{VERSION}.{}", form.display());
+    let version = env!("CARGO_PKG_VERSION");
+    let name = format!("raftbare-{board}-{version}.{}", form.display());
     let copy = folder.join(name);
     fs::copy(image, &copy).with_context(|| format!("cannot copy {}", image.display()))?;
     checksums::write(&folder, names(&folder)?)?;

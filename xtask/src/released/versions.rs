@@ -1,7 +1,4 @@
-//! The released versions, and that of this tree.
-
-/// The version of this tree: that of its packages and firmware images.
-pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
+//! The released versions.
 
 /// A released version, and the commit with its sources.
 #[derive(Clone, Copy)]
@@ -32,9 +29,12 @@ pub(super) const RELEASES: [Release; 4] = [
 
 #[cfg(test)]
 mod tests {
-    use super::{RELEASES, VERSION};
+    use super::RELEASES;
     use crate::process::root;
     use std::fs;
+
+    /// The version of this tree: that of its packages and firmware images.
+    const VERSION: &str = env!("CARGO_PKG_VERSION");
 
     fn read(path: &str) -> String {
         fs::read_to_string(root().join(path)).unwrap()

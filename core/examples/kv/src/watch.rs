@@ -12,6 +12,7 @@ use tokio::sync::mpsc::{Receiver, channel};
 use crate::failure::Failure;
 
 mod feed;
+mod http;
 mod page;
 mod site;
 

@@ -1,22 +1,16 @@
 //! [`Site`]: serves the page, what the nodes do, and the buttons.
 
-use std::convert::Infallible;
+use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
-use axum::Router;
-use axum::body::{Body, Bytes};
-use axum::extract::State;
-use axum::http::header::{AUTHORIZATION, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HOST, ORIGIN};
-use axum::http::{HeaderMap, HeaderName, StatusCode};
-use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
-use futures_util::stream;
-use tokio::net::TcpListener;
-use tokio::sync::broadcast::Receiver;
-use tokio::sync::broadcast::error::TryRecvError;
+use raftbare_server::internal::accept::accept;
+use tokio::io::AsyncWriteExt as _;
+use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc::Sender;
-use tracing::warn;
+use tokio::time::timeout;
 
+use super::http::{Request, answer};
 use super::{Act, Feed};
 
 /// The page, and its access to the nodes.
@@ -29,112 +23,79 @@ pub(super) struct Site {
     pub(super) acts: Sender<Act>,
 }
 
-type Refused = (StatusCode, &'static str);
+/// The status of an answer, and its text.
+type Plain = (&'static str, &'static str);
+
+/// A browser opens connections before it needs them.
+const IDLE: Duration = Duration::from_secs(60);
 
 impl Site {
     pub(super) async fn serve(self, listener: TcpListener) {
-        let router = Router::new()
-            .route("/", get(page))
-            .route("/events", get(events))
-            .route("/acts", post(act))
-            .with_state(Arc::new(self));
-        if let Err(error) = axum::serve(listener, router).await {
-            warn!(%error, "the visualizer is no longer served");
-        }
+        let site = Arc::new(self);
+        accept(listener, move |stream, _| site.clone().take(stream)).await;
     }
 
-    /// Refuses requests under another name: a website can let its own name lead to this machine.
-    fn check_host(&self, headers: &HeaderMap) -> Result<(), Refused> {
-        let names = ["127.0.0.1", "localhost"].map(|name| format!("{name}:{}", self.port));
-        let host = text(headers, HOST).unwrap_or_default();
-        let origin = text(headers, ORIGIN);
-        let is_own = |origin: &str| names.iter().any(|name| origin == format!("http://{name}"));
-        match names.iter().any(|name| name == host) && origin.is_none_or(is_own) {
-            true => Ok(()),
-            false => Err((
-                StatusCode::FORBIDDEN,
-                "only the page of this server can do that",
-            )),
-        }
-    }
-
-    /// Refuses requests of a page whose address has not the right token.
-    fn check(&self, headers: &HeaderMap) -> Result<(), Refused> {
-        self.check_host(headers)?;
-        match text(headers, AUTHORIZATION) == Some(&format!("Bearer {}", self.token)) {
-            true => Ok(()),
-            false => Err((
-                StatusCode::UNAUTHORIZED,
+    async fn take(self: Arc<Self>, mut stream: TcpStream) -> io::Result<()> {
+        stream.set_nodelay(true)?;
+        let request = timeout(IDLE, Request::read(&mut stream)).await??;
+        let (status, text) = match (&*request.method, &*request.path) {
+            _ if !self.is_own(&request) => {
+                ("403 Forbidden", "only the page of this server can do that")
+            }
+            ("GET", "/") => return answer(&mut stream, "200 OK", "text/html", &self.html).await,
+            (_, "/events" | "/acts") if !self.has_token(&request) => (
+                "401 Unauthorized",
                 "open the address that the server has printed",
-            )),
-        }
+            ),
+            ("GET", "/events") => return self.send_events(stream).await,
+            ("POST", "/acts") => self.act(&request.body).await,
+            _ => ("404 Not Found", "there is no such page"),
+        };
+        answer(&mut stream, status, "text/plain", text).await
     }
-}
 
-fn text(headers: &HeaderMap, name: HeaderName) -> Option<&str> {
-    headers.get(name)?.to_str().ok()
-}
+    /// Returns `false` for requests under another name: a website can let its own name lead to this machine.
+    fn is_own(&self, request: &Request) -> bool {
+        let names = ["127.0.0.1", "localhost"].map(|name| format!("{name}:{}", self.port));
+        let is_own = |host: Option<&str>| names.iter().any(|name| host == Some(name));
+        let origin = request.header("origin");
+        is_own(request.header("host")) && origin.is_none_or(|it| is_own(it.strip_prefix("http://")))
+    }
 
-async fn page(State(site): State<Arc<Site>>, headers: HeaderMap) -> Result<Response, Refused> {
-    site.check_host(&headers)?;
-    let headers = [
-        (CONTENT_TYPE, "text/html; charset=utf-8"),
-        // No other page can lay its own over the buttons.
-        (CONTENT_SECURITY_POLICY, "frame-ancestors 'none'"),
-    ];
-    Ok((headers, site.html.clone()).into_response())
-}
+    fn has_token(&self, request: &Request) -> bool {
+        request.header("authorization") == Some(&format!("Bearer {}", self.token))
+    }
 
-/// The lines up to now, and each new one as long as the page reads fast enough.
-async fn events(State(site): State<Arc<Site>>, headers: HeaderMap) -> Result<Response, Refused> {
-    site.check(&headers)?;
-    let (before, news) = site.feed.watch();
-    let lines = stream::unfold((Some(before), news), next_lines);
-    let headers = [(CONTENT_TYPE, "application/jsonl")];
-    Ok((headers, Body::from_stream(lines)).into_response())
-}
-
-type Lines = (Option<String>, Receiver<Arc<str>>);
-
-async fn next_lines((before, mut news): Lines) -> Option<(Result<String, Infallible>, Lines)> {
-    let text = match before {
-        Some(before) => before,
-        None => {
-            let first = news.recv().await.ok()?;
-            let mut text = format!("{first}\n");
-            loop {
-                match news.try_recv() {
-                    Ok(line) => {
-                        text.push_str(&line);
-                        text.push('\n');
-                    }
-                    // Some are lost: the page begins anew.
-                    Err(TryRecvError::Lagged(_)) => return None,
-                    Err(_) => break text,
-                }
+    /// Sends the lines up to now, and each new one. A page that reads too slowly loses its connection, and begins again.
+    async fn send_events(&self, mut stream: TcpStream) -> io::Result<()> {
+        let (before, mut news) = self.feed.watch();
+        answer(&mut stream, "200 OK", "application/jsonl", &before).await?;
+        let mut text = String::new();
+        while let Ok(line) = news.recv().await {
+            text.extend([&line, "\n"]);
+            if news.is_empty() {
+                stream
+                    .write_all(std::mem::take(&mut text).as_bytes())
+                    .await?;
             }
         }
-    };
-    Some((Ok(text), (None, news)))
-}
+        Ok(())
+    }
 
-async fn act(
-    State(site): State<Arc<Site>>,
-    headers: HeaderMap,
-    body: Bytes,
-) -> Result<StatusCode, Refused> {
-    site.check(&headers)?;
-    let act = serde_json::from_slice::<Act>(&body);
-    let act = act.map_err(|_| (StatusCode::BAD_REQUEST, "there is no such button"))?;
-    let taken = site.acts.send(act).await;
-    taken.map_err(|_| (StatusCode::GONE, "the cluster stops"))?;
-    Ok(StatusCode::NO_CONTENT)
+    async fn act(&self, body: &[u8]) -> Plain {
+        let Ok(act) = serde_json::from_slice(body) else {
+            return ("400 Bad Request", "there is no such button");
+        };
+        match self.acts.send(act).await {
+            Ok(()) => ("204 No Content", ""),
+            Err(_) => ("410 Gone", "the cluster stops"),
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-    use tokio::net::TcpStream;
+    use tokio::io::AsyncReadExt as _;
     use tokio::sync::mpsc::channel;
 
     use super::super::Verb;

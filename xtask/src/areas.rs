@@ -1,0 +1,79 @@
+//! The areas of the repository. A step runs again when a file has changed in one of its areas, or outside of all areas.
+
+/// A part of the repository that only some steps read. The core, the tasks and the lock file are in no area.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Area {
+    Bench,
+    Boards,
+    Embedded,
+    Kv,
+    Npm,
+    Page,
+    Readme,
+    Released,
+    Searches,
+    Server,
+    Service,
+    Simulator,
+    /// Tests of the servers.
+    ServerTests,
+    /// Tests of the core, and texts without programs.
+    Tests,
+}
+
+/// The first folder or file that matches decides.
+const AREAS: &[(Area, &[&str])] = &[
+    (
+        Area::ServerTests,
+        &["core/examples/kv/tests", "core/server/tests"],
+    ),
+    (Area::Bench, &["tests/bench"]),
+    (Area::Boards, &["embedded-example/boards", "tests/pico"]),
+    (Area::Embedded, &["embedded-example"]),
+    (Area::Kv, &["core/examples/kv"]),
+    (Area::Page, &["wasm/visualizer"]),
+    (Area::Npm, &["wasm"]),
+    (Area::Readme, &["README.md", "core/README.md"]),
+    (Area::Released, &["tests/released"]),
+    (
+        Area::Searches,
+        &[
+            "tests/Cargo.toml",
+            "tests/explore",
+            "tests/fuzz",
+            "tests/src",
+        ],
+    ),
+    (Area::Server, &["core/server"]),
+    (Area::Service, &["core/service"]),
+    (
+        Area::Simulator,
+        &["tests/recordings", "tests/scenarios", "tests/sim"],
+    ),
+    (Area::Tests, &["core/CHANGELOG.md", "tests"]),
+];
+
+impl Area {
+    pub(crate) fn of(file: &str) -> Option<Self> {
+        let contains = |path: &&str| std::path::Path::new(file).starts_with(path);
+        AREAS
+            .iter()
+            .find(|it| it.1.iter().any(contains))
+            .map(|it| it.0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_path_exists_and_is_not_hidden_by_an_earlier_one() {
+        for (area, paths) in AREAS {
+            for path in *paths {
+                assert!(crate::process::root().join(path).exists(), "{path}");
+                assert_eq!(Area::of(path), Some(*area), "{path}");
+            }
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! Before the steps run: installs and downloads what they need, or says at once what is missing.
+
+use crate::{
+    debian::{Found, install},
+    process::{ask, cargo, compile, program, root, target_dir},
+    steps::Step,
+    tools::Tool,
+};
+use anyhow::{Context, Result, bail, ensure};
+use std::fs;
+
+/// Disk space that a whole run takes, in GB.
+const SPACE: u64 = 12;
+
+/// The lock files with what is downloaded for the steps.
+const MANIFESTS: [&str; 4] = [
+    "Cargo.toml",
+    "embedded-example/boards/Cargo.toml",
+    "tests/bench/Cargo.toml",
+    "tests/bench/servers/Cargo.toml",
+];
+
+/// Installs and downloads what the steps need. If something is missing, the error names the steps that can run without it.
+pub(crate) fn prepare(steps: &[&Step]) -> Result<()> {
+    check_space()?;
+    let mut missing = Vec::new();
+    let mut packages = Vec::new();
+    let mut tools: Vec<Tool> = steps.iter().flat_map(|step| step.tools).copied().collect();
+    tools.sort_by_key(|tool| *tool as u8);
+    tools.dedup();
+    for tool in tools {
+        match tool.find() {
+            Found::Ready => {}
+            Found::Debian(more) => packages.extend(more.into_iter().map(|package| (package, tool))),
+            Found::Missing(remedy) => missing.push((remedy, tool)),
+        }
+    }
+    if !missing.is_empty() {
+        let (remedies, tools): (Vec<_>, Vec<_>) = missing.into_iter().unzip();
+        bail!("{}\n{}", remedies.join("\n"), without(steps, &tools));
+    }
+    if !packages.is_empty() {
+        let (names, tools): (Vec<_>, Vec<_>) = packages.into_iter().unzip();
+        install(&names).with_context(|| {
+            let without = without(steps, &tools);
+            format!(
+                "cannot install {}. Is there a network?\n{without}",
+                names.join(" ")
+            )
+        })?;
+    }
+    for manifest in MANIFESTS {
+        let mut fetch = cargo();
+        fetch.args(["fetch", "--quiet", "--locked", "--manifest-path", manifest]);
+        compile(&mut fetch).context("cannot download the libraries. Is there a network? `cargo xtask paper` needs only a few of them")?;
+    }
+    Ok(())
+}
+
+/// The command that runs the steps without some tools.
+fn without(steps: &[&Step], tools: &[Tool]) -> String {
+    let lacks = |step: &&&Step| step.tools.iter().any(|tool| tools.contains(tool));
+    let names: Vec<_> = steps.iter().filter(lacks).map(|step| step.name).collect();
+    format!(
+        "All other steps can run: cargo xtask test --skip {}",
+        names.join(",")
+    )
+}
+
+/// Fails if the disk has no room for a run.
+fn check_space() -> Result<()> {
+    let folder = target_dir();
+    fs::create_dir_all(&folder)?;
+    // After the first run, most files are only replaced.
+    let needed = if folder.join("test").exists() {
+        1
+    } else {
+        SPACE
+    };
+    let free = ask(program("df").arg("-Pk").arg(&folder)).and_then(|text| free_kilobytes(&text));
+    let free = free.map_or(SPACE, |kilobytes| kilobytes / 1_000_000);
+    ensure!(
+        free >= needed,
+        "only {free} GB of disk space are free in {}, and all tests need {needed} GB. Free some, or let \
+         CARGO_TARGET_DIR name a folder on another disk. `cargo xtask paper` needs 0.5 GB",
+        folder.strip_prefix(root()).unwrap_or(&folder).display()
+    );
+    Ok(())
+}
+
+/// The column `Available` of `df -Pk`.
+fn free_kilobytes(text: &str) -> Option<u64> {
+    text.lines().nth(1)?.split_whitespace().nth(3)?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn steps_without_a_tool_are_named() {
+        let browser = Step {
+            tools: &[Tool::Browser, Tool::Node],
+            ..Step::new("page", "", || Ok(()))
+        };
+        let steps = [&browser, &Step::new("docs", "", || Ok(()))];
+        assert!(without(&steps, &[Tool::Node]).ends_with(" --skip page"));
+    }
+
+    #[test]
+    fn free_space_is_read() {
+        let text =
+            "Filesystem 1024-blocks Used Available Capacity Mounted on\n/dev/vda 100 60 40 60% /\n";
+        assert_eq!(free_kilobytes(text), Some(40));
+    }
+}

@@ -1,0 +1,60 @@
+//! `cargo xtask windows`: checks that the servers compile for Windows, or runs the tests of `raftbare-server` under Wine.
+
+use crate::{
+    process::{compile, run, target_dir},
+    toolchain::{Toolchain, WINDOWS},
+    tools::Tool,
+};
+use anyhow::Result;
+use clap::Args;
+
+#[derive(Debug, Args)]
+pub(crate) struct Options {
+    /// Build the tests of `raftbare-server` with MinGW, and run them under Wine
+    #[arg(long)]
+    wine: bool,
+}
+
+pub(crate) fn run_with(options: &Options) -> Result<()> {
+    if options.wine { wine() } else { check() }
+}
+
+/// The feature `tls` is left to [`wine`], because it needs a C compiler for Windows.
+pub(crate) fn check() -> Result<()> {
+    compile(
+        Toolchain::for_target(WINDOWS)?
+            .cargo("check")
+            .args([
+                "--locked",
+                "-p",
+                "raftbare-server",
+                "-p",
+                "raftbare-kv",
+                "--target-dir",
+            ])
+            .arg(target_dir()),
+    )
+}
+
+fn wine() -> Result<()> {
+    Tool::MinGw.require()?;
+    Tool::Wine.require()?;
+    let folder = target_dir().join("windows");
+    run(Toolchain::for_target("x86_64-pc-windows-gnu")?
+        .cargo("test")
+        .args([
+            "--locked",
+            "-p",
+            "raftbare-server",
+            "--all-features",
+            "--tests",
+            "--no-fail-fast",
+        ])
+        .args(["--profile", "dev", "--target-dir"])
+        .arg(&folder)
+        .env("CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER", "wine")
+        .env("WINEPREFIX", folder.join("wine"))
+        // Without these libraries, Wine does not offer to download .NET and a browser.
+        .env("WINEDLLOVERRIDES", "mscoree,mshtml=")
+        .env("WINEDEBUG", "-all"))
+}
