@@ -9,12 +9,13 @@ use std::time::{Duration, Instant};
 use raftbare::{NodeId, Role};
 use raftbare_service::StateMachine;
 use raftbare_service::driver::Leaving;
-use raftbare_service::engine::{Engine, Output, RequestId};
+use raftbare_service::engine::{Change, Engine, Output, RequestId};
 use tokio::sync::watch;
 use tracing::info;
 
 use crate::backup::Backup;
 use crate::directory::Directory;
+use crate::greeting::Card;
 use crate::input::{Call, End, Input, LastStep, Then};
 use crate::internal::disk::{Disk, Payload};
 use crate::internal::frames::Frame;
@@ -121,10 +122,7 @@ impl<M: StateMachine + Send> Node<M> {
             }
             Input::Scouted(report) => {
                 if let Some(founders) = report.founders {
-                    let voters: Vec<_> = founders.into_iter().map(NodeId::new).collect();
-                    if self.engine.found(&voters) {
-                        info!(?voters, "creates a cluster");
-                    }
+                    self.found(founders, now_ms);
                 }
                 self.scouted = report.problems;
                 self.publish(true);
@@ -144,6 +142,25 @@ impl<M: StateMachine + Send> Node<M> {
             Input::End => return Err(Stop::shut_down()),
         }
         Ok(())
+    }
+
+    /// Creates a cluster of these nodes, unless there is one.
+    fn found(&mut self, nodes: Vec<Card>, now_ms: u64) {
+        let voters: Vec<_> = nodes.iter().map(|it| NodeId::new(it.id)).collect();
+        if !self.engine.found(&voters) {
+            return;
+        }
+        info!(?voters, "creates a cluster");
+        // Each node also introduces itself. But if it loses its data before that, nobody would know its first store.
+        let own = self.engine.replica().node().id().get();
+        for Card {
+            id, address, store, ..
+        } in nodes.into_iter().filter(|it| it.id != own)
+        {
+            let _ = self
+                .engine
+                .change_members(Change::Add { id, address, store }, now_ms);
+        }
     }
 
     fn begin(&mut self, call: Call, then: Then<M>, now_ms: u64) {

@@ -31,7 +31,7 @@ const GRACE: Duration = Duration::from_secs(3);
 pub(crate) struct Report {
     pub(crate) problems: Vec<Problem>,
     /// The nodes of the cluster that this node must create now.
-    pub(crate) founders: Option<Vec<u64>>,
+    pub(crate) founders: Option<Vec<Card>>,
 }
 
 #[derive(Debug)]
@@ -104,19 +104,20 @@ impl Scout {
             searches.spawn(async move { (id, search(&peers, id, hints).await) });
         }
         self.heard.clear();
-        let (mut problems, mut are_new) = (Vec::new(), true);
+        let (mut problems, mut cards, mut are_new) =
+            (Vec::new(), vec![own.clone()], own.first_nodes.is_some());
         for (id, result) in BTreeMap::from_iter(searches.join_all().await) {
             are_new &= result.as_ref().is_ok_and(|it| it.0.first_nodes.is_some());
             match result {
-                Ok((_, nodes)) => {
+                Ok((card, nodes)) => {
+                    cards.push(card);
                     self.missing.remove(&id);
                     self.heard.extend(nodes);
                 }
                 Err(missed) => problems.extend(self.miss(id, missed, own.first_nodes.is_some())),
             }
         }
-        let first = own.first_nodes.map(|it| Vec::from_iter(it.into_keys()));
-        let founders = first.filter(|it| are_new && it.first() == Some(&own.id));
+        let founders = (are_new && cards.iter().all(|it| it.id >= own.id)).then_some(cards);
         Report { problems, founders }
     }
 

@@ -79,7 +79,8 @@ impl Cluster {
 
 /// Waits for the end of a node that the cluster refuses.
 async fn refused(service: &Service<Sum>) -> String {
-    let stop = service.stopped().await;
+    let stop = tokio::time::timeout(Duration::from_secs(60), service.stopped());
+    let stop = stop.await.expect("the node stops");
     assert_eq!(stop.exit_code(), 3);
     stop.to_string()
 }
