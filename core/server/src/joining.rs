@@ -7,7 +7,7 @@ use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tracing::info;
@@ -41,7 +41,10 @@ pub(crate) async fn until_gone(
     stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
 ) -> io::Result<()> {
     loop {
-        sleep(PULSE).await;
+        // The node sends nothing unasked, so this read only ends with the connection.
+        if let Ok(end) = timeout(PULSE, stream.read_u8()).await {
+            return end.map(drop);
+        }
         write_frame(stream, &[], 0).await?;
         timeout(SILENCE, read_frame(stream, 0)).await??;
     }

@@ -52,6 +52,19 @@ pub(crate) struct Cluster {
     folder: TempDir,
 }
 
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            for (id, node) in &self.nodes {
+                eprintln!(
+                    "node {id} at {}: {node:?}",
+                    self.wires[self.places[id]].front
+                );
+            }
+        }
+    }
+}
+
 impl Cluster {
     /// Starts this number of nodes, each at the wire with its number, and writes 0.
     pub(crate) async fn new(count: u64) -> Self {
@@ -178,8 +191,7 @@ impl Cluster {
         let mut newest = Vec::new();
         for (id, node) in &self.nodes {
             let state = node.read(|it| it.0.clone()).await;
-            let state =
-                state.unwrap_or_else(|error| panic!("node {id}: {error}\n{:#?}", self.nodes));
+            let state = state.unwrap_or_else(|error| panic!("node {id}: {error}"));
             assert!(state.starts_with(&newest), "node {id} has another state");
             newest = state;
             let members = || node.status().members.into_iter().map(|it| it.id);
