@@ -202,13 +202,12 @@ fn check_own(sites: &[Site]) -> Result<()> {
     }
 }
 
-/// The counts by file of the library and by kind.
-fn counts(sites: &[Site]) -> BTreeMap<(String, String), usize> {
+/// The counts by file of the library. The kind is left out: the compiler merges panicking functions with equal code,
+/// and which name remains depends on the folder of the build.
+fn counts(sites: &[Site]) -> BTreeMap<String, usize> {
     let mut counts = BTreeMap::new();
     for site in sites {
-        *counts
-            .entry((site.library(), site.kind.clone()))
-            .or_default() += 1;
+        *counts.entry(site.library()).or_default() += 1;
     }
     counts
 }
@@ -216,10 +215,10 @@ fn counts(sites: &[Site]) -> BTreeMap<(String, String), usize> {
 fn check_kept(sites: &[Site], compiler: &str) -> Result<()> {
     let counts = counts(sites);
     let mut text = format!("compiler {compiler}\n");
-    for ((library, kind), count) in &counts {
-        text += &format!("{count:>4}  {library}  {kind}\n");
-        println!("{count:>4}  {library}  {kind}");
-        let is_same = |site: &&Site| site.library() == *library && site.kind == *kind;
+    for (library, count) in &counts {
+        text += &format!("{count:>4}  {library}\n");
+        println!("{count:>4}  {library}");
+        let is_same = |site: &&Site| site.library() == *library;
         let mut ways: Vec<_> = sites.iter().filter(is_same).map(Site::way).collect();
         ways.sort();
         ways.dedup();
@@ -252,7 +251,7 @@ fn check_kept(sites: &[Site], compiler: &str) -> Result<()> {
     Ok(())
 }
 
-/// Whether a row is new, or counts more than the kept one of its kind.
+/// Whether a row is new, or counts more than the kept one of its file.
 fn grows(row: &str, kept: &str) -> bool {
     let parse = |row: &str| -> Option<(usize, String)> {
         let (count, rest) = row.trim().split_once("  ")?;
@@ -360,12 +359,12 @@ mod tests {
     }
 
     #[test]
-    fn a_list_grows_by_new_kinds_and_by_larger_counts() {
-        let kept = "   2  a.rs  core::panicking::panic\n";
-        assert!(!grows("   2  a.rs  core::panicking::panic", kept));
-        assert!(!grows("   1  a.rs  core::panicking::panic", kept));
-        assert!(grows("   3  a.rs  core::panicking::panic", kept));
-        assert!(grows("   1  b.rs  core::panicking::panic", kept));
+    fn a_list_grows_by_new_files_and_by_larger_counts() {
+        let kept = "   2  a.rs\n";
+        assert!(!grows("   2  a.rs", kept));
+        assert!(!grows("   1  a.rs", kept));
+        assert!(grows("   3  a.rs", kept));
+        assert!(grows("   1  b.rs", kept));
     }
 
     #[test]
