@@ -1,12 +1,13 @@
 //! `cargo xtask windows`: checks that the servers compile for Windows, or runs the tests of `raftbare-server` under Wine.
 
 use crate::{
-    process::{compile, run, target_dir},
+    process::{compile, program, run, target_dir},
     toolchain::{Toolchain, WINDOWS},
     tools::Tool,
 };
 use anyhow::Result;
 use clap::Args;
+use std::{fs, path::Path};
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
@@ -40,6 +41,7 @@ fn wine() -> Result<()> {
     Tool::MinGw.require()?;
     Tool::Wine.require()?;
     let folder = target_dir().join("windows");
+    add_random_numbers(&folder)?;
     run(Toolchain::for_target("x86_64-pc-windows-gnu")?
         .cargo("test")
         .args([
@@ -53,8 +55,22 @@ fn wine() -> Result<()> {
         .args(["--profile", "dev", "--target-dir"])
         .arg(&folder)
         .env("CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER", "wine")
+        .env("WINEPATH", &folder)
         .env("WINEPREFIX", folder.join("wine"))
         // Without these libraries, Wine does not offer to download .NET and a browser.
         .env("WINEDLLOVERRIDES", "mscoree,mshtml=")
         .env("WINEDEBUG", "-all"))
+}
+
+/// Wine 8.0 lacks the library from which Rust takes random numbers. This one forwards the call to its predecessor.
+fn add_random_numbers(folder: &Path) -> Result<()> {
+    let exports = folder.join("bcryptprimitives.def");
+    fs::create_dir_all(folder)?;
+    fs::write(
+        &exports,
+        "EXPORTS\nProcessPrng=advapi32.SystemFunction036\n",
+    )?;
+    run(program("x86_64-w64-mingw32-gcc")
+        .args(["-shared", "-o"])
+        .args([&exports.with_extension("dll"), &exports]))
 }
