@@ -7,8 +7,9 @@ use std::{env, path::PathBuf};
 /// The oldest node that the tools of the package run on.
 const NODE: (u32, u32) = (20, 19);
 
-/// How browsers are called, in the order in which they are looked for.
-const BROWSERS: [&str; 4] = [
+/// How browsers are called, in the order in which they are looked for. The one without windows takes a third less time.
+const BROWSERS: [&str; 5] = [
+    "chromium-headless-shell",
     "chromium",
     "chromium-browser",
     "google-chrome",

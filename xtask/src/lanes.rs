@@ -28,6 +28,14 @@ const PROGRESS: Duration = Duration::from_secs(30);
 /// Lines of output that are shown of a failed step.
 const SHOWN: usize = 400;
 
+/// The variable that tells the tests of a long run to take all their inputs.
+const LONG: &str = "RAFTBARE_LONG";
+
+/// This many inputs in a long run, and a fifth of them in others.
+pub(crate) fn share_of(inputs: u64) -> u64 {
+    env::var_os(LONG).map_or(inputs / 5, |_| inputs)
+}
+
 /// How the steps run.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Manner {
@@ -173,7 +181,7 @@ fn run_step(step: &Step, folder: &Path, is_long: bool) -> Result<bool> {
     let errors = output.try_clone()?;
     let mut command = Command::new(own_copy(folder));
     command.arg(step.name).env(TOGETHER, folder.join(RUN));
-    command.envs(is_long.then_some(("RAFTBARE_LONG", "1")));
+    command.envs(is_long.then_some((LONG, "1")));
     if !step.is_live {
         command = in_background(&command);
     }

@@ -5,6 +5,7 @@
 
 use crate::{
     javascript::{browser, require_node},
+    lanes::share_of,
     once::make_once,
     process::{compile as compile_command, npm, program, root, run, run_and_read, target_dir},
     say,
@@ -221,7 +222,7 @@ fn test(packed: &Path, browser: &Path) -> Result<()> {
     install_packed(packed, &consumer)?;
     let mut trace = program(workspace::example("raftbare-wasm", "traces")?);
     for (kind, steps, worlds) in TRACES {
-        let worlds = std::env::var_os("RAFTBARE_LONG").map_or(worlds / 5, |_| worlds);
+        let worlds = share_of(worlds);
         trace.args([kind.to_owned(), steps.to_string(), worlds.to_string()]);
     }
     fs::write(consumer.join("trace.txt"), run_and_read(&mut trace)?)?;

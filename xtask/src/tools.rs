@@ -36,7 +36,7 @@ impl Tool {
         match self {
             Self::Browser => by_package(
                 javascript::browser().is_some(),
-                "chromium",
+                "chromium-headless-shell",
                 "Chromium is missing: install it, or say where it is with the environment variable CHROMIUM",
             ),
             Self::Cross => toolchain::find(),

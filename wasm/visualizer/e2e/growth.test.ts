@@ -1,14 +1,15 @@
 import { expect, test } from "vitest";
-import { DESKTOP, leader, visit, withBrowser } from "./tools.js";
+import { DESKTOP, IS_LONG, leader, visit, withBrowser } from "./tools.js";
 
 withBrowser();
 
+const MINUTES = IS_LONG ? 10 : 3;
 /** Simulated seconds. */
-const [BEGIN, END] = [60, 660];
-/** Limit for the growth of the heap in ten minutes. The lines of the run are in arrays outside of the heap. */
-const MOST_BYTES = 4_000_000;
+const [BEGIN, END] = [60, 60 + 60 * MINUTES];
+/** Limit for the growth of the heap. The lines of the run are in arrays outside of the heap. */
+const MOST_BYTES = 400_000 * MINUTES;
 
-test("ten simulated minutes leave no nodes, listeners or memory behind", () =>
+test(`${MINUTES} simulated minutes leave no nodes, listeners or memory behind`, () =>
   visit(DESKTOP, async (page) => {
     const session = await page.context().newCDPSession(page);
     const measure = async (): Promise<{ nodes: number; listeners: number; bytes: number }> => {

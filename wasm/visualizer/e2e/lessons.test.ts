@@ -1,7 +1,7 @@
 import type { Page } from "playwright-core";
 import { describe, expect, test } from "vitest";
 import { LESSONS } from "../src/lessons/index.js";
-import { DESKTOP, PHONE, leader, roles, save, select, seriousProblems, visit, withBrowser } from "./tools.js";
+import { DESKTOP, IS_LONG, PHONE, leader, roles, save, select, seriousProblems, visit, withBrowser } from "./tools.js";
 
 withBrowser();
 
@@ -102,7 +102,9 @@ describe("on a desktop", () => {
 });
 
 describe("on a phone", () => {
-  test.each(names)("%s is read to its end, tried and done", (name) =>
+  // The exercises of these four use all the panels that any of them needs.
+  const chosen = IS_LONG ? names : ["log-repair", "figure-8", "partition", "joint-consensus"];
+  test.each(chosen)("%s is read to its end, tried and done", (name) =>
     visit(
       PHONE,
       async (page) => {

@@ -23,6 +23,9 @@ export const DEVICES = [
   ["a phone", PHONE],
 ] as const;
 
+/** Whether this is `cargo xtask test --long`. */
+export const IS_LONG = process.env["RAFTBARE_LONG"] !== undefined;
+
 let browser: Browser;
 
 /** Starts the browser before the tests of a file. */

@@ -8,10 +8,10 @@ use std::{
 
 use super::build;
 use crate::process::{program, run_and_read};
-use crate::{say, tools::Tool, workspace};
+use crate::{lanes::share_of, say, tools::Tool, workspace};
 
 /// Steps and seeds of the worlds that run on the host and on the emulated machine.
-const STEPS: &str = "100000";
+const STEPS: u64 = 100_000;
 const SEEDS: [&str; 2] = ["1", "2"];
 
 /// Builds all of them; returns their folder.
@@ -32,7 +32,8 @@ pub(crate) fn all() -> Result<()> {
 /// The same seeds have the same hashes on the host and on the machine, and a second run there is the same to the last
 /// instruction.
 fn compare_traces(program: &Path) -> Result<()> {
-    let arguments: Vec<&str> = [STEPS].into_iter().chain(SEEDS).collect();
+    let steps = share_of(STEPS).to_string();
+    let arguments: Vec<&str> = [&*steps].into_iter().chain(SEEDS).collect();
     let host =
         run_and_read(self::program(workspace::example("raftbare-sim", "trace")?).args(&arguments))?;
     // Nothing in them depends on the time of this machine, so they can share it.
@@ -49,7 +50,7 @@ fn compare_traces(program: &Path) -> Result<()> {
     );
     ensure!(first == second?, "the second run is another one");
     say::note(&format!(
-        "{} worlds of {STEPS} steps: the same hashes as on the host, twice, in {time}",
+        "{} worlds of {steps} steps: the same hashes as on the host, twice, in {time}",
         traces.lines().count()
     ));
     Ok(())
