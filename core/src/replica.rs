@@ -147,6 +147,19 @@
 //!
 //! The project's simulator tests replicas with slow disks, crashes between any two changes, and lost or repeated
 //! envelopes. It can test your store and transport in the same way.
+//!
+//! # Where the code is
+//!
+//! | Subject | Methods of `Replica` | Their values |
+//! |---|---|---|
+//! | start, restart, recovery | `start.rs` | `options.rs`, `stored.rs` |
+//! | envelopes and timeouts | `inputs.rs` | `envelope.rs` |
+//! | commands, transfers of leadership | `propose.rs` | `payloads.rs`, `tickets.rs` |
+//! | linearizable reads | `read.rs` | `tickets.rs` |
+//! | storing, then sending, applying and answering | `store.rs` | `batch.rs`, `outputs.rs`, `flow.rs` |
+//! | snapshots | `compaction.rs` | `snapshot.rs`, `chunks.rs`, `send_snapshot.rs` |
+//! | adding and removing members | `members.rs` | `progress.rs` |
+//! | getters and problems | `queries.rs` | |
 
 use alloc::vec::Vec;
 
@@ -154,49 +167,54 @@ use crate::{LogPosition, Node, NodeId};
 
 // The documentation lists the methods in the order of these lines. It is the way of a command: a client or another node
 // brings it, it is stored, sent, and applied when it is committed.
+mod start;
+
 mod inputs;
 
 mod store;
 
-mod requests;
+mod propose;
 
-mod outputs;
+mod read;
 
-mod snapshots;
+mod compaction;
 
 mod members;
 
-mod notices;
-mod problems;
 mod queries;
-mod recovery;
 
+// The values that these methods work on. They do not know `Replica`.
+mod batch;
+mod chunks;
+mod envelope;
+mod flow;
 mod options;
+mod outputs;
 mod payloads;
+mod progress;
+mod send_snapshot;
+mod snapshot;
+mod stored;
+mod tickets;
 
+pub use batch::{Batch, Change, Record, Value};
+pub use chunks::{ChunkToSend, ChunkToStore};
+pub use envelope::Envelope;
 pub use options::ReplicaOptions;
-pub use outputs::envelope::Envelope;
-pub use outputs::output::{Output, Outputs};
+pub use outputs::{Output, Outputs};
 pub use payloads::Payload;
-pub use problems::Problem;
-pub use requests::refusal::{Refusal, Refused};
-pub use requests::tickets::{ReadTicket, Ticket};
-pub use snapshots::chunk::{ChunkToSend, ChunkToStore};
-pub use snapshots::snapshot::{NewSnapshot, Snapshot};
-pub use store::batch::{Batch, Record};
-pub use store::changes::{Change, Value};
-pub use store::state::STATE_KEY;
-pub use store::stored::{Stored, StoredError};
+pub use queries::Problem;
+pub use snapshot::{NewSnapshot, Snapshot};
+pub use stored::{STATE_KEY, Stored, StoredError};
+pub use tickets::{ReadTicket, Refusal, Refused, Ticket};
 
-use members::contacts::Contacts;
-use notices::Exclusion;
-use outputs::envelope::ChunkReply;
-use outputs::state::OutputState;
+use batch::{Stall, Store};
+use chunks::Incoming;
+use envelope::ChunkReply;
+use outputs::OutputState;
 use payloads::PayloadLog;
-use snapshots::incoming::Incoming;
-use snapshots::own::OwnSnapshot;
-use store::persist::Store;
-use store::stall::Stall;
+use progress::{Contacts, Exclusion};
+use snapshot::OwnSnapshot;
 
 /// A [`Node`] with the commands of its log, its waiting clients and its snapshots. It performs no I/O. Its messages,
 /// commands and answers are available only after the data that they depend on is stored.

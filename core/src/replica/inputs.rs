@@ -1,9 +1,220 @@
-//! How a replica starts, and what it is fed with: envelopes and timeouts.
+//! Envelopes from other nodes, timeouts, and the notices that they cause.
 //!
-//! Each input goes to the node. It leaves data to store and messages to send there, which [`store`](super::store)
-//! takes.
+//! Each input leaves data to store and messages to send in the node, which [`store`](super::store) takes. The timer also
+//! counts how long other nodes and the store have been silent.
 
-mod start;
+use super::Replica;
+use super::batch::Store;
+use super::chunks::Incoming;
+use super::envelope::{ChunkReply, Notice, Received};
+use super::payloads::{Payload, commands};
+use crate::codec::{DecodeError, Payloads};
+use crate::{LogEntries, LogIndex, LogPosition, Message, NodeId};
 
-mod receive;
-mod timeout;
+impl<P: Payload> Replica<P> {
+    /// Call this with each envelope that arrives: the bytes that [`Envelope::encode`](super::Envelope::encode)
+    /// or [`ChunkToSend::encode`](super::ChunkToSend::encode) has written on another node.
+    ///
+    /// Precondition: the envelope was sent to this node, by a node of the same cluster; see
+    /// [`Node::handle_message`](crate::Node::handle_message). So put the receiver into each frame, and drop frames for
+    /// other nodes. Invalid bytes return an error and change nothing.
+    ///
+    /// ```
+    /// # use raftbare::replica::{Output, Replica, ReplicaOptions};
+    /// # use raftbare::NodeId;
+    /// # let mut replica = Replica::<Vec<u8>>::start(NodeId::new(1), ReplicaOptions::default());
+    /// assert!(replica.receive(b"what is this?").is_err());
+    /// replica.receive(&[0x20, 2, 1, 1, 0, 1])?; // node 2 asks for a vote
+    /// assert_eq!(replica.node().voted_for(), Some(NodeId::new(2)));
+    /// # Ok::<(), raftbare::codec::DecodeError>(())
+    /// ```
+    pub fn receive(&mut self, envelope: &[u8]) -> Result<(), DecodeError> {
+        match Received::decode(envelope, &self.output.options.envelope_limits())? {
+            Received::Message(message, payloads) => self.receive_message(message, payloads),
+            Received::Chunk(chunk) => self.receive_chunk(&chunk),
+            Received::ChunkReply(reply) if reply.term != self.node.current_term() => {}
+            Received::ChunkReply(reply) if reply.position == LogPosition::ZERO => {
+                self.receive_notice(reply);
+            }
+            Received::ChunkReply(reply) => {
+                let is_leader = self.node.role().is_leader();
+                if let Some(snapshot) = self.output.snapshot.as_ref().filter(|_| is_leader) {
+                    self.output
+                        .sending
+                        .note_reply(reply, snapshot, &self.output.options);
+                }
+            }
+        }
+        self.continue_change();
+        Ok(())
+    }
+
+    /// Call this about once per heartbeat interval while bytes of an incomplete envelope keep arriving from this node.
+    ///
+    /// You need this only if one envelope can occupy a link for as long as an election timeout. Its bytes then count in
+    /// place of the heartbeats or answers that wait behind it: a follower resets its timer and notifies its leader, and a
+    /// leader does not step down. Do not call it if no new bytes have arrived, or a failed leader is never replaced.
+    ///
+    /// ```
+    /// # use raftbare::replica::{Replica, ReplicaOptions};
+    /// # use raftbare::NodeId;
+    /// # let mut replica = Replica::<Vec<u8>>::start(NodeId::new(1), ReplicaOptions::default());
+    /// replica.handle_partial_envelope(NodeId::new(2));
+    /// assert!(replica.next_batch().is_none()); // node 2 is not its leader
+    /// ```
+    pub fn handle_partial_envelope(&mut self, from: NodeId) {
+        match self.node.keep_following(from) {
+            true => self.notify(from, Notice::RECEIVING),
+            false => self.note_alive(from),
+        }
+    }
+
+    /// Notes that a follower is up, although its answers are delayed.
+    pub(crate) fn note_alive(&mut self, id: NodeId) {
+        if !self.node.has_lost_tail(id) {
+            self.contacts.note_alive(id);
+            self.output.flows.note_alive(id);
+        }
+    }
+
+    /// Gives a message to the node, and keeps the payloads of the entries that it takes into its log.
+    pub(crate) fn receive_message(&mut self, mut message: Message, payloads: Payloads<'_>) {
+        let mut given = core::mem::take(&mut self.spare_given);
+        if let Message::AppendEntriesCall { entries, .. } = &mut message {
+            given.extend(payloads.map_while(|bytes| P::try_from(bytes).ok()));
+            let room = self.room_for_commands(entries.prev_position().index);
+            cut_before_command(entries, given.len().min(room));
+        }
+        let reply = match &message {
+            Message::AppendEntriesReply {
+                header,
+                last_position,
+            } => Some((*header, *last_position)),
+            _ => None,
+        };
+        let entries = message.entries().cloned();
+        let log = self.node.log();
+        let last = log.last_position();
+        let common = entries
+            .as_ref()
+            .map(|it| log.entries().last_common_index(it));
+        let is_leaving = self.node.is_leaving();
+        self.node.handle_message(message);
+        // §5.3: remove overwritten entries. Positions alone are not enough: a forged call may use the position of
+        // another entry.
+        if let Some(common) = common.filter(|_| !self.node.log().entries().contains(last)) {
+            self.payloads.truncate_after(common);
+        }
+        // §7: an incoming snapshot is useless once the log has got there without it.
+        let commit_index = self.node.commit_index();
+        self.incoming
+            .take_if(|it| it.snapshot().position().index <= commit_index);
+        if let Some((header, position)) = reply {
+            if is_leaving {
+                self.node.hand_over_when_removed(header.from, position);
+            }
+            self.output
+                .flows
+                .note_reply(header.term, header.from, header.seqno);
+            // §7: a follower that can go on with entries needs no snapshot.
+            if !self.output.sending.is_empty() && self.node.has_position(position) {
+                self.output.sending.retain(|id| id != header.from);
+            }
+        }
+        let positions = entries.iter().flat_map(commands);
+        let mut commands = positions.zip(given.drain(..));
+        self.follow_log(|at| {
+            let found = commands.find(|&(position, _)| position == at);
+            found.map(|(_, payload)| payload)
+        });
+        drop(commands);
+        self.spare_given = given;
+    }
+
+    /// Number of commands after `prev` for which the log has room. Further commands are not accepted or acknowledged
+    /// until a snapshot has made room. Other entries are always accepted, because the commit of earlier entries may
+    /// depend on them.
+    fn room_for_commands(&self, prev: LogIndex) -> usize {
+        let most = usize::try_from(self.output.options.max_log).unwrap_or(usize::MAX);
+        let entries = self.node.log().entries();
+        most.saturating_sub(entries.commands_up_to(prev))
+    }
+
+    /// Call this when the timer fires that [`Output::SetTimer`](super::Output::SetTimer) has started; see
+    /// [`Node::handle_election_timeout`](crate::Node::handle_election_timeout).
+    pub fn handle_timeout(&mut self) {
+        let has_sent = self.is_asynchronous() || self.stalled_timeouts() == 0;
+        if self.store != Store::Idle {
+            self.stall.note_timeout(self.batches);
+        }
+        self.node.handle_election_timeout();
+        self.follow_log(|_| None);
+        match self.node.role().is_leader() {
+            true => {
+                let max = self.output.options.transfer_timeouts;
+                let has_answered = |id| self.contacts.has_answered(&self.node, id, 0);
+                self.output.sending.note_timeout(max, has_answered);
+                self.output.flows.note_timeout();
+                self.note_timeout_of_change();
+                self.notify_excluded();
+            }
+            // Its sender may be gone, and then it must not keep own snapshots from being taken.
+            false => self.incoming.iter_mut().for_each(Incoming::note_timeout),
+        }
+        let sending = &self.output.sending;
+        self.contacts
+            .note_timeout(&self.node, has_sent, |id| sending.progress(id));
+        self.node
+            .note_silences(|id| self.contacts.silent_timeouts(id));
+        self.continue_change();
+    }
+
+    /// Sends a notice with the next batch, unless another notice or the reply to a chunk is pending.
+    pub(super) fn notify(&mut self, to: NodeId, notice: Notice) {
+        let reply = ChunkReply {
+            from: self.node.id(),
+            term: self.node.current_term(),
+            position: LogPosition::ZERO,
+            checksum: notice.0,
+            next_offset: 0,
+        };
+        self.chunk_reply.get_or_insert((to, reply));
+    }
+
+    /// Handles a notice of the current term.
+    pub(super) fn receive_notice(&mut self, reply: ChunkReply) {
+        match Notice(reply.checksum) {
+            Notice::EXCLUDED if self.node.voted_for() == Some(reply.from) => {
+                self.exclusion.learned_at = Some((reply.term, self.node.commit_index()));
+            }
+            Notice::WRONG_CHECKSUM => self.output.sending.note_wrong_checksum(reply.from),
+            Notice::RECEIVING => self.note_alive(reply.from),
+            _ => {}
+        }
+    }
+
+    /// Notifies the excluded followers in turn, one at each timeout of the leader.
+    pub(super) fn notify_excluded(&mut self) {
+        let is_next =
+            |&id: &NodeId| Some(id) > self.exclusion.notified && self.node.has_lost_tail(id);
+        self.exclusion.notified = self.node.peers().find(is_next);
+        if let Some(to) = self.exclusion.notified {
+            self.notify(to, Notice::EXCLUDED);
+        }
+    }
+
+    /// Returns whether the leader has excluded this node. That ends with the term, or when entries arrive again.
+    pub(super) fn is_excluded(&self) -> bool {
+        self.exclusion.learned_at == Some((self.node.current_term(), self.node.commit_index()))
+    }
+}
+
+/// Cuts the entries before the command with this number, counted from 0.
+fn cut_before_command(entries: &mut LogEntries, number: usize) {
+    let Some(position) = commands(entries).nth(number) else {
+        return;
+    };
+    let before = position.index.prev();
+    let before = before.distance_from(entries.prev_position().index);
+    entries.truncate(usize::try_from(before).unwrap_or(usize::MAX));
+}

@@ -1,9 +1,216 @@
-//! Adding and removing members (§6, thesis §4.2).
-//!
-//! [`change`] takes the steps, and [`progress`] knows which is next. [`contacts`] counts for how long members have been
-//! silent, so that no change begins without a majority.
+//! Adding and removing members, step by step (§6, thesis §4.2).
 
-mod change;
+use super::Replica;
+use super::outputs::Answer;
+use super::payloads::Payload;
+use super::progress::{Kind, MemberChange};
+use super::tickets::{Refusal, Ticket};
+use crate::quorum::is_majority;
+use crate::{ClusterConfig, NodeId};
 
-pub(super) mod contacts;
-pub(super) mod progress;
+impl<P: Payload> Replica<P> {
+    /// Adds a voter (§6). Writes continue meanwhile, even if the new node never answers.
+    ///
+    /// Start the new node with an empty store, and with a number that no node of this cluster has ever had. It first
+    /// gets the log without a vote, and becomes a voter once it has caught up.
+    ///
+    /// When the final configuration is committed, you get
+    /// [`Output::ConfigCommitted`](super::Output::ConfigCommitted) with the ticket. Its `config` says whether
+    /// the node was added: if the node does not answer for
+    /// [`transfer_timeouts`](super::ReplicaOptions::transfer_timeouts) heartbeats, the leader removes it
+    /// again. If this replica stops leading before that, you get [`Output::Unknown`](super::Output::Unknown):
+    /// ask the new leader for the same change, and it continues from there.
+    ///
+    /// There is one change at a time. Another one is rejected with [`Refusal::ChangeInProgress`]; the same one returns
+    /// the same ticket. To give up on a node that catches up too slowly, call [`remove_member`](Self::remove_member).
+    ///
+    /// ```
+    /// # use raftbare::replica::{Output, Replica, ReplicaOptions};
+    /// # use raftbare::NodeId;
+    /// # let mut replica = Replica::<Vec<u8>>::start(NodeId::new(1), ReplicaOptions::default());
+    /// replica.create_cluster(&[NodeId::new(1)]);
+    /// let ticket = replica.add_member(NodeId::new(2))?;
+    /// assert!(replica.node().config().non_voters.contains(&NodeId::new(2)));
+    /// assert_eq!(replica.add_member(NodeId::new(2)), Ok(ticket));
+    /// # Ok::<(), raftbare::replica::Refusal>(())
+    /// ```
+    pub fn add_member(&mut self, id: NodeId) -> Result<Ticket, Refusal> {
+        if let Some(ticket) = self.join_change(Kind::Add, id)? {
+            return Ok(ticket);
+        }
+        let mut config = self.node.config().clone();
+        self.check_size(&config.to_joint_consensus(&[id], &[]))?;
+        // A voter is proposed as it is: when that entry is committed, the change is known to be made.
+        let is_voter = config.voters.contains(&id);
+        if !is_voter {
+            config.non_voters.insert(id);
+        }
+        self.check_majority(&config)?;
+        let position = self.append_config(config)?;
+        Ok(self.begin_change(match is_voter {
+            true => MemberChange::finishing(Kind::Add, id, position),
+            false => MemberChange::catching_up(id, position),
+        }))
+    }
+
+    /// Removes a member, whether it is running or not (§6). Never start it again with its old store.
+    ///
+    /// Tickets and concurrent changes work as for [`add_member`](Self::add_member). The leader cannot remove itself: it
+    /// transfers leadership to another voter, and returns [`Refusal::Transferring`]. Ask that voter.
+    ///
+    /// ```
+    /// # use raftbare::replica::{Output, Refusal, Replica, ReplicaOptions};
+    /// # use raftbare::NodeId;
+    /// # let mut replica = Replica::<Vec<u8>>::start(NodeId::new(1), ReplicaOptions::default());
+    /// replica.create_cluster(&[NodeId::new(1)]);
+    /// let refused = replica.remove_member(NodeId::new(1));
+    /// assert_eq!(refused, Err(Refusal::Config)); // no voter would be left
+    /// ```
+    pub fn remove_member(&mut self, id: NodeId) -> Result<Ticket, Refusal> {
+        self.give_up_adding(id);
+        if let Some(ticket) = self.join_change(Kind::Remove, id)? {
+            return Ok(ticket);
+        }
+        let present = self.node.config();
+        let is_voter = present.voters.contains(&id);
+        let config = match is_voter {
+            true => present.to_joint_consensus(&[], &[id]),
+            false => without_non_voter(present, id),
+        };
+        if is_voter && !config.is_joint_consensus() {
+            return Err(Refusal::Config);
+        }
+        self.check_majority(&config)?;
+        if id == self.node.id() {
+            return Err(self.leave(&config));
+        }
+        let position = self.append_config(config)?;
+        Ok(self.begin_change(MemberChange::finishing(Kind::Remove, id, position)))
+    }
+
+    /// Takes the next step of the change that this leader has begun, if the time for it has come.
+    pub(crate) fn continue_change(&mut self) {
+        let Some(change) = &self.output.change else {
+            return;
+        };
+        let term = change.position().term;
+        if !self.node.role().is_leader() || self.node.current_term() != term {
+            if let Some(ticket) = self
+                .output
+                .change
+                .take()
+                .and_then(MemberChange::into_ticket)
+            {
+                self.output.answers.push_back(Answer::Unknown(ticket));
+            }
+            return;
+        }
+        let Some((member, goal)) = change.goal() else {
+            return;
+        };
+        let max_silence = self.output.options.transfer_timeouts.max(1);
+        if self.contacts.silent_timeouts(member) >= max_silence {
+            self.give_up_adding(member);
+        } else if self.node.match_index(member) >= Some(goal) {
+            self.make_voter(member);
+        }
+    }
+
+    /// Counts a timeout of the leader for the change that it has begun.
+    pub(crate) fn note_timeout_of_change(&mut self) {
+        let last_index = self.node.log().last_position().index;
+        let max_age = self.output.options.silent_timeouts();
+        if let Some(change) = &mut self.output.change {
+            change.note_timeout(last_index, max_age);
+        }
+    }
+
+    /// Returns the ticket of this change if it is in progress, and `None` if it can begin now.
+    fn join_change(&mut self, kind: Kind, id: NodeId) -> Result<Option<Ticket>, Refusal> {
+        self.check_leader()?;
+        if let Some(change) = &mut self.output.change {
+            let ticket = change.join(kind, id);
+            return ticket.map(Some).ok_or(Refusal::ChangeInProgress);
+        }
+        if let Some(target) = self.node.transfer_target() {
+            return Err(Refusal::Transferring(target));
+        }
+        match self.node.config().is_joint_consensus() || self.node.is_leaving() {
+            true => Err(Refusal::ChangeInProgress),
+            false => Ok(None),
+        }
+    }
+
+    fn begin_change(&mut self, change: MemberChange) -> Ticket {
+        let ticket = Ticket(change.position());
+        self.output.change = Some(change);
+        ticket
+    }
+
+    /// §6: proposes joint consensus with a new member that has caught up. If that is refused, it is tried again after
+    /// the next input.
+    fn make_voter(&mut self, id: NodeId) {
+        let joint = self.node.config().to_joint_consensus(&[id], &[]);
+        if self.check_majority(&joint).is_ok() {
+            self.finish_change(Kind::Add, joint);
+        }
+    }
+
+    /// Takes a new member out again, if it is still catching up.
+    fn give_up_adding(&mut self, id: NodeId) {
+        let goal = self.output.change.as_ref().and_then(MemberChange::goal);
+        if goal.is_some_and(|(member, _)| member == id) {
+            let config = without_non_voter(self.node.config(), id);
+            self.finish_change(Kind::Remove, config);
+        }
+    }
+
+    /// Proposes the configuration with which the change ends, or the joint one before it.
+    fn finish_change(&mut self, kind: Kind, config: ClusterConfig) {
+        if let Ok(position) = self.append_config(config)
+            && let Some(change) = &mut self.output.change
+        {
+            change.finish(kind, position);
+        }
+    }
+
+    /// Returns an error if no majority has answered lately that this configuration needs: it could neither be committed
+    /// nor taken back.
+    fn check_majority(&self, config: &ClusterConfig) -> Result<(), Refusal> {
+        match is_majority(config, &|id| self.is_present(id)) {
+            true => Ok(()),
+            false => Err(Refusal::NoMajority),
+        }
+    }
+
+    /// Returns whether this member has answered lately, or is this node.
+    fn is_present(&self, id: NodeId) -> bool {
+        let timeouts = self.output.options.silent_timeouts();
+        id == self.node.id() || self.contacts.has_answered(&self.node, id, timeouts)
+    }
+
+    /// thesis §3.10: hands leadership over to the voter that has most of the log, because this leader must go.
+    fn leave(&mut self, config: &ClusterConfig) -> Refusal {
+        let others = config.new_voters.iter().copied();
+        let present = others.filter(|&id| self.is_present(id));
+        let Some(target) = present.max_by_key(|&id| self.node.match_index(id)) else {
+            return Refusal::NoMajority;
+        };
+        let begun = self.transfer_leadership(target);
+        begun.err().unwrap_or(Refusal::Transferring(target))
+    }
+}
+
+/// The same configuration without this non-voter. Made anew, because the code that takes an element out of a set is
+/// large.
+fn without_non_voter(config: &ClusterConfig, id: NodeId) -> ClusterConfig {
+    let mut others = ClusterConfig {
+        voters: config.voters.clone(),
+        ..ClusterConfig::new()
+    };
+    let non_voters = config.non_voters.iter();
+    others
+        .non_voters
+        .extend(non_voters.filter(|&&other| other != id));
+    others
+}

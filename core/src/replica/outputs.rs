@@ -1,16 +1,358 @@
-//! From a stored batch to the work that it releases: messages, committed commands and answers.
-//!
-//! [`release`] puts the messages of a stored batch into the [`state`]. [`output`] takes everything out, in a safe
-//! order: [`flow`] limits how much is in flight to each follower, and [`fit`] shortens messages to the size of an
-//! [`envelope`].
+//! [`Outputs`]: work that a replica leaves to your program, once all data that it depends on is stored.
 
-pub(super) mod output;
+use alloc::collections::VecDeque;
 
-mod fit;
-mod release;
+use super::batch::Outbox;
+use super::chunks::ChunkToSend;
+use super::envelope::{Content, Envelope, cut, fitting_entries};
+use super::flow::{Flows, Share};
+use super::options::ReplicaOptions;
+use super::payloads::{Payload, PayloadLog};
+use super::progress::MemberChange;
+use super::send_snapshot::Sending;
+use super::snapshot::Snapshot;
+use super::tickets::{Proposals, ReadTicket, Reads, Ticket};
+use crate::{
+    ClusterConfig, LogEntry, LogIndex, LogPosition, Message, Node, NodeId, ReadStatus, Role, Term,
+};
 
-pub(super) mod envelope;
-pub(super) mod flow;
-pub(super) mod outbox;
-pub(super) mod state;
-pub(super) mod window;
+/// A thing for you to do.
+#[derive(Debug)]
+pub enum Output<'a, P> {
+    /// Restart the timer. When it fires, call [`Replica::handle_timeout`](super::Replica::handle_timeout). The
+    /// duration depends on the role: see [`Action::SetElectionTimeout`](crate::Action::SetElectionTimeout).
+    SetTimer(Role),
+    /// Send the envelope to this node.
+    Send(NodeId, Envelope<'a, P>),
+    /// Read a chunk of the stored snapshot, and send it to this node.
+    SendChunk(NodeId, ChunkToSend),
+    /// Replace the state by that of this stored snapshot. All entries up to its position are then applied. If loading
+    /// takes long, stop taking outputs here: you get the remaining ones after the next batch.
+    LoadSnapshot(Snapshot),
+    /// Apply the command to the state. Commands come in the order of the log, each once until the replica restarts.
+    Apply {
+        /// Position of the command. If you store the state, store this with it.
+        position: LogPosition,
+        /// The command.
+        payload: &'a P,
+        /// The ticket, if the command was proposed at this replica: answer its client with the result of the command.
+        ticket: Option<Ticket>,
+    },
+    /// This configuration is committed.
+    ConfigCommitted {
+        /// Position of the configuration.
+        position: LogPosition,
+        /// The configuration.
+        config: ClusterConfig,
+        /// The ticket, if the change was proposed at this replica. The ticket of
+        /// [`add_member`](super::Replica::add_member) or
+        /// [`remove_member`](super::Replica::remove_member) comes with the final configuration of that change.
+        ticket: Option<Ticket>,
+    },
+    /// The proposal is not in the log and will never be. You can propose it again.
+    Rejected(Ticket),
+    /// The outcome is unknown, because a snapshot has replaced this part of the log. Retry only if the command is
+    /// idempotent.
+    ///
+    /// For a change by [`add_member`](super::Replica::add_member) or
+    /// [`remove_member`](super::Replica::remove_member): this replica is no longer the leader. Ask the new
+    /// leader for the same change.
+    Unknown(Ticket),
+    /// Answer the read from the current state.
+    ReadReady(ReadTicket),
+    /// This replica is no longer the leader: start the read again at the new one.
+    ReadLost(ReadTicket),
+}
+
+/// Things for you to do, in a safe order; returned by [`Replica::persisted`](super::Replica::persisted).
+///
+/// Outputs that you do not take are returned again next time, except for messages, which are lost.
+#[derive(Debug)]
+#[must_use = "nothing happens until the outputs are taken and executed"]
+pub struct Outputs<'a, P> {
+    /// `None` if there are no more outputs, because the store has failed or the batch belonged to another replica.
+    pub(crate) node: Option<&'a Node>,
+    pub(crate) payloads: &'a PayloadLog<P>,
+    pub(crate) output: &'a mut OutputState,
+    /// Whether the stored snapshot can be read: not while another one takes its place.
+    pub(crate) is_snapshot_readable: bool,
+}
+
+impl<'a, P: Payload> Iterator for Outputs<'a, P> {
+    type Item = Output<'a, P>;
+
+    fn next(&mut self) -> Option<Output<'a, P>> {
+        let node = self.node?;
+        if core::mem::take(&mut self.output.outbox.set_timer) {
+            return Some(Output::SetTimer(node.role()));
+        }
+        if let Some((to, content)) = self.next_message() {
+            return Some(Output::Send(to, Envelope { content }));
+        }
+        if self.is_snapshot_readable
+            && let Some((to, chunk)) = self.output.next_chunk(node)
+        {
+            return Some(Output::SendChunk(to, chunk));
+        }
+        if core::mem::take(&mut self.output.loads_snapshot) {
+            return self.output.snapshot.clone().map(Output::LoadSnapshot);
+        }
+        self.next_answer()
+            .or_else(|| self.next_applied(node))
+            .or_else(|| self.next_answer())
+            .or_else(|| self.next_read(node))
+    }
+}
+
+impl<'a, P: Payload> Outputs<'a, P> {
+    /// The next message: of the broadcast first, as in [`Actions`](crate::Actions), then those to single nodes.
+    fn next_message(&mut self) -> Option<(NodeId, Content<'a, P>)> {
+        while let Some(to) = self.output.next_of_broadcast() {
+            let message = self.output.share_of_broadcast(to, self.payloads);
+            if let Some(message) = message {
+                return Some((to, Content::Message(message, self.payloads)));
+            }
+        }
+        while let Some((to, message)) = self.output.outbox.sends.pop_first() {
+            if let Some(message) = self.output.fit(to, message, self.payloads) {
+                return Some((to, Content::Message(message, self.payloads)));
+            }
+        }
+        let (to, reply) = self.output.outbox.chunk_reply.take()?;
+        Some((to, Content::ChunkReply(reply)))
+    }
+
+    /// The next committed entry that is stored here and asks for something.
+    fn next_applied(&mut self, node: &Node) -> Option<Output<'a, P>> {
+        let end = node.commit_index().min(node.durable_index());
+        while self.output.applied < end {
+            let index = self.output.applied.checked_next()?;
+            let position = node.log().entries().position_at(index)?;
+            let entry = node.log().entries().get_entry(index)?;
+            let payload = match entry {
+                LogEntry::Command => Some(self.payloads.get(position)?),
+                _ => None,
+            };
+            self.output.applied = index;
+            let ticket = self.output.decide(position);
+            if let LogEntry::Term(term) = entry {
+                self.output.reject_older(term);
+            }
+            match (entry, payload) {
+                (LogEntry::ClusterConfig(config), _) => {
+                    let ticket = ticket.or_else(|| self.output.end_change(index, &config));
+                    return Some(Output::ConfigCommitted {
+                        position,
+                        config,
+                        ticket,
+                    });
+                }
+                (_, Some(payload)) => {
+                    return Some(Output::Apply {
+                        position,
+                        payload,
+                        ticket,
+                    });
+                }
+                (_, None) => {}
+            }
+            if !self.output.answers.is_empty() {
+                break;
+            }
+        }
+        None
+    }
+
+    /// The next pending answer.
+    fn next_answer(&mut self) -> Option<Output<'a, P>> {
+        self.output.answers.pop_front().map(|answer| match answer {
+            Answer::Rejected(ticket) => Output::Rejected(ticket),
+            Answer::Unknown(ticket) => Output::Unknown(ticket),
+        })
+    }
+
+    /// The next read that is decided: answered after all entries up to its index were given out to be applied.
+    fn next_read(&mut self, node: &Node) -> Option<Output<'a, P>> {
+        let status = node.read_status(self.output.reads.first()?);
+        match status {
+            ReadStatus::Ready(index) if index <= self.output.applied => {
+                self.output.reads.take_first().map(Output::ReadReady)
+            }
+            ReadStatus::Lost => self.output.reads.take_first().map(Output::ReadLost),
+            _ => None,
+        }
+    }
+}
+
+/// A pending answer to a client.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Answer {
+    Rejected(Ticket),
+    Unknown(Ticket),
+}
+
+impl Answer {
+    fn ticket(self) -> Ticket {
+        match self {
+            Self::Rejected(ticket) | Self::Unknown(ticket) => ticket,
+        }
+    }
+}
+
+/// Pending outputs, and how far earlier ones have got.
+#[derive(Debug, Clone)]
+pub(crate) struct OutputState {
+    pub(crate) options: ReplicaOptions,
+    pub(crate) outbox: Outbox,
+    /// The last follower that the broadcast in the outbox was sent to.
+    pub(crate) broadcast_to: Option<NodeId>,
+    pub(crate) flows: Flows,
+    /// The newest snapshot that is stored.
+    pub(crate) snapshot: Option<Snapshot>,
+    pub(crate) sending: Sending,
+    /// The state must be replaced by that of the snapshot.
+    pub(crate) loads_snapshot: bool,
+    /// Up to where entries were handed out to be applied.
+    pub(crate) applied: LogIndex,
+    pub(crate) proposals: Proposals,
+    /// The change of the members that this leader has begun.
+    pub(crate) change: Option<MemberChange>,
+    pub(crate) answers: VecDeque<Answer>,
+    pub(crate) reads: Reads,
+}
+
+impl OutputState {
+    /// Whether there is something to take out.
+    pub(crate) fn has_outputs(&self, node: &Node) -> bool {
+        let is_read_decided = |token| match node.read_status(token) {
+            ReadStatus::Pending => false,
+            ReadStatus::Ready(index) => index <= self.applied,
+            ReadStatus::Lost => true,
+        };
+        !self.outbox.is_empty()
+            || self.sending.is_due(&self.options)
+            || self.loads_snapshot
+            || !self.answers.is_empty()
+            || self.applied < node.commit_index().min(node.durable_index())
+            || self.reads.first().is_some_and(is_read_decided)
+    }
+
+    /// Notes that another snapshot is the stored one. Followers that were getting the one before need all of it.
+    pub(crate) fn replace_snapshot(&mut self, snapshot: Snapshot) {
+        self.sending.restart(snapshot.len());
+        self.snapshot = Some(snapshot);
+    }
+
+    /// The next follower that the pending broadcast is for.
+    pub(super) fn next_of_broadcast(&mut self) -> Option<NodeId> {
+        self.outbox.broadcast.as_ref()?;
+        let next = self.flows.next_after(self.broadcast_to);
+        self.broadcast_to = next;
+        if next.is_none() {
+            self.outbox.broadcast = None;
+        }
+        next
+    }
+
+    /// The part of the pending broadcast that this follower gets.
+    pub(super) fn share_of_broadcast<P: Payload>(
+        &mut self,
+        to: NodeId,
+        payloads: &PayloadLog<P>,
+    ) -> Option<Message> {
+        let message = self.outbox.broadcast.as_ref()?;
+        let Some(entries) = message.entries() else {
+            return Some(message.clone());
+        };
+        let fitting = fitting_entries(message, payloads, &self.options)?;
+        let window = self.options.max_calls_in_flight;
+        let seqno = message.seqno();
+        match self
+            .flows
+            .share_of_broadcast(to, seqno, entries, fitting, window)
+        {
+            Share::Entries(len) => Some(cut(message.clone(), len)),
+            Share::Nothing => None,
+        }
+    }
+
+    /// Shortens a message for one node to the allowed size. Returns `None` if the message can no longer be sent.
+    pub(super) fn fit<P: Payload>(
+        &mut self,
+        to: NodeId,
+        message: Message,
+        payloads: &PayloadLog<P>,
+    ) -> Option<Message> {
+        let Some(entries) = message.entries() else {
+            return Some(message);
+        };
+        let len = fitting_entries(&message, payloads, &self.options)?;
+        let is_sent = self.flows.note_repair(to, message.seqno(), entries, len);
+        is_sent.then(|| cut(message, len))
+    }
+
+    /// The next chunk to send, while this node leads.
+    pub(super) fn next_chunk(&mut self, node: &Node) -> Option<(NodeId, ChunkToSend)> {
+        // Not if it has stepped down while the batch was out, or leads by now in a term that is not stored yet.
+        if !node.role().is_leader() || node.actions().save_current_term {
+            return None;
+        }
+        let snapshot = self.snapshot.as_ref()?;
+        let (to, offset) = self.sending.due(&self.options)?;
+        let rest = snapshot.len().saturating_sub(offset);
+        let mut chunk = ChunkToSend {
+            from: node.id(),
+            term: node.current_term(),
+            snapshot: snapshot.clone(),
+            offset,
+            len: usize::try_from(rest).unwrap_or(usize::MAX),
+        };
+        chunk.cut(&self.options);
+        let len = u64::try_from(chunk.len).unwrap_or(u64::MAX);
+        self.sending.note_sent(to, offset.saturating_add(len));
+        Some((to, chunk))
+    }
+
+    /// §5.3: the entry at this position is committed; says who has proposed it, and queues the answers to those
+    /// whose entries it has replaced.
+    pub(super) fn decide(&mut self, position: LogPosition) -> Option<Ticket> {
+        let mut own = None;
+        for ticket in self.proposals.take(position.index) {
+            match ticket.position() == position {
+                true => own = Some(ticket),
+                false => self.answers.push_back(Answer::Rejected(ticket)),
+            }
+        }
+        own
+    }
+
+    /// Ends the wait for a ticket. Returns whether something was still to come out for it.
+    pub(crate) fn forget(&mut self, ticket: Ticket) -> bool {
+        let mut is_answered = false;
+        // One turn of the queue: `retain` could panic, as far as the compiler can see.
+        for _ in 0..self.answers.len() {
+            match self.answers.pop_front() {
+                Some(answer) if answer.ticket() != ticket => self.answers.push_back(answer),
+                _ => is_answered = true,
+            }
+        }
+        let change = self.change.as_mut();
+        is_answered || self.proposals.remove(ticket) || change.is_some_and(|it| it.forget(ticket))
+    }
+
+    /// §6: this configuration is committed; returns the ticket of the change that ends with it.
+    pub(super) fn end_change(&mut self, index: LogIndex, config: &ClusterConfig) -> Option<Ticket> {
+        let change = &mut self.change;
+        change
+            .take_if(|it| it.ends_with(index, config))?
+            .into_ticket()
+    }
+
+    /// §5.4.2: an entry of this term is committed, so no entry of an earlier term can follow it. Rejects the proposals
+    /// that wait for such entries. Otherwise they would keep out new proposals for the same indexes when too many wait.
+    pub(crate) fn reject_older(&mut self, term: Term) {
+        let rejected = self.proposals.take_older(term);
+        self.answers
+            .extend(rejected.into_iter().map(Answer::Rejected));
+    }
+}

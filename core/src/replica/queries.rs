@@ -1,9 +1,13 @@
-//! Getters of a replica.
+//! The state of a replica: its getters, and each [`Problem`] with its solution.
 
+use core::fmt;
+
+use super::Replica;
+use super::batch::Store;
+use super::chunks::Incoming;
 use super::options::ReplicaOptions;
-use super::snapshots::snapshot::Snapshot;
-use super::store::persist::Store;
-use super::{Payload, Replica};
+use super::payloads::Payload;
+use super::snapshot::Snapshot;
 use crate::{Event, LogIndex, LogPosition, Node, NodeId};
 
 impl<P: Payload> Replica<P> {
@@ -67,5 +71,169 @@ impl<P: Payload> Replica<P> {
     /// The oldest queued event; see [`Node::next_event`](crate::Node::next_event). The node may be ahead of its store.
     pub fn next_event(&mut self) -> Option<Event> {
         self.node.next_event()
+    }
+}
+
+/// Something that an operator must look at. [`Replica::problems`] lists those that exist now.
+///
+/// Its text says what happened and what to do:
+///
+/// ```
+/// use raftbare::NodeId;
+/// use raftbare::replica::Problem;
+///
+/// let problem = Problem::MemberSilent(NodeId::new(3));
+/// assert!(problem.to_string().starts_with("node 3 does not answer: "));
+/// ```
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum Problem {
+    /// The store has been writing the same batch for [`silent_timeouts`](crate::StableLeadership::silent_timeouts)
+    /// timeouts of this node, or it has failed. It looks the same if your program has dropped the batch instead of
+    /// giving it back.
+    StoreStalled,
+    /// This node knows of no leader. That is normal for a moment, during an election.
+    NoLeader,
+    /// The member has lost log entries that it had acknowledged, so its vote cannot be trusted either. Only the leader
+    /// can detect this, with [`refuses_lost_tail`](crate::NodeOptions::refuses_lost_tail).
+    MemberLostData(NodeId),
+    /// The member has not answered the leader for [`silent_timeouts`](crate::StableLeadership::silent_timeouts)
+    /// heartbeats.
+    MemberSilent(NodeId),
+    /// The member answers the leader, but has accepted none of its missing entries for
+    /// [`transfer_timeouts`](super::ReplicaOptions::transfer_timeouts) heartbeats. Often its limits are lower than
+    /// those of the leader.
+    MemberTakesNothing(NodeId),
+    /// The snapshot of this leader has arrived at the member with a wrong checksum. The leader keeps sending it.
+    MemberRejectsSnapshot(NodeId),
+    /// The leader's snapshot has arrived at this node with a wrong checksum.
+    SnapshotDamaged,
+    /// The leader has excluded this node, and lists it as [`MemberLostData`](Self::MemberLostData).
+    LostData,
+    /// This node cannot connect to another node. Reported by runtimes, not by [`Replica`].
+    Unreachable {
+        /// The other node.
+        node: NodeId,
+    },
+    /// Another node refuses the connections of this node. Reported by runtimes, not by [`Replica`].
+    RefusedBy {
+        /// The other node.
+        node: NodeId,
+    },
+    /// This node waits until all first nodes are up for the first time. Reported by runtimes, not by [`Replica`].
+    NotFounded,
+    /// This node is not a member of a cluster yet. Reported by runtimes, not by [`Replica`].
+    NotJoined,
+}
+
+impl<P: Payload> Replica<P> {
+    /// Returns the current problems, for logs and status pages. Only the leader knows problems of other members.
+    ///
+    /// A problem disappears from the list as soon as it is solved. Time is counted in calls of
+    /// [`handle_timeout`](Self::handle_timeout), so keep the timer running while a batch is being stored.
+    ///
+    /// ```
+    /// # use raftbare::replica::{Output, Replica, ReplicaOptions};
+    /// # use raftbare::NodeId;
+    /// # let mut replica = Replica::<Vec<u8>>::start(NodeId::new(1), ReplicaOptions::default());
+    /// use raftbare::replica::Problem;
+    ///
+    /// assert!(replica.problems().eq([Problem::NoLeader]));
+    /// replica.create_cluster(&[NodeId::new(1)]);
+    /// assert_eq!(replica.problems().count(), 0);
+    /// ```
+    pub fn problems(&self) -> impl Iterator<Item = Problem> {
+        let is_stalled = self.stalled_timeouts() >= self.output.options.silent_timeouts();
+        let stalled = (is_stalled || self.is_stopped()).then_some(Problem::StoreStalled);
+        let members = self.node.peers().filter_map(|id| self.problem_of(id));
+        stalled
+            .into_iter()
+            .chain(self.problem_with_leader())
+            .chain(members)
+    }
+
+    /// Returns the reason why this node cannot follow a leader.
+    fn problem_with_leader(&self) -> Option<Problem> {
+        if self.node.role().is_leader() {
+            None
+        } else if self.node.leader_id().is_none() {
+            Some(Problem::NoLeader)
+        } else if self.is_excluded() {
+            Some(Problem::LostData)
+        } else if self.incoming.as_ref().is_some_and(Incoming::was_damaged) {
+            Some(Problem::SnapshotDamaged)
+        } else {
+            None
+        }
+    }
+
+    /// Returns what is wrong with another member, if this node leads.
+    fn problem_of(&self, id: NodeId) -> Option<Problem> {
+        let options = &self.output.options;
+        if !self.node.role().is_leader() {
+            None
+        } else if self.node.has_lost_tail(id) {
+            Some(Problem::MemberLostData(id))
+        } else if self.contacts.silent_timeouts(id) >= options.silent_timeouts() {
+            Some(Problem::MemberSilent(id))
+        } else if self.output.sending.was_damaged(id) {
+            Some(Problem::MemberRejectsSnapshot(id))
+        } else if self.contacts.idle_timeouts(id) >= options.transfer_timeouts.max(1) {
+            Some(Problem::MemberTakesNothing(id))
+        } else {
+            None
+        }
+    }
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::StoreStalled => f.write_str(
+                "the store of this node does not finish a batch: check the disk, then restart the node",
+            ),
+            Self::NoLeader => f.write_str(
+                "no leader is known: make sure that a majority of the voters is running and connected",
+            ),
+            Self::MemberLostData(id) => write!(
+                f,
+                "node {id} has lost data: remove it, then add it with an empty store and a new number"
+            ),
+            Self::MemberSilent(id) => write!(
+                f,
+                "node {id} does not answer: start it, check its network, or remove it"
+            ),
+            Self::MemberTakesNothing(id) => write!(
+                f,
+                "node {id} takes no log entries: check that its limits are not lower than the leader's"
+            ),
+            Self::MemberRejectsSnapshot(id) => write!(
+                f,
+                "the snapshot of this node arrives at node {id} with a wrong checksum: \
+                 let another node lead, then replace this node"
+            ),
+            Self::SnapshotDamaged => f.write_str(
+                "the leader's snapshot arrives with a wrong checksum: \
+                 let another node lead, then replace the former leader",
+            ),
+            Self::LostData => f.write_str(
+                "this node has lost data and is excluded: remove it, then add it with an empty store and a new number",
+            ),
+            Self::Unreachable { node } => write!(
+                f,
+                "this node cannot connect to node {node}: check that node {node} is running and that its address is \
+                 right. The log of this node has the reason"
+            ),
+            Self::RefusedBy { node } => write!(
+                f,
+                "node {node} refuses the connections of this node: the log of this node has the reason and the remedy"
+            ),
+            Self::NotFounded => f.write_str(
+                "the cluster does not exist until all first nodes are up for the first time: start the missing nodes",
+            ),
+            Self::NotJoined => f.write_str(
+                "this node is not a member of a cluster yet: start it with `join` and the address of a member",
+            ),
+        }
     }
 }

@@ -1,14 +1,291 @@
-//! The storage cycle: from the actions of the node to a stored batch.
-//!
-//! [`persist`] hands out a [`Batch`](batch::Batch), filled by [`take`], and gets it back when it is stored. Then
-//! [`outputs`](super::outputs) releases the messages that depend on it. After a restart, [`stored`] reads the data
-//! again.
+//! The storage cycle: `next_batch` returns the data to store; `persisted` releases the outputs that depended on it.
 
-pub(super) mod persist;
-mod take;
+use alloc::collections::BTreeSet;
 
-pub(super) mod batch;
-pub(super) mod changes;
-pub(super) mod stall;
-pub(super) mod state;
-pub(super) mod stored;
+use super::Replica;
+use super::batch::{Batch, Outbox, Store};
+use super::outputs::Outputs;
+use super::payloads::Payload;
+use super::snapshot::Snapshot;
+use super::stored::State;
+use crate::Message;
+
+impl<P: Payload> Replica<P> {
+    /// The next data to store. `None` if there is nothing to do, or if the previous batch was not returned yet.
+    ///
+    /// Messages, commands to apply and answers are returned when you pass the batch to [`persisted`](Self::persisted).
+    /// So there can be batches with nothing to store.
+    ///
+    /// ```
+    /// # use raftbare::replica::{Output, Replica, ReplicaOptions};
+    /// # use raftbare::NodeId;
+    /// # let mut replica = Replica::<Vec<u8>>::start(NodeId::new(1), ReplicaOptions::default());
+    /// assert!(replica.next_batch().is_none());
+    /// replica.handle_timeout();
+    /// let batch = replica.next_batch().expect("the timer must be set");
+    /// assert!(replica.next_batch().is_none());
+    /// assert_eq!(replica.persisted(batch).count(), 1);
+    /// ```
+    #[must_use]
+    pub fn next_batch(&mut self) -> Option<Batch<P>> {
+        if self.store != Store::Idle {
+            return None;
+        }
+        let (is_leader, config) = (self.node.role().is_leader(), self.node.config());
+        self.output
+            .sending
+            .retain(|id| is_leader && config.contains(id));
+        let (chunk, mut snapshot) = self.take_chunk();
+        let installs = self.is_asynchronous() && snapshot.is_some();
+        let commit_index = self.node.commit_index();
+        // Its entries have arrived in another way: it must not prevent own snapshots.
+        self.incoming
+            .take_if(|it| it.snapshot().position().index <= commit_index);
+        if let Some(finished) = self.own_snapshot.take_finished() {
+            if !self.is_asynchronous() {
+                self.output.replace_snapshot(finished.clone());
+            }
+            snapshot = Some(finished);
+        }
+        let mut batch = self.take_actions(!installs);
+        batch.chunk = chunk;
+        batch.snapshot = snapshot;
+        let is_changed = batch.saves_hard_state || batch.snapshot.is_some();
+        batch.state = is_changed.then(|| self.state(batch.snapshot.as_ref()));
+        let is_needed = !batch.is_empty()
+            || !batch.outbox.is_empty()
+            || !self.node.actions().is_empty()
+            || self.output.has_outputs(&self.node);
+        if !is_needed {
+            self.spare_payloads = batch.payloads;
+            if !self.is_asynchronous() {
+                self.output.outbox.sends = batch.outbox.sends;
+            }
+            return None;
+        }
+        self.batches = self.batches.saturating_add(1);
+        batch.number = self.batches;
+        let writes_snapshot = batch.chunk.is_some() || batch.snapshot.is_some();
+        self.store = match writes_snapshot {
+            true if installs => Store::Installing,
+            true => Store::WritingSnapshot,
+            false => Store::Writing,
+        };
+        Some(batch)
+    }
+
+    /// Call this when the batch is durably stored. Returns the next things for you to do.
+    ///
+    /// Precondition: the complete batch is stored, and would survive a power failure now. If storing failed or its
+    /// outcome is unknown, call [`storage_failed`](Self::storage_failed) instead.
+    ///
+    /// If the batch belongs to another replica, there are no outputs.
+    pub fn persisted(&mut self, mut batch: Batch<P>) -> Outputs<'_, P> {
+        let is_proof = !matches!(self.store, Store::Idle | Store::Failed)
+            && batch.number == self.batches
+            && batch.owner == self.node.id();
+        if is_proof {
+            self.report_stored(&mut batch);
+            self.spare_payloads = batch.payloads;
+            self.spare_payloads.clear();
+            self.release(batch.outbox);
+        }
+        self.outputs_if(is_proof)
+    }
+
+    /// Returns the outputs that do not depend on the current batch (thesis §10.2.1). Call this after each input while a
+    /// batch is being stored.
+    ///
+    /// This needs [`asynchronous_storage`](crate::NodeOptions::asynchronous_storage) in
+    /// [`ReplicaOptions::node`](super::ReplicaOptions::node); without it, all outputs wait for the batch. With
+    /// this option, the node itself holds back votes and acknowledgements until they are stored. A leader's calls and
+    /// heartbeats, the timer, and entries that others have committed need not wait.
+    ///
+    /// ```
+    /// use raftbare::replica::{Output, Replica, ReplicaOptions};
+    /// use raftbare::NodeId;
+    ///
+    /// let mut options = ReplicaOptions::default();
+    /// options.node.asynchronous_storage = true;
+    /// let mut replica = Replica::<Vec<u8>>::start(NodeId::new(1), options);
+    /// replica.create_cluster(&[NodeId::new(1)]);
+    /// let batch = replica.next_batch().expect("the term must be stored");
+    /// // ... the store is at work ...
+    /// assert!(matches!(replica.outputs().next(), Some(Output::SetTimer(_))));
+    /// // ... and done.
+    /// for _output in replica.persisted(batch) {}
+    /// assert!(replica.node().role().is_leader());
+    /// ```
+    pub fn outputs(&mut self) -> Outputs<'_, P> {
+        let may = self.is_asynchronous() && self.store != Store::Installing;
+        if may && !self.is_stopped() {
+            let outbox = self.take_messages();
+            self.release(outbox);
+        }
+        self.outputs_if(may)
+    }
+
+    /// Returns all outputs if the condition holds and the store has not failed, and none if not.
+    fn outputs_if(&mut self, may: bool) -> Outputs<'_, P> {
+        let is_changing = matches!(self.store, Store::WritingSnapshot | Store::Installing)
+            || self.own_snapshot.is_finished();
+        Outputs {
+            node: (may && !self.is_stopped()).then_some(&self.node),
+            payloads: &self.payloads,
+            output: &mut self.output,
+            is_snapshot_readable: !is_changing,
+        }
+    }
+
+    /// Call this if storing a batch failed or its outcome is unknown. The replica stops and produces no more output. Do
+    /// not try to store the batch again, because after a failed fsync the content of the disk is unknown, and the error
+    /// is reported only once. Restart the replica from its store.
+    ///
+    /// ```
+    /// # use raftbare::replica::{Output, Replica, ReplicaOptions};
+    /// # use raftbare::NodeId;
+    /// # let mut replica = Replica::<Vec<u8>>::start(NodeId::new(1), ReplicaOptions::default());
+    /// replica.create_cluster(&[NodeId::new(1)]);
+    /// let batch = replica.next_batch().expect("there is something to store");
+    /// replica.storage_failed(batch);
+    /// assert!(replica.is_stopped());
+    /// ```
+    pub fn storage_failed(&mut self, batch: Batch<P>) {
+        drop(batch);
+        self.store = Store::Failed;
+    }
+
+    /// Takes the node's actions: data to store, and messages to send after that.
+    ///
+    /// thesis §10.2.1: a broadcast depends on no append. So it goes first, in a batch of its own, and the followers
+    /// write at the same time as this node. But not twice in a row, or a busy leader would never write. With
+    /// asynchronous storage, none of the node's messages depend on the batch.
+    pub(crate) fn take_actions(&mut self, takes_append: bool) -> Batch<P> {
+        let owner = self.node.id();
+        let is_asynchronous = self.is_asynchronous();
+        let actions = self.node.actions_mut();
+        let has_both = actions.broadcast_message.is_some() && actions.append_log_entries.is_some();
+        self.append_waits = has_both && !self.append_waits && !is_asynchronous;
+        let saves_term = core::mem::take(&mut actions.save_current_term);
+        let saves_vote = core::mem::take(&mut actions.save_voted_for);
+        let takes_append = takes_append && !self.append_waits;
+        let append = actions.append_log_entries.take_if(|_| takes_append);
+        let mut outbox = match is_asynchronous {
+            true => Outbox::default(),
+            false => self.take_messages(),
+        };
+        outbox.chunk_reply = self.chunk_reply.take();
+        let mut payloads = core::mem::take(&mut self.spare_payloads);
+        payloads.extend(append.iter().flat_map(|it| self.payloads.of(it)).cloned());
+        Batch {
+            owner,
+            number: 0,
+            state: None,
+            saves_hard_state: saves_term || saves_vote,
+            chunk: None,
+            snapshot: None,
+            append,
+            payloads,
+            outbox,
+        }
+    }
+
+    /// Takes the node's pending messages, except those that must follow a pending append.
+    pub(crate) fn take_messages(&mut self) -> Outbox {
+        self.continue_repairs();
+        let actions = self.node.actions_mut();
+        // The emptied list of the outputs before keeps its memory: the node gets it in exchange.
+        let mut sends = core::mem::take(&mut self.output.outbox.sends);
+        while sends.pop_first().is_some() {}
+        let mut outbox = Outbox {
+            set_timer: core::mem::take(&mut actions.set_election_timeout),
+            broadcast: actions.broadcast_message.take(),
+            sends,
+            snapshots_to: BTreeSet::new(),
+            chunk_reply: self.output.outbox.chunk_reply.take(),
+        };
+        if !self.append_waits {
+            core::mem::swap(&mut outbox.sends, &mut actions.send_messages);
+            outbox.snapshots_to = core::mem::take(&mut actions.install_snapshots);
+        }
+        outbox
+    }
+
+    /// Notes that this batch is stored. thesis §10.2.1: reports this to the node, if storage is asynchronous.
+    pub(crate) fn report_stored(&mut self, batch: &mut Batch<P>) {
+        let store = core::mem::replace(&mut self.store, Store::Idle);
+        if !self.is_asynchronous() {
+            return;
+        }
+        if let Some((term, vote)) = batch.hard_state() {
+            self.node.handle_hard_state_persisted(term, vote);
+        }
+        if let Some(append) = &batch.append {
+            self.node.handle_log_persisted(append.last_position());
+        }
+        if let Some(snapshot) = batch.snapshot.take() {
+            // Only another node could have brought one that does not fit: nothing that is stored can be trusted then.
+            if store != Store::Installing {
+                self.output.replace_snapshot(snapshot);
+            } else if !self.install(snapshot) {
+                self.store = Store::Failed;
+            }
+        }
+        self.follow_log(|_| None);
+        let chunk_reply = batch.outbox.chunk_reply.take();
+        batch.outbox = self.take_messages();
+        batch.outbox.chunk_reply = chunk_reply.or(batch.outbox.chunk_reply.take());
+    }
+
+    /// The data that is stored in addition to the log.
+    pub(crate) fn state(&self, new: Option<&Snapshot>) -> State {
+        State {
+            current_term: self.node.current_term(),
+            voted_for: self.node.voted_for(),
+            snapshot: new.or(self.output.snapshot.as_ref()).cloned(),
+        }
+    }
+
+    /// §5.3: lets the node send one more call to each follower that is behind and has room for it in flight.
+    fn continue_repairs(&mut self) {
+        if !self.node.role().is_leader() {
+            return;
+        }
+        let actions = self.node.actions();
+        let end = match actions
+            .broadcast_message
+            .as_ref()
+            .and_then(Message::entries)
+        {
+            Some(entries) => entries.prev_position().index,
+            None => self.node.log().last_position().index,
+        };
+        let window = self.output.options.max_calls_in_flight;
+        for (to, sent) in self.output.flows.unfinished_repairs(end, window) {
+            self.node.continue_repair(to, sent);
+        }
+    }
+
+    /// Lets out what has waited for a batch.
+    pub(crate) fn release(&mut self, outbox: Outbox) {
+        let is_timer_left = self.output.outbox.set_timer;
+        if let Some(message) = &outbox.broadcast {
+            let config = self.node.config();
+            let own = self.node.id();
+            self.output.flows.follow(message.term(), self.node.peers());
+            self.output
+                .flows
+                .retain(|id| id != own && config.contains(id));
+        }
+        if self.node.role().is_leader() {
+            let len = self.output.snapshot.as_ref().map_or(0, Snapshot::len);
+            for &to in &outbox.snapshots_to {
+                self.output.sending.begin(to, len);
+            }
+        }
+        self.output.broadcast_to = None;
+        self.output.outbox = outbox;
+        self.output.outbox.snapshots_to.clear();
+        self.output.outbox.set_timer |= is_timer_left;
+    }
+}

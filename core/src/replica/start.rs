@@ -1,23 +1,19 @@
-//! The start of a replica: a new one, or one from its store.
+//! The start of a replica: a new one, one from its store, or one that recovers a cluster without a majority.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-use crate::replica::members::contacts::Contacts;
-use crate::replica::notices::Exclusion;
-use crate::replica::options::ReplicaOptions;
-use crate::replica::outputs::flow::Flows;
-use crate::replica::outputs::outbox::Outbox;
-use crate::replica::outputs::state::OutputState;
-use crate::replica::payloads::PayloadLog;
-use crate::replica::requests::tickets::{Proposals, Reads};
-use crate::replica::snapshots::own::OwnSnapshot;
-use crate::replica::snapshots::sending::Sending;
-use crate::replica::snapshots::snapshot::Snapshot;
-use crate::replica::store::persist::Store;
-use crate::replica::store::stall::Stall;
-use crate::replica::store::stored::{Stored, StoredError};
-use crate::replica::{Payload, Replica};
+use super::Replica;
+use super::batch::{Outbox, Stall, Store};
+use super::flow::Flows;
+use super::options::ReplicaOptions;
+use super::outputs::OutputState;
+use super::payloads::{Payload, PayloadLog};
+use super::progress::{Contacts, Exclusion};
+use super::send_snapshot::Sending;
+use super::snapshot::{OwnSnapshot, Snapshot};
+use super::stored::{Stored, StoredError};
+use super::tickets::{Proposals, Reads};
 use crate::{Node, NodeId};
 
 impl<P: Payload> Replica<P> {
@@ -41,7 +37,7 @@ impl<P: Payload> Replica<P> {
     /// says why, and the replica does not start, because it could break its promises.
     ///
     /// Outputs: all commands after [`Stored::applied`] again, as soon as they are known to be committed. If the state
-    /// is older than the snapshot, [`Output::LoadSnapshot`](crate::replica::Output::LoadSnapshot) comes before them.
+    /// is older than the snapshot, [`Output::LoadSnapshot`](super::Output::LoadSnapshot) comes before them.
     /// [`Stored`] has an example.
     pub fn restart(
         id: NodeId,
@@ -110,5 +106,68 @@ impl<P: Payload> Replica<P> {
         let position = self.node.create_cluster(initial_voters);
         self.follow_log(|_| None);
         !position.is_invalid()
+    }
+
+    /// Restarts this node as the only member of its cluster, because a majority of the voters is lost forever.
+    ///
+    /// **Commands that only the lost nodes had are gone**, even if clients have received an answer for them. Every
+    /// entry in this store becomes committed. So use this only if the lost nodes cannot be repaired, and do it in this
+    /// order:
+    ///
+    /// 1. Stop all nodes that are left.
+    /// 2. Compare the [`Stored::last_position`] of their stores. Take the node with the highest one; the term counts
+    ///    first.
+    /// 3. Recover that node. `others` must name all other members of the last configuration in its store: the lost
+    ///    ones, and those that you have stopped.
+    /// 4. Add new nodes with [`add_member`](Self::add_member). Each needs an empty store and a number that was never
+    ///    used, also where it replaces a node that you have stopped.
+    ///
+    /// **Never start a lost node again** with its old store: together with another one, it could elect a leader of its
+    /// own. Your program must refuse it, because a replica cannot.
+    ///
+    /// If a member is missing in `others`, or one is too many, the error names that node, and nothing happens. The
+    /// store only changes with the next batch, so after a crash before that, call this again. Afterwards, use
+    /// [`restart`](Self::restart) as usual.
+    ///
+    /// ```
+    /// use raftbare::replica::{Replica, ReplicaOptions, Stored, StoredError};
+    /// use raftbare::{NodeId, Term};
+    ///
+    /// let mut stored = Stored::<Vec<u8>>::default();
+    /// stored.current_term = Term::new(1);
+    /// stored.push(&[0x2d, 0, 0, 1, 1, 3, 1, 1, 1, 0, 0])?; // the configuration {1,2,3}
+    /// let recover = |others: &[NodeId]| {
+    ///     Replica::recover(NodeId::new(1), ReplicaOptions::default(), stored.clone(), others)
+    /// };
+    /// let refused = recover(&[NodeId::new(2)]).map(|_| ());
+    /// assert_eq!(refused, Err(StoredError::MemberNotLost(NodeId::new(3))));
+    /// let replica = recover(&[NodeId::new(2), NodeId::new(3)])?;
+    /// assert!(replica.node().role().is_leader());
+    /// # Ok::<(), StoredError>(())
+    /// ```
+    pub fn recover(
+        id: NodeId,
+        options: ReplicaOptions,
+        stored: Stored<P>,
+        others: &[NodeId],
+    ) -> Result<Self, StoredError> {
+        let mut replica = Self::restart(id, options, stored)?;
+        let config = replica.node.config();
+        if !config.contains(id) {
+            return Err(StoredError::NoMember(id));
+        }
+        let is_other = |member: NodeId| member != id && config.contains(member);
+        if let Some(&stranger) = others.iter().find(|&&member| !is_other(member)) {
+            return Err(StoredError::NoMember(stranger));
+        }
+        let mut members = config.unique_nodes();
+        let missing = members.find(|member| is_other(*member) && !others.contains(member));
+        if let Some(missing) = missing {
+            return Err(StoredError::MemberNotLost(missing));
+        }
+        drop(members);
+        replica.node.recover_alone();
+        replica.follow_log(|_| None);
+        Ok(replica)
     }
 }

@@ -1,13 +1,13 @@
 //! Linearizable reads (§8).
 
-use super::refusal::Refusal;
-use super::tickets::ReadTicket;
-use crate::replica::{Payload, Replica};
+use super::Replica;
+use super::payloads::Payload;
+use super::tickets::{ReadTicket, Refusal};
 
 impl<P: Payload> Replica<P> {
     /// Starts a linearizable read (§8, thesis §6.4).
     ///
-    /// You get `ReadReady` or `ReadLost` with the ticket, see [`Output`](crate::replica::Output). A hundred reads
+    /// You get `ReadReady` or `ReadLost` with the ticket, see [`Output`](super::Output). A hundred reads
     /// before the next batch cost one message to each follower.
     ///
     /// ```

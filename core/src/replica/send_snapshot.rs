@@ -2,11 +2,11 @@
 
 use alloc::vec::Vec;
 
+use super::envelope::ChunkReply;
+use super::flow::Window;
+use super::options::ReplicaOptions;
 use super::snapshot::Snapshot;
 use crate::NodeId;
-use crate::replica::options::ReplicaOptions;
-use crate::replica::outputs::envelope::ChunkReply;
-use crate::replica::outputs::window::Window;
 
 /// The transfers of the stored snapshot: one for each follower that needs it.
 #[derive(Debug, Clone, Default)]

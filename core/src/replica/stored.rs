@@ -3,13 +3,12 @@
 use alloc::vec::Vec;
 use core::fmt;
 
-use super::state::{STATE_KEY, State};
-use crate::codec::{DecodeError, Limits, Reader};
-use crate::replica::payloads::Payload;
-use crate::replica::snapshots::snapshot::Snapshot;
+use super::payloads::Payload;
+use super::snapshot::Snapshot;
+use crate::codec::{self, DecodeError, Limits, NoRoom, Output, Reader};
 use crate::{ClusterConfig, Log, LogEntries, LogEntry, LogIndex, LogPosition, NodeId, Term};
 
-/// The stored data of a replica, collected for [`Replica::restart`](crate::replica::Replica::restart).
+/// The stored data of a replica, collected for [`Replica::restart`](super::Replica::restart).
 ///
 /// ```
 /// use raftbare::replica::{Replica, ReplicaOptions, Stored};
@@ -27,11 +26,11 @@ use crate::{ClusterConfig, Log, LogEntries, LogEntry, LogIndex, LogPosition, Nod
 /// ```
 #[derive(Debug, Clone)]
 pub struct Stored<P> {
-    /// The term of [`Batch::hard_state`](crate::replica::Batch::hard_state); 0 if none was stored.
+    /// The term of [`Batch::hard_state`](super::Batch::hard_state); 0 if none was stored.
     pub current_term: Term,
-    /// The vote of [`Batch::hard_state`](crate::replica::Batch::hard_state).
+    /// The vote of [`Batch::hard_state`](super::Batch::hard_state).
     pub voted_for: Option<NodeId>,
-    /// The newest [`Batch::snapshot`](crate::replica::Batch::snapshot). Set this before you add the first record.
+    /// The newest [`Batch::snapshot`](super::Batch::snapshot). Set this before you add the first record.
     pub snapshot: Option<Snapshot>,
     /// The last index whose command is applied to the stored state. The log is known to be committed up to here. If the
     /// state is in memory only, use 0: the replica then asks you to load the snapshot, and returns the commands after
@@ -76,7 +75,7 @@ pub(crate) struct Parts<P> {
 }
 
 impl<P: Payload> Stored<P> {
-    /// Adds the next row of the table that you have written with [`Batch::changes`](crate::replica::Batch::changes), in
+    /// Adds the next row of the table that you have written with [`Batch::changes`](super::Batch::changes), in
     /// the order of the keys.
     pub fn load(&mut self, key: u64, value: &[u8]) -> Result<(), StoredError> {
         if key != STATE_KEY {
@@ -89,7 +88,7 @@ impl<P: Payload> Stored<P> {
         Ok(())
     }
 
-    /// Adds the next record, as written by [`Record::encode`](crate::replica::Record::encode), in the order of the
+    /// Adds the next record, as written by [`Record::encode`](super::Record::encode), in the order of the
     /// indexes. Records that the snapshot has replaced are skipped.
     pub fn push(&mut self, record: &[u8]) -> Result<(), StoredError> {
         let mut reader = Reader::new(record, &BY_BYTES)?;
@@ -130,7 +129,7 @@ impl<P: Payload> Stored<P> {
     /// Returns the position of the last log entry, or of the snapshot if no entry follows it.
     ///
     /// Positions are ordered by their terms first. If a majority of the voters is lost,
-    /// [`recover`](crate::replica::Replica::recover) the node with the highest one.
+    /// [`recover`](super::Replica::recover) the node with the highest one.
     ///
     /// ```
     /// use raftbare::LogPosition;
@@ -224,10 +223,10 @@ pub enum StoredError {
         /// The last position in the log.
         last: LogPosition,
     },
-    /// [`Replica::recover`](crate::replica::Replica::recover) needs the numbers of all other members, and this one is
+    /// [`Replica::recover`](super::Replica::recover) needs the numbers of all other members, and this one is
     /// missing. Stop the node before you name it.
     MemberNotLost(NodeId),
-    /// [`Replica::recover`](crate::replica::Replica::recover) was called for this node, or with it as another member,
+    /// [`Replica::recover`](super::Replica::recover) was called for this node, or with it as another member,
     /// but the last configuration in the store says otherwise.
     NoMember(NodeId),
 }
@@ -271,3 +270,43 @@ impl fmt::Display for StoredError {
 }
 
 impl core::error::Error for StoredError {}
+
+/// The key of the row with the term, the vote and the snapshot, among
+/// [`Batch::changes`](super::Batch::changes). Those of the records are their indexes, from 1 on.
+///
+/// ```
+/// assert_eq!(raftbare::replica::STATE_KEY, 0);
+/// ```
+pub const STATE_KEY: u64 = 0;
+
+/// In one piece, so that a snapshot of a higher term is never stored without that term.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct State {
+    pub(crate) current_term: Term,
+    pub(crate) voted_for: Option<NodeId>,
+    pub(crate) snapshot: Option<Snapshot>,
+}
+
+impl State {
+    pub(crate) fn encode(&self, output: &mut impl Output) -> Result<usize, NoRoom> {
+        let len = codec::encode_hard_state(self.current_term, self.voted_for, output)?;
+        match &self.snapshot {
+            None => Ok(len),
+            Some(snapshot) => Ok(len.saturating_add(snapshot.encode(output)?)),
+        }
+    }
+
+    pub(crate) fn decode(bytes: &[u8], limits: &Limits) -> Result<Self, DecodeError> {
+        let mut reader = Reader::new(bytes, limits)?;
+        let (current_term, voted_for) = reader.hard_state()?;
+        let snapshot = match reader.peek() {
+            [] => None,
+            rest => Some(Snapshot::decode(rest, limits)?),
+        };
+        Ok(Self {
+            current_term,
+            voted_for,
+            snapshot,
+        })
+    }
+}

@@ -1,21 +1,24 @@
-//! Requests of clients: commands, changes of the configuration, reads.
+//! Requests to a leader: commands, configurations, and transfers of leadership (thesis §3.10).
+//!
+//! A leader appends a command to its log, and returns a ticket. The command is then stored and sent like any other
+//! entry. When it is committed, [`outputs`](super::outputs) returns the ticket with the outcome.
 
-use super::refusal::{Refusal, Refused};
-use super::tickets::Ticket;
-use crate::replica::outputs::state::Answer;
-use crate::replica::{Payload, Replica};
-use crate::{ClusterConfig, LogPosition};
+use super::Replica;
+use super::outputs::Answer;
+use super::payloads::Payload;
+use super::tickets::{Refusal, Refused, Ticket};
+use crate::{ClusterConfig, LogPosition, NodeId};
 
 impl<P: Payload> Replica<P> {
     /// Number of configurations that may wait beyond
-    /// [`ReplicaOptions::max_uncommitted`](crate::replica::ReplicaOptions::max_uncommitted), and be in the log beyond
-    /// [`ReplicaOptions::max_log`](crate::replica::ReplicaOptions::max_log).
+    /// [`ReplicaOptions::max_uncommitted`](super::ReplicaOptions::max_uncommitted), and be in the log beyond
+    /// [`ReplicaOptions::max_log`](super::ReplicaOptions::max_log).
     const RESERVE: u64 = 16;
 
     /// Proposes a command (§5.3).
     ///
     /// The outcome is returned with the ticket, as `Apply`, `Rejected` or `Unknown`: see
-    /// [`Output`](crate::replica::Output). If the proposal is rejected at once, you get the payload back, and nothing
+    /// [`Output`](super::Output). If the proposal is rejected at once, you get the payload back, and nothing
     /// changes.
     ///
     /// ```
@@ -56,7 +59,7 @@ impl<P: Payload> Replica<P> {
     /// has not caught up, and do not switch off a removed one too early. While a majority of the new voters is missing,
     /// nothing can be committed, and the change cannot be undone.
     ///
-    /// The ticket ends with `ConfigCommitted`, `Rejected` or `Unknown`, see [`Output`](crate::replica::Output). **If
+    /// The ticket ends with `ConfigCommitted`, `Rejected` or `Unknown`, see [`Output`](super::Output). **If
     /// `new_voters` is not empty, this is not the end of the change:** the leader then proposes the final
     /// configuration, and the change is complete when you get `ConfigCommitted` for that one, without a ticket. If the
     /// leader is not in the final configuration, it rejects further commands, transfers leadership to another voter,
@@ -64,7 +67,7 @@ impl<P: Payload> Replica<P> {
     ///
     /// A few configurations are accepted even if commands are rejected because too many are uncommitted, or because the
     /// log is full. No set may have more members than [`Limits::members`](crate::codec::Limits::members) in
-    /// [`ReplicaOptions::limits`](crate::replica::ReplicaOptions::limits), because the followers would reject it.
+    /// [`ReplicaOptions::limits`](super::ReplicaOptions::limits), because the followers would reject it.
     ///
     /// ```
     /// # use raftbare::replica::{Output, Replica, ReplicaOptions};
@@ -110,7 +113,7 @@ impl<P: Payload> Replica<P> {
     }
 
     /// Ends the wait for a proposal, for example because its client has timed out. Its place among
-    /// [`max_waiting`](crate::replica::ReplicaOptions::max_waiting) is free again.
+    /// [`max_waiting`](super::ReplicaOptions::max_waiting) is free again.
     ///
     /// The command or the change itself stays: it can still be committed, now or later. Returns `true` if the outcome
     /// was still pending; it is then returned without the ticket, or not at all. Returns `false` if the ticket has
@@ -195,5 +198,33 @@ impl<P: Payload> Replica<P> {
         } else {
             None
         }
+    }
+
+    /// Starts to transfer leadership to another voter (thesis §3.10); see
+    /// [`Node::transfer_leadership`](crate::Node::transfer_leadership). Until the transfer ends, proposals are
+    /// rejected, but reads are accepted.
+    ///
+    /// ```
+    /// # use raftbare::replica::{Refusal, Replica, ReplicaOptions};
+    /// # use raftbare::NodeId;
+    /// # let mut replica = Replica::<Vec<u8>>::start(NodeId::new(1), ReplicaOptions::default());
+    /// replica.create_cluster(&[NodeId::new(1)]);
+    /// let refused = replica.transfer_leadership(NodeId::new(2));
+    /// assert_eq!(refused, Err(Refusal::Target(NodeId::new(2)))); // no voter
+    /// ```
+    pub fn transfer_leadership(&mut self, target: NodeId) -> Result<(), Refusal> {
+        self.check_leader()?;
+        let begins = self.node.transfer_leadership(target);
+        self.follow_log(|_| None);
+        match begins {
+            true => Ok(()),
+            false => Err(Refusal::Target(target)),
+        }
+    }
+
+    /// Aborts the current transfer. Returns whether there was one. See
+    /// [`Node::abort_transfer`](crate::Node::abort_transfer).
+    pub fn abort_transfer(&mut self) -> bool {
+        self.node.abort_transfer()
     }
 }

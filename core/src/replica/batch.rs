@@ -1,0 +1,300 @@
+//! [`Batch`]: data to store before anything that depends on it can be sent, as records or as changes to a table.
+//! [`Store`] and [`Stall`] track the batch that is being written.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+use core::ops::RangeInclusive;
+
+use super::chunks::ChunkToStore;
+use super::envelope::ChunkReply;
+use super::snapshot::Snapshot;
+use super::stored::{STATE_KEY, State};
+use crate::codec::{self, NoRoom, Output};
+use crate::{LogEntries, LogEntry, LogIndex, LogPosition, Message, NodeId, Term};
+
+/// Data to store durably, either all of it or nothing. When you have done so, return the batch to
+/// [`Replica::persisted`](super::Replica::persisted) as the proof.
+///
+/// [`changes`](Self::changes) returns everything but the chunk as changes of a table, for a key-value store. For other
+/// stores there are methods for the single parts. Store a batch in one transaction if you can. Otherwise keep the order
+/// below, and make each step durable before the next. So that there is never a gap, remove records at the end of the
+/// log from last to first, and those below a snapshot from first to last:
+///
+/// 1. [`chunk`](Self::chunk): write its bytes at its offset (at offset 0: of a new file);
+/// 2. [`hard_state`](Self::hard_state): replace the stored one;
+/// 3. [`snapshot`](Self::snapshot): from now on, this is the snapshot; drop the older one, and the records up to
+///    and including its index;
+/// 4. [`truncate_from`](Self::truncate_from): drop the records at this index and above;
+/// 5. [`records`](Self::records): write them.
+///
+/// A batch belongs to its replica and cannot be created or copied. If you drop it, the replica produces no more output,
+/// because it cannot know whether the batch was stored.
+#[derive(Debug)]
+#[must_use = "the replica is silent until its batch is stored and given back to `persisted`"]
+pub struct Batch<P> {
+    pub(crate) owner: NodeId,
+    pub(crate) number: u64,
+    /// The new state, if the term, the vote or the snapshot has changed.
+    pub(crate) state: Option<State>,
+    pub(crate) saves_hard_state: bool,
+    pub(crate) chunk: Option<ChunkToStore>,
+    pub(crate) snapshot: Option<Snapshot>,
+    pub(crate) append: Option<LogEntries>,
+    /// Those of the commands in `append`.
+    pub(crate) payloads: Vec<P>,
+    pub(crate) outbox: Outbox,
+}
+
+impl<P> Batch<P> {
+    /// Returns whether there is nothing to store. You must return an empty batch to the replica all the same.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.state.is_none() && self.chunk.is_none() && self.append.is_none()
+    }
+
+    /// The term and the vote, if one of them has changed (figure 2).
+    #[must_use]
+    pub fn hard_state(&self) -> Option<(Term, Option<NodeId>)> {
+        let state = self.state.as_ref().filter(|_| self.saves_hard_state)?;
+        Some((state.current_term, state.voted_for))
+    }
+
+    /// The next chunk of a snapshot from the leader (§7).
+    #[must_use]
+    pub fn chunk(&self) -> Option<&ChunkToStore> {
+        self.chunk.as_ref()
+    }
+
+    /// The snapshot that now replaces the log up to its position. All of its bytes are stored: by you, or as chunks,
+    /// the last of which is in this batch.
+    #[must_use]
+    pub fn snapshot(&self) -> Option<&Snapshot> {
+        self.snapshot.as_ref()
+    }
+
+    /// Returns the index up to which stored records must be dropped, because a new [`snapshot`](Self::snapshot)
+    /// replaces them.
+    #[must_use]
+    pub fn drop_through(&self) -> Option<LogIndex> {
+        self.snapshot.as_ref().map(|it| it.position().index)
+    }
+
+    /// The index from which on you must remove stored records, before you write the new ones.
+    #[must_use]
+    pub fn truncate_from(&self) -> Option<LogIndex> {
+        let prev = self.append.as_ref()?.prev_position();
+        Some(prev.index.plus(1))
+    }
+
+    /// The log entries to write with their payloads, in the order of the log and without gaps.
+    pub fn records(&self) -> impl Iterator<Item = Record<'_, P>> {
+        let mut payloads = self.payloads.iter();
+        let mut prev = self
+            .append
+            .as_ref()
+            .map_or(LogPosition::ZERO, LogEntries::prev_position);
+        let entries = self.append.iter().flat_map(LogEntries::iter_with_positions);
+        entries.map(move |(position, entry)| {
+            let payload = match entry {
+                LogEntry::Command => payloads.next(),
+                _ => None,
+            };
+            Record {
+                prev: core::mem::replace(&mut prev, position),
+                position,
+                entry,
+                payload,
+            }
+        })
+    }
+}
+
+/// A log entry to store under its index.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Record<'a, P> {
+    prev: LogPosition,
+    position: LogPosition,
+    entry: LogEntry,
+    payload: Option<&'a P>,
+}
+
+impl<P> Record<'_, P> {
+    /// The index of the entry. Use it as the key: it is unique.
+    #[must_use]
+    pub fn index(&self) -> LogIndex {
+        self.position.index
+    }
+
+    /// The position of the entry.
+    #[must_use]
+    pub fn position(&self) -> LogPosition {
+        self.position
+    }
+
+    /// The entry.
+    #[must_use]
+    pub fn entry(&self) -> &LogEntry {
+        &self.entry
+    }
+}
+
+impl<P: AsRef<[u8]>> Record<'_, P> {
+    /// The payload, if the entry is a command.
+    #[must_use]
+    pub fn payload(&self) -> Option<&[u8]> {
+        self.payload.map(AsRef::as_ref)
+    }
+
+    /// Encodes the record. Returns the number of bytes written. See [`codec`] for the format. To decode it, use
+    /// [`Stored::push`](super::Stored::push).
+    pub fn encode(&self, output: &mut impl Output) -> Result<usize, NoRoom> {
+        let one = LogEntries::from_iter(self.prev, [self.entry.clone()]);
+        let len = codec::encode_entries(&one, output)?;
+        let payload = self.payload().unwrap_or_default();
+        output.write(payload)?;
+        Ok(len.saturating_add(payload.len()))
+    }
+}
+
+/// One change of a stored table; see [`Batch::changes`].
+#[derive(Debug)]
+pub enum Change<'a, P> {
+    /// Remove all values under these keys, if there are any. If you cannot do this in one step, start with the last key
+    /// if the range ends at `u64::MAX`, and otherwise with the first one, so that there is never a gap.
+    Remove(RangeInclusive<u64>),
+    /// Store a value under this key, and replace an older one.
+    Put(u64, Value<'a, P>),
+}
+
+/// A value to store. Use [`encode`](Self::encode) to get its bytes.
+#[derive(Debug)]
+pub struct Value<'a, P>(Content<'a, P>);
+
+#[derive(Debug)]
+enum Content<'a, P> {
+    State(&'a State),
+    Record(Record<'a, P>),
+}
+
+impl<P: AsRef<[u8]>> Value<'_, P> {
+    /// Encodes the value. Returns the number of bytes written. See [`codec`] for the format.
+    pub fn encode(&self, output: &mut impl Output) -> Result<usize, NoRoom> {
+        match &self.0 {
+            Content::Record(record) => record.encode(output),
+            Content::State(state) => state.encode(output),
+        }
+    }
+}
+
+impl<P> Batch<P> {
+    /// The complete batch except for a chunk, as changes to one table, in the order in which you must make them.
+    ///
+    /// To read the table again, pass it to [`Stored::load`](super::Stored::load) row by row. Make all changes
+    /// in one transaction if you can. Otherwise make each one durable before the next.
+    ///
+    /// ```
+    /// use raftbare::replica::{Change, Replica, ReplicaOptions, Stored};
+    /// use raftbare::NodeId;
+    /// use std::collections::BTreeMap;
+    ///
+    /// let mut table = BTreeMap::<u64, Vec<u8>>::new();
+    /// let mut replica = Replica::<Vec<u8>>::start(NodeId::new(1), ReplicaOptions::default());
+    /// replica.create_cluster(&[NodeId::new(1)]);
+    /// let batch = replica.next_batch().expect("there is something to store");
+    /// for change in batch.changes() {
+    ///     match change {
+    ///         Change::Remove(keys) => table.retain(|key, _| !keys.contains(key)),
+    ///         Change::Put(key, value) => {
+    ///             let mut bytes = Vec::new();
+    ///             value.encode(&mut bytes)?;
+    ///             table.insert(key, bytes);
+    ///         }
+    ///     }
+    /// }
+    /// let mut stored = Stored::<Vec<u8>>::default();
+    /// for (&key, value) in &table {
+    ///     stored.load(key, value)?;
+    /// }
+    /// let restarted = Replica::restart(NodeId::new(1), ReplicaOptions::default(), stored)?;
+    /// assert_eq!(restarted.node().log(), replica.node().log());
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    pub fn changes(&self) -> impl Iterator<Item = Change<'_, P>> {
+        let state = self.state.iter();
+        let state = state.map(|state| Change::Put(STATE_KEY, Value(Content::State(state))));
+        let compacted = self.snapshot.as_ref().map(|snapshot| {
+            let last = snapshot.position().index;
+            Change::Remove(LogIndex::ZERO.plus(1).get()..=last.get())
+        });
+        let truncated = self
+            .truncate_from()
+            .map(|from| Change::Remove(from.get()..=u64::MAX));
+        let records = self.records();
+        let records = records.map(|record| {
+            Change::Put(
+                record.position().index.get(),
+                Value(Content::Record(record)),
+            )
+        });
+        state.chain(compacted).chain(truncated).chain(records)
+    }
+}
+
+/// Messages that may be sent when the batch is stored.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Outbox {
+    pub(crate) set_timer: bool,
+    pub(crate) broadcast: Option<Message>,
+    pub(crate) sends: BTreeMap<NodeId, Message>,
+    pub(crate) snapshots_to: BTreeSet<NodeId>,
+    pub(crate) chunk_reply: Option<(NodeId, ChunkReply)>,
+}
+
+impl Outbox {
+    pub(crate) fn is_empty(&self) -> bool {
+        !self.set_timer
+            && self.broadcast.is_none()
+            && self.sends.is_empty()
+            && self.snapshots_to.is_empty()
+            && self.chunk_reply.is_none()
+    }
+}
+
+/// State of the store.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Store {
+    /// Waiting for a batch.
+    Idle,
+    /// Writing a batch without any part of a snapshot.
+    Writing,
+    /// Writing a part of a snapshot, or marking a snapshot as the stored one.
+    WritingSnapshot,
+    /// Writing the last part of a snapshot from which the node continues once that is stored.
+    Installing,
+    /// Nothing more, because a batch could not be written.
+    Failed,
+}
+
+/// Counts this node's timeouts while a batch is out.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Stall {
+    /// The number of the batch.
+    batch: u64,
+    timeouts: u32,
+}
+
+impl Stall {
+    /// Notes a timeout while this batch is out.
+    pub(crate) fn note_timeout(&mut self, batch: u64) {
+        let timeouts = self.timeouts(batch).saturating_add(1);
+        *self = Self { batch, timeouts };
+    }
+
+    /// Returns the number of timeouts since this batch is out.
+    pub(crate) fn timeouts(&self, batch: u64) -> u32 {
+        match self.batch == batch {
+            true => self.timeouts,
+            false => 0,
+        }
+    }
+}

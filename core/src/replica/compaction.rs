@@ -1,0 +1,209 @@
+//! Log compaction (§7): a node takes a snapshot of its own state, or receives the leader's, and continues from there.
+
+use super::Replica;
+use super::batch::Store;
+use super::chunks::{ChunkToStore, Incoming, Reception};
+use super::envelope::{Chunk, ChunkReply, Notice};
+use super::outputs::Answer;
+use super::payloads::Payload;
+use super::snapshot::{NewSnapshot, OwnSnapshot, Snapshot};
+use crate::{ClusterConfig, LogPosition};
+
+impl<P: Payload> Replica<P> {
+    /// Returns whether it is time for a snapshot: [`snapshot_after`](super::ReplicaOptions::snapshot_after)
+    /// entries were applied since the last one, or the log has the length
+    /// [`max_log`](super::ReplicaOptions::max_log), and a snapshot can begin now.
+    #[must_use]
+    pub fn wants_snapshot(&self) -> bool {
+        let since = self.node.log().snapshot_position().index;
+        let options = &self.output.options;
+        let is_due = self.output.applied.distance_from(since) >= options.snapshot_after
+            || self.log_len() >= options.max_log;
+        is_due && self.own_snapshot == OwnSnapshot::None && self.may_begin_snapshot()
+    }
+
+    /// Starts a snapshot of the state with all entries that were returned to be applied so far (§7).
+    ///
+    /// Then pass its bytes to [`NewSnapshot::write`], store them durably, and call
+    /// [`finish_snapshot`](Self::finish_snapshot), now or later. If an earlier snapshot was not finished, the new one
+    /// replaces it.
+    ///
+    /// Returns `None` if nothing was applied since the last snapshot, or while another snapshot is being received or
+    /// stored. Also returns `None` while a snapshot is being sent, because followers would need to start again with the
+    /// new one. This ends when a follower stops answering, or when the log has become too long.
+    ///
+    /// ```
+    /// # use raftbare::replica::{Output, Replica, ReplicaOptions};
+    /// # use raftbare::NodeId;
+    /// # let mut replica = Replica::<Vec<u8>>::start(NodeId::new(1), ReplicaOptions::default());
+    /// # replica.create_cluster(&[NodeId::new(1)]);
+    /// # while let Some(batch) = replica.next_batch() {
+    /// #     for _output in replica.persisted(batch) {}
+    /// # }
+    /// let state = b"all of the state";
+    /// if let Some(mut snapshot) = replica.begin_snapshot() {
+    ///     snapshot.write(state);
+    ///     // ... store the bytes, and sync ...
+    ///     assert!(replica.finish_snapshot(snapshot));
+    /// }
+    /// let batch = replica.next_batch().expect("the log must be shortened");
+    /// assert_eq!(batch.snapshot().map(|it| it.len()), Some(16));
+    /// ```
+    pub fn begin_snapshot(&mut self) -> Option<NewSnapshot> {
+        if !self.may_begin_snapshot() {
+            return None;
+        }
+        let (position, config) = self
+            .node
+            .log()
+            .get_position_and_config(self.output.applied)?;
+        self.own_snapshot = OwnSnapshot::Begun(position);
+        self.incoming = None;
+        Some(NewSnapshot::new(position, config.clone()))
+    }
+
+    /// Call this when the bytes of a snapshot are stored. The log up to its position is dropped.
+    ///
+    /// Returns `true` if this snapshot is now the current one; the next batch records that. If `false`, delete its
+    /// bytes.
+    pub fn finish_snapshot(&mut self, new: NewSnapshot) -> bool {
+        if self.own_snapshot != OwnSnapshot::Begun(new.position()) || self.is_stopped() {
+            return false;
+        }
+        self.own_snapshot = OwnSnapshot::None;
+        let snapshot = new.finish();
+        let is_installed = self.install_and_keep(snapshot.position(), snapshot.config().clone());
+        if is_installed {
+            self.own_snapshot = OwnSnapshot::Finished(snapshot);
+        }
+        is_installed
+    }
+
+    /// Call this if a snapshot could not be stored.
+    pub fn abandon_snapshot(&mut self, new: NewSnapshot) {
+        if self.own_snapshot == OwnSnapshot::Begun(new.position()) {
+            self.own_snapshot = OwnSnapshot::None;
+        }
+        drop(new);
+    }
+
+    /// Returns whether an own snapshot can begin: there is something new, and the store has room for it.
+    fn may_begin_snapshot(&self) -> bool {
+        let is_store_free = !matches!(
+            self.store,
+            Store::WritingSnapshot | Store::Installing | Store::Failed
+        );
+        is_store_free
+            && !matches!(self.own_snapshot, OwnSnapshot::Finished(_))
+            && !self.output.loads_snapshot
+            && self.incoming.as_ref().is_none_or(Incoming::is_idle)
+            && self.output.applied > self.node.log().snapshot_position().index
+            && !self.waits_for_transfer()
+    }
+
+    /// Returns whether a new snapshot should wait until a follower has the present one.
+    ///
+    /// It waits only for followers that keep answering, and never until proposals are refused because the log is full.
+    fn waits_for_transfer(&self) -> bool {
+        let options = &self.output.options;
+        let len = self.log_len();
+        let is_short = len < options.snapshot_after.saturating_mul(2)
+            || self.payloads.cost() <= options.keep_bytes.saturating_mul(2);
+        let has_room = len < options.max_log.saturating_sub(options.max_uncommitted);
+        is_short && has_room && self.output.sending.makes_progress()
+    }
+
+    /// §7: takes the next part of a snapshot, if this node needs it.
+    pub(crate) fn receive_chunk(&mut self, chunk: &Chunk<'_>) {
+        // The place for another snapshot in the store is taken: this chunk counts as lost.
+        let is_busy = self.own_snapshot != OwnSnapshot::None
+            || matches!(self.store, Store::Installing | Store::Failed);
+        let is_stale = chunk.term < self.node.current_term() || self.node.role().is_leader();
+        if is_busy || is_stale || chunk.from == self.node.id() {
+            return;
+        }
+        self.node.note_chunk(chunk.from, chunk.term);
+        let snapshot = &chunk.snapshot;
+        let next_offset = if snapshot.position().index <= self.node.commit_index() {
+            snapshot.len()
+        } else {
+            let incoming = self
+                .incoming
+                .get_or_insert_with(|| Incoming::new(chunk.term, snapshot.clone()));
+            let max_unsaved = self.output.options.max_snapshot_bytes_in_flight;
+            match incoming.take(chunk, max_unsaved) {
+                Reception::Answer(next_offset) => next_offset,
+                Reception::Nothing => return,
+                Reception::Damaged => {
+                    // The dropped bytes must not be acknowledged.
+                    self.chunk_reply = None;
+                    return self.notify(chunk.from, Notice::WRONG_CHECKSUM);
+                }
+            }
+        };
+        let reply = ChunkReply {
+            from: self.node.id(),
+            term: chunk.term,
+            position: snapshot.position(),
+            checksum: snapshot.checksum(),
+            next_offset,
+        };
+        self.chunk_reply = Some((chunk.from, reply));
+    }
+
+    /// §7: takes the chunk to store. If it completes the snapshot, the node continues from the snapshot at once, and
+    /// its messages are released when all of it is stored. With asynchronous storage, the node continues when that is
+    /// reported.
+    pub(crate) fn take_chunk(&mut self) -> (Option<ChunkToStore>, Option<Snapshot>) {
+        let incoming = self.incoming.as_mut();
+        let Some(chunk) = incoming.and_then(Incoming::take_unsaved) else {
+            return (None, None);
+        };
+        let complete = self.incoming.take_if(|it| it.is_complete());
+        let Some(incoming) = complete else {
+            return (Some(chunk), None);
+        };
+        let snapshot = incoming.into_snapshot();
+        let is_wanted = match self.is_asynchronous() {
+            true => self
+                .node
+                .accepts_snapshot(snapshot.position(), snapshot.config()),
+            false => self.install(snapshot.clone()),
+        };
+        match is_wanted {
+            true => (Some(chunk), Some(snapshot)),
+            false => (None, None), // It knows better by now.
+        }
+    }
+
+    /// §7: goes on from a snapshot that has come in; says whether the node does.
+    pub(crate) fn install(&mut self, snapshot: Snapshot) -> bool {
+        let (position, config) = (snapshot.position(), snapshot.config().clone());
+        if !self.install_and_keep(position, config) {
+            return false;
+        }
+        self.output.replace_snapshot(snapshot);
+        self.output.loads_snapshot = true;
+        self.output.applied = position.index;
+        let undecided = self.output.proposals.take_through(position.index);
+        let unknown = undecided.into_iter().map(Answer::Unknown);
+        self.output.answers.extend(unknown);
+        self.output.reject_older(position.term);
+        true
+    }
+
+    /// §7: lets the node go on from a stored snapshot, and keeps as many entries before it as
+    /// [`keep_bytes`](super::ReplicaOptions::keep_bytes) allows. Returns whether the node accepts the
+    /// snapshot.
+    pub(crate) fn install_and_keep(
+        &mut self,
+        position: LogPosition,
+        config: ClusterConfig,
+    ) -> bool {
+        let keep_bytes = self.output.options.keep_bytes;
+        let start = self.payloads.start_within(position.index, keep_bytes);
+        let is_installed = self.node.install_snapshot_and_keep(position, config, start);
+        self.follow_log(|_| None);
+        is_installed
+    }
+}

@@ -1,0 +1,309 @@
+//! The first answer to a request: a ticket or a refusal. Proposals then wait by position, and reads by their tokens.
+
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+use core::fmt;
+use core::hash::{BuildHasherDefault, Hasher};
+
+use hashbrown::HashMap;
+
+use crate::{LogIndex, LogPosition, NodeId, ReadToken, Term};
+
+/// Identifies a proposal. Its outcome is returned once, as [`Apply`](super::Output::Apply),
+/// [`ConfigCommitted`](super::Output::ConfigCommitted), [`Rejected`](super::Output::Rejected) or
+/// [`Unknown`](super::Output::Unknown).
+///
+/// **This can take forever:** while no majority of the voters is connected, nothing can be decided. So give clients a
+/// timeout of your own, and then call [`Replica::forget`](super::Replica::forget).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub struct Ticket(pub(crate) LogPosition);
+
+impl Ticket {
+    /// The position of the entry. Once the entry is stored, the position is unique in the cluster; before that, until
+    /// this replica restarts.
+    #[must_use]
+    pub fn position(self) -> LogPosition {
+        self.0
+    }
+}
+
+/// Identifies a read. Its outcome is returned once, as [`ReadReady`](super::Output::ReadReady) or
+/// [`ReadLost`](super::Output::ReadLost). Unique until the replica is restarted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub struct ReadTicket(u64);
+
+impl fmt::Display for Ticket {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "proposal {}", self.0)
+    }
+}
+
+impl ReadTicket {
+    /// The number of the read, counted from 1.
+    #[must_use]
+    pub fn number(self) -> u64 {
+        self.0
+    }
+}
+
+impl fmt::Display for ReadTicket {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "read {}", self.0)
+    }
+}
+
+/// Proposals that wait. A table, since they come and go out of order around a change of leaders.
+#[derive(Debug, Clone)]
+pub(crate) struct Proposals {
+    /// The terms in which something was proposed at this index. One, but for a leader that lost its term and has
+    /// got a new one before the first was decided.
+    waiting: HashMap<LogIndex, heapless::Vec<Term, 4>, BuildHasherDefault<IndexHasher>>,
+}
+
+impl Proposals {
+    pub(crate) fn new() -> Self {
+        Self {
+            waiting: HashMap::with_hasher(BuildHasherDefault::default()),
+        }
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.waiting.len()
+    }
+
+    /// Adds the proposal at this position. If too many wait at its index, the oldest one is removed and returned.
+    pub(crate) fn insert(&mut self, position: LogPosition) -> Option<Ticket> {
+        let terms = self.waiting.entry(position.index).or_default();
+        let oldest = terms.is_full().then(|| terms.remove(0));
+        // There is room now.
+        let _ = terms.push(position.term);
+        oldest.map(|term| {
+            Ticket(LogPosition {
+                term,
+                index: position.index,
+            })
+        })
+    }
+
+    /// Ends the wait for this proposal. Returns whether it was waiting.
+    pub(crate) fn remove(&mut self, ticket: Ticket) -> bool {
+        let LogPosition { term, index } = ticket.0;
+        let Some(terms) = self.waiting.get_mut(&index) else {
+            return false;
+        };
+        let is_waiting = terms.contains(&term);
+        terms.retain(|&other| other != term);
+        if terms.is_empty() {
+            self.waiting.remove(&index);
+        }
+        is_waiting
+    }
+
+    /// The proposals that waited for the index of this position, which is decided now.
+    pub(crate) fn take(&mut self, index: LogIndex) -> impl Iterator<Item = Ticket> {
+        let terms = self.waiting.remove(&index).unwrap_or_default();
+        let ticket = move |term| Ticket(LogPosition { term, index });
+        terms.into_iter().map(ticket)
+    }
+
+    /// The proposals at or below this index, in order: a snapshot stands for them.
+    pub(crate) fn take_through(&mut self, index: LogIndex) -> Vec<Ticket> {
+        self.take_if(&|position| position.index <= index)
+    }
+
+    /// The proposals of terms before this one, in order.
+    pub(crate) fn take_older(&mut self, term: Term) -> Vec<Ticket> {
+        self.take_if(&|position| position.term < term)
+    }
+
+    fn take_if(&mut self, is_taken: &dyn Fn(LogPosition) -> bool) -> Vec<Ticket> {
+        let mut taken = Vec::new();
+        self.waiting.retain(|&index, terms| {
+            terms.retain(|&term| {
+                let position = LogPosition { term, index };
+                let stays = !is_taken(position);
+                if !stays {
+                    taken.push(Ticket(position));
+                }
+                stays
+            });
+            !terms.is_empty()
+        });
+        // The table has no order of its own.
+        taken.sort_unstable_by_key(|ticket| (ticket.0.index, ticket.0.term));
+        taken
+    }
+}
+
+/// Log indexes are numbers in a row: a multiplication spreads them. The same in every run.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct IndexHasher(u64);
+
+impl Hasher for IndexHasher {
+    fn finish(&self) -> u64 {
+        self.0
+    }
+
+    fn write(&mut self, bytes: &[u8]) {
+        for &byte in bytes {
+            self.write_u64(u64::from(byte));
+        }
+    }
+
+    fn write_u64(&mut self, number: u64) {
+        // 2^64 divided by the golden ratio; the upper half of the product is the well mixed one.
+        let product = (self.0 ^ number).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        self.0 = product ^ product >> 32;
+    }
+}
+
+/// Reads that wait, oldest first: they become ready in this order.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Reads {
+    waiting: VecDeque<(ReadToken, ReadTicket)>,
+    begun: u64,
+}
+
+impl Reads {
+    pub(crate) fn len(&self) -> usize {
+        self.waiting.len()
+    }
+
+    pub(crate) fn insert(&mut self, token: ReadToken) -> ReadTicket {
+        self.begun = self.begun.saturating_add(1);
+        let ticket = ReadTicket(self.begun);
+        self.waiting.push_back((token, ticket));
+        ticket
+    }
+
+    pub(crate) fn first(&self) -> Option<ReadToken> {
+        self.waiting.front().map(|&(token, _)| token)
+    }
+
+    pub(crate) fn take_first(&mut self) -> Option<ReadTicket> {
+        self.waiting.pop_front().map(|(_, ticket)| ticket)
+    }
+}
+
+/// The reason why a proposal or a read was rejected. Nothing of it is kept.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum Refusal {
+    /// This replica is not the leader: try at the leader, if it is known.
+    NotLeader(Option<NodeId>),
+    /// The payload is longer than this number of bytes,
+    /// [`ReplicaOptions::max_call_bytes`](super::ReplicaOptions::max_call_bytes).
+    TooLong(usize),
+    /// [`ReplicaOptions::max_uncommitted`](super::ReplicaOptions::max_uncommitted) entries are not committed
+    /// yet: try again when some are. If this does not change, there is no majority.
+    TooManyUncommitted,
+    /// The log has as many entries after the snapshot as
+    /// [`ReplicaOptions::max_log`](super::ReplicaOptions::max_log) allows: try again after the next snapshot.
+    LogFull,
+    /// [`ReplicaOptions::max_waiting`](super::ReplicaOptions::max_waiting) proposals or reads are waiting for
+    /// their answers.
+    TooManyWaiting,
+    /// Leadership is being transferred to this node: try again there, or here if the transfer fails.
+    Transferring(NodeId),
+    /// Leadership cannot be transferred to this node: see
+    /// [`Node::transfer_leadership`](crate::Node::transfer_leadership).
+    Target(NodeId),
+    /// The configuration must not follow the current one: see
+    /// [`Node::propose_config`](crate::Node::propose_config). Or it has no voters, or more members than
+    /// [`ReplicaOptions::limits`](super::ReplicaOptions::limits) allow.
+    Config,
+    /// The store has failed and this replica has stopped. Restart it from its store.
+    Stopped,
+    /// No majority of the voters has answered recently, so the change could be neither committed nor undone. Start the
+    /// missing voters first.
+    NoMajority,
+    /// Another change of the members is in progress, or this leader has just been removed: try again later.
+    ChangeInProgress,
+}
+
+impl Refusal {
+    /// Returns whether the same request can succeed later, here or at another node, without any change to it.
+    ///
+    /// If not, repeating it is useless: the request itself is invalid, or this replica must be restarted.
+    ///
+    /// ```
+    /// use raftbare::replica::Refusal;
+    ///
+    /// assert!(Refusal::TooManyUncommitted.is_temporary());
+    /// assert!(!Refusal::TooLong(32_768).is_temporary());
+    /// ```
+    #[must_use]
+    pub const fn is_temporary(self) -> bool {
+        match self {
+            Self::NotLeader(_)
+            | Self::TooManyUncommitted
+            | Self::LogFull
+            | Self::TooManyWaiting
+            | Self::Transferring(_)
+            | Self::NoMajority
+            | Self::ChangeInProgress => true,
+            Self::TooLong(_) | Self::Target(_) | Self::Config | Self::Stopped => false,
+        }
+    }
+}
+
+impl fmt::Display for Refusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NotLeader(Some(leader)) => {
+                write!(f, "this node does not lead: try at node {leader}")
+            }
+            Self::NotLeader(None) => {
+                f.write_str("this node does not lead, and knows of no leader: try again later")
+            }
+            Self::TooLong(max) => write!(f, "the command is longer than {max} bytes"),
+            Self::TooManyUncommitted => {
+                f.write_str("too many commands are not committed yet: try again later")
+            }
+            Self::LogFull => f.write_str("the log is full: try again after the next snapshot"),
+            Self::TooManyWaiting => f.write_str("too many requests are waiting: try again later"),
+            Self::Transferring(target) => {
+                write!(
+                    f,
+                    "leadership is being handed over to node {target}: try there"
+                )
+            }
+            Self::Target(target) => {
+                write!(
+                    f,
+                    "node {target} cannot take over: it is no other voter, or one is on the way"
+                )
+            }
+            Self::Config => f.write_str(
+                "invalid configuration change: only one change at a time, \
+                 and it must start from the current voters",
+            ),
+            Self::Stopped => f.write_str("the store of this node has failed: restart it"),
+            Self::NoMajority => f.write_str(
+                "no majority of the voters answers: start the missing ones, then try again",
+            ),
+            Self::ChangeInProgress => {
+                f.write_str("another change of the members is in progress: try again later")
+            }
+        }
+    }
+}
+
+impl core::error::Error for Refusal {}
+
+/// A rejected proposal, with its payload.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Refused<P> {
+    /// The payload of the rejected proposal.
+    pub payload: P,
+    /// The reason.
+    pub reason: Refusal,
+}
+
+impl<P> fmt::Display for Refused<P> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.reason.fmt(f)
+    }
+}
+
+impl<P: fmt::Debug> core::error::Error for Refused<P> {}
