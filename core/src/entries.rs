@@ -7,27 +7,12 @@
 use crate::terms_and_configs::{self, TermsAndConfigs};
 use crate::{ClusterConfig, LogIndex, LogPosition, Term};
 
+mod entry;
 mod walk;
 
+pub(crate) use entry::EntryRef;
+pub use entry::LogEntry;
 use walk::Walk;
-
-/// One entry of the log (§5.3).
-///
-/// ```
-/// use raftbare::{LogEntry, Term};
-///
-/// assert_ne!(LogEntry::Command, LogEntry::Term(Term::new(1)));
-/// ```
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub enum LogEntry {
-    /// The first entry of a leader: from here on the entries belong to this term. Once it is committed, so
-    /// are all entries before it (§5.4.2, §8).
-    Term(Term),
-    /// A configuration of the cluster. It is in force as soon as it is in the log (§6).
-    ClusterConfig(ClusterConfig),
-    /// A command. You keep its content under its position.
-    Command,
-}
 
 /// Consecutive log entries after a known position.
 ///
@@ -443,12 +428,4 @@ impl Extend<LogEntry> for LogEntries {
             self.push(entry);
         }
     }
-}
-
-/// A borrowed entry.
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum EntryRef<'a> {
-    Term(Term),
-    ClusterConfig(&'a ClusterConfig),
-    Command,
 }

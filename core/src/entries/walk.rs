@@ -1,6 +1,6 @@
 //! [`Walk`]: from entry to entry, with the choice to skip commands.
 
-use super::{EntryRef, LogEntry};
+use super::entry::{EntryRef, LogEntry};
 use crate::{ClusterConfig, LogIndex, LogPosition, Term};
 
 /// Iterates over the entries and both lists together.
