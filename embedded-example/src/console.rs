@@ -18,23 +18,16 @@ use embassy_sync::signal::Signal;
 use embassy_time::{Duration, Instant, Timer};
 use embedded_io_async::{Read, Write};
 
-pub use line::LineReader;
-pub use request::{HELP, MAX_VOTERS, Request, Usage};
+pub use line::{Line, LineReader};
+pub use lines::MAX_ANSWER;
+pub use request::{HELP, MAX_LINE, MAX_VOTERS, Request, Usage};
 
 use draft::{Draft, PROMPT};
 use line::Typed;
 use lines::{Lines, RESERVED};
 
-/// The most bytes of a line that is typed.
-pub const MAX_LINE: usize = 128;
-/// The most bytes of a line that is answered.
-pub const MAX_ANSWER: usize = 320;
-
 /// When no line was written for this long, nobody listens, and answers may get lost.
 const PATIENCE: Duration = Duration::from_secs(1);
-
-/// A line that was typed.
-pub type Line = heapless::String<MAX_LINE>;
 
 /// The console between a reader, a writer and the node.
 #[expect(missing_debug_implementations, reason = "channels do not implement it")]

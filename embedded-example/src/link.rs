@@ -15,11 +15,10 @@ mod router;
 mod udp;
 
 pub use bus::{Bus, BusReader, BusWriter};
-pub use frame::{Frame, MAX_PAYLOAD, Receiver};
+pub use frame::{Frame, Kind, MAX_PAYLOAD, Receiver};
 pub use network::Network;
 pub(crate) use network::payload;
 pub use port::Link;
-pub use queue::Kind;
 pub use router::{Counters, Router};
 #[cfg(feature = "udp")]
 pub use udp::{Udp, UdpBuffers};

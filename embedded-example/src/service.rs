@@ -77,7 +77,6 @@
 
 use alloc::boxed::Box;
 use alloc::string::String;
-use alloc::vec::Vec;
 use core::cell::Cell;
 use core::fmt;
 use core::pin::pin;
@@ -110,6 +109,7 @@ mod view;
 
 pub use config::Config;
 pub use error::{Error, Refused, Stop};
+pub use freshness::STALE_MS;
 pub use view::{View, Watcher};
 
 use calls::{Answer, Call, Calls};
@@ -117,20 +117,11 @@ use event_loop::Parts;
 use start::live;
 use view::Shown;
 
-/// An entry of the log.
-type Payload = Vec<u8>;
-
-/// A [current](View::current) state is not older than this number of milliseconds.
-pub const STALE_MS: u64 = 1_500;
-
 /// Calls end after this time, even if the node is still waiting for its cluster to begin.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A change of the nodes has several steps, and can send a snapshot to the new one.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// The engine ends its requests a little earlier, since it can say why.
-const REQUEST_MS: u64 = 9_500;
 
 /// A replicated state machine, for the tasks of a board.
 ///

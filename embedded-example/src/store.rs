@@ -37,9 +37,6 @@ use bank::{Bank, Summary};
 use item::Item;
 use slot::SlotWriter;
 
-/// The longest item of a bank: an encoded entry with its payload and header.
-const MAX_ITEM: usize = 320;
-
 /// The store of one node.
 #[expect(
     missing_debug_implementations,

@@ -3,7 +3,7 @@
 //! Programs read the same bytes. Everything written here ends up in lines of their own that begin with `*`, as events
 //! do, and has no carriage return within a line, which some programs take for its end.
 
-use super::Line;
+use super::line::Line;
 
 /// The prompt before a typed line.
 pub(super) const PROMPT: &str = "* > ";

@@ -1,6 +1,9 @@
 //! Lines made of bytes, and the keys that edit them.
 
-use super::{Line, MAX_LINE, Usage};
+use super::request::{MAX_LINE, Usage};
+
+/// A line that was typed.
+pub type Line = heapless::String<MAX_LINE>;
 
 const CTRL_C: u8 = 0x03;
 const CTRL_U: u8 = 0x15;

@@ -5,7 +5,10 @@ use core::fmt::{self, Write as _};
 use embassy_sync::blocking_mutex::raw::NoopRawMutex;
 use embassy_sync::pipe::Pipe;
 
-use super::{MAX_ANSWER, MAX_LINE};
+use super::request::MAX_LINE;
+
+/// The most bytes of a line that is answered.
+pub const MAX_ANSWER: usize = 320;
 
 /// How many bytes wait: some fifty events.
 const CAPACITY: usize = 3072;

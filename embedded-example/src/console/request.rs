@@ -5,7 +5,9 @@ use core::fmt;
 use crate::app::{Key, MAX_KEY, MAX_VALUE, Value};
 use crate::link::MAX_ADDRESS;
 
-use super::MAX_LINE;
+/// The most bytes of a line that is typed.
+pub const MAX_LINE: usize = 128;
+
 pub use crate::options::MAX_VOTERS;
 
 /// All commands, in one line.

@@ -11,7 +11,6 @@
 
 use cobs::CobsEncoder;
 
-use super::queue::Kind;
 use crate::CRC;
 
 /// The most bytes that a frame carries.
@@ -26,6 +25,15 @@ pub const MAX_WIRE: usize = cobs::max_encoding_length(MAX_BODY) + 2;
 
 /// The bit of the third byte that says that a frame can wait.
 const BULK: u8 = 0x80;
+
+/// How urgent a frame is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Kind {
+    /// A message of Raft: elections and commits wait for it.
+    Raft,
+    /// A part of a snapshot: it leaves when nothing else waits.
+    Bulk,
+}
 
 /// A frame with its sender, receiver and payload.
 #[derive(Debug, Clone, PartialEq, Eq)]

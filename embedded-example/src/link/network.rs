@@ -2,9 +2,8 @@
 
 use core::future::Future;
 
-use super::frame::{Frame, MAX_PAYLOAD};
+use super::frame::{Frame, Kind, MAX_PAYLOAD};
 use super::port::Link;
-use super::queue::Kind;
 
 /// Carries messages between nodes. They can get lost, be late, or come twice.
 ///

@@ -8,8 +8,8 @@ use embassy_sync::signal::Signal;
 use embassy_time::{Duration, Instant, Timer};
 use embedded_io_async::{Read, Write};
 
-use super::frame::{Frame, MAX_PAYLOAD, MAX_WIRE};
-use super::queue::{FrameQueue, Kind};
+use super::frame::{Frame, Kind, MAX_PAYLOAD, MAX_WIRE};
+use super::queue::FrameQueue;
 use super::router::{Counters, Router};
 
 /// A link with a number of ports, for one task. Received frames are in an inbox, frames to send in the router's queues.

@@ -2,16 +2,7 @@
 
 use alloc::collections::VecDeque;
 
-use super::frame::{Frame, HEADER_LEN};
-
-/// How urgent a frame is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
-    /// A message of Raft: elections and commits wait for it.
-    Raft,
-    /// A part of a snapshot: it leaves when nothing else waits.
-    Bulk,
-}
+use super::frame::{Frame, HEADER_LEN, Kind};
 
 /// The most bytes that wait in a queue: three of the longest frames, or some twenty heartbeats. More are a sign of a
 /// dead wire.

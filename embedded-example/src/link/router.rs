@@ -7,8 +7,8 @@
 
 use embassy_time::{Duration, Instant};
 
-use super::frame::{Frame, MAX_PAYLOAD};
-use super::queue::{Kind, SendQueue};
+use super::frame::{Frame, Kind, MAX_PAYLOAD};
+use super::queue::SendQueue;
 use super::{MAX_ADDRESS, Receiver};
 
 const TABLE: usize = MAX_ADDRESS as usize + 1;

@@ -7,9 +7,8 @@ use embassy_net::udp::{PacketMetadata, UdpSocket};
 use embassy_net::{IpAddress, Ipv4Address, Stack};
 use embassy_time::{Duration, Instant};
 
-use super::frame::{Frame, MAX_BODY, MAX_PAYLOAD};
+use super::frame::{Frame, Kind, MAX_BODY, MAX_PAYLOAD};
 use super::network::Network;
-use super::queue::Kind;
 
 /// A [`Network`] of UDP datagrams, for boards with Ethernet or Wi-Fi. It needs the feature `udp`.
 ///

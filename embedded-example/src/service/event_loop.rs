@@ -15,13 +15,16 @@ use raftbare_service::engine::{self, Engine, Output, RequestId};
 use super::calls::{Answer, Call, CallId, MAX_CALLS, Read};
 use super::freshness::Freshness;
 use super::roll_call::{RollCall, Standing, nodes};
-use super::{Error, Payload, Service, Stop};
+use super::{Error, Service, Stop};
 use crate::board::{Board, Lamp, Light};
 use crate::exclusion::is_excluded;
 use crate::flash::{Done, Job, Jobs};
 use crate::link::{Kind, Network, payload};
 use crate::options::{HEAP_RESERVE, address};
 use crate::store::StoreError;
+
+/// An entry of the log.
+pub(super) type Payload = Vec<u8>;
 
 /// The watchdog is fed at least this often.
 const TURN_MS: u64 = 1_000;

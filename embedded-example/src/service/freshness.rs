@@ -2,7 +2,8 @@
 
 use raftbare_service::engine::RequestId;
 
-use super::STALE_MS;
+/// A [current](super::View::current) state is not older than this number of milliseconds.
+pub const STALE_MS: u64 = 1_500;
 
 /// Confirms the state again and again, by reads that need the leader, and the leader a majority.
 #[derive(Debug, Default)]

@@ -9,13 +9,16 @@ use raftbare::replica::Stored;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Engine;
 
-use super::event_loop::{EventLoop, MAX_REQUESTS, Parts, now_ms};
+use super::event_loop::{EventLoop, MAX_REQUESTS, Parts, Payload, now_ms};
 use super::roll_call::{Card, RollCall, Standing};
-use super::{Config, Payload, REQUEST_MS, Stop};
+use super::{Config, Stop};
 use crate::board::Board;
 use crate::flash::{Done, Job};
 use crate::link::Network;
 use crate::store::OpenError;
+
+/// The engine ends its requests a little earlier, since it can say why.
+const REQUEST_MS: u64 = 9_500;
 
 /// Starts a node, and runs it until it cannot go on.
 pub(super) async fn live<M: StateMachine, N: Network, B: Board>(

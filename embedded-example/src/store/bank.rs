@@ -9,10 +9,9 @@ use sequential_storage::cache::Cache;
 use sequential_storage::cache::Uncached;
 use sequential_storage::queue::{QueueConfig, QueueStorage};
 
-use super::MAX_ITEM;
 use super::area::{Layout, Shared};
 use super::error::{OpenError, StoreError};
-use super::item::Item;
+use super::item::{Item, MAX_ITEM};
 
 type NoCache = Cache<Uncached, Uncached, Uncached, ()>;
 

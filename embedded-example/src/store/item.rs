@@ -1,6 +1,7 @@
 //! The items of a bank.
 
-use super::MAX_ITEM;
+/// The longest item of a bank: an encoded entry with its payload and header.
+pub(super) const MAX_ITEM: usize = 320;
 
 /// An item of a bank: a tag, then numbers in little-endian, then a value of the replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -5,8 +5,8 @@ use raftbare::replica::{Batch, Change, Payload, Value};
 
 use super::bank::Bank;
 use super::error::StoreError;
-use super::item::Item;
-use super::{MAX_ITEM, Mounted, Store};
+use super::item::{Item, MAX_ITEM};
+use super::{Mounted, Store};
 
 impl<F: NorFlash> Store<F> {
     /// Stores a batch: each change is durable before the next one. When this returns, all of it is.
