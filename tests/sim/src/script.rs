@@ -111,6 +111,7 @@ mod inputs;
 mod mail;
 mod parse;
 mod record;
+mod recorded;
 mod suggest;
 mod text;
 mod verb;
@@ -119,25 +120,10 @@ mod writes;
 
 pub use event::Event;
 pub use mail::{Flying, Sent};
-pub use record::{Did, Recorded};
-pub use text::read;
+pub use recorded::{Did, Recorded};
+pub use text::{Error, read};
 pub use verb::{Fact, Ids, Links, Messages, Stored, Verb, Which};
 pub use world::World;
-
-/// A line that is not in the language.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Error {
-    /// Its number, from 1.
-    pub line: usize,
-    /// Description of the error.
-    pub what: String,
-}
-
-impl fmt::Display for Error {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "line {}: {}", self.line, self.what)
-    }
-}
 
 /// A verb that cannot be done, a guarantee or an expectation that does not hold.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -14,19 +14,12 @@ use crate::state::State;
 
 mod crashes;
 mod effects;
+mod payload;
 mod writes;
 
+pub use payload::Payload;
 pub use writes::AsyncStorageFlaw;
 use writes::Writes;
-
-/// The content of a packet between servers.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub enum Payload {
-    /// A message with the commands of its entries, in order.
-    Raft(Message, Vec<u64>),
-    /// A snapshot.
-    Snapshot(Snapshot),
-}
 
 /// A server of the simulated cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]

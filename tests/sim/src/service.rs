@@ -39,6 +39,7 @@ mod history;
 mod member;
 pub mod world;
 
+pub use history::{Condition, Draw};
 use world::World;
 
 /// Runs your state machine on simulated clusters, and checks everything that the clients see.
@@ -62,12 +63,6 @@ pub struct Simulate<M: StateMachine> {
     next_command: Box<Draw<M::Command>>,
     always: Condition<M>,
 }
-
-/// Draws the next command of a client.
-pub type Draw<C> = dyn FnMut(&mut Random) -> C;
-
-/// A condition that must be true after every command.
-pub type Condition<M> = Box<dyn Fn(&M, &Context) -> bool>;
 
 impl<M: StateMachine> core::fmt::Debug for Simulate<M> {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {

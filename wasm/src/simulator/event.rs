@@ -1,7 +1,6 @@
 //! Encodes the events of a script as values. The other side is `js/src/simulator/script-event.ts`.
 
-use super::parts::PutMore;
-use super::script::put_flying;
+use super::parts::{PutMore, put_flying};
 use crate::bytes::{Put, event as put_told};
 use alloc::vec::Vec;
 use raftbare::{LogPosition, NodeId};

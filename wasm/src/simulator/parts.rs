@@ -7,6 +7,7 @@ use core::fmt::Display;
 use raftbare::{Action, Node, NodeId};
 use raftbare_sim::checker::{Verdict, Violation};
 use raftbare_sim::disk::Disk;
+use raftbare_sim::script::Flying;
 use raftbare_sim::server::{Payload, Server};
 use raftbare_sim::write::Write;
 
@@ -161,4 +162,12 @@ pub(super) fn text(argument: &[u8]) -> String {
 pub(super) fn numbers(argument: &[u8]) -> impl Iterator<Item = u64> {
     let (numbers, _) = argument.as_chunks::<8>();
     numbers.iter().copied().map(u64::from_le_bytes)
+}
+
+pub(super) fn put_flying(result: &mut Vec<u8>, flying: &Flying) {
+    result.number(flying.number);
+    result.number(flying.from.get());
+    result.number(flying.to.get());
+    result.text(flying);
+    result.payload(&flying.payload);
 }

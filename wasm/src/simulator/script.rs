@@ -1,14 +1,14 @@
 //! [`RawScriptWorld`]: a world in which only that happens what a script says.
 
 use super::event::{Fate, put_event};
-use super::parts::{PutMore, broken, text};
+use super::parts::{PutMore, broken, put_flying, text};
 use crate::buffer::Buffer;
 use crate::bytes::{Put, commit_status, role};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use raftbare::{CommitStatus, LogIndex, LogPosition, NodeId, Term};
 use raftbare_sim::checker::Violation;
-use raftbare_sim::script::{Event, Flying, Recorded, Script, World, read};
+use raftbare_sim::script::{Event, Recorded, Script, World, read};
 use raftbare_sim::server::Server;
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -161,14 +161,6 @@ impl RawScriptWorld {
     pub fn is_cut(&self, from: u64, to: u64) -> bool {
         self.world.is_cut(NodeId::new(from), NodeId::new(to))
     }
-}
-
-pub(super) fn put_flying(result: &mut Vec<u8>, flying: &Flying) {
-    result.number(flying.number);
-    result.number(flying.from.get());
-    result.number(flying.to.get());
-    result.text(flying);
-    result.payload(&flying.payload);
 }
 
 /// Identifier, and of a running node role, whether that is still a pre-candidate's, term, vote, leader, commit index,

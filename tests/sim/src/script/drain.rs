@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use raftbare::{Action, Node, NodeId};
 
 use super::event::Event;
-use super::record::{Did, Recorded};
+use super::recorded::{Did, Recorded};
 use super::world::{World, refuse};
 use crate::checker::Checker;
 use crate::disk::Disk;

@@ -8,7 +8,7 @@ use raftbare::{ClusterConfig, LogEntry, LogIndex, LogPosition, Message, Node, No
 
 use super::event::Event;
 use super::mail::Flying;
-use super::record::{Did, Recorded};
+use super::recorded::{Did, Recorded};
 use super::verb::Stored;
 use super::world::{World, refuse};
 use crate::checker::Verdict;

@@ -3,8 +3,22 @@
 use alloc::borrow::Cow;
 use alloc::format;
 use alloc::string::String;
+use core::fmt;
 
-use super::Error;
+/// A line that is not in the language.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Error {
+    /// Its number, from 1.
+    pub line: usize,
+    /// Description of the error.
+    pub what: String,
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "line {}: {}", self.line, self.what)
+    }
+}
 
 /// Reads a script, or a recording of one, from the bytes of its file.
 ///

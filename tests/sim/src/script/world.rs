@@ -9,7 +9,7 @@ use raftbare::{LogIndex, LogPosition, Node, NodeId, NodeOptions, Role, Term};
 
 use super::event::Event;
 use super::mail::{Flying, Mail};
-use super::record::{Did, Recorded};
+use super::recorded::{Did, Recorded};
 use super::verb::{Ids, Links, Messages, Verb, Which};
 use crate::checker::Checker;
 use crate::integration::{Integration, Read};

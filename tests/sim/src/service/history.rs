@@ -1,5 +1,6 @@
 //! Compares the answers to clients with the log.
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
@@ -9,8 +10,13 @@ use raftbare_service::driver::ReplicatedState;
 use raftbare_service::engine::{Error, Replicated};
 use raftbare_service::{Context, StateMachine};
 
-use super::Condition;
-use crate::random::mix;
+use crate::random::{Random, mix};
+
+/// Draws the next command of a client.
+pub type Draw<C> = dyn FnMut(&mut Random) -> C;
+
+/// A condition that must be true after every command.
+pub type Condition<M> = Box<dyn Fn(&M, &Context) -> bool>;
 
 /// A request that has no answer yet.
 #[derive(Debug, Clone, Copy)]

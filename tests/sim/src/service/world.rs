@@ -10,9 +10,8 @@ use raftbare::{LogIndex, LogPosition, NodeId};
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{Engine, Options, Output, command_in, read_command};
 
-use super::history::{History, Request};
+use super::history::{Condition, Draw, History, Request};
 use super::member::Member;
-use super::{Condition, Draw};
 use crate::random::Random;
 
 /// A simulated cluster.
