@@ -1,9 +1,6 @@
 //! Applications in packages of their own, outside of this repository: made and built as the README says.
 
-use super::{
-    boards::{Board, find},
-    build,
-};
+use super::{boards::find, build};
 use crate::{
     process::{JSON, compile_and_read, root},
     readme::blocks,
@@ -25,10 +22,6 @@ const EXAMPLES: [&str; 2] = ["pump", "junction"];
 /// The name of an example in the table of boards.
 fn board_name(example: &str) -> String {
     format!("{BOARD}-{example}")
-}
-
-pub(crate) fn is_example(board: &Board) -> bool {
-    EXAMPLES.iter().any(|name| board.name == board_name(name))
 }
 
 /// A program, and the modules beside it.

@@ -12,6 +12,8 @@ pub(crate) struct Board {
     pub(crate) name: &'static str,
     /// The package in `embedded-example/boards`, and its program.
     pub(crate) package: &'static str,
+    /// Whether it is an application, which the tests build outside of this repository.
+    pub(crate) is_example: bool,
     pub(crate) features: &'static [&'static str],
     pub(crate) target: &'static str,
     /// The name of the chip for debug probes; `None` for an emulator.
@@ -25,6 +27,7 @@ pub(crate) struct Board {
 const PICO: Board = Board {
     name: "pico",
     package: "pico",
+    is_example: false,
     features: &[],
     target: "thumbv6m-none-eabi",
     chip: Some("RP2040"),
@@ -50,6 +53,7 @@ static BOARDS: [Board; 10] = [
     Board {
         name: "qemu-mps2",
         package: "qemu-mps2",
+        is_example: false,
         features: &[],
         target: "thumbv7m-none-eabi",
         chip: None,
@@ -60,12 +64,14 @@ static BOARDS: [Board; 10] = [
     Board {
         name: "pico-pump",
         package: "pico-pump",
+        is_example: true,
         most: Sizes::new(214_000, 64_800),
         ..PICO
     },
     Board {
         name: "pico-junction",
         package: "pico-junction",
+        is_example: true,
         most: Sizes::new(205_000, 64_800),
         ..PICO
     },
@@ -83,6 +89,7 @@ static BOARDS: [Board; 10] = [
     Board {
         name: "esp32-c3",
         package: "esp32-c3",
+        is_example: false,
         features: &[],
         target: "riscv32imc-unknown-none-elf",
         chip: Some("esp32c3"),
@@ -92,6 +99,7 @@ static BOARDS: [Board; 10] = [
     Board {
         name: "nrf52840-dk",
         package: "nrf52840-dk",
+        is_example: false,
         features: &[],
         target: "thumbv7em-none-eabihf",
         chip: Some("nRF52840_xxAA"),
@@ -101,6 +109,7 @@ static BOARDS: [Board; 10] = [
     Board {
         name: "nucleo-g474re",
         package: "nucleo-g474re",
+        is_example: false,
         features: &[],
         target: "thumbv7em-none-eabihf",
         chip: Some("STM32G474RETx"),

@@ -1,6 +1,5 @@
 //! Building the firmware of a board.
 
-use super::applications;
 use super::boards::{self, Board, Form, find};
 use super::elf;
 use super::published;
@@ -37,7 +36,7 @@ pub(crate) fn other_chips() -> Result<()> {
     run(&mut fmt)?;
     build(|board| {
         let is_variant = !board.features.is_empty();
-        !is_variant && !EMULATED.contains(&board.name) && !applications::is_example(board)
+        !is_variant && !EMULATED.contains(&board.name) && !board.is_example
     })?;
     // The features of a board are in its library. The same program with others would take a minute more.
     let variants = boards::groups().flatten();
