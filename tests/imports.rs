@@ -1,5 +1,10 @@
 //! No module imports another one in a circle, in Rust and in TypeScript. So each part can be read, and changed, after those
 //! below it. `tidy.rs` also checks the layers of the core.
+//!
+//! In Rust, the test looks at each folder: its files, each together with its own folder, and the parent file. A name counts
+//! for the file that defines it. A parent that only declares a child, or re-exports its names, does not import it. Nor does a
+//! child import its parent by using the parent's own type: the type with the parent's name, or one that the child has an
+//! `impl` for.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -8,7 +13,7 @@ use std::path::{Component, Path, PathBuf};
 /// The modules, each with those that it imports.
 type Imports = BTreeMap<String, BTreeSet<String>>;
 
-/// Folders of a crate. A module is a file in it, with the files in its own folder.
+/// The source folders of crates.
 const RUST: &[&str] = &[
     "core/examples/kv/src",
     "core/server/src",
@@ -45,69 +50,183 @@ fn files(folder: &str, endings: &[&str]) -> Vec<(PathBuf, String)> {
     files
 }
 
-/// Returns a text without comments and without the tests at its end.
-fn code_of(text: &str) -> String {
-    let code = text.split("#[cfg(test)]\nmod tests {").next();
-    let lines = code.unwrap_or_default().lines();
-    lines
-        .map(|line| line.split("//").next().unwrap_or_default().to_owned() + "\n")
-        .collect()
+/// A path in Rust, such as `["link", "frame", "Kind"]`.
+type Names<'a> = Vec<&'a str>;
+
+fn is_in_name(letter: char) -> bool {
+    letter.is_alphanumeric() || letter == '_'
 }
 
-/// Returns the names at the start of all paths that follow `prefix`, those in braces included.
-fn names_after<'a>(code: &'a str, prefix: &str) -> Vec<&'a str> {
-    let is_name = |it: char| it.is_alphanumeric() || it == '_';
-    let first = |path: &'a str| path.trim().split(|it| !is_name(it)).next().unwrap_or("");
-    let places = code.match_indices(prefix).map(|(at, _)| at + prefix.len());
-    let names = places.flat_map(|at| match code[at..].strip_prefix('{') {
-        Some(list) => {
-            let list = list.split(';').next().unwrap_or_default();
-            list.split([',', '{']).map(first).collect()
+/// Splits Rust into names, literals and signs, without comments and without the tests at its end.
+fn tokens(text: &str) -> Vec<&str> {
+    let code = text.split("mod tests {\n").next();
+    let (mut rest, mut tokens) = (code.unwrap_or_default(), Vec::new());
+    while let Some(first) = rest.chars().next() {
+        let len = match rest.as_bytes() {
+            [b'/', b'/', ..] => rest.find('\n'),
+            [b'r', b'#', b'"', ..] => rest[3..].find("\"#").map(|at| at + 5),
+            [b'r', b'"', ..] => rest[2..].find('"').map(|at| at + 3),
+            [b'"', string @ ..] => {
+                let mut is_escaped = false;
+                let end = string.iter().position(|&byte| {
+                    let is_end = byte == b'"' && !is_escaped;
+                    is_escaped = byte == b'\\' && !is_escaped;
+                    is_end
+                });
+                end.map(|at| at + 2)
+            }
+            [b':', b':', ..] | [b'\'' | b'\\', b'"', ..] => Some(2),
+            _ if is_in_name(first) => rest.find(|it| !is_in_name(it)),
+            _ => Some(first.len_utf8()),
+        };
+        let (token, after) = rest.split_at(len.unwrap_or(rest.len()));
+        if !first.is_whitespace() && !token.starts_with("//") {
+            tokens.push(token);
         }
-        None => vec![first(&code[at..])],
-    });
-    names.filter(|it| !it.is_empty()).collect()
+        rest = after;
+    }
+    tokens
 }
 
-fn rust_imports(folder: &str) -> Imports {
-    let mut imports = Imports::new();
-    let sources = files(folder, &["rs"]);
-    let module_of = |path: &Path| {
-        let first = path.components().next().expect("a name");
-        let name = Path::new(first.as_os_str()).file_stem().expect("a name");
-        name.to_string_lossy().into_owned()
-    };
-    let modules: BTreeSet<_> = sources.iter().map(|(path, _)| module_of(path)).collect();
-    // The root of a crate gives names of its modules out.
-    let mut origins = BTreeMap::new();
-    for (_, root) in sources
-        .iter()
-        .filter(|(path, _)| path == Path::new("lib.rs"))
-    {
-        for line in code_of(root).split(';').map(str::trim) {
-            let Some((module, names)) = line
-                .rsplit_once("pub use ")
-                .and_then(|(_, path)| path.split_once("::"))
-            else {
-                continue;
-            };
-            let names = names.split(|it: char| !it.is_alphanumeric());
-            origins.extend(names.map(|name| (name.to_owned(), module.to_owned())));
+/// Takes a path, or a tree of paths in braces, from `tokens`. Returns each path with the name that `use` gives it.
+fn take_paths<'a>(tokens: &mut &[&'a str], mut path: Names<'a>) -> Vec<(&'a str, Names<'a>)> {
+    while let [name, "::", rest @ ..] = *tokens {
+        path.push(name);
+        *tokens = rest;
+    }
+    match *tokens.split_off_first().expect("a complete path") {
+        "{" => {
+            let mut paths = Vec::new();
+            while tokens[0] != "}" {
+                paths.extend(take_paths(tokens, path.clone()));
+                *tokens = tokens.strip_prefix(&[","]).unwrap_or(tokens);
+            }
+            *tokens = &tokens[1..];
+            return paths;
+        }
+        "self" => {}
+        name => path.push(name),
+    }
+    if let ["as", name, rest @ ..] = *tokens {
+        *tokens = rest;
+        return vec![(name, path)];
+    }
+    vec![(path[path.len() - 1], path)]
+}
+
+/// The paths in a file of Rust.
+#[derive(Default)]
+struct Source<'a> {
+    /// The names from `use`, which other files can import from this file.
+    names: BTreeMap<&'a str, Names<'a>>,
+    /// The paths that the file needs for its own code.
+    needs: Vec<Names<'a>>,
+    /// The types that the file has an `impl` for.
+    implements: Vec<&'a str>,
+}
+
+impl<'a> Source<'a> {
+    fn read(text: &'a str) -> Self {
+        let (mut source, mut words) = (Self::default(), BTreeSet::new());
+        let mut tokens = &tokens(text)[..];
+        loop {
+            match tokens {
+                ["pub", "use", rest @ ..] | ["pub", "(", _, ")", "use", rest @ ..] => {
+                    tokens = rest;
+                    source.names.extend(take_paths(&mut tokens, Vec::new()));
+                }
+                ["use", rest @ ..] => {
+                    tokens = rest;
+                    for (name, path) in take_paths(&mut tokens, Vec::new()) {
+                        source.needs.push(path.clone());
+                        source.names.insert(name, path);
+                    }
+                }
+                ["mod", _, rest @ ..] => tokens = rest,
+                [_, "::", ..] => {
+                    let paths = take_paths(&mut tokens, Vec::new()).into_iter();
+                    source.needs.extend(paths.map(|(_, path)| path));
+                }
+                [word, rest @ ..] => {
+                    words.insert(*word);
+                    tokens = rest;
+                }
+                [] => break,
+            }
+        }
+        let used = words.iter().filter_map(|word| source.names.get(word));
+        source.needs.extend(used.cloned());
+        for line in text.lines().filter(|line| line.starts_with("impl")) {
+            let subject = line
+                .rsplit_once(" for ")
+                .or_else(|| line.trim_end_matches(" {").split_once("> "));
+            let subject = subject.map_or(&line["impl".len()..], |(_, it)| it).trim();
+            source
+                .implements
+                .extend(subject.split(|it| !is_in_name(it)).next());
+        }
+        source
+    }
+
+    /// Returns whether `path` names the own type of `parent`, a module above this file.
+    fn is_own_type(&self, path: &[&str], parent: &[&str]) -> bool {
+        let parent = parent.last().unwrap_or(&"").replace('_', "");
+        let mut types = path.iter().filter(|it| it.starts_with(char::is_uppercase));
+        types.any(|it| it.eq_ignore_ascii_case(&parent) || self.implements.contains(it))
+    }
+}
+
+/// Returns the module that defines the item that module `from` calls `path`. For other crates, that is the module which
+/// names the crate.
+fn origin<'a>(
+    sources: &BTreeMap<Names<'a>, Source<'a>>,
+    from: &[&'a str],
+    path: &[&'a str],
+) -> Names<'a> {
+    match path {
+        [] => from.to_vec(),
+        ["crate", rest @ ..] => origin(sources, &[], rest),
+        ["self", rest @ ..] => origin(sources, from, rest),
+        ["super", rest @ ..] => origin(sources, &from[..from.len().saturating_sub(1)], rest),
+        [name, rest @ ..] => {
+            let child = [from, &[name]].concat();
+            if sources.contains_key(&child) {
+                return origin(sources, &child, rest);
+            }
+            match sources.get(from).and_then(|it| it.names.get(name)) {
+                Some(path) if path[0] != *name => origin(sources, from, &[path, rest].concat()),
+                _ => from.to_vec(),
+            }
         }
     }
-    for (path, text) in &sources {
-        let module = module_of(path);
-        if ["lib", "main", "tests"].contains(&&module[..]) {
-            continue;
+}
+
+/// Returns the imports within each folder of a crate. The parent file of folder `a` is `a::self`.
+fn rust_imports(files: &[(PathBuf, String)]) -> Imports {
+    let mut sources = BTreeMap::new();
+    let has_library = files.iter().any(|(path, _)| path == Path::new("lib.rs"));
+    for (path, text) in files {
+        let names = path.iter().map(|it| it.to_str().expect("a name"));
+        let mut module: Names = names.map(|it| it.trim_end_matches(".rs")).collect();
+        if module == [if has_library { "lib" } else { "main" }] {
+            module.clear();
         }
-        let code = code_of(text);
-        let names = names_after(&code, "crate::").into_iter();
-        let found = names.filter_map(|name| match modules.contains(name) {
-            true => Some(name.to_owned()),
-            false => origins.get(name).cloned(),
-        });
-        let others = found.filter(|it| *it != module);
-        imports.entry(module.clone()).or_default().extend(others);
+        if !module.contains(&"tests") {
+            sources.insert(module, Source::read(text));
+        }
+    }
+    let mut imports = Imports::new();
+    for (from, source) in &sources {
+        for path in &source.needs {
+            let to = origin(&sources, from, path);
+            if to == *from || (from.starts_with(&to) && source.is_own_type(path, &to)) {
+                continue;
+            }
+            // The import counts in the innermost folder that has both modules.
+            let depth = from.iter().zip(&to).take_while(|(a, b)| a == b).count();
+            let name = |module: &[&str]| [module, &["self"]].concat()[..=depth].join("::");
+            imports.entry(name(from)).or_default().insert(name(&to));
+        }
     }
     imports
 }
@@ -166,17 +285,89 @@ fn circle(imports: &Imports) -> Vec<&String> {
     }
 }
 
+/// Returns circles that share no import, until the other imports have no circle.
+fn circles(mut imports: Imports) -> Vec<String> {
+    let mut circles = Vec::new();
+    loop {
+        let mut walk: Vec<_> = circle(&imports).into_iter().cloned().collect();
+        let Some(first) = walk.first() else {
+            return circles;
+        };
+        walk.push(first.clone());
+        for pair in walk.windows(2) {
+            imports
+                .get_mut(&pair[0])
+                .expect("a module")
+                .remove(&pair[1]);
+        }
+        circles.push(walk.join(" > "));
+    }
+}
+
 #[test]
 fn no_module_imports_itself_through_others() {
-    let rust = RUST.iter().map(|folder| (folder, rust_imports(folder)));
+    let rust = RUST.iter();
+    let rust = rust.map(|folder| (folder, rust_imports(&files(folder, &["rs"]))));
     let typescript = TYPESCRIPT.iter();
     let typescript = typescript.map(|folder| (folder, typescript_imports(folder)));
+    let mut found = Vec::new();
     for (folder, imports) in rust.chain(typescript) {
         let count: usize = imports.values().map(BTreeSet::len).sum();
         assert!(count > 2, "{folder}: this test does not read the imports");
-        let circle = circle(&imports);
-        assert!(circle.is_empty(), "{folder}: {circle:?}");
+        found.extend(circles(imports).iter().map(|it| format!("{folder}: {it}")));
     }
+    assert!(found.is_empty(), "circles:\n{}", found.join("\n"));
+}
+
+/// Returns the circles of a small crate in which `a/b/x.rs` imports `a/b/y.rs`, with more code in the parent and in `y.rs`.
+fn planted(parent: &str, y: &str) -> Vec<String> {
+    let parent = format!("mod x; mod y; pub use x::X; pub struct B; const MAX: u8 = 1; {parent}");
+    let files = [
+        ("lib.rs", "mod a; mod c; pub use a::b::X as Renamed;"),
+        ("a.rs", "pub mod b;"),
+        ("a/b.rs", &parent),
+        ("a/b/x.rs", "use super::y::Y; pub struct X(Y);"),
+        ("a/b/y.rs", y),
+        ("c.rs", "use crate::a::b::B; pub struct C(B);"),
+    ];
+    circles(rust_imports(
+        &files.map(|(path, text)| (path.into(), text.into())),
+    ))
+}
+
+#[test]
+fn a_circle_within_a_folder_is_found() {
+    for y in [
+        "use super::x::X;",
+        "use super::{B, X};",
+        "use crate::Renamed;",
+        "use crate::a::{b::{x::{self as other}, B}};",
+        "use crate::a::b; struct Y(b::X);",
+        r#"fn f() { g('"', "\"//", super::X::new()) }"#,
+    ] {
+        assert_eq!(planted("", y), ["a::b::x > a::b::y > a::b::x"], "{y}");
+    }
+}
+
+#[test]
+fn a_circle_between_folders_is_found() {
+    assert_eq!(planted("", "use crate::c::C;"), ["a > c > a"]);
+}
+
+#[test]
+fn a_child_can_use_a_parent_that_does_not_use_it() {
+    let y = "use super::MAX; // super::X";
+    assert!(planted("", y).is_empty());
+    let circle = "a::b::self > a::b::x > a::b::y > a::b::self";
+    assert_eq!(planted("fn f(x: X) {}", y), [circle]);
+}
+
+#[test]
+fn a_child_can_always_use_the_own_type_of_its_parent() {
+    let parent = "struct Other<T>(T, X);";
+    assert!(planted(parent, "use super::B;").is_empty());
+    assert!(planted(parent, "use super::Other;\nimpl<T> Other<T> {\n}").is_empty());
+    assert_eq!(planted(parent, "use super::Other;").len(), 1);
 }
 
 #[test]
