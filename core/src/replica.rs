@@ -2,18 +2,9 @@
 //!
 //! # Which layer do I use?
 //!
-//! | | [`Node`] | [`Replica`] |
-//! |---|---|---|
-//! | takes | messages, timeouts, proposals without commands | envelopes (bytes), timeouts, proposals with payloads |
-//! | gives | [`Actions`](crate::Actions) | [`Batch`]es to store, then [`Output`]s |
-//! | the order of storing and sending | the user's: see the [`guide`](crate::guide) | the only one that compiles |
-//! | commands, by position | the user's | kept, sent along, handed out once and in order |
-//! | waiting clients, reads | asked for by `get_commit_status` and `read_status` | answered |
-//! | snapshots | the user's | cut, sent in chunks, checked, installed |
-//! | bounds | none: all that is lacking goes into one call | [`ReplicaOptions`] |
-//!
 //! Use [`Replica`] unless you need your own message format, a log that you share with something else, or control over
-//! every step. It is built on the same node.
+//! every step. It is built on a [`Node`], which leaves commands, clients, snapshots and the
+//! [order of storing and sending](crate::guide) to you. `core/README.md` in the repository compares the two layers.
 //!
 //! # The flow of data
 //!
