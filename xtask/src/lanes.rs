@@ -3,6 +3,7 @@
 //! Each step is a process of its own, whose output goes to a file. It is shown if the step fails.
 
 use crate::{
+    long::LONG,
     once::TOGETHER,
     process::{in_background, target_dir},
     say::{self, Look, paint},
@@ -27,14 +28,6 @@ const RUN: &str = "run";
 const PROGRESS: Duration = Duration::from_secs(30);
 /// Lines of output that are shown of a failed step.
 const SHOWN: usize = 400;
-
-/// The variable that tells the tests of a long run to take all their inputs.
-const LONG: &str = "RAFTBARE_LONG";
-
-/// This many inputs in a long run, and a fifth of them in others.
-pub(crate) fn share_of(inputs: u64) -> u64 {
-    env::var_os(LONG).map_or(inputs / 5, |_| inputs)
-}
 
 /// How the steps run.
 #[derive(Debug, Clone, Copy)]

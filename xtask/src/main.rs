@@ -20,6 +20,7 @@ mod host;
 mod javascript;
 mod kv;
 mod lanes;
+mod long;
 mod mutants;
 mod npm;
 mod once;

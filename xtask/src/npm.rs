@@ -5,7 +5,7 @@
 
 use crate::{
     javascript::{browser, require_node},
-    lanes::share_of,
+    long::share_of,
     once::make_once,
     process::{compile as compile_command, npm, program, root, run, run_and_read, target_dir},
     say,

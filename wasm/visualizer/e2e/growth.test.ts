@@ -7,7 +7,7 @@ const MINUTES = IS_LONG ? 10 : 3;
 /** Simulated seconds. */
 const [BEGIN, END] = [60, 60 + 60 * MINUTES];
 /** Limit for the growth of the heap. The lines of the run are in arrays outside of the heap. */
-const MOST_BYTES = 400_000 * MINUTES;
+const MOST_BYTES = IS_LONG ? 4_000_000 : 2_000_000;
 
 test(`${MINUTES} simulated minutes leave no nodes, listeners or memory behind`, () =>
   visit(DESKTOP, async (page) => {

@@ -8,7 +8,7 @@ use std::{
 
 use super::build;
 use crate::process::{program, run_and_read};
-use crate::{lanes::share_of, say, tools::Tool, workspace};
+use crate::{long::share_of, say, tools::Tool, workspace};
 
 /// Steps and seeds of the worlds that run on the host and on the emulated machine.
 const STEPS: u64 = 100_000;
