@@ -6,118 +6,33 @@
 //! milliseconds since the start of the process.
 
 use alloc::collections::VecDeque;
-use alloc::vec::Vec;
 
-use raftbare::replica::{
-    self, Batch, ChunkToSend, Envelope, Payload, ReadTicket, Replica, ReplicaOptions, Stored,
-    StoredError, Ticket,
-};
-use raftbare::{ClusterConfig, LogPosition, NodeId, Role};
+use raftbare::replica::{self, Batch, ChunkToSend, Payload, Replica, Stored, StoredError};
+use raftbare::{NodeId, Role};
 
 use crate::format::FormatError;
 use crate::random::Random;
 
+mod event;
 mod job;
 mod leaving;
+mod options;
 mod pace;
 mod replay;
 mod saving;
 mod state;
 mod stop;
 
+pub use event::{Event, ReplicatedState};
 pub use job::{Done, Job};
 pub use leaving::Leaving;
+pub use options::Options;
 pub use replay::Replay;
 pub use stop::Stop;
 
 use pace::Pace;
 use saving::Saving;
 use state::State;
-
-/// A state that follows from the commands in the log, in bytes.
-pub trait ReplicatedState {
-    /// The result of a command, beside the new state.
-    type Outcome;
-
-    /// Applies the command at this index of the log.
-    fn apply(&mut self, index: u64, command: &[u8]) -> Result<Self::Outcome, FormatError>;
-
-    /// Appends the state to `bytes`.
-    fn save(&self, bytes: &mut Vec<u8>) -> Result<(), FormatError>;
-
-    /// Replaces the state by one that [`save`](Self::save) has written.
-    fn load(&mut self, bytes: &[u8]) -> Result<(), FormatError>;
-
-    /// Removes what the state says of the cluster: another one will begin with it.
-    fn forget_cluster(&mut self) {}
-}
-
-/// The settings of a driver.
-#[derive(Debug, Clone)]
-pub struct Options {
-    /// Each process needs another seed, drawn by chance.
-    pub seed: u64,
-    pub replica: ReplicaOptions,
-    pub heartbeat_ms: u64,
-    /// The shortest election timeout.
-    pub election_ms: u64,
-    /// How much longer the longest one is. `None`: twice as long as the shortest.
-    pub election_more_ms: Option<u64>,
-    /// Whether snapshots are made by [`Job::Replay`]. If not, the driver encodes the state itself, and does nothing else
-    /// meanwhile.
-    pub replays: bool,
-}
-
-impl Options {
-    /// The defaults for a process with this seed.
-    #[must_use]
-    pub fn new(seed: u64) -> Self {
-        Self {
-            seed,
-            replica: ReplicaOptions::default(),
-            heartbeat_ms: 50,
-            election_ms: 300,
-            election_more_ms: None,
-            replays: false,
-        }
-    }
-
-    /// Returns how long a follower waits for a leader.
-    fn random_timeout(&self, random: &mut Random) -> u64 {
-        let more_ms = self.election_more_ms.unwrap_or(self.election_ms);
-        self.election_ms.saturating_add(random.below(more_ms))
-    }
-}
-
-/// Something that has happened, or must happen at once.
-#[derive(Debug)]
-pub enum Event<'a, S: ReplicatedState, P> {
-    /// Send this to a node. It can get lost.
-    Send(NodeId, Envelope<'a, P>),
-    /// A committed command was applied.
-    Applied {
-        position: LogPosition,
-        /// The proposal of this node, if it is one.
-        ticket: Option<Ticket>,
-        outcome: S::Outcome,
-        /// The new state.
-        state: &'a S,
-    },
-    /// See [`replica::Output::ConfigCommitted`].
-    ConfigCommitted {
-        position: LogPosition,
-        config: ClusterConfig,
-        ticket: Option<Ticket>,
-    },
-    /// See [`replica::Output::Rejected`].
-    Rejected(Ticket),
-    /// See [`replica::Output::Unknown`].
-    Unknown(Ticket),
-    /// The read can be answered as soon as the state [has](Driver::applied) all entries that the replica has given out.
-    ReadReady(ReadTicket),
-    /// See [`replica::Output::ReadLost`].
-    ReadLost(ReadTicket),
-}
 
 /// A replica with its timer, its store and its state.
 #[derive(Debug)]
@@ -198,13 +113,18 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         self.state.applied(&self.replica)
     }
 
+    /// Returns whether the next turn begins with a timeout.
+    pub fn is_timer_due(&self, now_ms: u64) -> bool {
+        now_ms >= self.timer_ms
+    }
+
     /// Begins a turn, after all inputs that have arrived: one of them may be the heartbeat for which the timer waits. Returns
     /// whether the timer has ended.
     pub fn begin_turn(&mut self, now_ms: u64) -> Result<bool, Stop> {
         self.stop.map_or(Ok(()), Err)?;
         self.has_more = false;
         self.pace.pass(now_ms);
-        let has_ended = now_ms >= self.timer_ms;
+        let has_ended = self.is_timer_due(now_ms);
         if has_ended {
             self.timer_ms = u64::MAX;
             self.replica.handle_timeout();

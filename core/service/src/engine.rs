@@ -10,15 +10,17 @@ use raftbare::NodeId;
 use raftbare::replica::{Payload, Replica, Stored, StoredError};
 
 use crate::clock::Clock;
-use crate::driver::{self, Driver};
+use crate::driver::Driver;
 use crate::entry::Entry;
 use crate::format::{self, FormatError};
 use crate::machine::{RawMachine, StateMachine};
 use crate::random::Random;
 
+mod error;
 mod frame;
 mod leading;
 mod members;
+mod options;
 mod recovery;
 mod requests;
 mod retry;
@@ -26,55 +28,21 @@ mod turn;
 
 pub use crate::driver::{Done, Job, Replay, Stop};
 pub use crate::ledger::Written;
+pub use crate::predecessor::{LastWrite, Predecessor};
 pub use crate::replicated::Replicated;
 pub use crate::roster::{Member, Roster, Standing};
+pub use error::{Error, Refused, RequestId};
 pub use frame::Packet;
-pub use members::{About, Change, Refused};
+pub use members::{About, Change};
+pub use options::Options;
 pub use recovery::{entry_of, roster_in_log};
-pub use requests::{ClientWrite, Error, RequestId};
+pub use requests::ClientWrite;
 
+use error::End;
 use leading::Leading;
 use members::{Changes, Steps};
-use requests::{End, Requests};
-
-/// The settings of an engine.
-#[derive(Debug, Clone)]
-pub struct Options {
-    pub driver: driver::Options,
-    /// Requests end after this time.
-    pub timeout_ms: u64,
-    /// Most requests that wait for an answer.
-    pub max_requests: usize,
-    /// Most requests of other nodes that wait for an answer of this one, while it leads.
-    pub max_writers: usize,
-    /// Most sessions, if there is a limit. Each start of a node begins a new one, and a session that is not used ends after a
-    /// day. **This must be the same on all nodes**, as it is a part of the state.
-    pub max_sessions: Option<usize>,
-    /// If this is set, the other nodes learn the address of this one from the log.
-    pub about: Option<About>,
-}
-
-impl Options {
-    /// The defaults for a process with this seed.
-    #[must_use]
-    pub fn new(seed: u64) -> Self {
-        Self {
-            driver: driver::Options::new(seed),
-            timeout_ms: 10_000,
-            max_requests: 1_024,
-            max_writers: 4_096,
-            max_sessions: None,
-            about: None,
-        }
-    }
-
-    /// Sets the number of bytes of the longest command that this node takes while it leads. It always accepts those of other
-    /// leaders, up to 64 MiB.
-    pub fn set_max_command(&mut self, bytes: usize) {
-        self.driver.replica.limits.bytes = 64 << 20;
-        self.driver.replica.max_call_bytes = bytes.saturating_add(ENTRY_OVERHEAD);
-    }
-}
+use options::ENTRY_OVERHEAD;
+use requests::Requests;
 
 /// Something that a runtime does at once.
 #[derive(Debug)]
@@ -93,6 +61,7 @@ pub struct Engine<M, P> {
     max_command: usize,
     timeout_ms: u64,
     about: Option<About>,
+    retires_numbers: bool,
     requests: Requests,
     leading: Leading,
     changes: Changes,
@@ -136,6 +105,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             max_command: max_entry.saturating_sub(ENTRY_OVERHEAD),
             timeout_ms: options.timeout_ms,
             about: options.about,
+            retires_numbers: options.retires_numbers,
             requests,
             leading: Leading::new(options.max_writers),
             changes: Changes::default(),
@@ -227,6 +197,17 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         Ok(id)
     }
 
+    /// Proposes the row of a node for the roster, once. Returns whether it is in the log: not if another node leads.
+    pub fn list(&mut self, member: Member, now_ms: u64) -> bool {
+        let time_ms = self.time_ms(now_ms);
+        members::tell(self.replica_mut(), member, time_ms)
+    }
+
+    /// See [`Driver::is_timer_due`].
+    pub fn is_timer_due(&self, now_ms: u64) -> bool {
+        self.driver.is_timer_due(now_ms)
+    }
+
     /// Ends the oldest request for this change, because its sender is gone. Steps that the leader has begun go on.
     pub fn withdraw(&mut self, change: &Change) {
         self.changes.withdraw(change);
@@ -313,6 +294,3 @@ pub fn read_state<M: StateMachine>(bytes: &[u8]) -> Result<M, FormatError> {
 pub fn read_answer<M: StateMachine>(bytes: &[u8]) -> Result<M::Answer, FormatError> {
     format::read(bytes)
 }
-
-/// Most bytes of an entry beside the command.
-const ENTRY_OVERHEAD: usize = 64;

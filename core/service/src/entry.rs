@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use raftbare::replica::{Payload, Replica, Ticket};
 use serde::{Deserialize, Serialize};
 
 use crate::format::{self, FormatError};
@@ -10,7 +11,7 @@ use crate::roster::Member;
 /// A command in the log.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Entry<'a> {
-    /// The key-value server of version 0.1.0 has entries with the first three numbers.
+    /// The first three numbers are left to a [predecessor](crate::predecessor).
     Reserved0,
     Reserved1,
     Reserved2,
@@ -22,6 +23,7 @@ pub(crate) enum Entry<'a> {
         /// The sender has received the answers to all commands with lower numbers.
         open_from: u64,
         time_ms: u64,
+        #[serde(serialize_with = "format::at_once")]
         command: &'a [u8],
     },
     /// Nothing but the time, for a state machine that waits for it.
@@ -50,6 +52,12 @@ impl<'a> Entry<'a> {
         let mut bytes = Vec::new();
         format::write(self, &mut bytes)?;
         Ok(bytes)
+    }
+
+    /// Appends this entry to the log. `None`: the replica does not lead, or has no room.
+    pub(crate) fn propose<P: Payload>(&self, replica: &mut Replica<P>) -> Option<Ticket> {
+        let bytes = self.encode().ok()?;
+        replica.propose(P::try_from(&bytes).ok()?).ok()
     }
 
     pub(crate) fn decode(bytes: &'a [u8]) -> Result<Self, FormatError> {

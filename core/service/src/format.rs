@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::fmt;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
 use crate::depth::Nested;
 
@@ -24,6 +24,11 @@ pub(crate) fn write(value: &impl Serialize, bytes: &mut Vec<u8>) -> Result<(), F
     let start = core::mem::take(bytes);
     *bytes = postcard::to_extend(value, start).map_err(|_| FormatError)?;
     Ok(())
+}
+
+/// Writes bytes with one copy. The result is the same as if serde wrote them one by one.
+pub(crate) fn at_once<S: Serializer>(bytes: &[u8], to: S) -> Result<S::Ok, S::Error> {
+    to.serialize_bytes(bytes)
 }
 
 /// Reads a value from all of `bytes`.

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::entry::Entry;
 use crate::format::FormatError;
 use crate::machine::{Context, RawMachine};
+use crate::predecessor::LastWrite;
 use crate::roster::Roster;
 
 /// The cluster time, and the writes that were applied. Equal on all nodes at an index, and part of each snapshot.
@@ -54,6 +55,25 @@ impl Ledger {
 
     pub(crate) fn forget_members(&mut self) {
         self.roster = Roster::default();
+    }
+
+    /// Returns whether no member is listed and no write was applied.
+    pub(crate) fn is_blank(&self) -> bool {
+        self.roster.members().is_empty() && self.sessions.is_empty()
+    }
+
+    /// Returns the number below which the writes of a session are no longer applied.
+    pub(crate) fn open_from(&self, session: u64) -> Option<u64> {
+        let place = self.sessions.binary_search_by_key(&session, |it| it.id);
+        Some(self.sessions.get(place.ok()?)?.open_from)
+    }
+
+    /// Continues a session of a predecessor.
+    pub(crate) fn inherit(&mut self, last: LastWrite) {
+        if let Some(session) = self.session(last.session, FIRST_NUMBER) {
+            session.open_from = last.number;
+            session.answers.push((last.number, last.answer));
+        }
     }
 
     /// Drops the sessions that were not used for the longest time, until this many are left.

@@ -41,6 +41,7 @@ mod entry;
 mod format;
 mod ledger;
 mod machine;
+mod predecessor;
 mod random;
 mod replicated;
 mod roster;

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use serde::{Serialize, de::DeserializeOwned};
 
 use crate::format::{self, FormatError};
+use crate::predecessor::Predecessor;
 
 /// The circumstances of a command. They are the same on every node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -44,6 +45,9 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     /// A deeper command is refused before it enters the log, because it could overflow the stack of every node. Lower
     /// the limit for a recursive command on a microcontroller.
     const MAX_COMMAND_DEPTH: usize = 128;
+
+    #[doc(hidden)]
+    const PREDECESSOR: Option<Predecessor<Self>> = None;
 
     /// Applies a committed command.
     ///
@@ -102,6 +106,15 @@ pub trait RawMachine: 'static {
     fn wake_raw(&mut self, context: &Context) {
         let _ = context;
     }
+
+    #[doc(hidden)]
+    #[must_use]
+    fn predecessor_raw() -> Option<Predecessor<Self>>
+    where
+        Self: Sized,
+    {
+        None
+    }
 }
 
 impl<M: StateMachine> RawMachine for M {
@@ -134,5 +147,9 @@ impl<M: StateMachine> RawMachine for M {
 
     fn wake_raw(&mut self, context: &Context) {
         self.wake(context);
+    }
+
+    fn predecessor_raw() -> Option<Predecessor<Self>> {
+        M::PREDECESSOR
     }
 }

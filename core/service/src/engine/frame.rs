@@ -6,8 +6,8 @@ use raftbare::codec::{NoRoom, Output};
 use raftbare::replica::{Envelope, Payload};
 use serde::{Deserialize, Serialize};
 
+use super::error::RequestId;
 use super::members::{Change, Progress};
-use super::requests::RequestId;
 use crate::format::{self, FormatError};
 
 /// The first byte of a frame. No envelope of a replica begins with it.
@@ -37,6 +37,7 @@ pub(super) enum Frame<'a> {
         session: u64,
         number: u64,
         open_from: u64,
+        #[serde(serialize_with = "format::at_once")]
         command: &'a [u8],
     },
     /// `None`: the session has expired.

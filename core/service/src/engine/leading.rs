@@ -67,7 +67,7 @@ impl Leading {
                 };
                 let is_taken = match command.len() > FEW_BYTES {
                     true => self.propose_once(replica, &entry, session, number),
-                    false => propose(replica, &entry).is_some(),
+                    false => entry.propose(replica).is_some(),
                 };
                 let writer = from.map(|from| (from, session, number));
                 let writer = writer.filter(|it| is_taken && !self.writes.contains(it));
@@ -100,7 +100,7 @@ impl Leading {
     ) -> bool {
         let name = (replica.node().current_term(), session, number);
         if self.long.iter().all(|it| it.1 != name) {
-            let Some(ticket) = propose(replica, entry) else {
+            let Some(ticket) = entry.propose(replica) else {
                 return false;
             };
             self.long.push((ticket, name));
@@ -115,7 +115,7 @@ impl Leading {
     /// Brings the time to the state machine, unless that is under way.
     pub(super) fn wake<P: Payload>(&mut self, replica: &mut Replica<P>, time_ms: u64) {
         if self.wake.is_none() {
-            self.wake = propose(replica, &Entry::Wake { time_ms });
+            self.wake = Entry::Wake { time_ms }.propose(replica);
         }
     }
 
@@ -139,9 +139,4 @@ impl Leading {
         self.long.retain(|it| it.0 != ticket);
         self.wake.take_if(|it| *it == ticket);
     }
-}
-
-pub(super) fn propose<P: Payload>(replica: &mut Replica<P>, entry: &Entry<'_>) -> Option<Ticket> {
-    let bytes = entry.encode().ok()?;
-    replica.propose(P::try_from(&bytes).ok()?).ok()
 }

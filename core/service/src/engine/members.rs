@@ -2,13 +2,12 @@
 
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt;
 
 use raftbare::replica::{Payload, Refusal, Replica, Ticket};
 use raftbare::{ClusterConfig, LogPosition, NodeId};
 use serde::{Deserialize, Serialize};
 
-use super::requests::{End, Error, RequestId};
+use super::error::{End, Error, Refused, RequestId};
 use crate::entry::Entry;
 use crate::roster::{Member, Roster, Standing};
 
@@ -32,33 +31,6 @@ pub enum Change {
     },
     /// Removes the node with this number.
     Remove(u64),
-}
-
-/// Why a change of the members is refused for good.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Refused {
-    /// The number belongs to another node, or to one that was removed.
-    NumberUsed,
-    /// The new node has not answered, and was taken out again.
-    Silent,
-    /// Nobody would be left, or there would be too many members.
-    Impossible,
-}
-
-impl fmt::Display for Refused {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::NumberUsed => {
-                "the number belongs to another node, or to one that was removed: take a number that was never used"
-            }
-            Self::Silent => {
-                "the new node does not answer: check that it is running, and that the members can reach its address"
-            }
-            Self::Impossible => {
-                "the cluster would have no members, or more than it can have"
-            }
-        })
-    }
 }
 
 /// How far a change is: whether it is done.
@@ -335,6 +307,6 @@ fn check(refusal: Refusal) -> Result<(), Refused> {
 }
 
 /// Puts the row of a node into the log. Returns `false` if there is no room now: the next question comes soon.
-fn tell<P: Payload>(replica: &mut Replica<P>, member: Member, time_ms: u64) -> bool {
-    super::leading::propose(replica, &Entry::Member { time_ms, member }).is_some()
+pub(super) fn tell<P: Payload>(replica: &mut Replica<P>, member: Member, time_ms: u64) -> bool {
+    Entry::Member { time_ms, member }.propose(replica).is_some()
 }

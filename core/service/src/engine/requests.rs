@@ -2,65 +2,14 @@
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
-use core::fmt;
 
 use raftbare::{NodeId, Term};
-use serde::{Deserialize, Serialize};
 
 use super::Options;
-use super::members::Refused;
+use super::error::{End, Error, RequestId};
 use super::retry::{FEW_BYTES, Probe, Retry, retry_at};
 use crate::ledger::{FIRST_NUMBER, SESSION_MS};
 use crate::random::Random;
-
-/// The name of a request, unique in the life of the process.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct RequestId(u64);
-
-/// Why a request has failed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Error {
-    /// The command has more bytes than this. It was not applied, and never will be.
-    TooLong(usize),
-    /// The command cannot be written as bytes.
-    Unwritable,
-    /// Too many requests are waiting. This one was not begun: try again later.
-    Busy,
-    /// No answer has come in time. A command can still be applied later, at most once.
-    TimedOut,
-    /// The members cannot change in this way.
-    Refused(Refused),
-    /// The state machine cannot read the command, so it has not entered the log.
-    Unreadable,
-    /// The session of a client elsewhere has expired, or is newer than the backup from which the cluster was restored.
-    UnknownSession,
-}
-
-impl fmt::Display for Error {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::TooLong(max) => write!(f, "the command is longer than {max} bytes"),
-            Self::Unwritable => f.write_str("the command cannot be written as bytes"),
-            Self::Busy => f.write_str("too many requests are waiting: try again later"),
-            Self::TimedOut => f.write_str(
-                "no answer in time: perhaps no majority of the nodes is up. The command can still be applied later, at \
-                 most once",
-            ),
-            Self::Refused(refused) => refused.fmt(f),
-            Self::Unreadable => f.write_str(
-                "the cluster cannot read the command: check that it runs this service in this version, and that the \
-                 command is not nested deeper than MAX_COMMAND_DEPTH",
-            ),
-            Self::UnknownSession => f.write_str("unknown session: begin a new one"),
-        }
-    }
-}
-
-impl core::error::Error for Error {}
-
-/// The end of a request.
-pub(super) type End = (RequestId, Result<Vec<u8>, Error>);
 
 /// Requests without an answer.
 #[derive(Debug)]

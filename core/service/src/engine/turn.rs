@@ -5,9 +5,10 @@ use alloc::vec::Vec;
 use raftbare::NodeId;
 use raftbare::replica::Payload;
 
+use super::error::{Error, RequestId};
 use super::frame::{Frame, Packet};
 use super::members::{About, Change, Progress, half_removed};
-use super::requests::{Ask, Error, RequestId};
+use super::requests::Ask;
 use super::retry::Probe;
 use super::{Engine, Output, Stop};
 use crate::driver::Event;
@@ -187,6 +188,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             asked.push((None, Change::Add { id, address, store }));
         }
         if leader == id
+            && self.retires_numbers
             && self.driver.is_current()
             && let Some(gone) = half_removed(roster, node.config())
         {
