@@ -34,7 +34,8 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
 
 /// Compares three nodes of the key-value server with three of etcd, and leaves a drawing.
 fn servers(arguments: &[OsString]) -> Result<()> {
-    run(cargo().args(["build", "--locked", "--release", "-p", "raftbare-kv"]))?;
+    let build = "build --locked --release -p raftbare-kv -p raftbare-server --bin raftbare-kv --example locks";
+    run(cargo().args(build.split(' ')))?;
     let server = target_dir().join("release/raftbare-kv");
     let drawing = target_dir().join("servers.svg");
     run(cargo()
@@ -44,6 +45,8 @@ fn servers(arguments: &[OsString]) -> Result<()> {
         .arg(target_dir().join("bench-servers"))
         .args(["--", "--raftbare"])
         .arg(server)
+        .arg("--locks")
+        .arg(target_dir().join("release/examples/locks"))
         .arg("--svg")
         .arg(drawing)
         .args(arguments))

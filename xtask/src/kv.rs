@@ -1,4 +1,4 @@
-//! `cargo xtask kv`: the tests of the servers, with a minute of chaos for the key-value server.
+//! `cargo xtask kv`: the tests of the servers, with a minute of chaos.
 
 use crate::workspace;
 use anyhow::Result;

@@ -15,8 +15,9 @@ use crate::greeting::check_address;
 use crate::internal::room::Room;
 use crate::internal::tls::Tls;
 use crate::network::Addresses;
-use crate::opening::{Open, STORE, open};
+use crate::opening::{Open, STORE, later, open};
 use crate::start::{Plan, start};
+use crate::watching::Watching;
 #[cfg(feature = "web")]
 use crate::web::Web;
 use crate::{Service, Stop, naming};
@@ -36,6 +37,7 @@ pub struct Builder<M> {
     timeout: Duration,
     max_command: usize,
     tls: Option<Tls>,
+    record: Option<PathBuf>,
     #[cfg(feature = "web")]
     web: Option<Web>,
     machine: PhantomData<fn() -> M>,
@@ -63,6 +65,7 @@ impl<M: StateMachine + Send> Builder<M> {
             timeout: Duration::from_secs(10),
             max_command: 1 << 20,
             tls: None,
+            record: None,
             #[cfg(feature = "web")]
             web: None,
             machine: PhantomData,
@@ -151,6 +154,15 @@ impl<M: StateMachine + Send> Builder<M> {
         self
     }
 
+    /// Records the messages, timeouts and roles of this node in a file, for the visualizer. Default: off.
+    ///
+    /// Give each node a file of its own. A recording contains no commands. It continues after a restart, and ends when the
+    /// visualizer could not open a longer one. Until then, it slows the node down.
+    pub fn record(mut self, file: impl Into<PathBuf>) -> Self {
+        self.record = Some(file.into());
+        self
+    }
+
     /// Encrypts all connections, and refuses programs without a certificate of the authority `tls.ca`. Default: off.
     ///
     /// Use it for all nodes and clients of a cluster, or for none. It needs the feature `tls`.
@@ -212,7 +224,7 @@ impl<M: StateMachine + Send> Builder<M> {
             let opened = open(id, &folder)?;
             naming::claim(&folder.join(STORE), M::SERVICE_NAME).map(|()| opened)
         };
-        start(self.plan(Box::new(open))?).await
+        start(self.plan(later(open))?).await
     }
 
     /// Checks the settings. The node gets its store from `open`.
@@ -248,6 +260,7 @@ impl<M: StateMachine + Send> Builder<M> {
             id: self.id,
             own: own.unwrap_or_default(),
             nodes,
+            routes: BTreeMap::new(),
             join: self.join,
             listen: self.listen,
             max_frame: max_frame.min(u32::MAX as usize),
@@ -260,6 +273,9 @@ impl<M: StateMachine + Send> Builder<M> {
             timeout: self.timeout,
             options,
             open,
+            dialect: None,
+            record: self.record,
+            watching: Watching::default(),
             folder: self.folder.join(STORE),
         })
     }

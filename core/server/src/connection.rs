@@ -1,13 +1,14 @@
 //! [`Connections`]: serves those who connect to this node.
 
 use std::io;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use raftbare::NodeId;
 use raftbare_service::StateMachine;
-use raftbare_service::engine::Change;
+use raftbare_service::engine::{Change, Error};
 use tokio::io::{AsyncReadExt as _, BufReader};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
@@ -48,7 +49,7 @@ pub(crate) struct Connections<M> {
     pub(crate) questions: Room,
     pub(crate) max_frame: usize,
     tls: Option<Tls>,
-    refusals: Refusals,
+    pub(crate) refusals: Refusals,
     pub(crate) clients: Clients,
 }
 
@@ -97,15 +98,25 @@ impl<M: StateMachine + Send> Connections<M> {
 
     /// Serves a connection until it ends.
     pub(crate) async fn serve(self, stream: TcpStream, greeting: Place) -> io::Result<()> {
-        stream.set_nodelay(true)?;
         let from = stream.peer_addr()?.ip();
         let greeted = self.greet(stream).await;
-        let (mut stream, (hello, details)) = greeted.inspect_err(|error| {
+        let greeted = greeted.and_then(|(stream, hello)| Ok((stream, decode(&hello)?)));
+        let (stream, hello) = greeted.inspect_err(|error| {
             if error.kind() == io::ErrorKind::InvalidData {
                 self.refusals.log(from, error);
             }
         })?;
         drop(greeting);
+        self.welcome_and_serve(stream, hello, from).await
+    }
+
+    /// Answers a greeting, and serves the connection unless it is refused.
+    pub(crate) async fn welcome_and_serve(
+        &self,
+        mut stream: BufReader<Stream>,
+        (hello, details): (Hello, Option<Details>),
+        from: IpAddr,
+    ) -> io::Result<()> {
         // Nodes need no place, so clients cannot lock them out.
         let place = match hello {
             Hello::Client => self.clients.take(),
@@ -132,17 +143,19 @@ impl<M: StateMachine + Send> Connections<M> {
         }
     }
 
-    async fn greet(
+    /// Reads the first frame.
+    pub(crate) async fn greet(
         &self,
         stream: TcpStream,
-    ) -> io::Result<(BufReader<Stream>, (Hello, Option<Details>))> {
+    ) -> io::Result<(BufReader<Stream>, Vec<u8>)> {
+        stream.set_nodelay(true)?;
         let stream = match &self.tls {
             Some(tls) => tls.accept(stream).await?,
             None => Box::new(stream),
         };
         let mut stream = buffered(stream);
         let hello = timeout(PATIENCE, read_frame(&mut stream, MAX_GREETING)).await??;
-        Ok((stream, decode(&hello)?))
+        Ok((stream, hello))
     }
 
     fn welcome(&self, hello: &Hello, details: Option<&Details>) -> Welcome {
@@ -171,7 +184,11 @@ impl<M: StateMachine + Send> Connections<M> {
     }
 
     /// Passes on the frames of another node.
-    async fn take_frames(&self, mut stream: BufReader<Stream>, card: Card) -> io::Result<()> {
+    pub(crate) async fn take_frames(
+        &self,
+        mut stream: BufReader<Stream>,
+        card: Card,
+    ) -> io::Result<()> {
         // It knows best where it is.
         self.peers.confirm(card.id, card.address.clone());
         let mut version = self.identity.version();
@@ -209,18 +226,28 @@ impl<M: StateMachine + Send> Connections<M> {
                 false => until_gone(&mut stream).await,
             }
         };
-        let end = tokio::select! {
-            end = self.call(Call::Change(change.clone()), |_| ()) => end,
-            // Its next process can have another address, against which this request must not work.
-            gone = gone => {
-                let _ = self.inbox.send(Input::Withdraw(change));
-                return gone;
-            }
+        // Its next process can have another address, against which this request must not work. And if this node has stopped,
+        // the new one can ask another.
+        let Some(end) = self.change(change, gone).await else {
+            return Ok(());
         };
-        // If this node has stopped, the new one can ask another.
-        let Some(end) = end else { return Ok(()) };
         let joined: Joined = end.map_err(|error| error.to_string());
         write_value(&mut stream, &joined, MAX_GREETING).await
+    }
+
+    /// Changes the members. `None`: this node has stopped, or `end` has come first and withdrawn the request.
+    pub(crate) async fn change(
+        &self,
+        change: Change,
+        end: impl Future,
+    ) -> Option<Result<(), Error>> {
+        tokio::select! {
+            result = self.call(Call::Change(change.clone()), |_| ()) => result,
+            _ = end => {
+                let _ = self.inbox.send(Input::Withdraw(change));
+                None
+            }
+        }
     }
 
     /// Answers the questions of a client.

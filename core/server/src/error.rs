@@ -60,6 +60,7 @@ impl From<engine::Error> for Error {
 pub struct Stop {
     code: u8,
     text: String,
+    is_unreadable: bool,
 }
 
 impl Stop {
@@ -78,7 +79,24 @@ impl Stop {
 
     fn new(code: u8, text: impl Into<String>) -> Self {
         let text = text.into();
-        Self { code, text }
+        Self {
+            code,
+            text,
+            is_unreadable: false,
+        }
+    }
+
+    /// Returns whether the node has stopped at a command or a snapshot that this program cannot read.
+    #[must_use]
+    pub fn is_unreadable_data(&self) -> bool {
+        self.is_unreadable
+    }
+
+    pub(crate) fn of_engine(stop: engine::Stop) -> Self {
+        Self {
+            is_unreadable: stop != engine::Stop::StoreFailed,
+            ..Self::failed(stop.to_string())
+        }
     }
 
     pub(crate) fn shut_down() -> Self {

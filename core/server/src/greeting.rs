@@ -23,6 +23,19 @@ pub(crate) struct Card {
     pub(crate) first_nodes: Option<BTreeMap<u64, String>>,
 }
 
+impl Card {
+    /// Stands for the card of a node whose program has none.
+    pub(crate) fn blank(id: u64) -> Self {
+        Self {
+            id,
+            address: String::new(),
+            store: 0,
+            cluster: None,
+            first_nodes: None,
+        }
+    }
+}
+
 /// The first frame of a connection. [`Welcome`] is the answer.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Hello {
@@ -88,7 +101,7 @@ impl fmt::Display for Refusal {
             Self::NumberUsed(id) => write!(
                 f,
                 "the cluster knows another node {id}. If node {id} has lost its data, it has forgotten its votes, too: \
-                 remove it, then start it with `join` and a number that was never used"
+                 remove it, then let a new node join with a number that was never used"
             ),
             Self::Removed(id) => write!(
                 f,

@@ -4,16 +4,29 @@
 //! has lost its data cannot vote a second time.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::{fmt, io};
 
+use raftbare::replica::Problem;
 use raftbare_service::engine::{Roster, Standing};
 
 use crate::greeting::{Card, Details, Hello, Refusal, Welcome, decode, encode};
 use crate::internal::links::Greeter;
 use crate::lock::lock;
+
+/// The greetings of a service whose nodes must also understand an earlier program.
+pub trait Dialect: fmt::Debug + Send + Sync {
+    /// Returns the bytes in front of the greeting for this node.
+    fn prefix(&self, to: u64) -> Vec<u8>;
+
+    /// Checks an answer that has no card.
+    fn check(&self, answer: &[u8]) -> Result<(), String>;
+
+    /// Returns the text of a problem, with the remedy that this program has.
+    fn explain(&self, problem: Problem) -> String;
+}
 
 /// This node, and what it knows of the others.
 pub(crate) struct Identity {
@@ -22,6 +35,7 @@ pub(crate) struct Identity {
     store: u64,
     service: &'static str,
     run: u64,
+    pub(crate) dialect: Option<Arc<dyn Dialect>>,
     known: Mutex<Known>,
     /// Rises when the roster changes.
     version: AtomicU64,
@@ -53,6 +67,7 @@ impl Identity {
             store,
             service,
             run: RandomState::new().hash_one(()),
+            dialect: None,
             known: Mutex::new(Known {
                 expected: None,
                 roster,
@@ -166,6 +181,21 @@ impl Identity {
         }
     }
 
+    /// Reads the answer of a node to this one's greeting.
+    pub(crate) fn read_welcome(
+        &self,
+        to: u64,
+        answer: &[u8],
+    ) -> io::Result<(Welcome, Option<Details>)> {
+        match (decode(answer), &self.dialect) {
+            (Err(error), Some(dialect)) => match dialect.check(answer) {
+                Ok(()) => Ok((Ok(Card::blank(to)), None)),
+                Err(reason) => Err(io::Error::new(error.kind(), reason)),
+            },
+            (welcome, _) => welcome,
+        }
+    }
+
     /// Checks the answer of another node, and returns its card.
     pub(crate) fn check_welcome(&self, to: u64, welcome: Welcome) -> Result<Card, Refusal> {
         let card = welcome?;
@@ -185,11 +215,18 @@ impl Identity {
 impl Greeter for Identity {
     fn hello(&self, to: u64) -> Vec<u8> {
         let card = self.card();
-        encode(&(Hello::Node { to, card }, self.details()))
+        let mut hello = self
+            .dialect
+            .as_ref()
+            .map_or_else(Vec::new, |it| it.prefix(to));
+        hello.extend(encode(&(Hello::Node { to, card }, self.details())));
+        hello
     }
 
     fn check(&self, to: u64, answer: &[u8]) -> Result<(), String> {
-        let (welcome, _) = decode::<_, ()>(answer).map_err(|error| error.to_string())?;
+        let (welcome, _) = self
+            .read_welcome(to, answer)
+            .map_err(|error| error.to_string())?;
         self.obey(&welcome);
         let card = self.check_welcome(to, welcome);
         card.map(drop).map_err(|refusal| refusal.to_string())

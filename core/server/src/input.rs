@@ -1,12 +1,14 @@
 //! [`Input`]: everything that comes to the thread of a node.
 
+use std::time::Duration;
+
 use raftbare::NodeId;
-use raftbare_service::engine::{Change, ClientWrite, Error, Replicated};
+use raftbare_service::engine::{Change, ClientWrite, Engine, Error, Replicated};
 use tokio::sync::oneshot;
 
 use crate::backup::Backup;
 use crate::greeting::Refusal;
-use crate::internal::disk::Report;
+use crate::internal::disk::{Payload, Report, StoreTimes};
 use crate::internal::room::Place;
 use crate::scout;
 
@@ -30,10 +32,25 @@ pub(crate) enum Input<M> {
     BackUp(Backup),
     /// Return metrics.
     Measure(oneshot::Sender<String>),
+    Visit(Visit<M>),
     /// Hand over, answer the calls that are waiting, and stop.
     ShutDown,
     /// Stop at once.
     End,
+}
+
+/// A function that runs on the thread of a node, between two turns.
+pub(crate) type Visit<M> = Box<dyn FnOnce(Inside<'_, M>) + Send>;
+
+/// A node, on its own thread.
+#[derive(Debug)]
+pub struct Inside<'a, M> {
+    pub engine: &'a mut Engine<M, Payload>,
+    /// The time since the start.
+    pub now_ms: u64,
+    /// The part of that time in which the thread did not wait.
+    pub busy: Duration,
+    pub store_times: &'a StoreTimes,
 }
 
 /// A call of a user.

@@ -6,12 +6,13 @@ mod connect;
 pub mod disk;
 pub mod folder;
 pub mod frames;
-pub mod gather;
+pub(crate) mod gather;
 pub mod links;
 pub mod listen;
+pub mod record;
 pub(crate) mod replace;
 mod resolve;
-pub mod room;
+pub(crate) mod room;
 pub mod store;
 pub mod stream;
 #[cfg(not(feature = "tls"))]

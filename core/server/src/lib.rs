@@ -47,6 +47,8 @@ mod backup;
 mod builder;
 mod client;
 mod connection;
+#[doc(hidden)]
+pub mod custom;
 mod directory;
 mod error;
 mod greeting;
@@ -74,6 +76,7 @@ mod start;
 mod status;
 #[cfg(test)]
 mod tests;
+mod watching;
 #[cfg(feature = "web")]
 mod web;
 

@@ -38,6 +38,8 @@ pub(crate) struct Addresses {
     pub(crate) own: String,
     /// The first nodes, this one included. Empty for a node that is alone, or joins later.
     pub(crate) nodes: BTreeMap<u64, String>,
+    /// See [`Peers::routes`].
+    pub(crate) routes: BTreeMap<u64, String>,
     /// A member that this node asks to add it, if it is new.
     pub(crate) join: Option<String>,
     pub(crate) listen: Option<String>,
@@ -70,29 +72,29 @@ impl Network {
         identity: Arc<Identity>,
         inbox: Sender<Input<M>>,
         status: watch::Receiver<Status>,
-    ) -> Result<Self, Stop> {
+    ) -> Result<(Self, Connections<M>), Stop> {
         let cannot = |error: io::Error| Stop::failed(format!("cannot start the network: {error}"));
         let runtime = Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(cannot)?;
         let (max_frame, tls) = (addresses.max_frame, addresses.tls.clone());
         let options = LinkOptions {
             max_frame,
-            no_address: "the address is not known yet",
             tls: tls.clone(),
         };
-        let links = Links::new(
-            BTreeMap::new(),
-            runtime.handle().clone(),
-            options,
-            identity.clone(),
-        );
+        let links = Links::new(runtime.handle().clone(), options, identity.clone());
         let nodes = addresses.nodes.clone().into_iter().chain(identity.listed());
-        let peers = Arc::new(Peers::new(identity, links.clone(), tls.clone()));
+        let peers = Arc::new(Peers::new(
+            identity,
+            links.clone(),
+            tls.clone(),
+            addresses.routes.clone(),
+        ));
         nodes.for_each(|(id, address)| peers.suggest(id, address));
         let (end, ended) = oneshot::channel();
         let (opened, is_open) = channel();
         let thread = thread::Builder::new().name(format!("raft-net-{}", addresses.id));
         let connections = Connections::new(peers.clone(), inbox, status, max_frame, tls);
+        let shared = connections.clone();
         let run = move || {
             run(runtime, &addresses, &connections, ended, |result| {
                 let _ = opened.send(result);
@@ -107,7 +109,7 @@ impl Network {
         };
         let result = is_open.recv();
         result.unwrap_or_else(|_| Err(Stop::failed("the network has panicked: this is a bug")))?;
-        Ok(this)
+        Ok((this, shared))
     }
 }
 
@@ -150,7 +152,7 @@ fn run<M: StateMachine + Send>(
             addresses.nodes.clone(),
         );
         tasks.spawn(scout.run(move |report| drop(inbox.send(Input::Scouted(report)))));
-        tasks.spawn(problems::log(addresses.id, status));
+        tasks.spawn(problems::log(connections.identity.clone(), status));
         opened(Ok(()));
         let _ = ended.await;
     });

@@ -16,12 +16,13 @@ use tracing::info;
 use crate::backup::Backup;
 use crate::directory::Directory;
 use crate::greeting::Card;
-use crate::input::{Call, End, Input, LastStep, Then};
+use crate::input::{Call, End, Input, Inside, LastStep, Then};
 use crate::internal::disk::{Disk, Payload};
 use crate::internal::frames::Frame;
 use crate::metrics::{Kind, Requests, metrics_of};
 use crate::network::Network;
 use crate::opening::failure;
+use crate::watching::Watching;
 use crate::{Problem, Status, Stop, problems};
 
 /// Most inputs in a round, so that a leader sends its heartbeats in time.
@@ -53,6 +54,9 @@ pub(crate) struct Node<M> {
     pub(crate) is_founder: bool,
     /// The problems that the scout has found.
     pub(crate) scouted: Vec<Problem>,
+    pub(crate) watching: Watching,
+    /// The time in which this thread did not wait.
+    pub(crate) busy: Duration,
 }
 
 impl<M> fmt::Debug for Node<M> {
@@ -78,7 +82,9 @@ impl<M: StateMachine + Send> Node<M> {
         if self.leaving.is_some() {
             wait = wait.min(LEAVING);
         }
-        if let Ok(input) = self.inbox.recv_timeout(wait) {
+        let first = self.inbox.recv_timeout(wait);
+        let begun = Instant::now();
+        if let Ok(input) = first {
             self.take(input)?;
         }
         for _ in 1..INPUTS_PER_ROUND {
@@ -95,14 +101,19 @@ impl<M: StateMachine + Send> Node<M> {
                 return Err(Stop::shut_down());
             }
         }
-        self.turn(now_ms)
+        self.turn(now_ms)?;
+        self.busy += begun.elapsed();
+        Ok(())
     }
 
     fn take(&mut self, input: Input<M>) -> Result<(), Stop> {
         let now_ms = self.now_ms();
         match input {
+            Input::Frame(..) | Input::Arriving(_) if self.watching.is_cut() => {}
             Input::Frame(from, bytes, place) => {
                 self.engine.receive(from, &bytes, now_ms);
+                let node = self.engine.replica().node();
+                self.watching.note(|it| it.note_receive(node, &bytes));
                 drop(place);
             }
             Input::Arriving(from) => self.engine.replica_mut().handle_partial_envelope(from),
@@ -135,6 +146,12 @@ impl<M: StateMachine + Send> Node<M> {
                 let metrics = metrics_of(&self.engine, &self.requests, self.disk.times(), problems);
                 let _ = sender.send(metrics);
             }
+            Input::Visit(visit) => visit(Inside {
+                engine: &mut self.engine,
+                now_ms,
+                busy: self.busy,
+                store_times: self.disk.times(),
+            }),
             Input::ShutDown => {
                 self.leaving
                     .get_or_insert_with(|| Leaving::new(now_ms, ELECTION_MS));
@@ -187,17 +204,29 @@ impl<M: StateMachine + Send> Node<M> {
     /// Lets the engine do all that is due, and starts the jobs that follow.
     fn turn(&mut self, now_ms: u64) -> Result<(), Stop> {
         let links = &self.network.links;
-        let mut answers = Vec::new();
+        let (mut answers, mut held) = (Vec::new(), Vec::new());
+        let is_timeout = self.engine.is_timer_due(now_ms);
         let outputs = self.engine.outputs(now_ms, |output| match output {
             Output::Send(to, packet) => {
                 let frame = Frame::new(|bytes| {
                     packet.encode(bytes).expect("a Vec has room");
                 });
-                links.send(to.get(), frame);
+                // In a recording, a message must leave before it arrives.
+                match self.watching.recorders.is_empty() {
+                    true => links.send(to.get(), frame),
+                    false => held.push((to, frame)),
+                }
             }
             Output::Answer(id, answer) => answers.push((id, answer)),
         });
-        outputs.map_err(|stop| Stop::failed(stop.to_string()))?;
+        outputs.map_err(Stop::of_engine)?;
+        let node = self.engine.replica().node();
+        self.watching
+            .note(|it| it.note_turn(node, is_timeout, &held));
+        if !self.watching.is_cut() {
+            held.into_iter()
+                .for_each(|(to, frame)| links.send(to.get(), frame));
+        }
         while let Some(job) = self.engine.next_job() {
             self.disk.begin(job);
         }

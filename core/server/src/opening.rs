@@ -7,12 +7,12 @@ use raftbare::replica::Stored;
 use tracing::warn;
 
 use crate::Stop;
-use crate::internal::disk::Payload;
 use crate::internal::folder;
-use crate::internal::store::{Cause, LogStore, Owner, StoreError};
+use crate::internal::store::Payload;
+use crate::internal::store::{Cause, LogStore, Owner, Store, StoreError};
 
 /// Opens the store of a node.
-pub(crate) type Open = Box<dyn FnOnce() -> Opened + Send>;
+pub(crate) type Open = Box<dyn FnOnce() -> Result<(Box<dyn Store>, Stored<Payload>), Stop> + Send>;
 pub(crate) type Opened = Result<(LogStore, Stored<Payload>), Stop>;
 
 /// The name of the folder with the store.
@@ -49,6 +49,11 @@ pub(crate) fn open(id: u64, folder: &Path) -> Opened {
         let advice = remedy(error.cause()).map_or_else(String::new, |it| format!(". {it}"));
         Stop::store(format!("the store {path} cannot be used: {error}{advice}"))
     })
+}
+
+/// Returns a function that opens a log when the node starts.
+pub(crate) fn later(open: impl FnOnce() -> Opened + Send + 'static) -> Open {
+    Box::new(|| open().map(|(store, stored)| (Box::new(store) as _, stored)))
 }
 
 pub(crate) fn owner(id: u64) -> Owner {

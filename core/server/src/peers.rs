@@ -6,9 +6,9 @@ use std::sync::{Arc, Mutex};
 
 use tokio::sync::Notify;
 
-use crate::greeting::{Greeted, Hello, greet};
+use crate::greeting::{Details, Greeted, Hello, Welcome, greet};
 use crate::identity::Identity;
-use crate::internal::links::Links;
+use crate::internal::links::{Greeter as _, Links, connect};
 use crate::internal::tls::Tls;
 use crate::lock::lock;
 
@@ -20,21 +20,32 @@ pub(crate) struct Peers {
     /// Wakes the scout.
     pub(crate) changed: Notify,
     tls: Option<Tls>,
+    /// The addresses that nothing replaces.
+    pub(crate) routes: BTreeMap<u64, String>,
     /// Whether each node has confirmed its address since this one has started.
     confirmed: Mutex<BTreeMap<u64, bool>>,
 }
 
 impl Peers {
-    pub(crate) fn new(identity: Arc<Identity>, links: Links, tls: Option<Tls>) -> Self {
+    pub(crate) fn new(
+        identity: Arc<Identity>,
+        links: Links,
+        tls: Option<Tls>,
+        routes: BTreeMap<u64, String>,
+    ) -> Self {
         let own = identity.card();
         let this = Self {
             identity,
             links,
             changed: Notify::new(),
             tls,
+            routes,
             confirmed: Mutex::default(),
         };
         this.confirm(own.id, own.address);
+        this.routes
+            .iter()
+            .for_each(|(id, at)| this.confirm(*id, at.clone()));
         this
     }
 
@@ -49,7 +60,7 @@ impl Peers {
     }
 
     fn set(&self, id: u64, address: String, is_confirmed: bool) {
-        if address.is_empty() {
+        if address.is_empty() || self.routes.get(&id).is_some_and(|it| *it != address) {
             return;
         }
         let mut confirmed = lock(&self.confirmed);
@@ -83,6 +94,16 @@ impl Peers {
     pub(crate) fn addresses(&self, ids: impl Iterator<Item = u64>) -> BTreeMap<u64, String> {
         ids.filter_map(|id| Some((id, self.links.address(id)?)))
             .collect()
+    }
+
+    /// Greets a node as a link does, and returns its answer.
+    pub(crate) async fn visit(
+        &self,
+        to: u64,
+        address: &str,
+    ) -> io::Result<(Welcome, Option<Details>)> {
+        let (_, answer) = connect(address, &self.identity.hello(to), self.tls.as_ref()).await?;
+        self.identity.read_welcome(to, &answer)
     }
 
     /// Connects to an address, and returns the answer to a greeting.

@@ -1,5 +1,6 @@
 //! The problems of a node: which it has, which keep it out of its cluster, and their lines in the log.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use raftbare::replica::{Payload, Problem, Replica};
@@ -8,6 +9,7 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 use crate::Status;
+use crate::identity::Identity;
 
 /// Returns the problems of the replica, of its membership, and those that the scout has found.
 pub(crate) fn of<P: Payload>(
@@ -44,17 +46,24 @@ pub(crate) fn exclusion(status: &Status) -> Option<Problem> {
 }
 
 /// Logs each problem that lasts, and its end.
-pub(crate) async fn log(id: u64, status: watch::Receiver<Status>) {
+pub(crate) async fn log(identity: Arc<Identity>, status: watch::Receiver<Status>) {
+    let id = identity.id();
+    let text = |it: Problem| {
+        identity
+            .dialect
+            .as_ref()
+            .map_or_else(|| it.to_string(), |dialect| dialect.explain(it))
+    };
     let (mut before, mut logged) = (Vec::new(), Vec::new());
     loop {
         sleep(Duration::from_secs(1)).await;
         let now = status.borrow().problems.clone();
         for problem in logged.extract_if(.., |it| !now.contains(it)) {
-            info!(id, %problem, "a problem is solved");
+            info!(id, problem = %text(problem), "a problem is solved");
         }
         for &problem in now.iter().filter(|it| before.contains(*it)) {
             if !logged.contains(&problem) {
-                warn!(id, "{problem}");
+                warn!(id, "{}", text(problem));
                 logged.push(problem);
             }
         }

@@ -18,6 +18,7 @@ pub(crate) enum Question {
         number: u64,
         /// The client has received the answers to all commands with lower numbers.
         open_from: u64,
+        #[serde(with = "at_once")]
         command: Vec<u8>,
     },
     /// The state, fresh, unless the client has that of this index.
@@ -29,11 +30,12 @@ pub(crate) enum Question {
 /// The answer to a question.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Reply {
-    Written(Vec<u8>),
+    Written(#[serde(with = "at_once")] Vec<u8>),
     /// The client has the state already.
     Known,
     State {
         index: u64,
+        #[serde(with = "at_once")]
         bytes: Vec<u8>,
     },
     /// Asking again is useless, for this reason.
@@ -71,4 +73,17 @@ impl From<engine::Error> for Reply {
 pub(crate) struct Members {
     pub(crate) cluster: Option<u64>,
     pub(crate) nodes: BTreeMap<u64, String>,
+}
+
+/// Copies bytes at once. The frame is the same as if serde took them one by one.
+mod at_once {
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    pub(super) fn serialize<S: Serializer>(bytes: &[u8], to: S) -> Result<S::Ok, S::Error> {
+        to.serialize_bytes(bytes)
+    }
+
+    pub(super) fn deserialize<'a, D: Deserializer<'a>>(from: D) -> Result<Vec<u8>, D::Error> {
+        <&[u8]>::deserialize(from).map(<[u8]>::to_vec)
+    }
 }

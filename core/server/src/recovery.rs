@@ -8,7 +8,7 @@ use raftbare::replica::{Replica, ReplicaOptions, Snapshot, Stored};
 use raftbare_service::engine::{Member, Standing, entry_of, roster_in_log};
 
 use crate::Stop;
-use crate::internal::disk::Payload;
+use crate::internal::store::Payload;
 use crate::internal::store::{LogStore, Store as _, StoreError};
 use crate::opening::{MAX_ROSTER, STORE, open};
 

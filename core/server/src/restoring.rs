@@ -8,8 +8,8 @@ use raftbare::{LogPosition, NodeId};
 use raftbare_service::engine::{Member, Standing};
 
 use crate::backup::read;
-use crate::internal::disk::Payload;
 use crate::internal::folder;
+use crate::internal::store::Payload;
 use crate::internal::store::{LogStore, Store as _, StoreError};
 use crate::opening::{STORE, owner};
 use crate::recovery::{lead_alone, options};

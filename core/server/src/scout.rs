@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
-use crate::greeting::{Card, Hello};
+use crate::greeting::Card;
 use crate::peers::Peers;
 use crate::{Problem, Status};
 
@@ -175,7 +175,7 @@ impl Scout {
 /// Looks for a node at its present address, and then at the others.
 async fn search(peers: &Peers, id: u64, mut hints: BTreeSet<String>) -> Result<Found, Missed> {
     let present = peers.links.address(id).unwrap_or_default();
-    hints.remove(&present);
+    hints.retain(|it| *it != present && !peers.routes.contains_key(&id));
     let missed = match visit(peers, id, &present).await {
         Ok(found) => return Ok(found),
         Err(missed) => missed,
@@ -203,9 +203,8 @@ async fn visit(peers: &Peers, to: u64, address: &str) -> Result<Found, Missed> {
             "the address is not known yet".to_owned(),
         ));
     }
-    let card = identity.card();
-    let greeted = peers.greet(address, &Hello::Node { to, card }).await;
-    let (_, welcome, details) = greeted.map_err(|error| match error.kind() {
+    let greeted = peers.visit(to, address).await;
+    let (welcome, details) = greeted.map_err(|error| match error.kind() {
         ErrorKind::InvalidData => missed(Problem::RefusedBy { node }, error.to_string()),
         _ => missed(Problem::Unreachable { node }, error.to_string()),
     })?;

@@ -17,16 +17,18 @@ use raftbare_service::engine::{About, Engine, Options, Replicated, roster_in_log
 use tokio::sync::{oneshot, watch};
 use tracing::info;
 
+use crate::connection::Connections;
 use crate::directory::Directory;
-use crate::identity::Identity;
+use crate::identity::{Dialect, Identity};
 use crate::input::Input;
 use crate::internal::disk::Disk;
-use crate::internal::store::Store as _;
+use crate::internal::record::{Did, Recorder};
 use crate::joining::{self, join};
 use crate::metrics::Requests;
 use crate::network::{Addresses, Network};
 use crate::node::Node;
 use crate::opening::{DAMAGED, MAX_ROSTER, Open, failure};
+use crate::watching::Watching;
 use crate::{Service, Status, Stop};
 
 /// Everything that a node needs to start.
@@ -37,34 +39,44 @@ pub(crate) struct Plan {
     pub(crate) open: Open,
     /// The folder of the store.
     pub(crate) folder: PathBuf,
+    /// Only a [custom](crate::custom) node has one.
+    pub(crate) dialect: Option<Arc<dyn Dialect>>,
+    /// The file for a recording.
+    pub(crate) record: Option<PathBuf>,
+    pub(crate) watching: Watching,
 }
 
 /// Starts a node on threads of its own.
-pub(crate) async fn start<M: StateMachine + Send>(plan: Plan) -> Result<Service<M>, Stop> {
+pub(crate) async fn launch<M: StateMachine + Send>(
+    plan: Plan,
+) -> Result<(Service<M>, Connections<M>), Stop> {
     let (started, service) = oneshot::channel();
-    let (member, patience) = (plan.addresses.join.clone(), plan.timeout);
-    let folder = plan.folder.clone();
     let thread = thread::Builder::new().name(format!("raft-{}", plan.addresses.id));
     let run = move || {
         let (inbox, inputs) = channel();
         let (status, status_receiver) = watch::channel(Status::new());
         let (stop, stop_receiver) = watch::channel(None);
         let timeout = plan.timeout;
-        let mut node = match begin::<M>(plan, inbox.clone(), inputs, status) {
-            Ok(node) => node,
+        let (mut node, connections) = match begin::<M>(plan, inbox.clone(), inputs, status) {
+            Ok(begun) => begun,
             Err(error) => return drop(started.send(Err(error))),
         };
         let service = Service::new(inbox, timeout, status_receiver, stop_receiver);
         node.publish(false);
         // If nobody waits for the service, this drops it, and the node ends.
-        drop(started.send(Ok((service, node.network.peers.clone()))));
+        drop(started.send(Ok((service, connections))));
         stop.send_replace(Some(run_to_its_end(node)));
     };
     thread.spawn(run).map_err(|error| cannot_start(&error))?;
     let started = service.await;
-    let started =
-        started.unwrap_or_else(|_| Err(Stop::failed("the start has panicked: this is a bug")));
-    let (service, peers) = started?;
+    started.unwrap_or_else(|_| Err(Stop::failed("the start has panicked: this is a bug")))
+}
+
+/// Starts a node, and lets it join its cluster if it must.
+pub(crate) async fn start<M: StateMachine + Send>(plan: Plan) -> Result<Service<M>, Stop> {
+    let (member, patience) = (plan.addresses.join.clone(), plan.timeout);
+    let folder = plan.folder.clone();
+    let (service, Connections { peers, .. }) = launch(plan).await?;
     // A node can have the whole log and no vote, if its last process ended while it joined.
     let Some(member) = member.filter(|_| !service.status().has_vote) else {
         return Ok(service);
@@ -86,12 +98,15 @@ fn begin<M: StateMachine + Send>(
     inbox: Sender<Input<M>>,
     inputs: Receiver<Input<M>>,
     status: watch::Sender<Status>,
-) -> Result<Node<M>, Stop> {
+) -> Result<(Node<M>, Connections<M>), Stop> {
     let Plan {
         mut addresses,
         mut options,
         open,
         folder,
+        dialect,
+        record,
+        mut watching,
         ..
     } = plan;
     let (id, nodes) = (addresses.id, addresses.nodes.clone());
@@ -113,7 +128,7 @@ fn begin<M: StateMachine + Send>(
         &snapshot.map_err(|error| Stop::store(failure(&error)))?,
     );
     let has_peers = engine.replica().node().peers().next().is_some();
-    if addresses.own.is_empty() && has_peers {
+    if addresses.own.is_empty() && has_peers && dialect.is_none() {
         addresses.own = roster
             .get(id)
             .map(|it| it.address.clone())
@@ -131,9 +146,22 @@ fn begin<M: StateMachine + Send>(
         });
     }
     let node = engine.replica().node();
+    if let Some(file) = record {
+        // A node that joins does not know yet how many recordings must fit together.
+        let count = nodes
+            .len()
+            .max(node.config().voters.len())
+            .max(addresses.join.as_ref().map_or(1, |_| 5));
+        let cannot = |error| Stop::usage(format!("cannot record to {}: {error}", file.display()));
+        watching
+            .recorders
+            .push(Recorder::open(&file, count).map_err(cannot)?);
+    }
+    watching.find_watcher()?;
+    watching.note(|it| it.note(node, Did::Start, None));
     let is_new = node.config().unique_nodes().next().is_none() && !joining::has_begun(&folder);
     let last = node.log().last_position().index.get();
-    if is_new && nodes.is_empty() && addresses.join.is_none() {
+    if is_new && nodes.is_empty() && addresses.join.is_none() && dialect.is_none() {
         engine.found(&[NodeId::new(id)]);
         info!("creates a cluster of this node alone");
     }
@@ -142,18 +170,18 @@ fn begin<M: StateMachine + Send>(
     let card = (id, addresses.own.clone(), identity);
     let refused = inbox.clone();
     let refuse = move |refusal| drop(refused.send(Input::Refused(refusal)));
-    let identity = Arc::new(Identity::new(
-        card,
-        M::SERVICE_NAME,
-        roster.clone(),
-        first_nodes,
-        refuse,
-    ));
+    let mut identity = Identity::new(card, M::SERVICE_NAME, roster.clone(), first_nodes, refuse);
+    identity.dialect = dialect;
 
-    let network = Network::start(addresses, identity, inbox.clone(), status.subscribe())?;
+    let (network, connections) = Network::start(
+        addresses,
+        Arc::new(identity),
+        inbox.clone(),
+        status.subscribe(),
+    )?;
     let report = move |done| drop(inbox.send(Input::Done(Box::new(done))));
-    let disk = Disk::start::<Replicated<M>>(id, Box::new(store), network.links.clone(), report);
-    Ok(Node {
+    let disk = Disk::start::<Replicated<M>>(id, store, network.links.clone(), report);
+    let node = Node {
         engine,
         started: Instant::now(),
         inbox: inputs,
@@ -168,7 +196,10 @@ fn begin<M: StateMachine + Send>(
         backups: Vec::new(),
         is_founder,
         scouted: Vec::new(),
-    })
+        watching,
+        busy: Duration::ZERO,
+    };
+    Ok((node, connections))
 }
 
 fn cannot_start(error: &io::Error) -> Stop {

@@ -13,6 +13,7 @@ use raftbare::replica::Stored;
 use serde::{Deserialize, Serialize};
 
 use crate::internal::store::{DiskFolder, Folder, LogStore, Sizes, StoreFile};
+use crate::opening::later;
 use crate::opening::{open, owner};
 use crate::start::start;
 use crate::{Context, Error, Service, StateMachine, Stop};
@@ -115,7 +116,7 @@ async fn end_after(error: io::ErrorKind) -> Stop {
         Ok((store, Stored::default()))
     };
     let builder = Service::<Numbers>::builder(1, PathBuf::new());
-    let plan = builder.plan(Box::new(open)).unwrap();
+    let plan = builder.plan(later(open)).unwrap();
     let service = start::<Numbers>(plan).await.unwrap();
     assert_eq!(service.write(1).await, Ok(()));
     is_broken.store(true, Ordering::SeqCst);
@@ -153,7 +154,7 @@ async fn nodes_continue_from_snapshots() {
         let folder = folder.path().join(id.to_string());
         let builder = Service::<Numbers>::builder(id, &folder).first_nodes(nodes.clone());
         let open = Box::new(move || open(id, &folder));
-        let mut plan = builder.plan(open).unwrap();
+        let mut plan = builder.plan(later(open)).unwrap();
         let replica = &mut plan.options.driver.replica;
         (replica.snapshot_after, replica.keep_bytes) = (50, 0);
         (replica.chunk_bytes, replica.max_snapshot_bytes_in_flight) = (100, 1_000);
@@ -217,7 +218,7 @@ async fn a_node_writes_and_restarts_while_a_snapshot_is_made() {
     let start_node = async || {
         let folder = folder.path().to_owned();
         let builder = Service::<Slow>::builder(1, &folder);
-        let mut plan = builder.plan(Box::new(move || open(1, &folder))).unwrap();
+        let mut plan = builder.plan(later(move || open(1, &folder))).unwrap();
         plan.options.driver.replica.snapshot_after = 50;
         start::<Slow>(plan).await.unwrap()
     };

@@ -18,24 +18,27 @@ mod sum;
 use clients::{Clients, Once};
 use nodes::End::{Killed, Stopped};
 use nodes::{Nodes, block_on};
-use programs::Program::{Released, Today, TodayWithRedb};
+use programs::Program::{Later, Released, Today, TodayInOldFormat, TodayWithRedb};
 
-/// Three released nodes are replaced by nodes of today, one by one and under load; one of them is rolled back to the
-/// released program, after its store, and upgraded again. Both programs lead while both run, and leaders are replaced, too.
+/// Three released nodes are replaced by nodes of today, one by one and under load. One of them is rolled back to each
+/// released program, and upgraded again. All programs lead, and leaders are replaced, too. With the last node, the cluster
+/// gets the new format, and the sessions of its clients go on.
 #[test]
 fn a_cluster_is_upgraded_and_rolled_back() {
     block_on(async {
-        let mut nodes = Nodes::start(&[Released, Released, Released]);
+        let mut nodes = Nodes::start(&[Released, Released, Later]);
         let once = Once::write(&nodes).await;
         let clients = Clients::start(&nodes);
         // A node to replace, and those that lead one after the other then.
         for (id, end, program, leaders) in [
-            (2, Stopped, Today, [1, 2]),
+            (2, Stopped, TodayInOldFormat, [3, 2]),
             (3, Killed, Today, [2, 1]),
             (1, Killed, Today, [1, 2]),
+            (2, Stopped, Later, [1, 2]),
             (2, Killed, TodayWithRedb, [1, 2]),
             (2, Stopped, Released, [1, 2]),
             (2, Killed, Today, [3, 2]),
+            (3, Killed, Today, [1, 3]),
         ] {
             nodes.replace(id, end, program).await;
             for leader in leaders {
@@ -44,7 +47,27 @@ fn a_cluster_is_upgraded_and_rolled_back() {
                 clients.expect_progress().await;
             }
         }
+        nodes.expect_new_format().await;
+        once.write_again(&nodes).await;
         clients.end().await;
         nodes.expect_equal_states().await;
+    });
+}
+
+#[test]
+fn a_released_server_is_added_only_while_the_cluster_has_its_format() {
+    block_on(async {
+        for (first, is_added) in [(TodayInOldFormat, true), (Today, false)] {
+            let mut nodes = Nodes::start(&[first]);
+            if !is_added {
+                nodes.expect_new_format().await;
+            }
+            let address = nodes.start_another(2, Later);
+            let added = nodes.client().add_node(2, &address).await;
+            match is_added {
+                true => added.unwrap(),
+                false => assert!(added.unwrap_err().message.ends_with("update it")),
+            }
+        }
     });
 }

@@ -5,7 +5,10 @@ use super::{
     sources::{change, read},
     versions::{RELEASES, Release},
 };
-use crate::process::{program, root, run};
+use crate::{
+    npm::copy,
+    process::{program, root, run},
+};
 use anyhow::{Context, Result};
 use std::path::{Path, PathBuf};
 
@@ -29,6 +32,11 @@ const SLOW: [&str; 2] = [
     "nodes_join_and_leave",
 ];
 
+const NO_SITE: &str = "mod site {
+    pub struct Site<F, A> { pub html: String, pub port: u16, pub token: String, pub feed: F, pub acts: A }
+    impl<F, A> Site<F, A> { pub async fn serve<L>(self, _: L) {} }
+}";
+
 /// The tests spend most of their time waiting for elections.
 const THREADS: &str = "--test-threads=4";
 
@@ -38,7 +46,7 @@ pub(super) fn test(today: &Compiler) -> Result<()> {
         program.with_context(|| format!("cargo has not built {source}"))
     };
     let released = kv(&mut with_released_core(today, KV_RELEASE)?)?;
-    let service = released_service(today)?;
+    let (service, later) = later_servers(today)?;
     let mut compiler = today.clone();
     let adapted = kv(&mut compiler)?;
     kv_tests(&compiler, &adapted)?;
@@ -47,6 +55,7 @@ pub(super) fn test(today: &Compiler) -> Result<()> {
     run(program(upgrade)
         .arg(THREADS)
         .env("RAFTBARE_KV_RELEASED", released)
+        .env("RAFTBARE_KV_LATER", later)
         .env("RAFTBARE_KV_ADAPTED", adapted)
         .env("RAFTBARE_KV_TODAY", built(&format!("{KV}/src/main.rs"))?)
         .env("RAFTBARE_SUM_RELEASED", service)
@@ -63,12 +72,36 @@ fn with_released_core(today: &Compiler, release: Release) -> Result<Compiler> {
     Ok(compiler)
 }
 
-fn released_service(today: &Compiler) -> Result<PathBuf> {
+/// Builds the service, and the key-value server of the same release.
+fn later_servers(today: &Compiler) -> Result<(PathBuf, PathBuf)> {
     let release = SERVICE_RELEASE;
     let mut compiler = with_released_core(today, release)?;
     compiler.add(release, "raftbare_service", "core/service")?;
     compiler.add(release, "raftbare_server", "core/server")?;
-    compiler.build(release, "sum", &root().join(SERVICE), Output::Program)
+    let service = compiler.build(release, "sum", &root().join(SERVICE), Output::Program)?;
+    let sources = release.folder().join("kv");
+    copy(&release.sources()?.join(KV).join("src"), &sources)?;
+    // The page of `--watch` needed a web framework, and no test opens it.
+    change(&sources.join("watch.rs"), "mod site;", NO_SITE)?;
+    change(
+        &sources.join("watch/page.rs"),
+        "env!(\"CARGO_MANIFEST_DIR\")",
+        "\"\"",
+    )?;
+    let library = compiler.build(
+        release,
+        "raftbare_kv",
+        &sources.join("lib.rs"),
+        Output::Library,
+    )?;
+    compiler.libraries.add("raftbare_kv", library);
+    let kv = compiler.build(
+        release,
+        "raftbare-kv",
+        &sources.join("main.rs"),
+        Output::Program,
+    )?;
+    Ok((service, kv))
 }
 
 /// Builds the released key-value server on the compiler's core.

@@ -10,10 +10,10 @@ use crate::client::Client;
 use crate::failure::Failure;
 use crate::folder;
 use crate::output::print_line;
+use crate::pairs::Write;
 use crate::processes::Processes;
 use crate::protocol::{Meter, Status};
 use crate::signals::StopSignals;
-use crate::state::Write;
 
 /// Measures each row of a table for this number of seconds, with stores in a new folder in `dir`, and prints it.
 pub async fn run(dir: &Path, seconds: u64) -> Result<(), Failure> {

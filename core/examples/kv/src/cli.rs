@@ -75,6 +75,9 @@ pub(crate) enum Command {
         /// The form of the store. An existing store is converted
         #[arg(long, default_value = "log")]
         store: Form,
+        /// Keep the cluster readable for versions up to 0.1.3, so that you can go back after all nodes are updated
+        #[arg(long)]
+        keep_old_format: bool,
         /// Do not fsync (benchmarks only): a power failure can lose all data
         #[arg(long)]
         no_sync: bool,
@@ -87,6 +90,15 @@ pub(crate) enum Command {
         /// Write the recording to standard output
         #[arg(long, hide = true, conflicts_with = "record")]
         show: bool,
+    },
+    /// Start your own service as a cluster on this machine, and show it in the browser
+    Watch {
+        /// The number of nodes
+        #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=9))]
+        nodes: u64,
+        /// A program on raftbare-server, and its arguments. `{id}` stands for the number of each node, from 1 on
+        #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]
+        program: Vec<String>,
     },
     /// Read a key (linearizable)
     Get {

@@ -10,9 +10,9 @@ use tokio::io::BufReader;
 use tokio::time::{sleep, timeout};
 
 use crate::failure::Failure;
-use crate::protocol::{Answer, Hello, Request, Status};
-use crate::state::{Outcome, Write};
-use crate::transport::{connect, read_value, write_value};
+use crate::pairs::{Outcome, Write};
+use crate::protocol::{About, Answer, Hello, Request, Status};
+use crate::transport::{connect, read_frame, write_value};
 
 /// Time for one answer, before another node is asked.
 const ANSWER: Duration = Duration::from_secs(2);
@@ -178,7 +178,7 @@ impl Client {
             _ => buffered(connect(address, &Hello::Client).await?),
         };
         self.sent += 1;
-        let answer = talk(&mut stream, request).await?;
+        let (answer, _) = talk(&mut stream, request).await?;
         if matches!(answer, Answer::NotLeader(_) | Answer::TryAgain(_)) {
             self.sent -= 1;
         }
@@ -197,10 +197,17 @@ impl Client {
 }
 
 /// One request on an open connection. After an error, or if it is dropped, the connection is of no use.
-async fn talk(stream: &mut BufReader<Stream>, request: &Request) -> io::Result<Answer> {
+async fn talk(
+    stream: &mut BufReader<Stream>,
+    request: &Request,
+) -> io::Result<(Answer, Option<About>)> {
     let talk = async {
         write_value(stream, request).await?;
-        read_value(stream).await
+        let frame = read_frame(stream).await?;
+        let invalid =
+            |_| io::Error::new(io::ErrorKind::InvalidData, "a frame holds something else");
+        let (answer, rest) = postcard::take_from_bytes(&frame).map_err(invalid)?;
+        Ok((answer, postcard::from_bytes(rest).ok()))
     };
     let late = |_| io::Error::new(io::ErrorKind::TimedOut, "no answer in time");
     timeout(ANSWER, talk).await.map_err(late)?
@@ -208,10 +215,15 @@ async fn talk(stream: &mut BufReader<Stream>, request: &Request) -> io::Result<A
 
 /// Returns the status of the node at this address.
 pub async fn status(address: &str) -> io::Result<Status> {
+    Ok(inspect(address).await?.0)
+}
+
+/// As [`status`], with the node's identities if its version has them.
+pub(crate) async fn inspect(address: &str) -> io::Result<(Status, Option<About>)> {
     let mut stream = buffered(connect(address, &Hello::Client).await?);
     match talk(&mut stream, &Request::Status).await? {
-        Answer::Status(status) => Ok(*status),
-        other => Err(io::Error::other(format!("unexpected: {other:?}"))),
+        (Answer::Status(status), about) => Ok((*status, about)),
+        (other, _) => Err(io::Error::other(format!("unexpected: {other:?}"))),
     }
 }
 

@@ -13,10 +13,10 @@ use crate::client::Client;
 use crate::failure::Failure;
 use crate::folder;
 use crate::output::{print, print_line};
+use crate::pairs::Write;
 use crate::processes::Processes;
 use crate::protocol::Status;
 use crate::signals::StopSignals;
-use crate::state::Write;
 use crate::watch::{self, Act, Feed, Verb};
 use crate::wires::{Wire, Wires};
 
@@ -54,7 +54,7 @@ pub async fn run(options: Options) -> Result<(), Failure> {
         "`kill -9` one of the processes: it is started again. Ctrl-C stops all. In another terminal:",
     )?;
     print_line(format_args!(
-        "  cargo run --release -p raftbare-kv -- put color red --peers {}",
+        "  cargo run -p raftbare-kv -- put color red --peers {}",
         processes.peers_argument()
     ))?;
     if let Some(page) = &page {

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use raftbare_server::Stop;
+
 /// Why, for people, and as an exit code for scripts.
 #[derive(Debug)]
 pub struct Failure {
@@ -32,6 +34,17 @@ impl Failure {
 
     pub fn usage(message: impl Into<String>) -> Self {
         Self::new(Self::USAGE, message)
+    }
+}
+
+impl From<Stop> for Failure {
+    fn from(stop: Stop) -> Self {
+        let code = if stop.is_unreadable_data() {
+            Self::STORE
+        } else {
+            stop.exit_code()
+        };
+        Self::new(code, stop.to_string())
     }
 }
 

@@ -14,8 +14,8 @@ use crate::bench::leader;
 use crate::client::Client;
 use crate::failure::Failure;
 use crate::output::print_line;
+use crate::pairs::Write;
 use crate::processes::Processes;
-use crate::state::Write;
 
 /// A client that waits longer than that for one answer has failed.
 const PATIENCE: Duration = Duration::from_secs(60);

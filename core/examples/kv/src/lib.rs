@@ -1,45 +1,45 @@
-//! A durable replicated key-value server on [`raftbare`].
+//! A durable replicated key-value server: a program on [`raftbare_server::Service`].
 //!
-//! It keeps the files and the messages of version 0.1.0, which are older than [`raftbare_server::Service`]. So it has its own
-//! sessions and its own answers to clients, around the parts of that package: the [driver](raftbare_service::driver), the
-//! thread of the disk, the store, frames and links. For a new service, implement
-//! [`StateMachine`](raftbare_server::StateMachine), and you need none of this.
+//! It keeps the command line and the client protocol of version 0.1.0, which are older than that crate. A new service needs
+//! only a file like `pairs.rs`.
 //!
 //! | File | What |
 //! |---|---|
-//! | `state.rs` | the state that is replicated: pairs, sessions, addresses; commands and what they do |
-//! | `node.rs`, `node/` | the thread of a node: inputs and outputs; requests, and the clients that wait |
-//! | `store.rs`, `store/` | the store: a log, or a redb file as in version 0.1.0 |
-//! | `transport.rs` | the limits of frames and links |
-//! | `protocol.rs` | what clients and nodes say to each other |
-//! | `server.rs`, `listen.rs`, `signals.rs` | the process: its connections, where it listens, how it is stopped |
-//! | `client.rs` | the client: finds the leader, writes exactly once |
-//! | `record.rs` | what a node does, as JSON lines for the visualizer |
+//! | `pairs.rs` | the state machine |
+//! | `server.rs`, `listen.rs`, `signals.rs` | the process of a node: it starts and stops the service |
+//! | `protocol.rs`, `transport.rs`, `client.rs` | the messages of clients, their frames, and a client |
+//! | `front.rs`, `requests.rs`, `leading.rs` | these messages, turned into calls of the service |
+//! | `founding.rs`, `members.rs` | `--create-cluster`, `add-node`, `remove-node`, `transfer` |
+//! | `v1/` | the log, the files and the nodes of versions up to 0.1.3 |
 //! | `processes.rs`, `cluster.rs` | three processes, and a table of them |
 //! | `watch.rs`, `watch/`, `wires.rs` | the same in the browser: what the nodes do, and how to kill them and cut them off |
+//! | `watched.rs` | that page for any other service |
 //! | `bench.rs`, `growth.rs` | commits per second and latency, and how they change as the data grow |
 //! | `main.rs`, `cli.rs`, `lists.rs`, `output.rs`, `failure.rs` | the command line: arguments, output, exit codes |
-//!
-//! The parts of [`raftbare_server`] are in `core/server/src/internal`.
 
 pub mod bench;
 pub mod client;
 pub mod cluster;
 pub mod failure;
+mod founding;
+mod front;
 pub mod growth;
+mod leading;
 pub mod listen;
 pub mod lists;
-pub mod node;
+mod members;
 pub mod output;
+pub mod pairs;
 pub mod processes;
 pub mod protocol;
-pub mod record;
+mod requests;
 pub mod server;
 pub mod signals;
-pub mod state;
-pub mod store;
 pub mod transport;
+pub mod v1;
 pub mod watch;
+pub mod watched;
 pub mod wires;
 
-pub use raftbare_server::internal::folder;
+pub use raftbare_server::internal::{folder, record};
+pub use v1::{state, store};

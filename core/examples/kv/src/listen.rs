@@ -13,6 +13,5 @@ const SETTINGS: Settings = Settings {
 
 /// Opens the sockets of the node that others reach at `address`, or those at `chosen`, if it is given.
 pub async fn listen(address: &str, chosen: Option<&str>) -> Result<Vec<TcpListener>, Failure> {
-    let listeners = listen::listen(address, chosen, SETTINGS).await;
-    listeners.map_err(|stop| Failure::new(stop.exit_code(), stop.to_string()))
+    Ok(listen::listen(address, chosen, SETTINGS).await?)
 }

@@ -13,8 +13,8 @@ use cli::{Cli, Command, Peers};
 use raftbare_kv::client::status;
 use raftbare_kv::failure::Failure;
 use raftbare_kv::output::print_line;
-use raftbare_kv::state::{Outcome, Write};
-use raftbare_kv::{bench, cluster, growth, lists, server};
+use raftbare_kv::pairs::{Outcome, Write};
+use raftbare_kv::{bench, cluster, growth, lists, server, watched};
 
 fn main() -> ExitCode {
     let cli = Cli::parse_from(lists::join_cut(std::env::args_os()));
@@ -78,6 +78,7 @@ async fn run(command: Command) -> Result<(), Failure> {
             listen,
             snapshot_after,
             store,
+            keep_old_format,
             no_sync,
             stop_with_stdin,
             record,
@@ -95,8 +96,9 @@ async fn run(command: Command) -> Result<(), Failure> {
                 shows: show,
                 stops_with_stdin: stop_with_stdin,
             };
-            server::serve_at(options, listen.as_deref()).await
+            server::serve_with(options, listen.as_deref(), keep_old_format).await
         }
+        Command::Watch { nodes, program } => watched::run(nodes, program).await,
         Command::Get { key, peers } => match peers.client()?.get(&key).await? {
             Some(value) => print_line(value),
             None => Err(Failure::failed(format!("there is no key {key:?}"))),

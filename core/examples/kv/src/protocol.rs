@@ -1,13 +1,13 @@
 //! The messages on a connection. `transport.rs` makes frames of them.
 //!
-//! The first frame is a [`Hello`], answered by a [`Welcome`]. On the connection of a node, every further frame is an
-//! envelope of the replica, in one direction only. On that of a client, requests and answers take turns.
+//! The first frame is a [`Hello`], answered by a [`Welcome`]. On the connection of a client, requests and answers then take
+//! turns. That of a node belongs to the [service](raftbare_server::Service).
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::state::{Outcome, Write};
+use crate::pairs::{Outcome, Write};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Hello {
@@ -18,6 +18,9 @@ pub enum Hello {
         to: u64,
     },
 }
+
+/// The longest key and value, with a few bytes for their lengths.
+pub(crate) const MAX_COMMAND: usize = 1 << 15;
 
 /// Whether the connection is taken; if not, why.
 pub type Welcome = Result<(), String>;
@@ -118,6 +121,17 @@ impl fmt::Display for Status {
     }
 }
 
+/// Follows [`Answer::Status`] in its frame. Versions up to 0.1.3 neither send nor read it.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct About {
+    /// The identities of the node's store, of its process, and of its cluster.
+    pub(crate) store: u64,
+    pub(crate) run: u64,
+    pub(crate) cluster: Option<u64>,
+    /// Whether the cluster must stay readable for versions up to 0.1.3.
+    pub(crate) keeps_old_format: bool,
+}
+
 /// How a node spends its time.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Meter {
@@ -129,4 +143,9 @@ pub struct Meter {
     pub total_ns: u64,
     /// Durable transactions.
     pub transactions: u64,
+}
+
+/// In postcard's form, which has room for all that is encoded here.
+pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
+    postcard::to_allocvec(value).expect("memory grows, and no type here refuses to be encoded")
 }

@@ -5,7 +5,6 @@
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 
-use serde::Deserialize;
 use tokio::net::TcpListener;
 use tokio::sync::mpsc::{Receiver, channel};
 
@@ -17,29 +16,9 @@ mod page;
 mod site;
 
 pub use feed::Feed;
+pub use site::{Act, Verb};
 
 use site::Site;
-
-/// The effect of a button on a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Verb {
-    /// End the process: no goodbye, no last write.
-    Kill,
-    /// Let it stop in good order.
-    Stop,
-    Start,
-    /// Lose everything that it sends to other nodes, and they to it.
-    Cut,
-    Mend,
-}
-
-/// A button that was pressed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
-pub struct Act {
-    pub act: Verb,
-    pub node: u64,
-}
 
 /// Serves the page from now on. Returns its address, and the buttons that are pressed there.
 ///

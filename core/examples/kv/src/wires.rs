@@ -37,6 +37,17 @@ impl Wires {
         Ok(())
     }
 
+    /// Passes a connection on to `target`, by the wire with these ends. A new wire is open.
+    pub fn carry(&mut self, ends: (u64, u64), near: TcpStream, target: String) {
+        let wire = self
+            .0
+            .entry(ends)
+            .or_insert_with(|| Sender::new(Wire::Open));
+        if *wire.borrow() != Wire::Cut {
+            tokio::spawn(forward(near, target, wire.subscribe()));
+        }
+    }
+
     /// Sets all wires for which this holds.
     pub fn set(&self, to: Wire, is_meant: impl Fn(u64, u64) -> bool) {
         for (&(from, end), wire) in &self.0 {
@@ -51,6 +62,8 @@ async fn forward(mut near: TcpStream, target: String, wire: Receiver<Wire>) {
     let Ok(mut far) = TcpStream::connect(target).await else {
         return;
     };
+    // The sender has decided already when its bytes leave.
+    let _ = (near.set_nodelay(true), far.set_nodelay(true));
     let (near_reader, near_writer) = near.split();
     let (far_reader, far_writer) = far.split();
     // When one direction ends, so does the other.

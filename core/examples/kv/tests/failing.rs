@@ -1,16 +1,13 @@
-//! A disk that fails: the node ends, and says why.
+//! A redb file whose disk fails: the error has the cause from which the service takes its advice.
 
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::mpsc::channel;
 
 use raftbare::NodeId;
-use raftbare::replica::ReplicaOptions;
-use raftbare_kv::failure::Failure;
-use raftbare_kv::node::Node;
+use raftbare::replica::{Replica, ReplicaOptions};
 use raftbare_kv::store::Tables;
-use raftbare_kv::transport::Links;
+use raftbare_server::internal::store::{Cause, Store as _, StoreError};
 use redb::StorageBackend;
 use redb::backends::InMemoryBackend;
 
@@ -52,8 +49,8 @@ impl StorageBackend for Disk {
     }
 }
 
-/// A node that founds its cluster alone, on a disk whose syncs fail with this error.
-fn end_of_a_node(error: io::ErrorKind) -> Failure {
+/// Stores a first batch on a disk whose syncs fail with this error.
+fn error_of_a_batch(error: io::ErrorKind) -> StoreError {
     let good_syncs = Arc::new(AtomicU64::new(u64::MAX));
     let disk = Disk {
         memory: InMemoryBackend::new(),
@@ -61,44 +58,26 @@ fn end_of_a_node(error: io::ErrorKind) -> Failure {
         error,
     };
     let id = NodeId::new(1);
-    let (tables, loaded) = Tables::open_on(disk, id).expect("the disk still works");
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .build()
-        .unwrap();
-    let links = Links::new(1, [].into(), runtime.handle().clone());
-    let node = Node::new(
-        id,
-        ReplicaOptions::default(),
-        (Box::new(tables), loaded),
-        links,
-        channel(),
-    );
-    let mut node = node.unwrap();
-    node.found(&[id]);
+    let (mut tables, _) = Tables::open_on(disk, id).expect("the disk still works");
+    let mut replica = Replica::start(id, ReplicaOptions::default());
+    replica.create_cluster(&[id]);
     good_syncs.store(0, Ordering::SeqCst);
-    node.run().expect_err("nothing could be stored")
+    tables
+        .save(&replica.next_batch().unwrap())
+        .expect_err("nothing could be stored")
 }
 
-/// After a failed sync the system may have forgotten what was not written, and still shows it.
+/// For this cause, the service says that the machine must be restarted.
 #[test]
-fn a_failed_sync_ends_the_node_and_the_machine_must_be_restarted() {
-    let failure = end_of_a_node(io::ErrorKind::Other);
-    assert_eq!(failure.code, Failure::STORE);
-    let text = failure.to_string();
-    assert!(
-        text.starts_with("the store of node 1 has failed: "),
-        "{text}"
-    );
-    assert!(text.contains("Restart the machine before"), "{text}");
-    assert!(text.contains("`remove-node`"), "{text}");
+fn a_failed_sync_is_no_damage() {
+    assert_eq!(error_of_a_batch(io::ErrorKind::Other).cause(), Cause::Other);
 }
 
 #[test]
 fn a_sync_that_finds_the_disk_full_needs_space_and_a_restart_of_the_machine() {
     for full in [io::ErrorKind::StorageFull, io::ErrorKind::QuotaExceeded] {
-        let text = end_of_a_node(full).to_string();
-        assert!(text.contains("the disk is full"), "{text}");
-        assert!(text.contains("free some space"), "{text}");
-        assert!(text.contains("Restart the machine before"), "{text}");
+        let error = error_of_a_batch(full);
+        assert!(error.to_string().ends_with("free some space"), "{error}");
+        assert_eq!(error.cause(), Cause::Other);
     }
 }

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::Semaphore;
 use tokio::time::sleep;
 use tracing::warn;
 
@@ -13,19 +13,15 @@ use super::stream::PATIENCE;
 mod greetings;
 
 use greetings::Greetings;
+pub use greetings::Place;
 
 /// Number of files that the process needs besides its clients: for the store, the other nodes, and greetings.
 const OTHER_FILES: u64 = 250;
-
-/// The place of a connection. It is free again when this is dropped.
-#[derive(Debug)]
-pub struct Place(Arc<OwnedSemaphorePermit>);
 
 /// The places for clients.
 #[derive(Debug, Clone)]
 pub struct Clients {
     free: Arc<Semaphore>,
-    places: usize,
 }
 
 impl Clients {
@@ -40,7 +36,7 @@ impl Clients {
         let places = usize::try_from(places.max(16)).unwrap_or(usize::MAX);
         let places = places.min(Semaphore::MAX_PERMITS);
         let free = Arc::new(Semaphore::new(places));
-        Self { free, places }
+        Self { free }
     }
 
     /// Returns the place for a client, if there is one.
@@ -48,12 +44,6 @@ impl Clients {
     pub fn take(&self) -> Option<Place> {
         let permit = self.free.clone().try_acquire_owned().ok()?;
         Some(Place(Arc::new(permit)))
-    }
-
-    /// Returns the number of clients.
-    #[must_use]
-    pub fn count(&self) -> usize {
-        self.places.saturating_sub(self.free.available_permits())
     }
 }
 

@@ -12,6 +12,7 @@ use tracing::info;
 
 use super::frames::Frame;
 use super::links::Links;
+pub use super::store::Payload;
 use super::store::{Store, StoreError};
 
 mod background;
@@ -19,18 +20,12 @@ mod replayer;
 mod sent;
 mod times;
 
-pub use replayer::Then;
+pub use replayer::{Report, Then};
 pub use times::StoreTimes;
 
 use background::Background;
 use replayer::{Purpose, Replayer};
 use sent::Sent;
-
-/// The form in which commands are kept in the log. The threads share them.
-pub type Payload = Arc<[u8]>;
-
-/// The end of a job, or of the store.
-pub type Report<S> = Result<Done<S, Payload>, StoreError>;
 
 /// The text in the log when a node has loaded a snapshot.
 pub const SNAPSHOT_LOADED: &str = "continues from a snapshot";

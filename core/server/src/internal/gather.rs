@@ -4,13 +4,13 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// Collects what all tasks that are ready have for another thread. To wake that thread takes longer than a request.
-pub struct Gather<T> {
+pub(crate) struct Gather<T> {
     waiting: Arc<Mutex<Vec<T>>>,
     send: Arc<dyn Fn(Vec<T>) + Send + Sync>,
 }
 
 impl<T: Send + 'static> Gather<T> {
-    pub fn new(send: impl Fn(Vec<T>) + Send + Sync + 'static) -> Self {
+    pub(crate) fn new(send: impl Fn(Vec<T>) + Send + Sync + 'static) -> Self {
         Self {
             waiting: Arc::default(),
             send: Arc::new(send),
@@ -18,7 +18,7 @@ impl<T: Send + 'static> Gather<T> {
     }
 
     /// Passes this on, after the tasks that are ready now have had their turn.
-    pub fn push(&self, one: T) {
+    pub(crate) fn push(&self, one: T) {
         // The list is whole at every moment, even if a thread has panicked.
         let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
         waiting.push(one);

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, split};
@@ -19,6 +19,7 @@ pub use super::connect::{MAX_GREETING, connect};
 use super::frames::Frame;
 use super::stream::Stream;
 use super::tls::Tls;
+use crate::lock::lock;
 
 /// Number of frames that wait for a link. Later ones are dropped.
 const QUEUE: usize = 256;
@@ -37,8 +38,6 @@ pub trait Greeter: Debug + Send + Sync {
 pub struct LinkOptions {
     /// The longest frame.
     pub max_frame: usize,
-    /// The error for a node without an address.
-    pub no_address: &'static str,
     pub tls: Option<Tls>,
 }
 
@@ -56,17 +55,12 @@ struct Inner {
 }
 
 impl Links {
-    pub fn new(
-        addresses: BTreeMap<u64, String>,
-        runtime: Handle,
-        options: LinkOptions,
-        greeter: Arc<dyn Greeter>,
-    ) -> Self {
+    pub fn new(runtime: Handle, options: LinkOptions, greeter: Arc<dyn Greeter>) -> Self {
         Self(Arc::new(Inner {
             runtime,
             options,
             greeter,
-            addresses: Mutex::new(addresses),
+            addresses: Mutex::default(),
             queues: Mutex::default(),
         }))
     }
@@ -74,11 +68,6 @@ impl Links {
     /// Returns the runtime on which the links run.
     pub fn runtime(&self) -> &Handle {
         &self.0.runtime
-    }
-
-    /// Replaces all addresses.
-    pub fn set_addresses(&self, addresses: BTreeMap<u64, String>) {
-        *lock(&self.0.addresses) = addresses;
     }
 
     /// Sets the address of a node.
@@ -139,7 +128,7 @@ impl Links {
             greeter, options, ..
         } = &*self.0;
         if address.is_empty() {
-            return Err(io::Error::other(options.no_address));
+            return Err(io::Error::other("the address is not known yet"));
         }
         let (stream, answer) = connect(address, &greeter.hello(to), options.tls.as_ref()).await?;
         greeter.check(to, &answer).map_err(io::Error::other)?;
@@ -176,9 +165,4 @@ async fn copy(
             "the other end has closed it",
         ),
     }
-}
-
-/// The values behind these locks are whole at every moment, even if a thread has panicked.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

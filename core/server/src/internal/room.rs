@@ -6,22 +6,22 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// Room for a number of things in a queue. A long one takes several places.
 #[derive(Debug, Clone)]
-pub struct Room(Arc<Semaphore>);
+pub(crate) struct Room(Arc<Semaphore>);
 
 /// The place of something in a queue. It is free again when this is dropped.
-pub type Place = OwnedSemaphorePermit;
+pub(crate) type Place = OwnedSemaphorePermit;
 
 impl Room {
-    pub const PLACES: usize = 1_024;
+    pub(crate) const PLACES: usize = 1_024;
     const BYTES_PER_PLACE: usize = 1 << 16;
 
     #[must_use]
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self(Arc::new(Semaphore::new(Self::PLACES)))
     }
 
     /// Waits for room for something of this length.
-    pub async fn take(&self, len: usize) -> Place {
+    pub(crate) async fn take(&self, len: usize) -> Place {
         let places = (len / Self::BYTES_PER_PLACE + 1).min(Self::PLACES);
         let places = u32::try_from(places).unwrap_or(u32::MAX);
         let place = self.0.clone().acquire_many_owned(places).await;

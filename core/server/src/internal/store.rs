@@ -1,11 +1,11 @@
 //! [`Store`]: where a node keeps its log and its snapshots.
 
 use std::fmt;
+use std::hash::{BuildHasher as _, RandomState};
+use std::sync::Arc;
 
 use raftbare::NodeId;
 use raftbare::replica::Batch;
-
-use super::disk::Payload;
 
 mod error;
 mod files;
@@ -18,6 +18,9 @@ pub use error::{Cause, StoreError};
 pub use files::{DiskFolder, Folder, StoreFile};
 pub use log::LogStore;
 pub use segments::Sizes;
+
+/// The form in which commands are kept in the log. The threads share them.
+pub type Payload = Arc<[u8]>;
 
 /// The owner of a store, and the format of its commands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,8 +49,17 @@ impl Owner {
     }
 }
 
+/// Draws the identity of a new store, which is never 0.
+#[must_use]
+pub fn new_identity() -> u64 {
+    RandomState::new().hash_one(()) | 1
+}
+
 /// The log and the snapshots of a node.
 pub trait Store: fmt::Debug + Send {
+    /// Returns the identity of the store: no other store has it.
+    fn identity(&self) -> u64;
+
     /// Stores a batch. When this returns `Ok`, it is on the disk.
     fn save(&mut self, batch: &Batch<Payload>) -> Result<(), StoreError>;
 

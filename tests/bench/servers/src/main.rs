@@ -1,10 +1,11 @@
-//! The key-value server next to etcd: three nodes of each on this machine, which do the same work in turns.
+//! The key-value server and the README's program next to etcd. New clusters of three nodes do the same work in turns.
 
 mod etcd;
 mod load;
+mod locks;
 mod servers;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
 use clap::Parser;
@@ -15,7 +16,7 @@ use servers::{Kind, Servers};
 #[derive(Debug, Parser)]
 #[command(
     name = "cargo xtask bench --servers --",
-    about = "Compare the key-value server with etcd"
+    about = "Compare the key-value server and the README's program with etcd"
 )]
 struct Options {
     /// How often each server does each work. The table shows medians
@@ -33,24 +34,62 @@ struct Options {
     /// A folder on the disk to measure. The stores are removed afterwards [default: the system's temporary folder]
     #[arg(long)]
     dir: Option<PathBuf>,
-    /// The program `raftbare-kv`
+    /// The program `raftbare-kv`. Repeat this to compare it with another build
     #[arg(long)]
-    raftbare: PathBuf,
+    raftbare: Vec<PathBuf>,
+    /// The program of the README, which is the example `locks`. Repeat this to compare it with another build
+    #[arg(long)]
+    locks: Vec<PathBuf>,
     /// Write a drawing to this file
     #[arg(long)]
     svg: Option<PathBuf>,
 }
 
+struct Program {
+    kind: Kind,
+    name: String,
+    file: PathBuf,
+}
+
+impl Program {
+    async fn measure(&self, work: Work, options: &Options) -> Result<Measured> {
+        let dir = options.dir.clone().unwrap_or_else(std::env::temp_dir);
+        let folder = tempfile::tempdir_in(&dir).with_context(|| dir.display().to_string())?;
+        let servers = match Servers::start(self.kind, &self.file, folder.path()).await {
+            etcd if self.kind == Kind::Etcd => {
+                etcd.context("etcd must be installed: `apt install etcd-server` on Debian")?
+            }
+            other => other?,
+        };
+        let measured = load::measure(&servers, work, options.seconds).await;
+        servers.stop().await.and(measured)
+    }
+}
+
 #[tokio::main]
 async fn main() -> Result<()> {
     let options = Options::parse();
-    let dir = options.dir.clone().unwrap_or_else(std::env::temp_dir);
-    let folder = tempfile::tempdir_in(&dir).with_context(|| dir.display().to_string())?;
-    let etcd = Servers::start(Kind::Etcd, Path::new("etcd"), folder.path()).await;
-    let all = [
-        etcd.context("etcd must be installed: `apt install etcd-server` on Debian")?,
-        Servers::start(Kind::Raftbare, &options.raftbare, folder.path()).await?,
-    ];
+    let mut all = vec![Program {
+        kind: Kind::Etcd,
+        name: "etcd".into(),
+        file: "etcd".into(),
+    }];
+    for (kind, files) in [
+        (Kind::Raftbare, &options.raftbare),
+        (Kind::Locks, &options.locks),
+    ] {
+        for (place, file) in files.iter().enumerate() {
+            let name = match place {
+                0 => kind.name().to_owned(),
+                _ => file.display().to_string(),
+            };
+            all.push(Program {
+                kind,
+                name,
+                file: std::path::absolute(file)?,
+            });
+        }
+    }
     println!("| | clients | server | per second | ratio | p50 ms | p99 ms | CPU ms each |");
     println!("|---|---:|---|---:|---:|---:|---:|---:|");
     let mut bars = Vec::new();
@@ -59,7 +98,8 @@ async fn main() -> Result<()> {
     }
     if let Some(file) = options.svg {
         let title = "Requests per second, in relation to etcd";
-        std::fs::write(&file, plot::svg(title, &["etcd", "raftbare-kv"], &bars))?;
+        let names: Vec<_> = all.iter().map(|it| &*it.name).collect();
+        std::fs::write(&file, plot::svg(title, &names, &bars))?;
         eprintln!("the drawing is {}", file.display());
     }
     Ok(())
@@ -75,27 +115,32 @@ fn works(options: &Options) -> Vec<Work> {
 }
 
 /// Measures one work on all servers, prints a row for each, and returns their speeds.
-async fn compare(all: &[Servers; 2], work: Work, options: &Options) -> Result<Bars> {
-    let mut measured = [const { Vec::new() }; 2];
+async fn compare(all: &[Program], work: Work, options: &Options) -> Result<Bars> {
+    let mut measured: Vec<_> = all.iter().map(|_| Vec::new()).collect();
     for round in 0..options.rounds {
         eprint!("\r{work}: round {} of {} ", round + 1, options.rounds);
         // The order turns from round to round.
-        for place in [round % 2, (round + 1) % 2] {
-            let one = load::measure(&all[place], work, options.seconds).await;
-            let name = all[place].kind.name();
+        for place in (0..all.len()).map(|it| (it + round) % all.len()) {
+            let one = all[place].measure(work, options).await;
+            let name = &all[place].name;
             measured[place].push(one.with_context(|| format!("{name}, {work}"))?);
         }
     }
     eprintln!();
-    let ratios = measured[1].iter().zip(&measured[0]);
-    let ratio = median(ratios.map(|(own, etcd)| own.per_second / etcd.per_second));
-    for (servers, rows, ratio) in [(&all[0], &measured[0], 1.0), (&all[1], &measured[1], ratio)] {
+    let mut speeds = Vec::new();
+    for (program, rows) in all.iter().zip(&measured) {
+        let ratio = median(
+            rows.iter()
+                .zip(&measured[0])
+                .map(|(own, etcd)| own.per_second / etcd.per_second),
+        );
+        speeds.push(ratio);
         let of = |value: fn(&Measured) -> f64| median(rows.iter().map(value));
         println!(
             "| {} | {} | {} | {:.0} | {ratio:.2} | {:.2} | {:.2} | {:.2} |",
             work.name(),
             work.clients,
-            servers.kind.name(),
+            program.name,
             of(|it| it.per_second),
             of(|it| it.p50_ms),
             of(|it| it.p99_ms),
@@ -104,7 +149,7 @@ async fn compare(all: &[Servers; 2], work: Work, options: &Options) -> Result<Ba
     }
     Ok(Bars {
         label: work.to_string(),
-        speeds: vec![1.0, ratio],
+        speeds,
     })
 }
 

@@ -7,17 +7,20 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use raftbare_kv::client::{Client, status};
+use raftbare_kv::pairs::Write;
 use raftbare_kv::processes::free_ports;
-use raftbare_kv::state::Write;
 use tokio::process::{Child, Command};
 use tokio::time::sleep;
 
 use crate::etcd;
+use crate::locks::{self, Locks};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
     Etcd,
     Raftbare,
+    /// The program of the README.
+    Locks,
 }
 
 impl Kind {
@@ -25,6 +28,7 @@ impl Kind {
         match self {
             Self::Etcd => "etcd",
             Self::Raftbare => "raftbare-kv",
+            Self::Locks => "README program",
         }
     }
 }
@@ -32,7 +36,7 @@ impl Kind {
 /// Three processes. They are killed when this is dropped.
 #[derive(Debug)]
 pub(crate) struct Servers {
-    pub(crate) kind: Kind,
+    kind: Kind,
     addresses: Vec<String>,
     children: Vec<Child>,
 }
@@ -48,22 +52,18 @@ impl Servers {
         let (addresses, for_nodes) = ports.split_at(3);
         let mut children = Vec::new();
         for node in 0..3 {
-            let folder = folder.join(format!("{}-{}", kind.name(), node + 1));
+            let folder = folder.join(format!("{}", node + 1));
             let mut command = Command::new(program);
             match kind {
                 Kind::Etcd => etcd_arguments(&mut command, node, addresses, for_nodes),
                 Kind::Raftbare => raftbare_arguments(&mut command, node, addresses),
+                Kind::Locks => _ = command.arg((node + 1).to_string()),
             }
             fs::create_dir_all(&folder)?;
             let log = fs::File::create(folder.join("log"))?;
-            let flag = if kind == Kind::Etcd {
-                "--data-dir"
-            } else {
-                "--dir"
-            };
-            command.arg(flag).arg(folder.join("data"));
             command
-                .stdin(Stdio::null())
+                .current_dir(folder)
+                .stdin(Stdio::piped())
                 .stdout(Stdio::null())
                 .stderr(log);
             let child = command.kill_on_drop(true).spawn();
@@ -71,11 +71,24 @@ impl Servers {
         }
         let servers = Self {
             kind,
-            addresses: addresses.to_vec(),
+            addresses: match kind {
+                Kind::Locks => locks::ADDRESSES.map(str::to_owned).into(),
+                _ => addresses.to_vec(),
+            },
             children,
         };
         servers.leader().await?;
+        // A new cluster first lists its members.
+        sleep(Duration::from_millis(500)).await;
         Ok(servers)
+    }
+
+    /// Kills the nodes, and waits until their ports are free.
+    pub(crate) async fn stop(mut self) -> Result<()> {
+        for child in &mut self.children {
+            child.kill().await?;
+        }
+        Ok(())
     }
 
     /// Returns the address of the leader: all clients go there.
@@ -84,6 +97,8 @@ impl Servers {
             for address in &self.addresses {
                 let leads = match self.kind {
                     Kind::Raftbare => status(address).await.is_ok_and(|it| it.role == "leader"),
+                    // The first node has created the cluster.
+                    Kind::Locks => true,
                     Kind::Etcd => leads_etcd(address).await.unwrap_or(false),
                 };
                 if leads {
@@ -103,6 +118,7 @@ impl Servers {
                 let leader = [(id, leader.to_owned())].into();
                 Connection::Raftbare(Client::new(leader, Duration::from_secs(30)))
             }
+            Kind::Locks => Connection::Locks(raftbare_server::Client::connect([leader]).await?),
             Kind::Etcd => Connection::Etcd(Box::new(etcd::Client::connect(leader).await?)),
         })
     }
@@ -165,6 +181,7 @@ fn cpu_seconds(process: u32) -> Option<f64> {
 /// The connection of a client.
 pub(crate) enum Connection {
     Raftbare(Client),
+    Locks(raftbare_server::Client<Locks>),
     Etcd(Box<etcd::Client>),
 }
 
@@ -177,6 +194,7 @@ impl Connection {
                 let written = client.write(Write::Put { key, value }).await;
                 written.map(drop).map_err(|error| anyhow!("{error}"))
             }
+            Self::Locks(client) => Ok(client.write((key, value)).await.map(drop)?),
             Self::Etcd(client) => client.put(key, value).await,
         }
     }
@@ -188,6 +206,7 @@ impl Connection {
                 let value = client.get(&key).await;
                 value.map_err(|error| anyhow!("{error}"))?.is_some()
             }
+            Self::Locks(client) => client.read(|it| it.0.contains_key(&key)).await?,
             Self::Etcd(client) => client.get(key).await?,
         };
         ensure!(is_found, "a key is missing");

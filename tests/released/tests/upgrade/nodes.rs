@@ -8,11 +8,13 @@ use std::time::{Duration, Instant};
 use raftbare::NodeId;
 use raftbare::replica::{Replica, ReplicaOptions};
 use raftbare_kv::client::{Client, status};
+use raftbare_kv::pairs::Pairs;
 use raftbare_kv::processes::free_ports;
 use raftbare_kv::protocol::Status;
-use raftbare_kv::state::State;
 use raftbare_kv::store::{self, Form};
+use raftbare_kv::v1::Machine;
 use raftbare_service::driver::ReplicatedState as _;
+use raftbare_service::engine::Replicated;
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
 use tokio::time::sleep;
@@ -70,6 +72,24 @@ impl Nodes {
         nodes
     }
 
+    /// Starts a node of which the others know nothing, and returns its address.
+    pub(crate) fn start_another(&mut self, id: u64, program: Program) -> String {
+        self.peers
+            .insert(id, format!("127.0.0.1:{}", free_ports(1).unwrap()[0]));
+        self.start_node(id, program);
+        self.peers[&id].clone()
+    }
+
+    /// Only a cluster with the new format serves the client of a service.
+    pub(crate) async fn expect_new_format(&self) {
+        let connect = async || {
+            raftbare_server::Client::<Pairs>::connect(self.peers.values())
+                .await
+                .ok()
+        };
+        eventually("the new format", connect).await;
+    }
+
     /// The value of `--peers`.
     pub(crate) fn peers_argument(&self) -> String {
         let peers = self.peers.iter().map(|(id, at)| format!("{id}={at}"));
@@ -99,6 +119,9 @@ impl Nodes {
             .kill_on_drop(true);
         if id == 1 {
             command.args(["--found", &voters.join(",")]);
+        }
+        if program == Program::TodayInOldFormat {
+            command.arg("--keep-old-format");
         }
         if program == Program::TodayWithRedb {
             command.args(["--store", "redb"]);
@@ -181,19 +204,16 @@ impl Nodes {
         }
         let states = ids.into_iter().map(|id| self.stored_state(id));
         let states: Vec<_> = states.collect();
-        assert_ne!(states[0], State::default());
-        assert!(
-            states.iter().all(|state| *state == states[0]),
-            "{states:#?}"
-        );
+        assert!(states[0].len() > 100);
+        assert!(states.iter().all(|state| *state == states[0]), "{states:?}");
     }
 
-    /// Returns the state after all that is in the store of a node.
-    fn stored_state(&self, id: u64) -> State {
+    /// Returns a snapshot of the state after all that is in the store of a node.
+    fn stored_state(&self, id: u64) -> Vec<u8> {
         let id = NodeId::new(id);
         let file = self.file(id.get(), "redb");
         let (store, loaded) = store::open(&file, id, Form::Log, true).unwrap();
-        let mut state = State::default();
+        let mut state = Replicated::<Machine>::default();
         let replica = Replica::restart(id, ReplicaOptions::default(), loaded.stored).unwrap();
         if let Some(snapshot) = replica.snapshot() {
             let len = usize::try_from(snapshot.len()).unwrap();
@@ -206,6 +226,8 @@ impl Nodes {
                 state.apply(position.index.get(), payload).unwrap();
             }
         }
-        state
+        let mut bytes = Vec::new();
+        state.save(&mut bytes).unwrap();
+        bytes
     }
 }

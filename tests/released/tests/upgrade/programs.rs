@@ -12,11 +12,15 @@ pub(crate) fn built(variable: &str) -> PathBuf {
 /// A key-value server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Program {
-    /// As it was released.
+    /// As version 0.1.0 was released.
     Released,
+    /// As version 0.1.3 was released: the last one with a runtime of its own.
+    Later,
     /// The released server on today's core.
     Adapted,
     Today,
+    /// Today's server, which keeps the way back open.
+    TodayInOldFormat,
     /// Today's server with a store in the released form: the way back.
     TodayWithRedb,
 }
@@ -25,8 +29,9 @@ impl Program {
     pub(crate) fn path(self) -> PathBuf {
         built(match self {
             Self::Released => "RAFTBARE_KV_RELEASED",
+            Self::Later => "RAFTBARE_KV_LATER",
             Self::Adapted => "RAFTBARE_KV_ADAPTED",
-            Self::Today | Self::TodayWithRedb => "RAFTBARE_KV_TODAY",
+            Self::Today | Self::TodayInOldFormat | Self::TodayWithRedb => "RAFTBARE_KV_TODAY",
         })
     }
 

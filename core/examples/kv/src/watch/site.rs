@@ -5,13 +5,35 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftbare_server::internal::accept::accept;
+use serde::Deserialize;
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc::Sender;
 use tokio::time::timeout;
 
+use super::Feed;
 use super::http::{Request, answer};
-use super::{Act, Feed};
+
+/// The effect of a button on a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Verb {
+    /// End the process: no goodbye, no last write.
+    Kill,
+    /// Let it stop in good order.
+    Stop,
+    Start,
+    /// Lose everything that it sends to other nodes, and they to it.
+    Cut,
+    Mend,
+}
+
+/// A button that was pressed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+pub struct Act {
+    pub act: Verb,
+    pub node: u64,
+}
 
 /// The page, and its access to the nodes.
 #[derive(Debug)]
@@ -98,7 +120,6 @@ mod tests {
     use tokio::io::AsyncReadExt as _;
     use tokio::sync::mpsc::channel;
 
-    use super::super::Verb;
     use super::*;
 
     /// Sends a request with these headers, and returns the first line of the answer.

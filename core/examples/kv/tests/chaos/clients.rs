@@ -7,13 +7,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use raftbare_kv::client::Client;
-use raftbare_kv::state::{Outcome, Write};
+use raftbare_kv::pairs::{Outcome, Write};
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
 use crate::checker::{Kind, Operation, Value, is_linearizable};
-use crate::random;
+use crate::client::Client;
+use crate::nodes::Addresses;
+use crate::random::Random;
 
 const SHARING: usize = 5;
 const CHAINS: usize = 3;
@@ -49,13 +50,16 @@ pub(crate) struct Clients {
     chains: Vec<JoinHandle<Chain>>,
 }
 
-pub(crate) fn start(addresses: &BTreeMap<u64, String>) -> Clients {
+pub(crate) fn start(is_kv: bool, addresses: &Addresses, random: &mut Random) -> Clients {
     let shared = Arc::new(Shared::default());
-    let sharing = (0..SHARING)
-        .map(|number| tokio::spawn(share(shared.clone(), addresses.clone(), number)))
+    let client = |number: usize| Client::new(is_kv, addresses.clone(), PATIENCE[number % 2]);
+    let mut random = || Random::new(random.below(u64::MAX));
+    let mut sharing: Vec<_> = (0..SHARING)
+        .map(|it| tokio::spawn(share(shared.clone(), client(it), random())))
         .collect();
+    sharing.extend((!is_kv).then(|| tokio::spawn(fill_the_log(shared.clone(), client(0)))));
     let chains = (0..CHAINS)
-        .map(|number| tokio::spawn(chain(shared.clone(), addresses.clone(), number)))
+        .map(|it| tokio::spawn(chain(shared.clone(), client(it), it, random())))
         .collect();
     Clients {
         shared,
@@ -106,20 +110,39 @@ async fn read(client: &mut Client, key: &str) -> Value {
     value.expect("a healed cluster answers")
 }
 
+/// A service makes a snapshot after some megabytes of commands. These leave the state small.
+async fn fill_the_log(shared: Arc<Shared>, mut client: Client) {
+    while !shared.is_over() {
+        client
+            .write(Write::Delete {
+                key: "x".repeat(400_000),
+            })
+            .await;
+        sleep(Duration::from_millis(100)).await;
+    }
+}
+
+/// Waits a moment. Now and then, another client takes the place of this one.
+async fn pause(client: &mut Client, random: &mut Random) {
+    if random.below(40) == 0 {
+        client.leave();
+    }
+    sleep(Duration::from_millis(random.below(30))).await;
+}
+
 /// Reads and writes keys that others use at the same time.
-async fn share(shared: Arc<Shared>, addresses: BTreeMap<u64, String>, number: usize) {
-    let mut client = Client::new(addresses, PATIENCE[number % 2]);
+async fn share(shared: Arc<Shared>, mut client: Client, mut random: Random) {
     let mut last = None;
     while !shared.is_over() {
         let number = shared.begun.fetch_add(1, Ordering::SeqCst);
         let key = format!("shared {}", number / PER_KEY);
         let new = number.to_string();
         let begin = shared.now();
-        let kind = match random(4) {
+        let kind = match random.below(4) {
             0 => put(&mut client, &key, new).await,
             1 => cas(&mut client, &key, last.clone(), new).await,
             // A read without an answer tells nothing.
-            _ => client.get(&key).await.map(Kind::Read).map_err(|_| None),
+            _ => client.get(&key).await.map(Kind::Read).ok_or(None),
         };
         if let Ok(Kind::Read(value)) = &kind {
             last.clone_from(value);
@@ -133,7 +156,7 @@ async fn share(shared: Arc<Shared>, addresses: BTreeMap<u64, String>, number: us
             let mut histories = shared.histories.lock().unwrap();
             histories.entry(key).or_default().push(operation);
         }
-        sleep(Duration::from_millis(random(20))).await;
+        pause(&mut client, &mut random).await;
     }
 }
 
@@ -144,9 +167,9 @@ async fn put(client: &mut Client, key: &str, value: String) -> Seen {
     let kind = Kind::Put(value.clone());
     let key = key.to_owned();
     match client.write(Write::Put { key, value }).await {
-        Ok(Outcome::Done) => Ok(kind),
-        Ok(other) => panic!("unexpected: {other:?}"),
-        Err(_) => Err(Some(kind)),
+        Some(Outcome::Done) => Ok(kind),
+        Some(other) => panic!("unexpected: {other:?}"),
+        None => Err(Some(kind)),
     }
 }
 
@@ -159,16 +182,16 @@ async fn cas(client: &mut Client, key: &str, expected: Value, value: String) -> 
         value,
     };
     match client.write(write).await {
-        Ok(Outcome::Done) => Ok(kind),
-        Ok(Outcome::NotAsExpected(value)) => {
+        Some(Outcome::Done) => Ok(kind),
+        Some(Outcome::NotAsExpected(value)) => {
             assert_ne!(
                 value, expected,
                 "a CAS is refused though all is as expected"
             );
             Ok(Kind::Read(value))
         }
-        Ok(other) => panic!("unexpected: {other:?}"),
-        Err(_) => Err(Some(kind)),
+        Some(other) => panic!("unexpected: {other:?}"),
+        None => Err(Some(kind)),
     }
 }
 
@@ -197,8 +220,12 @@ impl Chain {
     }
 }
 
-async fn chain(shared: Arc<Shared>, addresses: BTreeMap<u64, String>, number: usize) -> Chain {
-    let mut client = Client::new(addresses, PATIENCE[number % 2]);
+async fn chain(
+    shared: Arc<Shared>,
+    mut client: Client,
+    number: usize,
+    mut random: Random,
+) -> Chain {
     let mut chain = Chain {
         key: format!("chain {number}"),
         last: None,
@@ -215,20 +242,20 @@ async fn chain(shared: Arc<Shared>, addresses: BTreeMap<u64, String>, number: us
             value: link.to_string(),
         };
         match client.write(write).await {
-            Ok(Outcome::Done) => {
-                // What was in doubt before expected another value, or is overtaken in its session.
+            Some(Outcome::Done) => {
+                // What was in doubt before expected another value.
                 chain.last = next;
                 chain.in_doubt.clear();
                 shared.links.fetch_add(1, Ordering::SeqCst);
             }
-            Ok(Outcome::NotAsExpected(value)) => {
+            Some(Outcome::NotAsExpected(value)) => {
                 assert_ne!(value, chain.last, "{} had the expected value", chain.key);
                 chain.found(value);
             }
-            Ok(other) => panic!("unexpected: {other:?}"),
-            Err(_) => chain.in_doubt.push(next),
+            Some(other) => panic!("unexpected: {other:?}"),
+            None => chain.in_doubt.push(next),
         }
-        sleep(Duration::from_millis(random(10))).await;
+        pause(&mut client, &mut random).await;
     }
     chain
 }

@@ -1,321 +1,251 @@
-//! Real processes, broken on purpose: killed, stopped, cut off, all at once, while members come and go; and clients
-//! that notice everything.
+//! Real processes, broken on purpose: killed, stopped, cut off and moved, while members and clients come and go.
 //!
-//! `RAFTBARE_CHAOS_SECONDS` makes it last longer: `cargo xtask chaos --minutes N`.
+//! `cargo xtask chaos` runs longer, and with other seeds. A seed chooses the faults, but not what the processes do meanwhile.
 #![cfg(unix)]
 
 mod checker;
+mod client;
 mod clients;
+mod kv;
+mod nodes;
+mod program;
+mod random;
+mod service;
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{BuildHasher, RandomState};
-use std::path::{Path, PathBuf};
-use std::process::Stdio;
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
-use raftbare_kv::client::{Client, status};
-use raftbare_kv::processes::free_ports;
-use raftbare_kv::protocol::Status;
-use raftbare_kv::state::Write;
-use raftbare_kv::wires::{Wire, Wires};
-use raftbare_server::internal::disk::SNAPSHOT_LOADED;
-use rustix::process::{Pid, Signal, kill_process};
-use tokio::process::{Child, Command};
+use raftbare_kv::pairs::Write;
+use raftbare_kv::wires::Wire;
+use rustix::process::Signal;
 use tokio::time::sleep;
 
-const NODES: u64 = 5;
-/// Those that found the cluster; the others are added and removed.
-const FOUNDERS: &str = "1,2,3";
-const LEAST_KILLS: usize = 50;
+use client::Client;
+use nodes::Nodes;
+use program::{PATIENCE, Program};
+use random::Random;
 
-/// Number of pairs that are always there, and their bytes, so that a snapshot has many chunks.
-const BALLAST: (usize, usize) = (40, 2_000);
-/// How long a healed cluster may take. The machine may be busy.
-const PATIENCE: Duration = Duration::from_secs(120);
+/// A run goes on until each of these has happened this often.
+const LEAST: [(&str, usize); 8] = [
+    ("kills", 50),
+    ("stops", 2),
+    ("cuts in both directions", 1),
+    ("cuts in one direction", 2),
+    ("moves", 2),
+    ("additions", 2),
+    ("removals", 1),
+    ("loaded snapshots", 3),
+];
 
-#[test]
-fn nothing_acknowledged_is_lost_and_histories_are_linearizable() {
-    let seconds = std::env::var("RAFTBARE_CHAOS_SECONDS").ok();
-    let seconds = seconds.map_or(45, |it| it.parse().expect("a number of seconds"));
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .unwrap();
-    let dir = tempfile::tempdir().unwrap().keep();
-    println!("the stores and logs are in {}", dir.display());
-    runtime.block_on(chaos(&dir, Duration::from_secs(seconds)));
+/// Number of pairs that are always there, and their bytes, so that a snapshot has several chunks.
+const BALLAST: (usize, usize) = (20, 2_000);
+
+#[tokio::test]
+async fn a_service_survives() {
+    match std::env::var(service::SETTINGS) {
+        Ok(settings) => service::run_node(&settings).await,
+        Err(_) => run(service::Plain::default()).await,
+    }
+}
+
+#[tokio::test]
+async fn the_key_value_server_survives() {
+    run(kv::Kv::default()).await;
+}
+
+async fn run<P: Program>(program: P) {
+    let number =
+        |name, default| std::env::var(name).map_or(default, |it| it.parse().expect("a number"));
+    let (seed, seconds) = (
+        number("RAFTBARE_CHAOS_SEED", 1),
+        number("RAFTBARE_CHAOS_SECONDS", 45),
+    );
     // After a failure they stay, to be looked at.
+    let dir = tempfile::tempdir().unwrap().keep();
+    println!(
+        "{}: seed {seed}; the stores and logs are in {}",
+        P::NAME,
+        dir.display()
+    );
+    Chaos::new(program, &dir, seed)
+        .run(Duration::from_secs(seconds))
+        .await;
     std::fs::remove_dir_all(dir).unwrap();
 }
 
-async fn chaos(dir: &Path, length: Duration) {
-    let mut cluster = Cluster::start(dir).await;
-    let mut client = Client::new(cluster.addresses.clone(), PATIENCE);
-    for number in 0..BALLAST.0 {
-        let (key, value) = (format!("ballast {number}"), "x".repeat(BALLAST.1));
-        let written = client.write(Write::Put { key, value }).await;
-        written.expect("nothing is broken yet");
+struct Chaos<P> {
+    program: P,
+    nodes: Nodes,
+    random: Random,
+    counts: BTreeMap<&'static str, usize>,
+}
+
+impl<P: Program> Chaos<P> {
+    fn new(program: P, dir: &Path, seed: u64) -> Self {
+        let mut nodes = Nodes::new(dir);
+        (1..=P::NODES).for_each(|id| nodes.give_address(id));
+        Self {
+            program,
+            nodes,
+            random: Random::new(seed),
+            counts: BTreeMap::new(),
+        }
     }
-    let clients = clients::start(&cluster.addresses);
-    let (begun, mut minutes) = (Instant::now(), 0);
-    while begun.elapsed() < length || cluster.kills < LEAST_KILLS {
-        cluster.trouble().await;
-        cluster.expect_alive();
-        if begun.elapsed().as_secs() / 60 > minutes {
-            minutes += 1;
-            println!(
-                "{minutes} min: {} kills, {}",
-                cluster.kills,
-                clients.counts()
+
+    async fn run(mut self, length: Duration) {
+        self.start(&self.nodes.ids());
+        let mut client = Client::new(P::IS_KV, self.nodes.addresses(), PATIENCE);
+        for number in 0..BALLAST.0 {
+            let (key, value) = (format!("ballast {number}"), "x".repeat(BALLAST.1));
+            client
+                .write(Write::Put { key, value })
+                .await
+                .expect("nothing is broken yet");
+        }
+        self.program.expect_agreement(&mut self.nodes).await;
+        let clients = clients::start(P::IS_KV, &self.nodes.addresses(), &mut self.random);
+        let (begun, mut minutes) = (Instant::now(), 0);
+        while begun.elapsed() < length || !self.is_enough() {
+            assert!(
+                begun.elapsed() < length + 5 * PATIENCE,
+                "too little has succeeded: {:?}",
+                self.counts
             );
-        }
-    }
-    cluster.heal().await;
-    let seen = clients.end(&mut client).await;
-    cluster.expect_agreement().await;
-    println!(
-        "{} kills, {} stops, {} partitions, {} changes of the members, {} snapshots loaded in {:.0} s; {seen}",
-        cluster.kills,
-        cluster.stops,
-        cluster.partitions,
-        cluster.changes,
-        cluster.snapshots(),
-        begun.elapsed().as_secs_f64()
-    );
-}
-
-fn random(below: u64) -> u64 {
-    RandomState::new().hash_one(()) % below
-}
-
-/// All processes, and the wires between them.
-struct Cluster {
-    dir: PathBuf,
-    /// The addresses of the nodes for clients.
-    addresses: BTreeMap<u64, String>,
-    /// The `--peers` of each node: itself, and the near ends of its wires.
-    peers: BTreeMap<u64, String>,
-    wires: Arc<Wires>,
-    children: BTreeMap<u64, Child>,
-    changing: Option<tokio::task::JoinHandle<bool>>,
-    kills: usize,
-    stops: usize,
-    partitions: usize,
-    changes: usize,
-}
-
-impl Cluster {
-    async fn start(dir: &Path) -> Self {
-        let nodes = 1..=NODES;
-        let mut ports = free_ports(usize::try_from(NODES * NODES).unwrap())
-            .unwrap()
-            .into_iter();
-        let address = |port: u16| format!("127.0.0.1:{port}");
-        let addresses: BTreeMap<_, _> = nodes.clone().zip(ports.by_ref().map(address)).collect();
-        let mut wires = Wires::default();
-        let mut peers = BTreeMap::new();
-        for from in nodes.clone() {
-            let mut known = Vec::new();
-            for to in nodes.clone() {
-                let mut at = addresses[&to].clone();
-                if from != to {
-                    let port = ports.next().unwrap();
-                    let laid = wires.lay((from, to), port, at).await;
-                    laid.expect("the port was free");
-                    at = address(port);
-                }
-                known.push(format!("{to}={at}"));
-            }
-            peers.insert(from, known.join(","));
-        }
-        let mut cluster = Self {
-            dir: dir.to_owned(),
-            addresses,
-            peers,
-            wires: Arc::new(wires),
-            children: BTreeMap::new(),
-            changing: None,
-            kills: 0,
-            stops: 0,
-            partitions: 0,
-            changes: 0,
-        };
-        for id in nodes {
-            cluster.start_node(id);
-        }
-        cluster
-    }
-
-    fn start_node(&mut self, id: u64) {
-        let log = std::fs::File::options();
-        let log = log.clone().create(true).append(true).open(self.log(id));
-        let mut command = Command::new(env!("CARGO_BIN_EXE_raftbare-kv"));
-        command
-            .args(["serve", "--id", &id.to_string()])
-            .args(["--peers", &self.peers[&id], "--snapshot-after", "300"])
-            .arg("--dir")
-            .arg(&self.dir)
-            .arg("--stop-with-stdin")
-            .stdin(Stdio::piped())
-            .stderr(log.unwrap())
-            .kill_on_drop(true);
-        if id == 1 {
-            command.args(["--found", FOUNDERS]);
-        }
-        self.children.insert(id, command.spawn().unwrap());
-    }
-
-    fn log(&self, id: u64) -> PathBuf {
-        self.dir.join(format!("node-{id}.log"))
-    }
-
-    /// How often a node has loaded a snapshot: at its start, or because it came from the leader.
-    fn snapshots(&self) -> usize {
-        let log = |id| std::fs::read_to_string(self.log(id)).unwrap_or_default();
-        let count = |id| log(id).matches(SNAPSHOT_LOADED).count();
-        (1..=NODES).map(count).sum()
-    }
-
-    /// No node ends on its own, whatever happens.
-    fn expect_alive(&mut self) {
-        let dir = self.dir.clone();
-        for (id, child) in &mut self.children {
-            if let Some(status) = child.try_wait().unwrap() {
-                let log = std::fs::read_to_string(dir.join(format!("node-{id}.log")));
-                let log = log.unwrap_or_default();
-                let end: Vec<_> = log.lines().rev().take(10).collect();
-                panic!(
-                    "node {id} has ended on its own ({status}):\n{}",
-                    end.join("\n")
+            self.trouble().await;
+            if begun.elapsed().as_secs() / 60 > minutes {
+                minutes += 1;
+                println!(
+                    "{}, {minutes} min: {:?}; {}",
+                    P::NAME,
+                    self.counts,
+                    clients.counts()
                 );
             }
         }
+        self.heal().await;
+        client.leave();
+        let seen = clients.end(&mut client).await;
+        self.program.expect_agreement(&mut self.nodes).await;
+        println!(
+            "{}, {} s: {:?}; {seen}",
+            P::NAME,
+            begun.elapsed().as_secs(),
+            self.counts
+        );
+    }
+
+    fn is_enough(&mut self) -> bool {
+        self.counts
+            .insert("loaded snapshots", self.nodes.loaded_snapshots());
+        LEAST
+            .iter()
+            .all(|(what, least)| self.counts.get(what) >= Some(least))
+    }
+
+    fn count(&mut self, what: &'static str) {
+        *self.counts.entry(what).or_default() += 1;
     }
 
     /// Does something bad, and makes most of it good again.
     async fn trouble(&mut self) {
-        let victim = 1 + random(NODES);
-        if random(3) == 0 {
-            self.change_members().await;
+        let choice = self.random.below(1 << 20);
+        if !self.is_changing().await {
+            self.program.begin_change(&mut self.nodes, choice);
         }
-        match random(11) {
-            0..=4 => {
-                self.kill([victim]).await;
-                sleep(Duration::from_millis(random(600))).await;
-                self.start_node(victim);
+        let ids = self.nodes.ids();
+        let place = usize::try_from(self.random.below(ids.len() as u64)).unwrap();
+        let (victim, next) = (ids[place], ids[(place + 1) % ids.len()]);
+        match self.random.below(13) {
+            0..=3 => self.restart(&[victim], None).await,
+            4 | 5 => self.restart(&[victim, next], None).await,
+            6 => self.restart(&ids, None).await,
+            7 | 8 => {
+                // Then it goes on with what it believed before.
+                self.nodes.signal(victim, Signal::STOP);
+                self.pause(200, 2_000).await;
+                self.nodes.signal(victim, Signal::CONT);
+                self.count("stops");
             }
-            5 | 6 => {
-                self.kill([victim, 1 + victim % NODES]).await;
-                sleep(Duration::from_millis(random(500))).await;
-                self.start_node(victim);
-                self.start_node(1 + victim % NODES);
+            // The key-value server has all addresses on its command line.
+            9 if P::IS_KV => self.restart(&ids, Some(victim)).await,
+            // The oldest node stays, so that the others always know one address.
+            9 => {
+                self.restart(&[victim.max(ids[1])], Some(victim.max(ids[1])))
+                    .await
             }
-            7 => {
-                self.kill(1..=NODES).await;
-                (1..=NODES).for_each(|id| self.start_node(id));
-            }
-            8 => self.stop(victim).await,
-            _ => self.partition(victim).await,
+            _ => self.partition(victim, next).await,
         }
-        sleep(Duration::from_millis(200 + random(800))).await;
-        if random(2) == 0 {
-            self.wires.set(Wire::Open, |_, _| true);
+        self.pause(200, 1_000).await;
+        if self.random.below(2) == 0 {
+            self.nodes.set_wires(Wire::Open, |_, _| true);
         }
     }
 
-    /// Without a warning, and all at the same time.
-    async fn kill(&mut self, ids: impl IntoIterator<Item = u64>) {
-        let ids: BTreeSet<_> = ids.into_iter().collect();
-        for id in &ids {
-            self.children.get_mut(id).unwrap().start_kill().unwrap();
+    /// Continues the change of the members. Returns whether it is still in progress.
+    async fn is_changing(&mut self) -> bool {
+        if let Some(made) = self.program.continue_change(&mut self.nodes).await {
+            self.count(made);
         }
-        for id in &ids {
-            self.children.get_mut(id).unwrap().wait().await.unwrap();
-            self.kills += 1;
+        self.program.is_changing()
+    }
+
+    /// Kills nodes, all at the same time, and starts them again. One of them can move meanwhile.
+    async fn restart(&mut self, ids: &[u64], moved: Option<u64>) {
+        let killed = self.nodes.kill(ids).await;
+        killed.iter().for_each(|_| self.count("kills"));
+        if let Some(id) = moved {
+            self.nodes.give_address(id);
+            self.count("moves");
+        }
+        self.pause(0, 500).await;
+        self.start(&killed);
+    }
+
+    fn start(&mut self, ids: &[u64]) {
+        for &id in ids {
+            self.nodes.start(id, self.program.command(&self.nodes, id));
         }
     }
 
-    /// Stops a process for a while: then it goes on with what it believed before.
-    async fn stop(&mut self, id: u64) {
-        let pid = self.children[&id].id().expect("it runs");
-        let pid = Pid::from_raw(pid.try_into().unwrap()).unwrap();
-        kill_process(pid, Signal::STOP).unwrap();
-        sleep(Duration::from_millis(200 + random(1_800))).await;
-        kill_process(pid, Signal::CONT).unwrap();
-        self.stops += 1;
-    }
-
-    /// Cuts some wires; some later trouble ends it.
-    async fn partition(&mut self, id: u64) {
-        let how = if random(3) == 0 {
+    /// Cuts some wires. Some later trouble ends that.
+    async fn partition(&mut self, id: u64, other: u64) {
+        let how = if self.random.below(3) == 0 {
             Wire::Stalled
         } else {
             Wire::Cut
         };
-        let other = 1 + id % NODES;
-        match random(4) {
-            0 => self.wires.set(how, |from, to| from == id || to == id),
-            1 => self.wires.set(how, |from, _| from == id),
-            2 => self.wires.set(how, |_, to| to == id),
-            _ => {
-                let is_in = |node| node == id || node == other;
-                self.wires.set(how, |from, to| is_in(from) != is_in(to));
-            }
-        }
-        self.partitions += 1;
-        sleep(Duration::from_millis(500 + random(1_500))).await;
+        let (kind, is_in) = (self.random.below(4), |node| node == id || node == other);
+        self.nodes.set_wires(how, |from, to| match kind {
+            0 => from == id,
+            1 => to == id,
+            2 => from == id || to == id,
+            _ => is_in(from) != is_in(to),
+        });
+        self.count(if kind < 2 {
+            "cuts in one direction"
+        } else {
+            "cuts in both directions"
+        });
+        self.pause(500, 2_000).await;
     }
 
-    /// Begins to add or to remove a node, in the midst of what else happens; one change at a time.
-    async fn change_members(&mut self) {
-        if self.changing.as_ref().is_some_and(|it| !it.is_finished()) {
-            return;
-        }
-        self.end_change().await;
-        let id = 1 + random(NODES);
-        let (addresses, adds) = (self.addresses.clone(), random(3) > 0);
-        self.changing = Some(tokio::spawn(async move {
-            let mut client = Client::new(addresses.clone(), Duration::from_secs(10));
-            // In these troubles it may well fail.
-            match adds {
-                true => client.add_node(id, &addresses[&id]).await.is_ok(),
-                false => client.remove_node(id).await.is_ok(),
-            }
-        }));
-    }
-
-    async fn end_change(&mut self) {
-        if let Some(changing) = self.changing.take() {
-            self.changes += usize::from(changing.await.unwrap());
-        }
+    async fn pause(&mut self, from_ms: u64, to_ms: u64) {
+        sleep(Duration::from_millis(
+            from_ms + self.random.below(to_ms - from_ms),
+        ))
+        .await;
     }
 
     async fn heal(&mut self) {
-        self.wires.set(Wire::Open, |_, _| true);
-        self.end_change().await;
-        self.expect_alive();
-    }
-
-    /// Every voter gets all that the leader has committed.
-    async fn expect_agreement(&self) {
+        self.nodes.set_wires(Wire::Open, |_, _| true);
         let begun = Instant::now();
-        let mut statuses = Vec::new();
-        while begun.elapsed() < PATIENCE {
-            statuses.clear();
-            for address in self.addresses.values() {
-                statuses.extend(status(address).await);
-            }
-            let leader = statuses.iter().find(|it| it.role == "leader");
-            let has_all = |leader: &Status, id| {
-                let of = |it: &&Status| it.id == id && it.applied == leader.last;
-                statuses.iter().any(|it| of(&it))
-            };
-            if leader.is_some_and(|leader| leader.voters.iter().all(|&id| has_all(leader, id))) {
-                return;
-            }
-            sleep(Duration::from_millis(100)).await;
+        while self.is_changing().await {
+            assert!(
+                begun.elapsed() < PATIENCE,
+                "a healed cluster must finish its change of the members"
+            );
+            sleep(Duration::from_millis(300)).await;
         }
-        panic!("the voters do not agree: {statuses:#?}");
     }
 }

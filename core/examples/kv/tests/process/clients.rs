@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use raftbare_kv::client::Client;
+use raftbare_kv::pairs::{Outcome, Pairs, Write};
 use raftbare_kv::protocol::{Answer, Hello, Request};
-use raftbare_kv::state::{Outcome, Write};
 use raftbare_kv::transport::{connect, read_value, write_value};
-use raftbare_server::internal::accept::raise_file_limit;
 
 use crate::nodes::Nodes;
+use crate::strangers::LISTED;
 use crate::{free_address, kv};
 
 fn put(key: usize) -> Write {
@@ -27,10 +27,10 @@ async fn ask(address: &str, request: &Request) -> Answer {
 /// Version 0.1.0 remembered 1,000 clients, and could not say whether the writes of others had been done.
 #[tokio::test]
 async fn more_than_a_thousand_clients_are_remembered() {
-    raise_file_limit();
     let (first, second) = (free_address(), free_address());
     let mut nodes = Nodes::new(&[(1, &first), (2, &second)]);
     nodes.start(2, &[]);
+    nodes.wait_for(1, LISTED);
     let added = nodes.client(&["add-node", &format!("2={second}")]);
     assert_eq!(added.0, Some(0), "{}", added.2);
 
@@ -38,18 +38,31 @@ async fn more_than_a_thousand_clients_are_remembered() {
         panic!("no session is opened");
     };
     let peers = [(1, first.clone())];
-    let mut clients = Vec::new();
     for key in 0..1_100 {
         let mut client = Client::new(peers.clone().into(), Duration::from_secs(30));
         client.write(put(key)).await.unwrap();
-        clients.push(client);
     }
-    let write = Request::Write {
-        session,
-        number: 1,
-        write: put(0),
+    let write = async |session, number| {
+        ask(
+            &first,
+            &Request::Write {
+                session,
+                number,
+                write: put(0),
+            },
+        )
+        .await
     };
-    assert_eq!(ask(&first, &write).await, Answer::Written(Outcome::Done));
+    assert_eq!(write(session, 2).await, Answer::Written(Outcome::Done));
+    assert_eq!(write(session, 1).await, Answer::Written(Outcome::Overtaken));
+    assert_eq!(
+        write(!session, 1).await,
+        Answer::Written(Outcome::NoSession)
+    );
+    let client = raftbare_server::Client::<Pairs>::connect([second])
+        .await
+        .unwrap();
+    assert_eq!(client.read(|it| it.0.len()).await, Ok(1_100));
 }
 
 #[test]

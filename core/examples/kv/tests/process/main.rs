@@ -3,6 +3,8 @@
 #[cfg(unix)]
 mod clients;
 mod nodes;
+#[cfg(unix)]
+mod strangers;
 
 use std::path::Path;
 use std::process::{Command, Output, Stdio};

@@ -8,9 +8,9 @@ use crate::{KV, free_address, kv, said};
 /// Nodes of one cluster, each a process. They are killed when the test ends.
 #[cfg(unix)]
 pub(crate) struct Nodes {
-    dir: tempfile::TempDir,
-    peers: String,
-    children: std::collections::BTreeMap<u64, std::process::Child>,
+    pub(crate) dir: tempfile::TempDir,
+    pub(crate) peers: String,
+    pub(crate) children: std::collections::BTreeMap<u64, std::process::Child>,
 }
 
 #[cfg(unix)]
@@ -36,7 +36,7 @@ impl Nodes {
     }
 
     /// Stops a node, and returns its log.
-    fn stop(&mut self, id: u64) -> String {
+    pub(crate) fn stop(&mut self, id: u64) -> String {
         use rustix::process::{Pid, Signal, kill_process};
         let child = self.children.remove(&id).unwrap();
         let pid = Pid::from_raw(child.id().try_into().unwrap()).unwrap();

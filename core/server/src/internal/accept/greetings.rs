@@ -14,10 +14,13 @@ use tokio::task::{JoinHandle, yield_now};
 use tokio::time::{Instant, timeout};
 use tracing::{debug, warn};
 
-use super::Place;
 use crate::internal::stream::PATIENCE;
 
 const PLACES: usize = 64;
+/// The place of a connection. It is free again when this is dropped.
+#[derive(Debug)]
+pub struct Place(pub(super) Arc<OwnedSemaphorePermit>);
+
 /// Time after which a greeting counts as stalled.
 const STALLED: Duration = Duration::from_millis(500);
 /// Duration of the hurry after a stalled greeting. The hurry does not renew itself, so distant clients get their turn.

@@ -12,9 +12,11 @@ use raftbare::replica::{NewSnapshot, Snapshot};
 use raftbare_service::FormatError;
 use raftbare_service::driver::{Done, Replay, ReplicatedState};
 
-use super::{Payload, Report};
 use crate::internal::checksum::checksum;
-use crate::internal::store::StoreError;
+use crate::internal::store::{Payload, StoreError};
+
+/// The end of a job, or of the store.
+pub type Report<S> = Result<Done<S, Payload>, StoreError>;
 
 /// Takes the position of the last entry in a state, and the state.
 pub type Then = Box<dyn FnOnce(LogPosition, Result<Vec<u8>, FormatError>) + Send>;

@@ -10,7 +10,6 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::hash::{BuildHasher, RandomState};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
@@ -21,8 +20,7 @@ use super::files::{DiskFolder, Folder, StoreFile};
 use super::record::{self, HEADER};
 use super::rows::{self, Table};
 use super::segments::{Keys, Segments, Sizes};
-use super::{Owner, ReadSnapshot, Store, StoreError};
-use crate::internal::disk::Payload;
+use super::{Owner, Payload, ReadSnapshot, Store, StoreError, new_identity};
 use crate::internal::folder;
 
 const OWN: &str = "own.new";
@@ -90,6 +88,16 @@ impl LogStore {
         owner: Owner,
         fill: impl FnOnce(&mut Self) -> Result<(), StoreError>,
     ) -> Result<(), StoreError> {
+        Self::make_with(path, owner, new_identity(), fill)
+    }
+
+    /// As [`make`](Self::make), for a store that takes the place of the one with this identity.
+    pub fn make_with(
+        path: &Path,
+        owner: Owner,
+        identity: u64,
+        fill: impl FnOnce(&mut Self) -> Result<(), StoreError>,
+    ) -> Result<(), StoreError> {
         info!(path = %path.display(), "makes a store");
         let new = &Self::unfinished(path);
         folder::make_private(new)?;
@@ -98,7 +106,13 @@ impl LogStore {
         for left_over in files.names()? {
             files.remove(&left_over)?;
         }
-        let mut store = Self::make_in(Box::new(files), owner, Sizes::default())?;
+        let mut store = Self::new(
+            Box::new(files),
+            Segments::new(Sizes::default()),
+            owner,
+            identity,
+        );
+        store.append(0)?;
         fill(&mut store)?;
         // Windows renames no folder with open files. Elsewhere, the lock is held until the store has its name.
         #[cfg(windows)]
@@ -120,9 +134,7 @@ impl LogStore {
         owner: Owner,
         sizes: Sizes,
     ) -> Result<Self, StoreError> {
-        // Drawn by chance, and not 0.
-        let identity = RandomState::new().hash_one(owner.id) | 1;
-        let mut store = Self::new(folder, Segments::new(sizes), owner, identity);
+        let mut store = Self::new(folder, Segments::new(sizes), owner, new_identity());
         store.append(0)?;
         Ok(store)
     }
@@ -173,11 +185,6 @@ impl LogStore {
             record: vec![0; HEADER],
             old: Vec::new(),
         }
-    }
-
-    /// Returns the identity of the store: no other store has it.
-    pub fn identity(&self) -> u64 {
-        self.identity
     }
 
     /// Reads all rows, to copy them into another store.
@@ -257,6 +264,10 @@ impl LogStore {
 }
 
 impl Store for LogStore {
+    fn identity(&self) -> u64 {
+        self.identity
+    }
+
     fn save(&mut self, batch: &Batch<Payload>) -> Result<(), StoreError> {
         if let Some(chunk) = batch.chunk() {
             let mut file = match chunk.offset() {

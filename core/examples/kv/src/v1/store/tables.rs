@@ -1,13 +1,4 @@
 //! [`Tables`]: a store in the form of version 0.1.0, one redb file with a durable transaction per batch.
-//!
-//! | Table | Key | Content |
-//! |---|---|---|
-//! | `log` | 0, or an index | term, vote and snapshot; a log record: the rows of `Batch::changes` |
-//! | `snapshots` | area, offset | a part of a snapshot. One of two areas has the current snapshot, the other one the next |
-//! | `state` | the key of a row | a part of the state |
-//! | `about` | a name | `id`: the node that owns the store; `area`: of the current snapshot; `applied`: the index of the state |
-//!
-//! Only version 0.1.0 wrote the state itself. Its rows stay as they are, so that version can open the store again.
 
 use std::fs::File;
 use std::path::Path;
@@ -19,30 +10,38 @@ use raftbare_server::internal::store::{self, Owner, ReadSnapshot, Store};
 use redb::backends::FileBackend;
 use redb::{
     Database, ReadTransaction, ReadableDatabase, ReadableTable, StorageBackend, Table,
-    TableDefinition, WriteTransaction,
+    WriteTransaction,
 };
 use tracing::info;
 
+use super::StoreError;
 use super::file::{self, Unsynced};
 use super::replaced::Replaced;
-use super::{Loaded, StoreError, owner};
-use crate::state::State;
-
-pub(super) const LOG: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("log");
-pub(super) const SNAPSHOTS: TableDefinition<'_, (u8, u64), &[u8]> =
-    TableDefinition::new("snapshots");
-pub(super) const ABOUT: TableDefinition<'_, &str, u64> = TableDefinition::new("about");
-const STATE: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("state");
+use super::schema::{ABOUT, LOG, SNAPSHOTS, STATE, area};
+use crate::v1::state::State;
 
 /// Number of bytes in a row of an own snapshot.
 const PART: usize = 1 << 14;
 /// Number of bytes that are removed in one step.
 const STEP: usize = 1 << 18;
 
+/// The content of a store.
+#[derive(Debug)]
+pub struct Loaded {
+    pub stored: Stored<Payload>,
+    /// The state at [`Stored::applied`].
+    pub state: State,
+}
+
+pub(super) fn owner(id: NodeId) -> Owner {
+    Owner { id, format: 0 }
+}
+
 /// A store in a redb file.
 #[derive(Debug)]
 pub struct Tables {
     pub(super) database: Database,
+    identity: u64,
     /// Rows to remove.
     replaced: Option<Replaced>,
 }
@@ -66,7 +65,7 @@ impl Tables {
     /// Puts a store in place, with these rows and this snapshot.
     pub(super) fn make(
         path: &Path,
-        id: NodeId,
+        (id, identity): (NodeId, u64),
         rows: impl IntoIterator<Item = (u64, Vec<u8>)>,
         snapshot: (&mut dyn ReadSnapshot, u64),
     ) -> Result<(), StoreError> {
@@ -74,6 +73,9 @@ impl Tables {
         file::make(path, |file| {
             let (tables, _) = Self::open(file, id, true)?;
             tables.write(|transaction| {
+                transaction
+                    .open_table(ABOUT)?
+                    .insert("identity", identity)?;
                 let mut log = transaction.open_table(LOG)?;
                 for (key, value) in rows {
                     log.insert(key, &value[..])?;
@@ -97,7 +99,8 @@ impl Tables {
         builder.set_check_integrity_on_open(true);
         let database = builder.create_with_backend(backend)?;
         let transaction = database.begin_write()?;
-        let is_new = take_possession(&transaction, owner(id))?;
+        take_possession(&transaction, owner(id))?;
+        let (identity, is_new) = identity(&transaction)?;
         let mut stored = load_log(&transaction)?;
         transaction.open_table(SNAPSHOTS)?;
         let state = load_state(&transaction, &mut stored)?;
@@ -106,7 +109,14 @@ impl Tables {
             false => transaction.abort()?,
         }
         let replaced = Some(Replaced::find(&database)?);
-        Ok((Self { database, replaced }, Loaded { stored, state }))
+        Ok((
+            Self {
+                database,
+                identity,
+                replaced,
+            },
+            Loaded { stored, state },
+        ))
     }
 
     /// Makes all of these changes, or none. When this returns `Ok`, they are on the disk.
@@ -191,6 +201,10 @@ impl Tables {
 }
 
 impl Store for Tables {
+    fn identity(&self) -> u64 {
+        self.identity
+    }
+
     fn save(&mut self, batch: &Batch<Payload>) -> Result<(), store::StoreError> {
         Ok(self.save(batch)?)
     }
@@ -254,17 +268,27 @@ fn read_snapshot(
     }
 }
 
-/// Checks the owner of a store. Returns whether the store is new, and belongs to this owner now.
-fn take_possession(transaction: &WriteTransaction, owner: Owner) -> Result<bool, StoreError> {
+/// Checks the owner of a store. A new store gets this one.
+fn take_possession(transaction: &WriteTransaction, owner: Owner) -> Result<(), StoreError> {
     let mut about = transaction.open_table(ABOUT)?;
     let Some(id) = about.get("id")?.map(|it| it.value()) else {
         about.insert("id", owner.id.get())?;
-        return Ok(true);
+        return Ok(());
     };
     let id = NodeId::new(id);
     let format = about.get("format")?.map_or(0, |it| it.value());
-    owner.check(Owner { id, format })?;
-    Ok(false)
+    Ok(owner.check(Owner { id, format })?)
+}
+
+/// Returns the identity of a store, and whether it is new. Versions up to 0.1.3 stored none.
+fn identity(transaction: &WriteTransaction) -> Result<(u64, bool), StoreError> {
+    let mut about = transaction.open_table(ABOUT)?;
+    if let Some(identity) = about.get("identity")? {
+        return Ok((identity.value(), false));
+    }
+    let identity = store::new_identity();
+    about.insert("identity", identity)?;
+    Ok((identity, true))
 }
 
 fn load_log(transaction: &WriteTransaction) -> Result<Stored<Payload>, StoreError> {
@@ -339,13 +363,4 @@ fn save_chunk(
 
 fn clear(snapshots: &mut Snapshots<'_>, area: u8) -> Result<(), StoreError> {
     Ok(snapshots.retain_in((area, 0)..=(area, u64::MAX), |_, _| false)?)
-}
-
-/// Returns the area of the current snapshot.
-pub(super) fn area(about: &impl ReadableTable<&'static str, u64>) -> Result<u8, StoreError> {
-    match about.get("area")?.map_or(0, |it| it.value()) {
-        0 => Ok(0),
-        1 => Ok(1),
-        other => Err(StoreError::damaged(format!("there is no area {other}"))),
-    }
 }

@@ -7,9 +7,11 @@ use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use raftbare::codec::{Limits, decode_envelope};
-use raftbare::{Message, Node, NodeId};
+use raftbare::{LogPosition, Message, Node, NodeId};
 use serde::Serialize;
 use tracing::warn;
+
+use super::frames::Frame;
 
 /// The visualizer opens recordings up to this length, and with this number of events, of all nodes together.
 const MOST_BYTES: usize = 64_000_000;
@@ -55,6 +57,8 @@ pub struct Recorder {
     left: (usize, usize),
     /// The node as it was last written.
     shown: String,
+    /// The end of its log at that time.
+    last: LogPosition,
     /// The last entry on its disk, as it was last written.
     durable: Option<u64>,
 }
@@ -77,19 +81,23 @@ impl Recorder {
         let left = |most: usize, used: usize| (most / nodes.max(1)).saturating_sub(used);
         Ok(Self {
             left: (left(MOST_BYTES, bytes), left(MOST_EVENTS, events)),
-            file: Some(BufWriter::new(Box::new(file))),
-            shown: String::new(),
-            durable: None,
+            ..Self::to(file)
         })
     }
 
     /// Begins a recording on standard output, for a program that reads it as long as the node runs.
     #[must_use]
     pub fn to_stdout() -> Self {
+        Self::to(std::io::stdout())
+    }
+
+    /// Begins a recording without a limit.
+    pub(crate) fn to(output: impl Write + Send + 'static) -> Self {
         Self {
             left: (usize::MAX, usize::MAX),
-            file: Some(BufWriter::new(Box::new(std::io::stdout()))),
+            file: Some(BufWriter::new(Box::new(output))),
             shown: String::new(),
+            last: LogPosition::ZERO,
             durable: None,
         }
     }
@@ -103,7 +111,27 @@ impl Recorder {
             now: is_new.then_some(&now),
             ..event(node.id(), did)
         });
-        self.shown = now;
+        (self.shown, self.last) = (now, node.log().last_position());
+    }
+
+    /// Writes the change of the node in a turn, if there is one, then the envelopes that leave, and the disk.
+    pub(crate) fn note_turn(&mut self, node: &Node, is_timeout: bool, sent: &[(NodeId, Frame)]) {
+        if is_timeout {
+            self.note(node, Did::Timeout, None);
+        } else if node.log().last_position() != self.last {
+            self.note(node, Did::Propose, Some("a request"));
+        } else if node.to_string() != self.shown {
+            self.note(node, Did::Note, None);
+        }
+        for (to, envelope) in sent {
+            self.note_send(*to, envelope.content());
+        }
+        self.note_disk(node);
+        self.flush();
+    }
+
+    pub(crate) fn has_ended(&self) -> bool {
+        self.file.is_none()
     }
 
     /// Writes that an envelope has come in, with the node after it. Parts of snapshots are left out.
@@ -118,7 +146,7 @@ impl Recorder {
             now: is_new.then_some(&now),
             ..event(node.id(), Did::Receive)
         });
-        self.shown = now;
+        (self.shown, self.last) = (now, node.log().last_position());
     }
 
     /// An envelope leaves.
@@ -210,7 +238,9 @@ fn event(node: NodeId, did: Did) -> Event<'static> {
 }
 
 fn message_of(envelope: &[u8]) -> Option<Message> {
-    decode_envelope(envelope, &Limits::default())
+    let mut limits = Limits::default();
+    limits.bytes = usize::MAX;
+    decode_envelope(envelope, &limits)
         .ok()
         .map(|(message, _)| message)
 }

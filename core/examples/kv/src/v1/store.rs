@@ -6,6 +6,7 @@
 mod error;
 mod file;
 mod replaced;
+mod schema;
 mod tables;
 
 use std::fs::{self, File};
@@ -14,15 +15,15 @@ use std::path::Path;
 
 use clap::ValueEnum;
 use raftbare::NodeId;
-use raftbare::replica::{Snapshot, Stored};
-use raftbare_server::internal::disk::Payload;
-use raftbare_server::internal::store::{LogStore, Owner, Store};
+use raftbare::replica::Snapshot;
+use raftbare_server::internal::store::{LogStore, Store};
 use tracing::info;
 
 use crate::folder;
-use crate::state::State;
+use crate::v1::state::State;
 pub use error::StoreError;
-pub use tables::Tables;
+use tables::owner;
+pub use tables::{Loaded, Tables};
 
 /// The content of `node-ID.redb` beside a log.
 const MARKER: &str = "The data of this node are in the folder beside this file that ends with .store. Keep this file.\n\
@@ -36,18 +37,6 @@ pub enum Form {
     Log,
     /// The form of version 0.1.0
     Redb,
-}
-
-/// The content of a store.
-#[derive(Debug)]
-pub struct Loaded {
-    pub stored: Stored<Payload>,
-    /// The state at [`Stored::applied`].
-    pub state: State,
-}
-
-fn owner(id: NodeId) -> Owner {
-    Owner { id, format: 0 }
 }
 
 /// Opens the store in this file, or makes one if there is no such file. A store of the other form is converted first.
@@ -121,7 +110,7 @@ fn to_log(
     let (tables, before) = Tables::open(file, id, true)?;
     info!(path = %path.display(), "converts the store into a log");
     remove(log)?;
-    LogStore::make(log, owner(id), |store| {
+    LogStore::make_with(log, owner(id), tables.identity(), |store| {
         let snapshot = before.stored.snapshot.as_ref();
         let (mut old, len) = (tables.snapshot()?, snapshot.map_or(0, Snapshot::len));
         let mut offset = 0;
@@ -149,7 +138,12 @@ fn to_redb(path: &Path, log: &Path, id: NodeId) -> Result<(), StoreError> {
     let (store, stored) = LogStore::open(log, owner(id), true)?;
     info!(path = %path.display(), "converts the log into a redb file");
     let len = stored.snapshot.as_ref().map_or(0, Snapshot::len);
-    Tables::make(path, id, store.rows()?, (&mut *store.snapshot()?, len))?;
+    Tables::make(
+        path,
+        (id, store.identity()),
+        store.rows()?,
+        (&mut *store.snapshot()?, len),
+    )?;
     drop(store);
     remove(log)
 }

@@ -1,5 +1,4 @@
-//! The state that is replicated. Nothing here knows of networks, disks or clocks: the same commands in the same
-//! order make the same state, everywhere.
+//! The commands and the state of versions up to 0.1.3, which had sessions and addresses of their own.
 
 use std::collections::BTreeMap;
 
@@ -7,23 +6,9 @@ use raftbare_service::FormatError;
 use raftbare_service::driver::ReplicatedState;
 use serde::{Deserialize, Serialize};
 
-/// A change of the pairs.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Write {
-    Put {
-        key: String,
-        value: String,
-    },
-    Delete {
-        key: String,
-    },
-    /// Sets the value if the present one is as expected. `None`: if the key does not exist.
-    Cas {
-        key: String,
-        expected: Option<String>,
-        value: String,
-    },
-}
+use crate::pairs::Pairs;
+pub use crate::pairs::{Outcome, Write};
+pub use crate::protocol::encode;
 
 /// A command in the log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,25 +27,12 @@ pub enum Command {
     KeepManySessions,
 }
 
-/// The result of a command.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Outcome {
-    Opened(u64),
-    Done,
-    /// The value was another one, this.
-    NotAsExpected(Option<String>),
-    /// The client has written something newer since, so it does not wait for this write. It is not done.
-    Overtaken,
-    /// The session does not exist, or has expired. Nobody knows whether the write was done before.
-    NoSession,
-}
-
 /// The last write of a client, so that a command that comes twice is done once.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct Session {
+pub(super) struct Session {
     /// The number of the last write, and what came of it.
-    number: u64,
-    outcome: Outcome,
+    pub(super) number: u64,
+    pub(super) outcome: Outcome,
     /// The index of the last command. The session that was not used for the longest time is dropped first.
     used: u64,
 }
@@ -78,8 +50,8 @@ const MANY: [u8; 10] = [0xff; 10];
 pub struct State {
     /// The index of the last command.
     applied: u64,
-    pairs: BTreeMap<String, String>,
-    sessions: BTreeMap<u64, Session>,
+    pub(super) pairs: Pairs,
+    pub(super) sessions: BTreeMap<u64, Session>,
     addresses: BTreeMap<u64, String>,
     #[serde(skip)]
     keeps_many_sessions: bool,
@@ -125,7 +97,7 @@ impl State {
         let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).map_err(|it| it.to_string());
         let number = |bytes: &[u8]| Some(u64::from_be_bytes(bytes.try_into().ok()?));
         match kind {
-            b'p' => drop(self.pairs.insert(text(key)?, text(row)?)),
+            b'p' => drop(self.pairs.0.insert(text(key)?, text(row)?)),
             b's' => {
                 let session = postcard::from_bytes(row).map_err(|it| it.to_string())?;
                 let id = number(key).ok_or("a session without a number")?;
@@ -186,29 +158,10 @@ impl State {
         }
         let outcome = match number == session.number {
             true => session.outcome.clone(),
-            false => self.write(write),
+            false => self.pairs.write(write),
         };
         self.keep(id, number, outcome.clone(), index);
         outcome
-    }
-
-    fn write(&mut self, write: Write) -> Outcome {
-        match write {
-            Write::Put { key, value } => drop(self.pairs.insert(key, value)),
-            Write::Delete { key } => drop(self.pairs.remove(&key)),
-            Write::Cas {
-                key,
-                expected,
-                value,
-            } => {
-                let present = self.pairs.get(&key);
-                if present != expected.as_ref() {
-                    return Outcome::NotAsExpected(present.cloned());
-                }
-                self.pairs.insert(key, value);
-            }
-        }
-        Outcome::Done
     }
 
     fn keep(&mut self, id: u64, number: u64, outcome: Outcome, used: u64) {
@@ -218,6 +171,15 @@ impl State {
             used,
         };
         self.sessions.insert(id, session);
+    }
+
+    /// Returns the outcome of a write that has come up in the log. `None`: its session is not there.
+    pub(super) fn outcome_of(&self, session: u64, number: u64) -> Option<Outcome> {
+        let last = self.sessions.get(&session)?;
+        Some(match last.number == number {
+            true => last.outcome.clone(),
+            false => Outcome::Overtaken,
+        })
     }
 
     /// Returns the index of the last command.
@@ -230,17 +192,12 @@ impl State {
     }
 
     pub fn get(&self, key: &str) -> Option<&String> {
-        self.pairs.get(key)
+        self.pairs.0.get(key)
     }
 
     pub fn addresses(&self) -> &BTreeMap<u64, String> {
         &self.addresses
     }
-}
-
-/// In postcard's form, which has room for all that is encoded here.
-pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
-    postcard::to_allocvec(value).expect("memory grows, and no type here refuses to be encoded")
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use raftbare::replica::{STATE_KEY, Snapshot, Stored};
 use redb::{Database, Durability, ReadableDatabase, StorageError};
 
 use super::StoreError;
-use super::tables::{ABOUT, LOG, SNAPSHOTS, area};
+use super::schema::{ABOUT, LOG, SNAPSHOTS, area};
 
 /// The rows that the current snapshot has replaced. They do no harm: they can be removed in small steps, so that batches
 /// need not wait for the removal of all.
@@ -84,7 +84,7 @@ mod tests {
     use redb::backends::InMemoryBackend;
 
     use super::*;
-    use crate::store::Tables;
+    use crate::v1::store::Tables;
 
     /// Returns the keys of the log, and the areas with rows of snapshots.
     fn keys(database: &Database) -> (Vec<u64>, Vec<u8>) {

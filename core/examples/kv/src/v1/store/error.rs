@@ -19,31 +19,6 @@ impl StoreError {
     pub(super) fn other(text: impl Into<String>) -> Self {
         Self(store::StoreError::other(text))
     }
-
-    pub(crate) fn without_thread(error: &io::Error) -> Self {
-        Self(store::StoreError::other(format!(
-            "cannot start a thread: {error}"
-        )))
-    }
-
-    /// Advice for an operator whose running node failed to store something.
-    pub(crate) fn remedy(&self) -> &'static str {
-        match self.0.cause() {
-            Cause::Damaged => "",
-            Cause::Full => ". Free some space, then start the node again",
-            Cause::FileLimit => {
-                ". Raise the limit on open files (`ulimit -n`), then start the node again"
-            }
-            Cause::Denied => ". Correct the permissions, then start the node again",
-            // After a failed fsync the system may drop the data from its cache at any time, and reads it from there
-            // until then: the next start would trust what a power failure takes away.
-            Cause::Other => {
-                ". Recent data may be missing on the disk although it can still be read. Restart the machine before \
-                 you start this node again; if the disk is broken, `remove-node` this node, and `add-node` a new one \
-                 with a number that was never used"
-            }
-        }
-    }
 }
 
 impl fmt::Display for StoreError {

@@ -1,0 +1,166 @@
+//! `add-node`, `remove-node` and `transfer`.
+
+use raftbare::replica::{Payload, Refusal, Replica};
+use raftbare::{LogIndex, NodeId};
+use raftbare_server::StateMachine;
+use raftbare_server::custom::{Access, Inside};
+use raftbare_service::engine::{Change, Error, Refused};
+use tokio::time::sleep;
+
+use crate::client::inspect;
+use crate::leading::{CHANGE, committed, is_settled, not_ready, refused, repeat, visit};
+use crate::protocol::{About, Answer, Status};
+
+/// A running node that the operator wants to add.
+#[derive(Debug)]
+pub(crate) struct Candidate {
+    pub(crate) status: Status,
+    pub(crate) about: Option<About>,
+}
+
+impl Candidate {
+    /// Asks the node at this address who it is.
+    pub(crate) async fn find<M: StateMachine + Send>(
+        node: &Access<M>,
+        id: u64,
+        address: &str,
+    ) -> Result<Self, Answer> {
+        let silent = |error| {
+            Answer::TryAgain(format!(
+                "node {id} has not answered yet: is it running at {address}? ({error})"
+            ))
+        };
+        let (status, about) = inspect(address).await.map_err(silent)?;
+        if status.id != id {
+            return Err(Answer::Refused(format!(
+                "{address} is the address of node {}, not of node {id}",
+                status.id
+            )));
+        }
+        if let Some(known) = node.address(id).filter(|it| it != address)
+            && let Ok((twin, Some(other))) = inspect(&known).await
+            && twin.id == id
+            && about.is_some_and(|it| it.run != other.run)
+        {
+            return Err(Answer::Refused(format!(
+                "another node {id} is running at {known}: give the new one an empty folder and a number that was never used"
+            )));
+        }
+        Ok(Self { status, about })
+    }
+
+    pub(crate) fn of_another_cluster(&self) -> Answer {
+        let id = self.status.id;
+        Answer::Refused(format!(
+            "node {id} belongs to another cluster: start it with an empty folder, and without --create-cluster"
+        ))
+    }
+
+    /// Returns the identity of its store, if the node can become a member.
+    fn check<M: StateMachine>(&self, inside: &Inside<'_, M>) -> Result<u64, Answer> {
+        let (id, roster) = (self.status.id, inside.engine.replicated().roster());
+        let too_old = || {
+            Answer::Refused(format!(
+                "node {id} runs a version that cannot read the log of this cluster: update it"
+            ))
+        };
+        let about = self.about.ok_or_else(too_old)?;
+        let is_listed = roster.get(id).is_some_and(|it| it.store == about.store);
+        match is_listed || self.status.last == 0 || about.cluster == roster.cluster() {
+            true => Ok(about.store),
+            false if is_settled(inside) => Err(self.of_another_cluster()),
+            false => Err(not_ready()),
+        }
+    }
+}
+
+/// Adds a voter. Until it has caught up, the client gets the reason and must ask again.
+pub(crate) async fn add<M: StateMachine + Send>(
+    node: &Access<M>,
+    id: u64,
+    address: String,
+) -> Result<Answer, Answer> {
+    let candidate = Candidate::find(node, id, &address).await?;
+    let store = visit(node, move |it| candidate.check(&it)).await?;
+    let change = Change::Add {
+        id,
+        address: address.clone(),
+        store,
+    };
+    match node.change(change, sleep(CHANGE)).await {
+        Some(Ok(())) => {}
+        Some(Err(Error::Refused(reason))) if reason != Refused::Silent => {
+            return Err(Answer::Refused(format!(
+                "node {id} cannot be added: {reason}"
+            )));
+        }
+        _ => {
+            return visit(node, move |it| {
+                Ok(lacks(it.engine.replica(), NodeId::new(id)))
+            })
+            .await;
+        }
+    }
+    // A node that was a voter before can have moved to an address at which nobody calls it.
+    match inspect(&address).await {
+        Ok((status, _)) if status.leader.is_some() => Ok(Answer::Changed),
+        _ => Err(Answer::TryAgain(format!(
+            "the leader does not reach node {id} at {address}: correct --peers at the other nodes"
+        ))),
+    }
+}
+
+/// Says why a node is not a voter yet.
+pub(crate) fn lacks<P: Payload>(replica: &Replica<P>, id: NodeId) -> Answer {
+    let node = replica.node();
+    Answer::TryAgain(match node.match_index(id) {
+        None | Some(LogIndex::ZERO) => {
+            format!("node {id} has not answered yet: check the addresses in --peers")
+        }
+        Some(there) => format!(
+            "node {id} lacks {} entries of the log",
+            node.log().last_position().index.get() - there.get()
+        ),
+    })
+}
+
+/// Removes a node. It can be added again as long as it has its store.
+pub(crate) async fn remove<M: StateMachine + Send>(node: &Access<M>, id: NodeId) -> Answer {
+    // A leader that is cut off could know old members.
+    if node.read(|_| ()).await != Some(Ok(())) {
+        return Answer::Unknown;
+    }
+    let removed = repeat(node, move |inside| {
+        let replica = inside.engine.replica_mut();
+        if committed(replica).is_some_and(|it| !it.contains(id)) {
+            return Answer::Changed;
+        }
+        match replica.remove_member(id) {
+            Ok(_) => Answer::TryAgain(
+                "the change is not committed yet; is a majority of the nodes running?".into(),
+            ),
+            Err(Refusal::Config) => Answer::Refused("the last voter cannot be removed".into()),
+            Err(refusal) => refused(refusal),
+        }
+    });
+    removed.await
+}
+
+/// Begins to hand over (thesis §3.10). The client gets [`Answer::TryAgain`], and finds the new leader when it asks again.
+pub(crate) async fn transfer<M: StateMachine + Send>(node: &Access<M>, to: NodeId) -> Answer {
+    let begun = node.visit(move |inside| {
+        let replica = inside.engine.replica_mut();
+        if replica.node().role().is_leader() && replica.node().id() == to {
+            return Answer::Changed;
+        }
+        match replica.transfer_leadership(to) {
+            Ok(()) => Answer::TryAgain(format!("node {to} has not taken over yet: is it running?")),
+            // No transfer is in progress, so the target itself is wrong.
+            Err(it @ Refusal::Target(_)) if replica.node().transfer_target().is_none() => {
+                Answer::Refused(it.to_string())
+            }
+            Err(refusal) => refused(refusal),
+        }
+    });
+    begun.await.unwrap_or(Answer::Unknown)
+}

@@ -1,0 +1,124 @@
+//! [`Machine`]: the pairs, or the old state from which they will be taken.
+
+use raftbare_server::{Context, StateMachine};
+use raftbare_service::driver::ReplicatedState as _;
+use raftbare_service::engine::{LastWrite, Predecessor};
+use serde::{Deserialize, Serialize};
+
+use super::state::{MANY_SESSIONS, State};
+use crate::pairs::{Outcome, Pairs, Write};
+use crate::protocol::encode;
+use crate::requests::number_in_log;
+
+/// [`Pairs`], in a cluster that can still have the old format. Both have the same bytes.
+#[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Machine {
+    pairs: Pairs,
+    /// Empty once the cluster has the new format.
+    #[serde(skip)]
+    pub(super) old: State,
+}
+
+impl StateMachine for Machine {
+    type Command = Option<Write>;
+    type Answer = Outcome;
+    const SERVICE_NAME: &str = Pairs::SERVICE_NAME;
+
+    const PREDECESSOR: Option<Predecessor<Self>> = Some(Predecessor {
+        // The writes of a service also begin with 3, and are longer.
+        owns: |entry| matches!(entry, [0..=2, ..] | [3]),
+        apply: |it, index, entry| it.old.apply(index, entry).map(drop),
+        save: |it, bytes| it.old.save(bytes),
+        load: |it, bytes| it.old.load(bytes),
+        hand_over: Self::hand_over,
+        max_sessions: MANY_SESSIONS,
+    });
+
+    fn apply(&mut self, write: Option<Write>, context: &Context) -> Outcome {
+        self.pairs.apply(write, context)
+    }
+}
+
+impl Machine {
+    fn hand_over(&mut self) -> Vec<LastWrite> {
+        let old = std::mem::take(&mut self.old);
+        self.pairs = old.pairs;
+        let sessions = old.sessions.into_iter().map(|(session, last)| LastWrite {
+            session,
+            number: number_in_log(last.number),
+            answer: encode(&last.outcome),
+        });
+        sessions.collect()
+    }
+}
+
+impl AsRef<Pairs> for Machine {
+    fn as_ref(&self) -> &Pairs {
+        match self.old.applied() {
+            0 => &self.pairs,
+            _ => &self.old.pairs,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use raftbare_service::engine::{Member, Replicated, Standing, entry_of};
+
+    use super::super::state::Command;
+    use super::*;
+
+    fn put(number: u64, value: &str) -> Vec<u8> {
+        let write = Write::Put {
+            key: "key".into(),
+            value: value.into(),
+        };
+        encode(&Command::Write {
+            session: 1,
+            number,
+            write,
+        })
+    }
+
+    /// Applies an entry, and returns the snapshot after it, which must load as the same state.
+    fn apply(state: &mut Replicated<Machine>, index: u64, entry: &[u8]) -> Vec<u8> {
+        let (mut bytes, mut loaded) = (Vec::new(), Replicated::<Machine>::default());
+        state.apply(index, entry).unwrap();
+        state.save(&mut bytes).unwrap();
+        loaded.load(&bytes).unwrap();
+        assert_eq!(loaded.machine(), state.machine());
+        assert_eq!(loaded.is_inherited(), state.is_inherited());
+        bytes
+    }
+
+    #[test]
+    fn the_first_row_of_the_roster_ends_the_old_format() {
+        let mut state = Replicated::default();
+        apply(&mut state, 1, &encode(&Command::Open));
+        apply(&mut state, 2, &put(1, "first"));
+        apply(&mut state, 3, &encode(&Command::KeepManySessions));
+        let old = apply(&mut state, 4, &put(2, "before"));
+        assert!(State::default().load(&old).is_ok());
+
+        let row = Member {
+            id: 1,
+            address: "here:1".into(),
+            store: u64::MAX,
+            standing: Standing::Member,
+        };
+        let row = entry_of(row).unwrap();
+        assert!(
+            State::default().apply(5, &row).is_err(),
+            "an old node must stop here"
+        );
+        apply(&mut state, 5, &row);
+        let new = apply(&mut state, 6, &put(3, "too late"));
+        assert!(State::default().load(&new).is_err());
+        assert!(Replicated::<Pairs>::default().load(&new).is_ok());
+        assert_eq!(state.machine().as_ref().0["key"], "before");
+        assert_eq!(
+            [1, 2].map(|it| state.is_overtaken(1, number_in_log(it))),
+            [true, false]
+        );
+    }
+}

@@ -1,0 +1,151 @@
+//! The requests that need old commands while the cluster has the old format.
+
+use raftbare::replica::Refusal;
+use raftbare::{LogPosition, NodeId};
+use raftbare_server::Role;
+use raftbare_server::custom::{Access, Inside};
+
+use super::machine::Machine;
+use super::state::{Command, State};
+use crate::leading::{self, is_settled, refused, repeat};
+use crate::members::{Candidate, lacks};
+use crate::pairs::Outcome;
+use crate::protocol::{Answer, MAX_COMMAND, Request, encode};
+use crate::requests;
+
+/// Answers a request at the leader.
+pub(crate) async fn answer(node: &Access<Machine>, request: Request) -> Answer {
+    let answer = match request {
+        Request::Open => open(node).await,
+        Request::Write {
+            session,
+            number,
+            write,
+        } => {
+            self::write(
+                node,
+                (session, number),
+                Command::Write {
+                    session,
+                    number,
+                    write,
+                },
+            )
+            .await
+        }
+        Request::AddNode { id, address } => add(node, id, address).await,
+        request => {
+            let mut status = node.status().clone();
+            // The service would pass a read on to the next leader, which may not understand it.
+            tokio::select! {
+                answer = requests::answer(node, request) => Ok(answer),
+                _ = status.wait_for(|it| it.role != Role::Leader) => Err(Answer::Unknown),
+            }
+        }
+    };
+    answer.unwrap_or_else(|early| early)
+}
+
+async fn open(node: &Access<Machine>) -> Result<Answer, Answer> {
+    let position = leading::visit(node, |mut it| propose(&mut it, &Command::Open)).await?;
+    outcome(node, position, move |_| {
+        Some(Outcome::Opened(position.index.get()))
+    })
+    .await
+}
+
+async fn write(
+    node: &Access<Machine>,
+    (session, number): (u64, u64),
+    command: Command,
+) -> Result<Answer, Answer> {
+    let begun = leading::visit(node, move |mut it| {
+        let old = &it.engine.machine().old;
+        Ok((
+            old.sessions.contains_key(&session),
+            propose(&mut it, &command)?,
+        ))
+    });
+    let (had_session, position) = begun.await?;
+    // If the session has expired meanwhile, nobody knows whether that was before the write or after it.
+    outcome(node, position, move |it| {
+        it.outcome_of(session, number)
+            .or((!had_session).then_some(Outcome::NoSession))
+    })
+    .await
+}
+
+/// Waits until a proposal is applied, and reads its outcome from the state.
+async fn outcome(
+    node: &Access<Machine>,
+    position: LogPosition,
+    read: impl FnOnce(&State) -> Option<Outcome> + Send + 'static,
+) -> Result<Answer, Answer> {
+    let (mut status, index) = (node.status().clone(), position.index.get());
+    let _ = status
+        .wait_for(|it| {
+            it.applied >= index || it.role != Role::Leader || it.term > position.term.get()
+        })
+        .await
+        .is_ok();
+    let outcome = leading::visit(node, move |Inside { engine, .. }| {
+        // In another term, another entry can have this index.
+        let is_applied =
+            engine.applied() >= index && engine.replica().node().current_term() == position.term;
+        let is_known = is_applied && engine.replicated().is_inherited();
+        read(&engine.machine().old)
+            .filter(|_| is_known)
+            .ok_or(Answer::Unknown)
+    });
+    outcome.await.map(Answer::Written)
+}
+
+async fn add(node: &Access<Machine>, id: u64, address: String) -> Result<Answer, Answer> {
+    let candidate = Candidate::find(node, id, &address).await?;
+    // Without identities, only some nodes of other clusters can be told from former members.
+    let leader = node.status().borrow().leader;
+    let is_stranger = candidate.about.is_some_and(|it| it.cluster.is_some())
+        || (candidate.status.role == "leader" && leader != Some(id));
+    let stranger = is_stranger.then(|| candidate.of_another_cluster());
+    let command = Command::Address {
+        id,
+        address: address.clone(),
+    };
+    let prepared = leading::visit(node, move |mut it| {
+        check_format(&it)?;
+        stranger.map_or(Ok(()), Err)?;
+        // Nobody waits for it: the configuration comes after it in the log.
+        propose(&mut it, &command)
+    });
+    prepared.await?;
+    node.set_address(id, address);
+    let added = repeat(node, move |inside| {
+        let (replica, id) = (inside.engine.replica_mut(), NodeId::new(id));
+        if leading::committed(replica).is_some_and(|it| it.voters.contains(&id)) {
+            return Answer::Changed;
+        }
+        replica
+            .add_member(id)
+            .map_or_else(refused, |_| lacks(replica, id))
+    });
+    Ok(added.await)
+}
+
+fn propose(inside: &mut Inside<'_, Machine>, command: &Command) -> Result<LogPosition, Answer> {
+    check_format(inside)?;
+    let (command, replica) = (encode(command), inside.engine.replica_mut());
+    if command.len() > MAX_COMMAND {
+        return Err(refused(Refusal::TooLong(MAX_COMMAND)));
+    }
+    replica
+        .propose(command.into())
+        .map_err(|it| refused(it.reason))?;
+    Ok(replica.node().log().last_position())
+}
+
+fn check_format(inside: &Inside<'_, Machine>) -> Result<(), Answer> {
+    match is_settled(inside) && inside.engine.replicated().is_inherited() {
+        true => Ok(()),
+        false => Err(leading::not_ready()),
+    }
+}

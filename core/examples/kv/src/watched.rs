@@ -1,0 +1,184 @@
+//! `raftbare-kv watch`: the processes of any service, behind the page of `cluster --watch`.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::process::{ExitStatus, Stdio};
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftbare_server::custom::WATCH_PORT;
+use tokio::io::AsyncWriteExt as _;
+use tokio::net::TcpListener;
+use tokio::process::{Child, Command};
+use tokio::sync::mpsc::{Receiver, channel};
+use tokio::sync::watch as state;
+use tokio::time::{sleep, timeout};
+use tracing::warn;
+
+use crate::failure::Failure;
+use crate::output::print_line;
+use crate::signals::StopSignals;
+use crate::watch::{self, Act, Feed, Verb};
+
+/// Starts a program once for each node, and shows the nodes until a signal comes.
+pub async fn run(count: u64, program: Vec<String>) -> Result<(), Failure> {
+    if count > 1 && !program.iter().any(|it| it.contains("{id}")) {
+        return Err(Failure::usage(
+            "all nodes would have the same arguments: write {id} where the number of a node belongs",
+        ));
+    }
+    let feed = Arc::new(Feed::default());
+    let (address, mut pressed) = watch::serve(feed.clone()).await?;
+    let (mut signals, mut nodes) = (StopSignals::new()?, BTreeMap::new());
+    for id in 1..=count {
+        let words: Vec<_> = program
+            .iter()
+            .map(|it| it.replace("{id}", &id.to_string()))
+            .collect();
+        let cannot =
+            |error| Failure::failed(format!("cannot start `{}`: {error}", words.join(" ")));
+        nodes.insert(
+            id,
+            Node::start(id, &words, feed.clone())
+                .await
+                .map_err(cannot)?,
+        );
+    }
+    print_line(format_args!(
+        "The lines that you type go to the first node that runs. Ctrl-C stops all. In the browser:\n  {address}"
+    ))?;
+    let mut typed = typed_lines();
+    loop {
+        tokio::select! {
+            Some(Act { act, node: id }) = pressed.recv() => {
+                if let Some(node) = nodes.get_mut(&id) && let Err(error) = node.act(act).await {
+                    warn!(id, %error, "the button has failed");
+                }
+            }
+            Some(line) = typed.recv() => {
+                let mut inputs = nodes.values_mut().filter_map(|it| it.child.as_mut()?.stdin.as_mut());
+                if let Some(input) = inputs.next() {
+                    // Not every program reads its input.
+                    let _ = timeout(Duration::from_secs(1), input.write_all(line.as_bytes())).await;
+                }
+            }
+            () = sleep(Duration::from_millis(200)) => {}
+            // This drops the processes, which kills them.
+            () = signals.next() => return Ok(()),
+        }
+        for node in nodes.values_mut() {
+            if let Some(status) = node.ended() {
+                return Err(Failure::failed(format!(
+                    "node {} has ended on its own ({status})",
+                    node.id
+                )));
+            }
+        }
+    }
+}
+
+fn typed_lines() -> Receiver<String> {
+    let (sender, lines) = channel(1);
+    std::thread::spawn(move || {
+        io::stdin()
+            .lines()
+            .map_while(Result::ok)
+            .try_for_each(|it| sender.blocking_send(it + "\n"))
+    });
+    lines
+}
+
+struct Node {
+    id: u64,
+    command: Command,
+    child: Option<Child>,
+    is_cut: state::Sender<bool>,
+    feed: Arc<Feed>,
+}
+
+impl Node {
+    async fn start(id: u64, words: &[String], feed: Arc<Feed>) -> io::Result<Self> {
+        let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
+        let listener = TcpListener::bind(("127.0.0.1", 0)).await?;
+        let mut command = Command::new(program);
+        command
+            .args(arguments)
+            .env(WATCH_PORT, listener.local_addr()?.port().to_string());
+        command.stdin(Stdio::piped()).kill_on_drop(true);
+        // Ctrl-C is for this process alone: it ends the others.
+        #[cfg(unix)]
+        command.process_group(0);
+        let is_cut = state::Sender::new(false);
+        tokio::spawn(follow(id, listener, feed.clone(), is_cut.subscribe()));
+        Ok(Self {
+            id,
+            child: Some(command.spawn()?),
+            command,
+            is_cut,
+            feed,
+        })
+    }
+
+    async fn act(&mut self, verb: Verb) -> io::Result<()> {
+        match (verb, &mut self.child) {
+            (Verb::Cut | Verb::Mend, _) => {
+                self.is_cut.send_replace(verb == Verb::Cut);
+                self.feed.set_cut(self.id, verb == Verb::Cut);
+            }
+            (Verb::Start, None) => self.child = Some(self.command.spawn()?),
+            (Verb::Kill | Verb::Stop, Some(child)) => {
+                // `wait` closes the input of the program, at which many stop in good order.
+                if verb == Verb::Kill
+                    || timeout(Duration::from_secs(2), child.wait()).await.is_err()
+                {
+                    child.kill().await?;
+                }
+                self.child = None;
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Returns the status of a process that has exited. One that was killed can be started again.
+    fn ended(&mut self) -> Option<ExitStatus> {
+        let status = self.child.as_mut()?.try_wait().ok()??;
+        self.child = None;
+        status.code().map(|_| status)
+    }
+}
+
+/// Reads the recording of each process of a node, and sends it whether it is cut off.
+async fn follow(
+    id: u64,
+    listener: TcpListener,
+    feed: Arc<Feed>,
+    mut is_cut: state::Receiver<bool>,
+) {
+    let mut accepted = match timeout(Duration::from_secs(10), listener.accept()).await {
+        Ok(accepted) => accepted,
+        Err(_) => {
+            warn!(
+                id,
+                "this process has not started a service of raftbare-server 0.1.4 or later yet"
+            );
+            listener.accept().await
+        }
+    };
+    while let Ok((mut stream, _)) = accepted {
+        let (recording, mut back) = stream.split();
+        is_cut.mark_changed();
+        let send = async {
+            while is_cut.changed().await.is_ok() {
+                let byte = u8::from(*is_cut.borrow());
+                // If the process is gone, its recording ends, too.
+                let _ = back.write_u8(byte).await;
+            }
+        };
+        tokio::select! {
+            () = feed.clone().follow(id, recording) => {}
+            () = send => return,
+        }
+        accepted = listener.accept().await;
+    }
+}

@@ -1,0 +1,65 @@
+//! [`Client`]: a client of either program.
+
+use std::time::Duration;
+
+use raftbare_kv::pairs::{Outcome, Pairs, Write};
+
+use crate::nodes::Addresses;
+
+/// It connects at its first call. `None` as a result: no answer has come.
+pub(crate) struct Client {
+    is_kv: bool,
+    addresses: Addresses,
+    patience: Duration,
+    connected: Option<Connected>,
+}
+
+enum Connected {
+    Kv(raftbare_kv::client::Client),
+    Service(raftbare_server::Client<Pairs>),
+}
+
+impl Client {
+    pub(crate) fn new(is_kv: bool, addresses: Addresses, patience: Duration) -> Self {
+        Self {
+            is_kv,
+            addresses,
+            patience,
+            connected: None,
+        }
+    }
+
+    /// Lets a new client with a new session make the next call.
+    pub(crate) fn leave(&mut self) {
+        self.connected = None;
+    }
+
+    pub(crate) async fn write(&mut self, write: Write) -> Option<Outcome> {
+        match self.connect().await? {
+            Connected::Kv(client) => client.write(write).await.ok(),
+            Connected::Service(client) => client.write(Some(write)).await.ok(),
+        }
+    }
+
+    pub(crate) async fn get(&mut self, key: &str) -> Option<Option<String>> {
+        match self.connect().await? {
+            Connected::Kv(client) => client.get(key).await.ok(),
+            Connected::Service(client) => client.read(|it| it.0.get(key).cloned()).await.ok(),
+        }
+    }
+
+    async fn connect(&mut self) -> Option<&mut Connected> {
+        // Only the client of a service follows the nodes when they move.
+        if self.connected.is_none() || (self.is_kv && self.addresses.has_changed().ok()?) {
+            let addresses = self.addresses.borrow_and_update().clone();
+            self.connected = Some(match self.is_kv {
+                true => Connected::Kv(raftbare_kv::client::Client::new(addresses, self.patience)),
+                false => {
+                    let client = raftbare_server::Client::connect(addresses.into_values()).await;
+                    Connected::Service(client.ok()?.with_timeout(self.patience))
+                }
+            });
+        }
+        self.connected.as_mut()
+    }
+}
