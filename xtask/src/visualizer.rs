@@ -85,6 +85,10 @@ pub(crate) fn test_live() -> Result<()> {
         in_browser()?
             .args(LIVE)
             .env("RAFTBARE_KV", server()?)
+            .env(
+                "RAFTBARE_POLL",
+                workspace::example("raftbare-server", "poll")?,
+            )
             .env("RAFTBARE_UF2", firmware::image("pico")?)
             .env("RAFTBARE_PICO", pico::emulator()?),
     )

@@ -1,10 +1,12 @@
-//! The metrics of a node, read as Prometheus does.
+//! The metrics of a node, read as Prometheus does, and its recording.
 
 mod common;
 
 use std::collections::BTreeMap;
 
 use raftbare_server::{Context, Service, StateMachine};
+use raftbare_sim::notation::{parse_message, parse_node};
+use serde_json::Value;
 
 /// The number of writes.
 #[derive(Default, serde::Serialize, serde::Deserialize)]
@@ -101,4 +103,53 @@ async fn every_line_is_one_of_prometheus() {
     services[0].shutdown().await.unwrap();
     let values = parse(&services[0].metrics().await);
     assert_eq!(values, [("raftbare_running".to_owned(), 0.0)].into());
+}
+
+#[tokio::test]
+async fn in_the_recordings_each_message_has_left_before_it_arrives() {
+    let (folder, nodes) = (tempfile::tempdir().unwrap(), common::nodes(2));
+    let file = |id: u64| folder.path().join(format!("{id}.jsonl"));
+    let builder = |id: u64| {
+        Service::<Count>::builder(id, folder.path().join(id.to_string())).first_nodes(nodes.clone())
+    };
+    let stop = builder(1).record(folder.path()).start().await.unwrap_err();
+    assert!(
+        stop.exit_code() == 2 && stop.to_string().starts_with("cannot record to"),
+        "{stop}"
+    );
+    let first = builder(1).record(file(1)).start().await.unwrap();
+    let second = builder(2).record(file(2)).start().await.unwrap();
+    second.write(()).await.unwrap();
+    first.shutdown().await.unwrap();
+    second.shutdown().await.unwrap();
+
+    let text = [1, 2]
+        .map(|id| std::fs::read_to_string(file(id)).unwrap())
+        .concat();
+    let events: Vec<Value> = text
+        .lines()
+        .map(|it| serde_json::from_str(it).unwrap())
+        .collect();
+    for kind in ["start", "timeout", "propose", "send", "receive"] {
+        assert!(
+            events.iter().any(|it| it["did"] == kind),
+            "no {kind} in {text}"
+        );
+    }
+    assert!(
+        events
+            .iter()
+            .filter_map(|it| it["now"].as_str())
+            .all(|it| parse_node(it).is_ok())
+    );
+    for arrived in events.iter().filter(|it| it["did"] == "receive") {
+        parse_message(arrived["message"].as_str().unwrap()).unwrap();
+        let left = events
+            .iter()
+            .find(|it| it["to"] == arrived["node"] && it["message"] == arrived["message"]);
+        assert!(
+            left.unwrap()["at"].as_u64() <= arrived["at"].as_u64(),
+            "{arrived}"
+        );
+    }
 }

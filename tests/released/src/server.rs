@@ -7,9 +7,11 @@ use raftbare::NodeId;
 use raftbare::replica::{Batch, Replica, ReplicaOptions, Snapshot};
 use raftbare_kv::state::{Command, Outcome, State, Write, encode};
 use raftbare_kv::store::{self, Form};
+use raftbare_kv::v1::Machine;
 use raftbare_server::internal::disk::Payload;
 use raftbare_server::internal::store::Store;
 use raftbare_service::driver::ReplicatedState as _;
+use raftbare_service::engine::{Member, Replicated, Standing, entry_of};
 
 use crate::cluster::{Cluster, Service};
 use crate::text;
@@ -39,7 +41,45 @@ impl Service<Payload> for Server {
     }
 }
 
-/// Describes the store in this file, then how its node and a client go on. That changes the file.
+/// Describes the state that the service makes of the whole store in this file. An old one is converted, as by its leader.
+pub fn describe_as_service(path: &Path, id: u64) -> Result<String> {
+    let (store, loaded) = store::open(path, NodeId::new(id), Form::Log, false)?;
+    let replica = Replica::restart(NodeId::new(id), ReplicaOptions::default(), loaded.stored)?;
+    let len = replica.snapshot().map_or(0, Snapshot::len).try_into()?;
+    let (snapshot, mut state) = (
+        store.snapshot()?.read(0, len)?,
+        Replicated::<Machine>::default(),
+    );
+    if len > 0 {
+        state.load(&snapshot)?;
+    }
+    let mut text = text::replica(&replica, &snapshot);
+    for (position, _) in replica.node().log().entries().iter_with_positions() {
+        if let Some(payload) = replica.payload(position)
+            && let Some(it) = state.apply(position.index.get(), payload)?
+        {
+            text += &format!("  write {} of {}: {:?}\n", it.number, it.session, it.answer);
+        }
+    }
+    if state.is_inherited() {
+        state.apply(
+            u64::MAX,
+            &entry_of(Member {
+                id,
+                address: String::new(),
+                store: 1,
+                standing: Standing::Member,
+            })?,
+        )?;
+    }
+    text += &format!("roster {}\n", serde_json::to_string(state.roster())?);
+    for (key, value) in &state.machine().as_ref().0 {
+        text += &format!("  pairs \"{key}\": \"{}\"\n", text::bytes(value.as_bytes()));
+    }
+    Ok(text)
+}
+
+/// Describes the store of a version up to 0.1.3 in this file, then how its node and a client go on. That changes the file.
 pub fn describe(path: &Path, id: u64, form: Form) -> Result<String> {
     let (id, options) = (NodeId::new(id), ReplicaOptions::default());
     let (store, loaded) = store::open(path, id, form, false)?;

@@ -28,6 +28,15 @@ const SERVERS: &[(&str, u64)] = &[
     ("0.1.2/server/member-stopped", 3),
 ];
 
+/// The same since it runs on `raftbare-server`.
+const NEW_SERVERS: &[(&str, u64)] = &[
+    ("0.1.4/server/alone-killed", 1),
+    ("0.1.4/server/alone-stopped", 1),
+    ("0.1.4/server/joined-and-stopped", 4),
+    ("0.1.4/server/leader-killed", 1),
+    ("0.1.4/server/member-stopped", 3),
+];
+
 /// Stores of `raftbare-server`.
 const SERVICES: &[&str] = &["0.1.1/service/alone"];
 
@@ -82,6 +91,35 @@ fn the_stores_of_servers_are_read_and_go_on() {
             let found = found.unwrap_or_else(|error| panic!("{name}, {form:?}: {error:#}"));
             compare(&format!("{name}.txt"), &found);
         }
+    }
+}
+
+#[test]
+fn the_service_finds_all_pairs_in_the_stores_of_servers() {
+    let describe = |name: &str, id| {
+        let copies = tempfile::tempdir().expect("a folder");
+        let copy = copies.path().join("node.redb");
+        unpack_store(&folder().join(name), &copy).expect("it is there");
+        server::describe_as_service(&copy, id).unwrap_or_else(|error| panic!("{name}: {error:#}"))
+    };
+    let pairs = |text: &str| -> Vec<String> {
+        text.lines()
+            .filter(|it| it.starts_with("  pairs "))
+            .map(str::to_owned)
+            .collect()
+    };
+    for &(name, id) in SERVERS {
+        let text = read(&folder().join(format!("{name}.txt"))).expect("it is there");
+        let expected = pairs(
+            text.split_once("all of the log is applied")
+                .expect("a state")
+                .1,
+        );
+        assert!(!expected.is_empty(), "{name}");
+        assert_eq!(pairs(&describe(name, id)), expected, "{name}");
+    }
+    for &(name, id) in NEW_SERVERS {
+        compare(&format!("{name}.txt"), &describe(name, id));
     }
 }
 
@@ -168,6 +206,7 @@ fn every_released_file_is_in_a_table() {
     };
     let servers = SERVERS
         .iter()
+        .chain(NEW_SERVERS)
         .flat_map(|it| forms(it.0, &["redb.gz", "txt"]));
     let boards = BOARDS
         .iter()

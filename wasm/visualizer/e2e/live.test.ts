@@ -1,36 +1,45 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Page } from "playwright-core";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { DEVICES, DESKTOP, leader, pause, roles, seriousProblems, variable, visit, withBrowser } from "./tools.js";
 
 withBrowser();
 
 const folder = mkdtempSync(join(tmpdir(), "raftbare-live-"));
-let cluster: ChildProcess;
 let address = "";
 
-beforeAll(async () => {
-  const options = ["cluster", "--watch", "--port", "0", "--dir", folder];
-  cluster = spawn(variable("RAFTBARE_KV"), options, { stdio: ["ignore", "pipe", "inherit"] });
-  for await (const line of createInterface({ input: cluster.stdout! })) {
-    address = /http:\S+/.exec(line)?.[0] ?? "";
-    if (address !== "") break;
+/** Starts `raftbare-kv`. Returns the address of its page, and a function that stops it. */
+async function start(...options: string[]): Promise<[string, () => Promise<unknown>]> {
+  const env = { ...process.env, TMPDIR: folder };
+  const child = spawn(variable("RAFTBARE_KV"), options, { env, stdio: ["ignore", "pipe", "inherit"] });
+  const ended = once(child, "exit");
+  let found = "";
+  for await (const line of createInterface({ input: child.stdout })) {
+    found = /http:\S+#watch\S+/.exec(line)?.[0] ?? "";
+    if (found !== "") break;
   }
   // It must not stop at a full pipe.
-  cluster.stdout!.resume();
-  expect(address).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/#watch=\w+$/);
-});
+  child.stdout.resume();
+  expect(found).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/#watch=\w+$/);
+  const stop = (): Promise<unknown> => {
+    child.kill("SIGINT");
+    return ended;
+  };
+  return [found, stop];
+}
 
-afterAll(async () => {
-  const ended = once(cluster, "exit");
-  cluster.kill("SIGINT");
-  await ended;
-  rmSync(folder, { recursive: true });
+beforeAll(async () => {
+  const [found, stop] = await start("cluster", "--watch", "--port", "0", "--dir", folder);
+  address = found;
+  return async () => {
+    await stop();
+    rmSync(folder, { recursive: true });
+  };
 });
 
 /** Presses a button with the keyboard. */
@@ -66,7 +75,7 @@ test.each(DEVICES)("the leader dies, and another one takes over: %s", (_, option
   ),
 );
 
-test("nodes are cut off and stopped", () =>
+const cutAndStop = (address: string): Promise<void> =>
   visit(
     DESKTOP,
     async (page) => {
@@ -83,7 +92,15 @@ test("nodes are cut off and stopped", () =>
       await expect.poll(async () => (await roles(page))[third], { timeout: 60_000 }).toBe("follower");
     },
     { address, isPaused: false },
-  ));
+  );
+
+test("nodes are cut off and stopped", () => cutAndStop(address));
+
+test("the same page shows any other service", async () => {
+  const [own, stop] = await start("watch", variable("RAFTBARE_POLL"), "{id}");
+  onTestFinished(async () => void (await stop()));
+  await cutAndStop(own);
+});
 
 test("the past of a running cluster is looked at", () =>
   visit(

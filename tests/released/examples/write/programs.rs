@@ -22,7 +22,7 @@ pub(crate) fn build() -> Result<Programs> {
     cargo.args(packages.iter().flat_map(|package| ["-p", package]));
     ensure!(cargo.status()?.success(), "the programs cannot be built");
     // This program is an example, too.
-    let examples = PathBuf::from("target/debug/examples");
+    let examples = std::env::current_exe()?.with_file_name("");
     let kv = examples.with_file_name("raftbare-kv");
     Ok(Programs {
         kv: kv.canonicalize().context("target/debug/raftbare-kv")?,

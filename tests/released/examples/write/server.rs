@@ -8,9 +8,8 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use raftbare_kv::client::Client;
+use raftbare_kv::pairs::{Pairs, Write};
 use raftbare_kv::processes::free_ports;
-use raftbare_kv::state::Write;
-use raftbare_kv::store::Form;
 use raftbare_released::{files, server};
 use tempfile::TempDir;
 use tokio::task::LocalSet;
@@ -21,7 +20,6 @@ pub(crate) async fn write(programs: &Programs, folder: &Path) -> Result<()> {
     let to = &folder.join("server");
     alone(programs, to).await?;
     alone_under_load(programs, to).await?;
-    many_clients(programs, to).await?;
     members(programs, to).await
 }
 
@@ -31,6 +29,7 @@ async fn alone(programs: &Programs, to: &Path) -> Result<()> {
     nodes.start(1, &["--found", "1"])?;
     let [mut one, mut two, mut three] = [nodes.client(), nodes.client(), nodes.client()];
     one.write(put("color", "red")).await?;
+    nodes.wait_for_roster().await?;
     one.write(put("size", "large")).await?;
     one.write(cas("color", Some("red"), "blue")).await?;
     two.write(cas("größe", None, "5 µm\n")).await?;
@@ -46,24 +45,9 @@ async fn alone(programs: &Programs, to: &Path) -> Result<()> {
 async fn alone_under_load(programs: &Programs, to: &Path) -> Result<()> {
     let mut nodes = Nodes::new(programs, 1, &["--snapshot-after", "60"])?;
     nodes.start(1, &["--found", "1"])?;
+    nodes.wait_for_roster().await?;
     nodes.kill_under_load(1).await?;
     nodes.keep(1, to, "alone-killed")
-}
-
-/// A voter alone that remembers more clients than usual, because more than 500 are connected.
-async fn many_clients(programs: &Programs, to: &Path) -> Result<()> {
-    let mut nodes = Nodes::new(programs, 1, &["--snapshot-after", "1050"])?;
-    nodes.start(1, &["--found", "1"])?;
-    let mut clients: Vec<_> = (0..520).map(|_| nodes.client()).collect();
-    for (number, client) in clients.iter_mut().enumerate() {
-        client.write(put("count", &number.to_string())).await?;
-    }
-    // After the command that changes the limit.
-    for client in clients.iter_mut().take(100) {
-        client.write(put("again", "yes")).await?;
-    }
-    nodes.stop(1)?;
-    nodes.keep(1, to, "many-clients")
 }
 
 /// Three voters whose members change, and who take snapshots of more than one chunk.
@@ -77,6 +61,7 @@ async fn members(programs: &Programs, to: &Path) -> Result<()> {
         let value = letter.to_string().repeat(1_500);
         client.write(put(&format!("long {number}"), &value)).await?;
     }
+    nodes.wait_for_roster().await?;
     for number in 0..40 {
         client.write(put("count", &number.to_string())).await?;
     }
@@ -159,6 +144,15 @@ impl<'a> Nodes<'a> {
         Ok(())
     }
 
+    /// Only a cluster whose members are listed serves the client of a service.
+    async fn wait_for_roster(&self) -> Result<()> {
+        Ok(
+            raftbare_server::Client::<Pairs>::connect(self.peers.values())
+                .await
+                .map(drop)?,
+        )
+    }
+
     fn client(&self) -> Client {
         Client::new(self.peers.clone(), Duration::from_secs(10))
     }
@@ -216,7 +210,7 @@ impl<'a> Nodes<'a> {
         let copy = TempDir::new()?;
         let copy = copy.path().join("node.redb");
         files::unpack_store(&to, &copy)?;
-        let text = server::describe(&copy, id, Form::default())?;
+        let text = server::describe_as_service(&copy, id)?;
         Ok(fs::write(to.with_extension("txt"), text)?)
     }
 }
