@@ -9,6 +9,7 @@ pub mod frames;
 pub(crate) mod gather;
 pub mod links;
 pub mod listen;
+mod outbox;
 pub mod record;
 pub(crate) mod replace;
 mod resolve;

@@ -76,9 +76,16 @@ impl Status {
             false => Some(last.saturating_sub(node.match_index(id)?.get())),
         };
         let ids = || node.config().unique_nodes();
-        let members = || self.members.iter().map(|it| (it.id, it.lag));
-        let is_same = !has_new_addresses && ids().map(|id| (id.get(), lag(id))).eq(members());
-        if !is_same {
+        let has_new_members = has_new_addresses
+            || !ids()
+                .map(NodeId::get)
+                .eq(self.members.iter().map(|it| it.id));
+        let mut is_same = !has_new_members;
+        for member in &mut self.members {
+            let lag = lag(NodeId::new(member.id));
+            is_same &= std::mem::replace(&mut member.lag, lag) == lag;
+        }
+        if has_new_members {
             let member = |id: NodeId| Member {
                 id: id.get(),
                 address: links.address(id.get()).unwrap_or_default(),

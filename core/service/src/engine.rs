@@ -11,7 +11,7 @@ use raftbare::replica::{Payload, Replica, Stored, StoredError};
 
 use crate::clock::Clock;
 use crate::driver::Driver;
-use crate::entry::Entry;
+use crate::entry::{ENTRY_OVERHEAD, Entry};
 use crate::format::{self, FormatError};
 use crate::machine::{RawMachine, StateMachine};
 use crate::random::Random;
@@ -41,7 +41,6 @@ pub use requests::ClientWrite;
 use error::End;
 use leading::Leading;
 use members::{Changes, Steps};
-use options::ENTRY_OVERHEAD;
 use requests::Requests;
 
 /// Something that a runtime does at once.

@@ -8,6 +8,9 @@ use serde::{Deserialize, Serialize};
 use crate::format::{self, FormatError};
 use crate::roster::Member;
 
+/// Most bytes of an entry beside the command.
+pub(crate) const ENTRY_OVERHEAD: usize = 64;
+
 /// A command in the log.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Entry<'a> {
@@ -49,7 +52,11 @@ impl<'a> Entry<'a> {
     }
 
     pub(crate) fn encode(&self) -> Result<Vec<u8>, FormatError> {
-        let mut bytes = Vec::new();
+        let command = match self {
+            Self::Write { command, .. } => command.len(),
+            _ => 0,
+        };
+        let mut bytes = Vec::with_capacity(command.saturating_add(ENTRY_OVERHEAD));
         format::write(self, &mut bytes)?;
         Ok(bytes)
     }

@@ -30,7 +30,7 @@ pub(crate) async fn repeat<M: StateMachine + Send>(
     loop {
         match node.visit(step).await {
             Some(Answer::TryAgain(_)) if begun.elapsed() < CHANGE => {
-                sleep(Duration::from_millis(10)).await
+                sleep(Duration::from_millis(10)).await;
             }
             answer => return answer.unwrap_or(Answer::Unknown),
         }

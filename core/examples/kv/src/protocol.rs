@@ -147,5 +147,7 @@ pub struct Meter {
 
 /// In postcard's form, which has room for all that is encoded here.
 pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
-    postcard::to_allocvec(value).expect("memory grows, and no type here refuses to be encoded")
+    // Most values are short, and then the bytes need not grow.
+    postcard::to_extend(value, Vec::with_capacity(256))
+        .expect("memory grows, and no type here refuses to be encoded")
 }

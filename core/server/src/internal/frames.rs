@@ -10,6 +10,8 @@ use super::checksum::checksum;
 
 /// The length and the checksum.
 const HEADER: usize = 8;
+/// Most frames are shorter than this, and need not grow.
+const USUAL: usize = 256;
 /// Number of bytes that are allocated for a frame before any of them has arrived.
 const ADVANCE: usize = 1 << 16;
 
@@ -20,7 +22,8 @@ pub struct Frame(Vec<u8>);
 impl Frame {
     /// Makes a frame of the bytes that `write` appends.
     pub fn new(write: impl FnOnce(&mut Vec<u8>)) -> Self {
-        let mut bytes = vec![0; HEADER];
+        let mut bytes = Vec::with_capacity(USUAL);
+        bytes.resize(HEADER, 0);
         write(&mut bytes);
         Self(bytes)
     }
@@ -30,18 +33,23 @@ impl Frame {
     }
 
     /// Writes the frame, if its content has at most `max` bytes.
-    pub async fn write(mut self, to: &mut (impl AsyncWrite + Unpin), max: usize) -> io::Result<()> {
-        let (len, checksum) = (self.content().len(), checksum(self.content()));
-        if len > max {
+    pub async fn write(self, to: &mut (impl AsyncWrite + Unpin), max: usize) -> io::Result<()> {
+        if self.content().len() > max {
             let message = format!("more than {max} bytes cannot be sent");
             return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
         }
+        to.write_all(&self.finish()).await?;
+        // With TLS, a part may still be in memory.
+        to.flush().await
+    }
+
+    /// Returns the frame with its header.
+    pub(super) fn finish(mut self) -> Vec<u8> {
+        let (len, checksum) = (self.content().len(), checksum(self.content()));
         let len = u32::try_from(len).unwrap_or(u32::MAX);
         self.0[..4].copy_from_slice(&len.to_le_bytes());
         self.0[4..HEADER].copy_from_slice(&checksum.to_le_bytes());
-        to.write_all(&self.0).await?;
-        // With TLS, a part may still be in memory.
-        to.flush().await
+        self.0
     }
 }
 
@@ -100,7 +108,7 @@ pub async fn write_value(
     value: &impl Serialize,
     max: usize,
 ) -> io::Result<()> {
-    let frame = postcard::to_extend(value, vec![0; HEADER]).map_err(io::Error::other)?;
+    let frame = postcard::to_extend(value, Frame::new(|_| ()).0).map_err(io::Error::other)?;
     Frame(frame).write(to, max).await
 }
 

@@ -9,20 +9,16 @@ use std::io;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use tokio::io::{AsyncReadExt, split};
 use tokio::runtime::Handle;
-use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::time::sleep;
 use tracing::{debug, info, warn};
 
 pub use super::connect::{MAX_GREETING, connect};
 use super::frames::Frame;
+use super::outbox::Outbox;
 use super::stream::Stream;
 use super::tls::Tls;
 use crate::lock::lock;
-
-/// Number of frames that wait for a link. Later ones are dropped.
-const QUEUE: usize = 256;
 
 /// The first frames of a connection, in both directions.
 pub trait Greeter: Debug + Send + Sync {
@@ -51,7 +47,7 @@ struct Inner {
     options: LinkOptions,
     greeter: Arc<dyn Greeter>,
     addresses: Mutex<BTreeMap<u64, String>>,
-    queues: Mutex<BTreeMap<u64, Sender<Frame>>>,
+    outboxes: Mutex<BTreeMap<u64, Arc<Outbox>>>,
 }
 
 impl Links {
@@ -61,7 +57,7 @@ impl Links {
             options,
             greeter,
             addresses: Mutex::default(),
-            queues: Mutex::default(),
+            outboxes: Mutex::default(),
         }))
     }
 
@@ -86,22 +82,21 @@ impl Links {
         if len > self.0.options.max_frame {
             return warn!(to, len, "a message is too long, and is not sent");
         }
-        let mut queues = lock(&self.0.queues);
-        let queue = queues.entry(to).or_insert_with(|| {
-            let (sender, frames) = channel(QUEUE);
-            let link = self.clone().run(to, frames);
-            drop(self.0.runtime.spawn(link));
-            sender
-        });
-        // A full queue: the link is slow or broken.
-        let _ = queue.try_send(frame);
+        let new = || {
+            let outbox = Arc::new(Outbox::default());
+            drop(self.0.runtime.spawn(self.clone().run(to, outbox.clone())));
+            outbox
+        };
+        let outbox = lock(&self.0.outboxes).entry(to).or_insert_with(new).clone();
+        outbox.send(frame);
     }
 
     /// Serves one link forever.
-    async fn run(self, to: u64, mut frames: Receiver<Frame>) {
+    async fn run(self, to: u64, outbox: Arc<Outbox>) {
         // Each problem is logged once, and not at each attempt.
         let mut problems = BTreeSet::new();
-        while let Some(first) = frames.recv().await {
+        loop {
+            outbox.filled().await;
             let address = self.address(to).unwrap_or_default();
             let error = match self.connect(to, &address).await {
                 Ok(stream) => {
@@ -110,15 +105,14 @@ impl Links {
                         false => info!(to, address, "the link is up again"),
                     }
                     problems.clear();
-                    let max_frame = self.0.options.max_frame;
-                    copy(stream, first, &mut frames, max_frame).await
+                    outbox.empty_into(stream).await
                 }
                 Err(error) => error,
             };
             if problems.insert(error.to_string()) {
                 warn!(to, address, %error, "the link is down");
             }
-            while frames.try_recv().is_ok() {}
+            outbox.clear();
             sleep(Duration::from_millis(50)).await;
         }
     }
@@ -133,36 +127,5 @@ impl Links {
         let (stream, answer) = connect(address, &greeter.hello(to), options.tls.as_ref()).await?;
         greeter.check(to, &answer).map_err(io::Error::other)?;
         Ok(stream)
-    }
-}
-
-/// Sends frames until the connection breaks.
-async fn copy(
-    stream: Stream,
-    first: Frame,
-    frames: &mut Receiver<Frame>,
-    max_frame: usize,
-) -> io::Error {
-    let (mut reader, mut writer) = split(stream);
-    let write = async {
-        first.write(&mut writer, max_frame).await?;
-        while let Some(frame) = frames.recv().await {
-            frame.write(&mut writer, max_frame).await?;
-        }
-        Ok(())
-    };
-    // The other end sends nothing. When it closes the connection, this read ends.
-    let mut nothing = [0];
-    let result = tokio::select! {
-        result = write => result,
-        result = reader.read(&mut nothing) => result.map(drop),
-    };
-    match result {
-        // With TLS, a connection that just ends is an error.
-        Err(error) if error.kind() != io::ErrorKind::UnexpectedEof => error,
-        _ => io::Error::new(
-            io::ErrorKind::ConnectionReset,
-            "the other end has closed it",
-        ),
     }
 }

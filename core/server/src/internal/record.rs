@@ -238,8 +238,10 @@ fn event(node: NodeId, did: Did) -> Event<'static> {
 }
 
 fn message_of(envelope: &[u8]) -> Option<Message> {
-    let mut limits = Limits::default();
-    limits.bytes = usize::MAX;
+    let limits = Limits {
+        bytes: usize::MAX,
+        ..Limits::default()
+    };
     decode_envelope(envelope, &limits)
         .ok()
         .map(|(message, _)| message)

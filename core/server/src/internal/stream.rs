@@ -1,5 +1,6 @@
 //! [`Stream`]: a connection, with or without TLS.
 
+use std::any::Any;
 use std::fmt::Debug;
 use std::time::Duration;
 
@@ -12,6 +13,6 @@ pub const PATIENCE: Duration = Duration::from_secs(1);
 pub type Stream = Box<dyn Connection>;
 
 /// The properties of every [`Stream`].
-pub trait Connection: AsyncRead + AsyncWrite + Debug + Send + Sync + Unpin {}
+pub trait Connection: AsyncRead + AsyncWrite + Debug + Send + Sync + Unpin + Any {}
 
-impl<T: AsyncRead + AsyncWrite + Debug + Send + Sync + Unpin> Connection for T {}
+impl<T: AsyncRead + AsyncWrite + Debug + Send + Sync + Unpin + Any> Connection for T {}

@@ -2,9 +2,7 @@
 
 use super::members::About;
 use crate::driver;
-
-/// Most bytes of an entry beside the command.
-pub(super) const ENTRY_OVERHEAD: usize = 64;
+use crate::entry::ENTRY_OVERHEAD;
 
 /// The settings of an engine.
 #[derive(Debug, Clone)]

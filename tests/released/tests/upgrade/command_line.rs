@@ -115,6 +115,9 @@ fn clients_understand_the_servers_of_other_versions() {
         block_on(async {
             let nodes = Nodes::start(&[server, server]);
             nodes.hand_over_to(1).await;
+            if server == Today {
+                nodes.expect_new_format().await;
+            }
             let peers = nodes.peers_argument();
             let run = |line: &str| {
                 let words = line.split(' ').chain(["--peers", &peers]);
