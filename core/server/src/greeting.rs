@@ -24,7 +24,7 @@ pub(crate) struct Card {
 }
 
 impl Card {
-    /// Stands for the card of a node whose program has none.
+    /// Stands in for a node whose program shows no card.
     pub(crate) fn blank(id: u64) -> Self {
         Self {
             id,

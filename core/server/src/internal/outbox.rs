@@ -102,7 +102,7 @@ impl Outbox {
         }
     }
 
-    /// Returns the next bytes to write. If there are none, the link is idle from now on.
+    /// Returns the next bytes to write. After `None`, the link is idle from now on.
     fn next(&self) -> Option<Vec<u8>> {
         let mut waiting = lock(&self.waiting);
         if let Some(rest) = waiting.rest.take() {

@@ -172,7 +172,7 @@ impl<P: Program> Chaos<P> {
             // The oldest node stays, so that the others always know one address.
             9 => {
                 self.restart(&[victim.max(ids[1])], Some(victim.max(ids[1])))
-                    .await
+                    .await;
             }
             _ => self.partition(victim, next).await,
         }
