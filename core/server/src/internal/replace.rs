@@ -1,10 +1,10 @@
 //! [`replace`]: replaces a file atomically, even if several processes do so at once.
 
-use std::fs;
 use std::hash::{BuildHasher as _, RandomState};
 use std::io::{self, Write as _};
 use std::path::Path;
 use std::time::Duration;
+use std::{fs, thread};
 
 use super::folder;
 
@@ -23,11 +23,24 @@ pub(crate) fn replace(path: &Path, parts: &[&[u8]]) -> io::Result<()> {
     let written = parts.iter().try_for_each(|part| file.write_all(part));
     let written = written.and_then(|()| file.sync_all());
     drop(file);
-    if let Err(error) = written.and_then(|()| fs::rename(&new, path)) {
+    if let Err(error) = written.and_then(|()| rename(&new, path)) {
         let _ = fs::remove_file(&new);
         return Err(error);
     }
     folder::sync(parent)
+}
+
+/// Windows can refuse to replace a file while another program reads it. This waits up to two seconds for that to end.
+fn rename(from: &Path, to: &Path) -> io::Result<()> {
+    for _ in 0..200 {
+        match fs::rename(from, to) {
+            Err(error) if cfg!(windows) && error.kind() == io::ErrorKind::PermissionDenied => {
+                thread::sleep(Duration::from_millis(10))
+            }
+            result => return result,
+        }
+    }
+    fs::rename(from, to)
 }
 
 /// Ignores errors: such files only take space.
@@ -44,7 +57,6 @@ fn remove_abandoned(folder: &Path) {
 
 #[cfg(test)]
 mod tests {
-    use std::thread;
     use std::time::SystemTime;
 
     use super::*;

@@ -86,9 +86,12 @@ async fn dead_connections_cost_no_attempts() {
     let client = Client::<Numbers>::connect([&cluster.wires[1].back]);
     let client = Arc::new(client.await.unwrap());
     let read = |client: Arc<Client<_>>| async move { client.read(|_| ()).await.unwrap() };
-    JoinSet::from_iter((0..300).map(|_| read(client.clone())))
-        .join_all()
-        .await;
+    // In steps, because Wine is too slow for hundreds of greetings at once.
+    for count in (20..=300).step_by(20) {
+        JoinSet::from_iter((0..count).map(|_| read(client.clone())))
+            .join_all()
+            .await;
+    }
     cluster.kill(1).await;
     cluster.start(1, 1).await;
     assert_eq!(client.write(push(1)).await, Ok(1));
