@@ -152,7 +152,11 @@ async fn start(
         let accepted = front.node.accept(listener, move |incoming, hello| {
             shared.clone().serve(incoming, hello)
         });
-        accepted.map_err(|error| Failure::failed(format!("cannot listen: {error}")))?;
+        if let Err(error) = accepted {
+            // The cluster can have refused this node already, and that is the reason to report.
+            service.shutdown().await?;
+            return Err(Failure::failed(format!("cannot listen: {error}")));
+        }
     }
     let shared = front.clone();
     front.node.spawn(async move {
