@@ -1,6 +1,7 @@
 //! Clients that stay open while their cluster changes.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use raftbare_server::{Client, recover, restore};
 use tokio::task::JoinSet;
@@ -82,16 +83,17 @@ async fn a_client_follows_its_cluster_to_new_nodes() {
 #[tokio::test]
 async fn dead_connections_cost_no_attempts() {
     let mut cluster = Cluster::new(1).await;
-    // With the default timeout, there is time for 200 attempts.
+    // There is time for 20 attempts per second. Under Wine, hundreds of sockets are too slow.
+    let (connections, seconds) = if cfg!(windows) { (50, 2) } else { (300, 10) };
     let client = Client::<Numbers>::connect([&cluster.wires[1].back]);
     let client = Arc::new(client.await.unwrap());
     let read = |client: Arc<Client<_>>| async move { client.read(|_| ()).await.unwrap() };
-    // In steps, because Wine is too slow for hundreds of greetings at once.
-    for count in (20..=300).step_by(20) {
-        JoinSet::from_iter((0..count).map(|_| read(client.clone())))
-            .join_all()
-            .await;
-    }
+    JoinSet::from_iter((0..connections).map(|_| read(client.clone())))
+        .join_all()
+        .await;
+    let client = Arc::into_inner(client)
+        .unwrap()
+        .with_timeout(Duration::from_secs(seconds));
     cluster.kill(1).await;
     cluster.start(1, 1).await;
     assert_eq!(client.write(push(1)).await, Ok(1));

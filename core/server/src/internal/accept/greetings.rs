@@ -17,10 +17,6 @@ use tracing::{debug, warn};
 use crate::internal::stream::PATIENCE;
 
 const PLACES: usize = 64;
-/// The place of a connection. It is free again when this is dropped.
-#[derive(Debug)]
-pub struct Place(pub(super) Arc<OwnedSemaphorePermit>);
-
 /// Time after which a greeting counts as stalled.
 const STALLED: Duration = Duration::from_millis(500);
 /// Duration of the hurry after a stalled greeting. The hurry does not renew itself, so distant clients get their turn.
@@ -31,6 +27,10 @@ const FIRST_BYTE: Duration = Duration::from_millis(5);
 const GREETING: Duration = Duration::from_millis(100);
 /// Time between two warnings.
 const QUIET: Duration = Duration::from_secs(60);
+
+/// The place of a connection. It is free again when this is dropped.
+#[derive(Debug)]
+pub struct Place(pub(super) Arc<OwnedSemaphorePermit>);
 
 pub(super) struct Greetings {
     free: Arc<Semaphore>,
