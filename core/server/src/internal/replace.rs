@@ -35,7 +35,7 @@ fn rename(from: &Path, to: &Path) -> io::Result<()> {
     for _ in 0..200 {
         match fs::rename(from, to) {
             Err(error) if cfg!(windows) && error.kind() == io::ErrorKind::PermissionDenied => {
-                thread::sleep(Duration::from_millis(10))
+                thread::sleep(Duration::from_millis(10));
             }
             result => return result,
         }
