@@ -1,7 +1,9 @@
 //! Entries that are kept after a snapshot, for followers that lack only a few.
 
-use raftbare::Term;
-use raftbare::replica::ReplicaOptions;
+use std::rc::Rc;
+
+use raftbare::replica::{Replica, ReplicaOptions};
+use raftbare::{NodeId, Term};
 
 use crate::cluster::{Cluster, options};
 use crate::timed::Timed;
@@ -174,4 +176,23 @@ fn kept_entries_change_nothing_in_the_store() {
         };
         assert_eq!(play(0), play(16 << 20));
     }
+}
+
+#[test]
+fn a_long_log_is_freed_in_steps() {
+    let (id, payload) = (NodeId::new(1), Rc::<[u8]>::from([7]));
+    let mut replica = Replica::start(id, keeping(0));
+    replica.create_cluster(&[id]);
+    for _ in 0..5_000 {
+        replica.propose(payload.clone()).expect("it leads");
+        while let Some(batch) = replica.next_batch() {
+            replica.persisted(batch).for_each(drop);
+        }
+    }
+    let snapshot = replica.begin_snapshot().expect("there are commands");
+    let last = snapshot.position();
+    assert!(replica.finish_snapshot(snapshot));
+    assert!(Rc::strong_count(&payload) > 2_000 && replica.payload(last).is_none());
+    (0..2).for_each(|_| replica.handle_timeout());
+    assert_eq!(Rc::strong_count(&payload), 1);
 }

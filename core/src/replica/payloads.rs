@@ -21,6 +21,8 @@ impl<T: Clone + AsRef<[u8]> + for<'a> TryFrom<&'a [u8]>> Payload for T {}
 pub(crate) struct PayloadLog<P> {
     /// The index before the first slot.
     prev: LogIndex,
+    /// Slots up to this index only wait to be freed.
+    start: LogIndex,
     slots: VecDeque<Slot<P>>,
     /// The sum of the costs of all slots.
     cost: usize,
@@ -35,9 +37,13 @@ fn cost_of<P: AsRef<[u8]>>((_, payload): &Slot<P>) -> usize {
 }
 
 impl<P: AsRef<[u8]>> PayloadLog<P> {
+    /// Most slots that are freed at once. A snapshot can replace millions, and heartbeats must not wait for that.
+    const FREED: usize = 2_048;
+
     pub(crate) fn new(prev: LogIndex) -> Self {
         Self {
             prev,
+            start: prev,
             slots: VecDeque::new(),
             cost: 0,
         }
@@ -53,7 +59,9 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
         let offset = position.index.get().checked_sub(self.prev.get())?;
         let slot = usize::try_from(offset.checked_sub(1)?).ok()?;
         let (term, payload) = self.slots.get(slot)?;
-        payload.as_ref().filter(|_| *term == position.term)
+        payload
+            .as_ref()
+            .filter(|_| *term == position.term && position.index > self.start)
     }
 
     /// Drops the payloads above `index`.
@@ -70,14 +78,9 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
         mut payload_of: impl FnMut(LogPosition) -> Option<P>,
     ) {
         let entries = log.entries();
-        while self.prev < start {
-            self.prev = match self.slots.pop_front() {
-                Some(slot) => {
-                    self.cost = self.cost.saturating_sub(cost_of(&slot));
-                    self.prev.plus(1)
-                }
-                None => start,
-            };
+        self.start = start;
+        if self.prev < start {
+            self.free(entries);
         }
         // Logs that agree at an index agree before it (§5.3), so from the end on what differs is gone.
         while let Some(&(term, _)) = self.slots.back() {
@@ -98,6 +101,23 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
         }
     }
 
+    /// Frees slots before the start: all of them if the log was replaced, and otherwise some.
+    fn free(&mut self, entries: &LogEntries) {
+        let end = match self.slots.back().zip(entries.get_term(self.last_index())) {
+            Some((last, term)) if last.0 == term => self.start.min(self.prev.plus(Self::FREED)),
+            _ => self.start,
+        };
+        while self.prev < end {
+            self.prev = match self.slots.pop_front() {
+                Some(slot) => {
+                    self.cost = self.cost.saturating_sub(cost_of(&slot));
+                    self.prev.plus(1)
+                }
+                None => end,
+            };
+        }
+    }
+
     /// Returns the lowest index for which the entries after it, up to `end`, cost at most `max_bytes`.
     pub(crate) fn start_within(&self, end: LogIndex, max_bytes: usize) -> LogIndex {
         let len = usize::try_from(end.distance_from(self.prev)).unwrap_or(usize::MAX);
@@ -110,7 +130,7 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
             room = rest;
             start = start.prev();
         }
-        start
+        start.max(self.start)
     }
 
     /// The payloads of the commands among `entries`, as far as they are here.
