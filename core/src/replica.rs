@@ -150,7 +150,7 @@
 //! | storing, then sending, applying and answering | `store.rs` | `batch.rs`, `outputs.rs`, `flow.rs` |
 //! | snapshots | `compaction.rs` | `snapshot.rs`, `chunks.rs`, `send_snapshot.rs` |
 //! | adding and removing members | `members.rs` | `progress.rs` |
-//! | getters and problems | `queries.rs` | |
+//! | getters and problems | `queries.rs` | `problem.rs` |
 
 use alloc::vec::Vec;
 
@@ -182,6 +182,7 @@ mod flow;
 mod options;
 mod outputs;
 mod payloads;
+mod problem;
 mod progress;
 mod send_snapshot;
 mod snapshot;
@@ -194,7 +195,7 @@ pub use envelope::Envelope;
 pub use options::ReplicaOptions;
 pub use outputs::{Output, Outputs};
 pub use payloads::Payload;
-pub use queries::Problem;
+pub use problem::Problem;
 pub use snapshot::{NewSnapshot, Snapshot};
 pub use stored::{STATE_KEY, Stored, StoredError};
 pub use tickets::{ReadTicket, Refusal, Refused, Ticket};

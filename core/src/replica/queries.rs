@@ -1,12 +1,11 @@
-//! The state of a replica: its getters, and each [`Problem`] with its solution.
-
-use core::fmt;
+//! The state of a replica: its getters, and its problems.
 
 use super::Replica;
 use super::batch::Store;
 use super::chunks::Incoming;
 use super::options::ReplicaOptions;
 use super::payloads::Payload;
+use super::problem::Problem;
 use super::snapshot::Snapshot;
 use crate::{Event, LogIndex, LogPosition, Node, NodeId};
 
@@ -74,58 +73,6 @@ impl<P: Payload> Replica<P> {
     }
 }
 
-/// Something that an operator must look at. [`Replica::problems`] lists those that exist now.
-///
-/// Its text says what happened and what to do:
-///
-/// ```
-/// use raftbare::NodeId;
-/// use raftbare::replica::Problem;
-///
-/// let problem = Problem::MemberSilent(NodeId::new(3));
-/// assert!(problem.to_string().starts_with("node 3 does not answer: "));
-/// ```
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-#[non_exhaustive]
-pub enum Problem {
-    /// The store has been writing the same batch for [`silent_timeouts`](crate::StableLeadership::silent_timeouts)
-    /// timeouts of this node, or it has failed. It looks the same if your program has dropped the batch instead of
-    /// giving it back.
-    StoreStalled,
-    /// This node knows of no leader. That is normal for a moment, during an election.
-    NoLeader,
-    /// The member has lost log entries that it had acknowledged, so its vote cannot be trusted either. Only the leader
-    /// can detect this, with [`refuses_lost_tail`](crate::NodeOptions::refuses_lost_tail).
-    MemberLostData(NodeId),
-    /// The member has not answered the leader for [`silent_timeouts`](crate::StableLeadership::silent_timeouts)
-    /// heartbeats.
-    MemberSilent(NodeId),
-    /// The member answers the leader, but has accepted none of its missing entries for
-    /// [`transfer_timeouts`](super::ReplicaOptions::transfer_timeouts) heartbeats. Often its limits are lower than
-    /// those of the leader.
-    MemberTakesNothing(NodeId),
-    /// The snapshot of this leader has arrived at the member with a wrong checksum. The leader keeps sending it.
-    MemberRejectsSnapshot(NodeId),
-    /// The leader's snapshot has arrived at this node with a wrong checksum.
-    SnapshotDamaged,
-    /// The leader has excluded this node, and lists it as [`MemberLostData`](Self::MemberLostData).
-    LostData,
-    /// This node cannot connect to another node. Reported by runtimes, not by [`Replica`].
-    Unreachable {
-        /// The other node.
-        node: NodeId,
-    },
-    /// Another node refuses the connections of this node. Reported by runtimes, not by [`Replica`].
-    RefusedBy {
-        /// The other node.
-        node: NodeId,
-    },
-    /// This node waits until all first nodes are up for the first time. Reported by runtimes, not by [`Replica`].
-    NotFounded,
-    /// This node is not a member of a cluster yet. Reported by runtimes, not by [`Replica`].
-    NotJoined,
-}
-
 impl<P: Payload> Replica<P> {
     /// Returns the current problems, for logs and status pages. Only the leader knows problems of other members.
     ///
@@ -182,58 +129,6 @@ impl<P: Payload> Replica<P> {
             Some(Problem::MemberTakesNothing(id))
         } else {
             None
-        }
-    }
-}
-
-impl fmt::Display for Problem {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::StoreStalled => f.write_str(
-                "the store of this node does not finish a batch: check the disk, then restart the node",
-            ),
-            Self::NoLeader => f.write_str(
-                "no leader is known: make sure that a majority of the voters is running and connected",
-            ),
-            Self::MemberLostData(id) => write!(
-                f,
-                "node {id} has lost data: remove it, then add it with an empty store and a new number"
-            ),
-            Self::MemberSilent(id) => write!(
-                f,
-                "node {id} does not answer: start it, check its network, or remove it"
-            ),
-            Self::MemberTakesNothing(id) => write!(
-                f,
-                "node {id} takes no log entries: check that its limits are not lower than the leader's"
-            ),
-            Self::MemberRejectsSnapshot(id) => write!(
-                f,
-                "the snapshot of this node arrives at node {id} with a wrong checksum: \
-                 let another node lead, then replace this node"
-            ),
-            Self::SnapshotDamaged => f.write_str(
-                "the leader's snapshot arrives with a wrong checksum: \
-                 let another node lead, then replace the former leader",
-            ),
-            Self::LostData => f.write_str(
-                "this node has lost data and is excluded: remove it, then add it with an empty store and a new number",
-            ),
-            Self::Unreachable { node } => write!(
-                f,
-                "this node cannot connect to node {node}: check that node {node} is running and that its address is \
-                 right. The log of this node has the reason"
-            ),
-            Self::RefusedBy { node } => write!(
-                f,
-                "node {node} refuses the connections of this node: the log of this node has the reason and the remedy"
-            ),
-            Self::NotFounded => f.write_str(
-                "the cluster does not exist until all first nodes are up for the first time: start the missing nodes",
-            ),
-            Self::NotJoined => f.write_str(
-                "this node is not a member of a cluster yet: start it with `join` and the address of a member",
-            ),
         }
     }
 }

@@ -1,0 +1,180 @@
+//! [`Problem`]: something that an operator must look at, with its solution.
+
+use core::fmt;
+
+use crate::NodeId;
+
+/// Something that an operator must look at. [`Replica::problems`](super::Replica::problems) lists those that exist now.
+///
+/// Its text says what happened and what to do:
+///
+/// ```
+/// use raftbare::NodeId;
+/// use raftbare::replica::Problem;
+///
+/// let problem = Problem::MemberSilent(NodeId::new(3));
+/// assert!(problem.to_string().starts_with("node 3 does not answer: "));
+/// ```
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum Problem {
+    /// The store has been writing the same batch for [`silent_timeouts`](crate::StableLeadership::silent_timeouts)
+    /// timeouts of this node, or it has failed. It looks the same if your program has dropped the batch instead of
+    /// giving it back.
+    StoreStalled,
+    /// This node knows of no leader. That is normal for a moment, during an election.
+    NoLeader,
+    /// The member has lost log entries that it had acknowledged, so its vote cannot be trusted either. Only the leader
+    /// can detect this, with [`refuses_lost_tail`](crate::NodeOptions::refuses_lost_tail).
+    MemberLostData(NodeId),
+    /// The member has not answered the leader for [`silent_timeouts`](crate::StableLeadership::silent_timeouts)
+    /// heartbeats.
+    MemberSilent(NodeId),
+    /// The member answers the leader, but has accepted none of its missing entries for
+    /// [`transfer_timeouts`](super::ReplicaOptions::transfer_timeouts) heartbeats. Often its limits are lower than
+    /// those of the leader.
+    MemberTakesNothing(NodeId),
+    /// The snapshot of this leader has arrived at the member with a wrong checksum. The leader keeps sending it.
+    MemberRejectsSnapshot(NodeId),
+    /// The leader's snapshot has arrived at this node with a wrong checksum.
+    SnapshotDamaged,
+    /// The leader has excluded this node, and lists it as [`MemberLostData`](Self::MemberLostData).
+    LostData,
+    /// This node cannot connect to another node. Reported by runtimes, not by a replica.
+    Unreachable {
+        /// The other node.
+        node: NodeId,
+    },
+    /// Another node refuses the connections of this node. Reported by runtimes, not by a replica.
+    RefusedBy {
+        /// The other node.
+        node: NodeId,
+    },
+    /// This node waits until all first nodes are up for the first time. Reported by runtimes, not by a replica.
+    NotFounded,
+    /// This node is not a member of a cluster yet. Reported by runtimes, not by a replica.
+    NotJoined,
+    /// The cluster cannot agree on the version of this program. Services report this problem and the following ones.
+    NotUpgraded {
+        /// A member that runs an older version, or does not answer.
+        node: NodeId,
+        /// The version of this program.
+        version: u32,
+    },
+    /// This node votes and stores, but has no state, because its program is too old.
+    Outdated {
+        /// The version that it needs.
+        version: u32,
+    },
+    /// The state of this node waits before a command that its program cannot read.
+    CommandUnreadable {
+        /// The place of the command in the log.
+        index: u64,
+    },
+    /// The state of this node waits before a command at which the state machine has panicked.
+    CommandPanicked {
+        /// The place of the command in the log.
+        index: u64,
+    },
+    /// This node has applied a command that the cluster has skipped, and waits for the state of another member.
+    CommandNotSkipped {
+        /// The place of the command in the log.
+        index: u64,
+    },
+    /// Another member has one of the four problems above.
+    MemberStalled {
+        /// The member.
+        node: NodeId,
+    },
+    /// Another member has another state after the same commands.
+    StatesDiffer {
+        /// The member.
+        node: NodeId,
+        /// The last index at which both states are known to have been equal.
+        after: u64,
+        /// The first index at which they are known to differ.
+        at: u64,
+    },
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::StoreStalled => f.write_str(
+                "the store of this node does not finish a batch: check the disk, then restart the node",
+            ),
+            Self::NoLeader => f.write_str(
+                "no leader is known: make sure that a majority of the voters is running and connected",
+            ),
+            Self::MemberLostData(id) => write!(
+                f,
+                "node {id} has lost data: remove it, then add it with an empty store and a new number"
+            ),
+            Self::MemberSilent(id) => write!(
+                f,
+                "node {id} does not answer: start it, check its network, or remove it"
+            ),
+            Self::MemberTakesNothing(id) => write!(
+                f,
+                "node {id} takes no log entries: check that its limits are not lower than the leader's"
+            ),
+            Self::MemberRejectsSnapshot(id) => write!(
+                f,
+                "the snapshot of this node arrives at node {id} with a wrong checksum: \
+                 let another node lead, then replace this node"
+            ),
+            Self::SnapshotDamaged => f.write_str(
+                "the leader's snapshot arrives with a wrong checksum: \
+                 let another node lead, then replace the former leader",
+            ),
+            Self::LostData => f.write_str(
+                "this node has lost data and is excluded: remove it, then add it with an empty store and a new number",
+            ),
+            Self::Unreachable { node } => write!(
+                f,
+                "this node cannot connect to node {node}: check that node {node} is running and that its address is \
+                 right. The log of this node has the reason"
+            ),
+            Self::RefusedBy { node } => write!(
+                f,
+                "node {node} refuses the connections of this node: the log of this node has the reason and the remedy"
+            ),
+            Self::NotFounded => f.write_str(
+                "the cluster does not exist until all first nodes are up for the first time: start the missing nodes",
+            ),
+            Self::NotUpgraded { node, version } => write!(
+                f,
+                "version {version} waits for node {node}: upgrade it, start it, or remove it"
+            ),
+            Self::Outdated { version } => write!(
+                f,
+                "this node votes, but has no state: upgrade its program to version {version}"
+            ),
+            Self::CommandUnreadable { index } => write!(
+                f,
+                "this node votes, but cannot read command {index}: run the program that has written it, or a newer one"
+            ),
+            Self::CommandPanicked { index } => write!(
+                f,
+                "the state machine has panicked at entry {index}. If this lasts, start all members, correct the program, \
+                 or call `skip_command({index})`"
+            ),
+            Self::CommandNotSkipped { index } => write!(
+                f,
+                "this node has applied the skipped command {index}: keep another member running, which sends its state"
+            ),
+            Self::MemberStalled { node } => write!(
+                f,
+                "node {node} applies no commands: its own status has the remedy"
+            ),
+            Self::StatesDiffer { node, after, at } => write!(
+                f,
+                "node {node} has another state, since a command between {after} and {at}: make `apply` deterministic \
+                 (`check` helps; use no HashMap), then replace the node that differs from the others"
+            ),
+            Self::NotJoined => f.write_str(
+                "this node is not a member of a cluster yet: start it with `join` and the address of a member",
+            ),
+        }
+    }
+}
