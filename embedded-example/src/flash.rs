@@ -115,7 +115,7 @@ async fn perform<P: Payload, F: NorFlash>(store: &mut Store<F>, job: driver::Job
             Done::Loaded(snapshot, bytes)
         }
         // There is one processor, so the driver makes its snapshots itself.
-        driver::Job::Replay(new, _) => Done::Saved(new, Err(StoreError::NoSnapshot)),
+        driver::Job::SaveCopy(new) => Done::Saved(new, Err(StoreError::NoSnapshot)),
     }
 }
 

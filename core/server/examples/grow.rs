@@ -1,100 +1,234 @@
-//! Measures how long writes wait while the state grows and snapshots of it are made.
+//! Measures a service with a large state: memory, pauses, queries, and what readers cost the writers.
 //!
-//! `cargo run --release -p raftbare-server --example grow -- [MEGABYTES] [WRITERS] [FOLDER]` starts three nodes in this
-//! process, and writes 4 KB at a time until the state has this size. Default: 100 MB, 64 writers, a temporary folder.
+//! `cargo run --release -p raftbare-server --example grow -- [MEGABYTES] [WRITERS] [FOLDER]` starts three processes, and
+//! fills a queue with jobs of 500 bytes. Default: 100 MB, 64 writers, a temporary folder. Memory is shown on Linux only.
 
-use std::collections::BTreeMap;
-use std::env::args;
-use std::error::Error;
+#[path = "jobs/queue.rs"]
+mod queue;
+
+use std::env::{args, current_exe};
+use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpListener;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::process::{self, Child, Stdio};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
-use raftbare_server::{Context, Service, StateMachine};
-use serde::{Deserialize, Serialize};
+use queue::{Command, Jobs};
+use raftbare_server::{Client, Service};
+use tokio::task::{JoinSet, block_in_place};
+use tokio::time::sleep;
 
-/// Texts by their numbers.
-#[derive(Default, Serialize, Deserialize)]
-struct Texts(BTreeMap<u64, String>);
+type Outcome<T = ()> = Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
-impl StateMachine for Texts {
-    type Command = (u64, String);
-    type Answer = ();
+const LEN: usize = 500;
 
-    fn apply(&mut self, (key, text): (u64, String), _context: &Context) {
-        self.0.insert(key, text);
-    }
+/// A client that asks again as soon as it has an answer.
+#[derive(Debug, Clone, Copy)]
+enum Reader {
+    Query,
+    WatchQuery,
+    Read,
+    Watch,
 }
 
-const LEN: usize = 4_000;
+const READERS: [(Reader, usize); 4] = [
+    (Reader::Query, 8),
+    (Reader::WatchQuery, 4),
+    (Reader::Read, 8),
+    (Reader::Watch, 4),
+];
 
 #[tokio::main]
-async fn main() -> Result<(), Box<dyn Error>> {
-    let number = |place| args().nth(place).map(|it| it.parse::<u64>()).transpose();
-    let texts = number(1)?.unwrap_or(100) * 1_000_000 / LEN as u64;
-    let writers = number(2)?.unwrap_or(64);
-    let temporary = tempfile::tempdir()?;
-    let folder = args()
-        .nth(3)
-        .map_or(temporary.path().to_owned(), PathBuf::from);
-
-    let listeners: Vec<_> = (0..3)
-        .map(|_| TcpListener::bind("127.0.0.1:0"))
-        .collect::<Result<_, _>>()?;
-    let addresses = listeners.iter().map(TcpListener::local_addr);
-    let addresses = addresses.collect::<Result<Vec<_>, _>>()?;
-    drop(listeners);
-    let nodes = || (1..).zip(addresses.iter().map(ToString::to_string));
-    let mut services = Vec::new();
-    for (id, _) in nodes() {
-        let builder = Service::<Texts>::builder(id, folder.join(id.to_string()));
-        services.push(Arc::new(builder.first_nodes(nodes()).start().await?));
+async fn main() -> Outcome {
+    let arguments: Vec<_> = args().skip(1).collect();
+    if let [what, id, folder, addresses @ ..] = &arguments[..]
+        && what == "node"
+    {
+        return node(id.parse()?, folder, addresses).await;
     }
-    let first = services.first().ok_or("no node")?.clone();
-    first.write((0, String::new())).await?;
-    let term = first.status().term;
-
-    let start = Instant::now();
-    let next = Arc::new(AtomicU64::new(1));
-    let tasks = (0..writers).zip(services.iter().cycle());
-    let tasks = tasks.map(|(_, service)| tokio::spawn(write(service.clone(), next.clone(), texts)));
-    let mut waits = Vec::new();
-    for task in tasks.collect::<Vec<_>>() {
-        waits.extend(task.await??);
-    }
-    let seconds = start.elapsed().as_secs_f64();
-    waits.sort_unstable();
-    let at = |part: usize| waits.get(waits.len() * part / 1_000).copied();
-    let (median, most) = (at(500).unwrap_or_default(), at(999).unwrap_or_default());
-    let longest = waits.last().copied().unwrap_or_default();
-    println!("{texts} writes of {LEN} bytes by {writers} writers in {seconds:.1} s");
-    println!(
-        "half of them took up to {median:.1?}, 99.9 % up to {most:.1?}, the longest {longest:.1?}"
+    let number = |place: usize, default| {
+        arguments
+            .get(place)
+            .map_or(Ok(default), |it| it.parse::<u64>())
+    };
+    let usage = |_| "usage: grow [MEGABYTES] [WRITERS] [FOLDER]";
+    let (jobs, writers) = (
+        number(0, 100).map_err(usage)? * 1_000_000 / LEN as u64,
+        number(1, 64).map_err(usage)?,
     );
-    println!("{} elections", first.status().term - term);
-    for service in services {
-        service.shutdown().await?;
+    let temporary = tempfile::tempdir()?;
+    let folder = arguments
+        .get(2)
+        .map_or(temporary.path().to_owned(), PathBuf::from);
+    let listeners = [(); 4]
+        .map(|()| TcpListener::bind("127.0.0.1:0"))
+        .into_iter();
+    let addresses = listeners
+        .map(|it| Ok(it?.local_addr()?.to_string()))
+        .collect::<Outcome<Vec<_>>>()?;
+    let mut nodes = (1..=3)
+        .map(|id| start(id, &folder, &addresses))
+        .collect::<Outcome<Vec<_>>>()?;
+    let client = Arc::new(Client::<Jobs>::connect(&addresses[..3]).await?);
+
+    let writes = Arc::new(AtomicU64::new(0));
+    let mut filling: JoinSet<_> = (0..writers)
+        .map(|_| fill(client.clone(), writes.clone(), jobs))
+        .collect();
+    while let Some(result) = filling.join_next().await {
+        result??;
+    }
+    time_queries(&client, jobs).await?;
+    let mut writing: JoinSet<_> = (0..writers)
+        .map(|_| churn(client.clone(), writes.clone()))
+        .collect();
+    for (reader, count) in READERS {
+        compare(reader, count, &addresses[..3], &writes).await;
+    }
+    let begun = Instant::now();
+    nodes.push(block_in_place(|| start(4, &folder, &addresses))?);
+    println!("a fourth node joins in {:.1?}", begun.elapsed());
+    sleep(Duration::from_secs(10 + jobs / 50_000)).await;
+    if let Some(failure) = writing.try_join_next() {
+        failure??;
+    }
+    drop(writing);
+    for node in &mut nodes {
+        println!("{}", report(node)?);
+    }
+    nodes
+        .iter_mut()
+        .try_for_each(|node| Ok(node.wait().map(drop)?))
+}
+
+fn start(id: u64, folder: &Path, addresses: &[String]) -> Outcome<Child> {
+    let mut command = process::Command::new(current_exe()?);
+    command
+        .args(["node", &id.to_string()])
+        .arg(folder.join(id.to_string()))
+        .args(addresses);
+    let mut node = command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()?;
+    report(&mut node).map(|_| node)
+}
+
+fn report(node: &mut Child) -> Outcome<String> {
+    node.stdin.as_mut().ok_or("no input")?.write_all(b"\n")?;
+    let mut lines = BufReader::new(node.stdout.as_mut().ok_or("no output")?).lines();
+    Ok(lines.next().ok_or("a node has ended")??)
+}
+
+/// Runs a node until its input ends. It answers each line with its figures.
+async fn node(id: u64, folder: &str, addresses: &[String]) -> Outcome {
+    let (begun, builder) = (
+        Instant::now(),
+        Service::<Jobs>::builder(id, folder).queries(),
+    );
+    let builder = match id {
+        4 => builder.address(&addresses[3]).join(&addresses[0]),
+        _ => builder.first_nodes((1..=3).zip(addresses)),
+    };
+    let service = builder.start().await?;
+    for _ in std::io::stdin().lines() {
+        let text = service.metrics().await
+            + &std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+        let value = |name| {
+            let number = text.lines().find_map(|it| {
+                it.strip_prefix(name)?
+                    .split_whitespace()
+                    .next()?
+                    .parse()
+                    .ok()
+            });
+            number.unwrap_or(f64::NAN)
+        };
+        println!(
+            "node {id}: at most {:.2} times the state in memory, longest turn {:.0} ms, checksums {:.1} % of the time, term {}, {:?}",
+            value("VmHWM:") * 1_024.0 / value("raftbare_snapshot_bytes"),
+            value("raftbare_longest_turn_seconds") * 1_000.0,
+            value("raftbare_checksum_seconds_total") * 100.0 / begun.elapsed().as_secs_f64(),
+            value("raftbare_term"),
+            service.status().problems,
+        );
     }
     Ok(())
 }
 
-/// Writes texts until there are enough. Returns how long each write took.
-async fn write(
-    service: Arc<Service<Texts>>,
-    next: Arc<AtomicU64>,
-    end: u64,
-) -> Result<Vec<Duration>, raftbare_server::Error> {
-    let mut waits = Vec::new();
-    loop {
-        let key = next.fetch_add(1, Ordering::Relaxed);
-        if key > end {
-            return Ok(waits);
+async fn fill(client: Arc<Client<Jobs>>, next: Arc<AtomicU64>, end: u64) -> Outcome {
+    while let number = next.fetch_add(1, Relaxed) + 1
+        && number <= end
+    {
+        client.write(Command::Add("x".repeat(LEN))).await?;
+        if number % 100_000 == 0 {
+            eprintln!("{number} of {end} jobs");
         }
-        let text = "x".repeat(LEN);
-        let start = Instant::now();
-        service.write((key, text)).await?;
-        waits.push(start.elapsed());
+    }
+    Ok(())
+}
+
+/// Replaces the oldest job by a new one, again and again.
+async fn churn(client: Arc<Client<Jobs>>, writes: Arc<AtomicU64>) -> Outcome {
+    loop {
+        client.write(Command::Add("x".repeat(LEN))).await?;
+        let id = client.write(Command::Take { lease_ms: 60_000 }).await?;
+        client.write(Command::Finish(id.ok_or("no job")?)).await?;
+        writes.fetch_add(3, Relaxed);
+    }
+}
+
+async fn time_queries(client: &Client<Jobs>, jobs: u64) -> Outcome {
+    let mut times = Vec::new();
+    for step in 0..10_000 {
+        let begun = Instant::now();
+        client.query((step * jobs / 10_000, 1)).await?;
+        times.push(begun.elapsed());
+    }
+    times.sort_unstable();
+    println!(
+        "one job of {jobs}, fresh: p50 {:.2?}, p99 {:.2?}",
+        times[5_000], times[9_900]
+    );
+    Ok(())
+}
+
+/// Counts the writes without and with readers, in turns.
+async fn compare(reader: Reader, count: usize, addresses: &[String], writes: &AtomicU64) {
+    const TURNS: u64 = 8;
+    const SECONDS: u64 = 2;
+    let (reads, mut sums) = (Arc::new(AtomicU64::new(0)), [0; 2]);
+    for _ in 0..TURNS {
+        for (sum, count) in sums.iter_mut().zip([0, count]) {
+            let _readers: JoinSet<_> = (0..count)
+                .map(|_| read(reader, addresses.to_vec(), reads.clone()))
+                .collect();
+            let before = writes.load(Relaxed);
+            sleep(Duration::from_secs(SECONDS)).await;
+            *sum += writes.load(Relaxed) - before;
+        }
+    }
+    let [alone, beside, reads] =
+        [sums[0], sums[1], reads.load(Relaxed)].map(|it| it / TURNS / SECONDS);
+    let ratio = beside as f64 / alone as f64;
+    println!(
+        "{count} × {reader:?}, {reads} answers a second: {alone} writes a second become {beside} ({ratio:.2})"
+    );
+}
+
+async fn read(reader: Reader, addresses: Vec<String>, reads: Arc<AtomicU64>) -> Outcome {
+    let client = Client::<Jobs>::connect(addresses).await?;
+    let (mut states, mut pages) = (client.watch(), client.watch_query((0, 20)));
+    loop {
+        match reader {
+            Reader::Query => drop(client.query((0, 1)).await?),
+            Reader::WatchQuery => drop(pages.next().await?),
+            // Above 64 MiB, these are refused.
+            Reader::Read => drop(client.read(|_| ()).await),
+            Reader::Watch => drop(states.next().await),
+        }
+        reads.fetch_add(1, Relaxed);
     }
 }

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::error::Error;
 
-use raftbare_server::{Context, Service, StateMachine};
+use raftbare_server::{Context, Queries, Service, StateMachine};
 use serde::{Deserialize, Serialize};
 
 /// The number of votes for each answer.
@@ -25,6 +25,15 @@ impl StateMachine for Poll {
     }
 }
 
+impl Queries for Poll {
+    type Query = String;
+    type Found = u64;
+
+    fn find(&self, answer: String) -> u64 {
+        self.0.get(&answer).copied().unwrap_or(0)
+    }
+}
+
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
@@ -39,6 +48,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let _poll = Service::<Poll>::builder(id.into(), folder)
         .first_nodes((1..=3).map(|id| (id.into(), address(id))))
         .web(format!("127.0.0.1:{}", first - 1 + id), [website])
+        .queries()
         .start()
         .await?;
     println!("Node {id} runs. Ctrl-C stops it.");

@@ -1,4 +1,4 @@
-//! [`Backup`]: a file with the state.
+//! A backup: a file with the state.
 //!
 //! | Bytes | Content |
 //! |---|---|
@@ -8,16 +8,15 @@
 //! | … | in format 2, the name of the service |
 //! | 4 | the CRC-32 of all before it, little-endian |
 
-use std::io;
-use std::path::{Path, PathBuf};
+use std::io::{self, Write as _};
+use std::path::Path;
 
 use raftbare::{LogIndex, LogPosition, Term};
-use raftbare_service::FormatError;
-use tokio::sync::oneshot;
 use tracing::info;
 
 use crate::internal::checksum::{Hasher, checksum};
-use crate::internal::replace::replace;
+use crate::internal::replace::replace_with;
+use crate::internal::spool::Spool;
 
 const MAGIC: &[u8; 15] = b"raftbare backup";
 const UNNAMED: u8 = 1;
@@ -25,40 +24,27 @@ const NAMED: u8 = 2;
 const HEADER: usize = 40;
 const CHECKSUM: usize = 4;
 
-/// A backup that was asked for.
-#[derive(Debug)]
-pub(crate) struct Backup {
-    pub(crate) file: PathBuf,
-    pub(crate) service: &'static str,
-    pub(crate) sender: oneshot::Sender<io::Result<()>>,
-}
-
-impl Backup {
-    /// Writes the file. `end` is the position of the last entry in the state.
-    pub(crate) fn finish(self, end: LogPosition, state: Result<Vec<u8>, FormatError>) {
-        let state = state.map_err(io::Error::other);
-        let result = state.and_then(|state| write(&self.file, end, &state, self.service));
-        if result.is_ok() {
-            info!(file = %self.file.display(), position = %end, "has written a backup");
-        }
-        let _ = self.sender.send(result);
-    }
-}
-
-fn write(path: &Path, end: LogPosition, state: &[u8], service: &str) -> io::Result<()> {
+/// Writes a backup. `end` is the position of the last entry in the state.
+pub(crate) fn write(path: &Path, end: LogPosition, state: &Spool, service: &str) -> io::Result<()> {
     let mut header = Vec::with_capacity(HEADER);
     header.extend_from_slice(MAGIC);
     header.push(if service.is_empty() { UNNAMED } else { NAMED });
-    for number in [end.index.get(), end.term.get(), state.len() as u64] {
+    for number in [end.index.get(), end.term.get(), state.len()] {
         header.extend_from_slice(&number.to_le_bytes());
     }
     let mut digest = Hasher::new();
     digest.update(&header);
-    digest.update(state);
+    digest.combine(&Hasher::new_with_initial_len(state.checksum(), state.len()));
     digest.update(service.as_bytes());
     let checksum = digest.finalize().to_le_bytes();
 
-    replace(path, &[&header, state, service.as_bytes(), &checksum])
+    replace_with(path, |file| {
+        file.write_all(&header)?;
+        state.copy_to(file)?;
+        file.write_all(&[service.as_bytes(), &checksum].concat())
+    })?;
+    info!(file = %path.display(), position = %end, "has written a backup");
+    Ok(())
 }
 
 /// Checks a backup, and returns the position of the last entry in the state, the state, and the name of its service.

@@ -3,27 +3,28 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::hash::{BuildHasher, RandomState};
-use std::marker::PhantomData;
+use std::num::NonZero;
 use std::path::PathBuf;
+use std::thread::available_parallelism;
 use std::time::Duration;
 
 use raftbare::StableLeadership;
-use raftbare_service::StateMachine;
 use raftbare_service::engine::Options;
+use raftbare_service::{Queries, StateMachine};
 
+use crate::format::{Find, find, find_nothing};
 use crate::greeting::check_address;
 use crate::internal::room::Room;
 use crate::internal::tls::Tls;
 use crate::network::Addresses;
 use crate::opening::{Open, STORE, later, open};
+use crate::protocol::MAX_FRAME;
+use crate::readers::Readers;
 use crate::start::{Plan, start};
 use crate::watching::Watching;
 #[cfg(feature = "web")]
 use crate::web::Web;
 use crate::{Service, Stop, naming};
-
-/// The longest answer to a command, and the longest state for a client.
-pub(crate) const MAX_ANSWER: usize = 64 << 20;
 
 /// The settings of a node. [`Service::builder`] makes it.
 #[must_use = "nothing happens until you call `start`"]
@@ -40,7 +41,8 @@ pub struct Builder<M> {
     record: Option<PathBuf>,
     #[cfg(feature = "web")]
     web: Option<Web>,
-    machine: PhantomData<fn() -> M>,
+    find: Find<M>,
+    read_share: u32,
 }
 
 impl<M: StateMachine + Send> Service<M> {
@@ -68,7 +70,8 @@ impl<M: StateMachine + Send> Builder<M> {
             record: None,
             #[cfg(feature = "web")]
             web: None,
-            machine: PhantomData,
+            find: find_nothing,
+            read_share: 2 * available_parallelism().map_or(1, NonZero::get).min(50) as u32,
         }
     }
 
@@ -154,6 +157,24 @@ impl<M: StateMachine + Send> Builder<M> {
         self
     }
 
+    /// Lets this node answer the queries of clients. [`Service::query`] works without this.
+    pub fn queries(mut self) -> Self
+    where
+        M: Queries,
+    {
+        self.find = find::<M>;
+        self
+    }
+
+    /// Sets the percentage of one core that the queries of clients may take while the cluster applies more than 500 writes
+    /// per second. Whole reads get as much again. Default: 2 for each core.
+    ///
+    /// Beyond that, reads wait for up to a second, and watches longer. With 100, nobody waits.
+    pub fn read_share(mut self, percent: u32) -> Self {
+        self.read_share = percent;
+        self
+    }
+
     /// Records the messages, timeouts and roles of this node in a file, for the visualizer. Default: off.
     ///
     /// Give each node a file of its own. A recording contains no commands. It continues after a restart, and ends when the
@@ -228,21 +249,23 @@ impl<M: StateMachine + Send> Builder<M> {
     }
 
     /// Checks the settings. The node gets its store from `open`.
-    pub(crate) fn plan(self, open: Open) -> Result<Plan, Stop> {
+    pub(crate) fn plan(self, open: Open) -> Result<Plan<M>, Stop> {
         let mut options = Options::new(RandomState::new().hash_one(()));
         options.set_max_command(self.max_command);
         // The caller gives up first. So a call that has found no room until then was surely not sent.
         let timeout = self.timeout.saturating_add(Duration::from_secs(1));
         options.timeout_ms = u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX);
-        // Those of this process, and those of clients.
-        options.max_requests = 2 * Room::PLACES;
+        // Those of this process, and those of clients, each with their queries.
+        options.max_requests = 4 * Room::PLACES;
         options.driver.election_ms = 400;
         // Usually, a snapshot is due earlier, because of the bytes in the log.
         options.driver.replica.snapshot_after = 1_000_000;
+        // The log since the snapshot is in memory, too.
+        options.driver.replica.keep_bytes = 8 << 20;
         // A disk that takes up to a second for an fsync keeps its leader.
         let silent_timeouts = 60;
         options.driver.replica.node.stable_leadership = Some(StableLeadership { silent_timeouts });
-        let max_frame = options.driver.replica.max_envelope_bytes().max(MAX_ANSWER);
+        let max_frame = options.driver.replica.max_envelope_bytes().max(MAX_FRAME);
         let nodes = self.nodes()?;
         let own = self.address.or_else(|| nodes.get(&self.id).cloned());
         if self.join.is_some() && (own.is_none() || !nodes.is_empty()) {
@@ -269,6 +292,7 @@ impl<M: StateMachine + Send> Builder<M> {
             web: self.web,
         };
         Ok(Plan {
+            readers: Readers::new(self.find, self.read_share),
             addresses,
             timeout: self.timeout,
             options,

@@ -7,24 +7,23 @@ use std::time::Duration;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{self, encode_command, read_answer, read_state};
 use tokio::time::Instant;
-use tracing::{error, warn};
+use tracing::warn;
 
 use crate::Error;
-use crate::builder::MAX_ANSWER;
 use crate::internal::checksum::checksum;
 use crate::internal::tls::Tls;
 use crate::lock::lock;
-use crate::protocol::{Question, Reply};
+use crate::protocol::{MAX_CONTENT, Question, Reply};
 
 mod connection;
 mod nodes;
+mod queries;
 mod session;
+
+pub use queries::WatchQuery;
 
 use nodes::Nodes;
 use session::Sessions;
-
-/// The longest command that fits into a frame.
-const MAX_COMMAND: usize = MAX_ANSWER - 64;
 
 /// Access to a cluster for a program that is no node of it.
 ///
@@ -108,8 +107,8 @@ impl<M: StateMachine + Send + Sync> Client<M> {
     /// Applies a command on all nodes, and returns its answer. See [`Service::write`](crate::Service::write).
     pub async fn write(&self, command: M::Command) -> Result<M::Answer, Error> {
         let command = encode_command::<M>(&command)?;
-        if command.len() > MAX_COMMAND {
-            return Err(engine::Error::TooLong(MAX_COMMAND).into());
+        if command.len() > MAX_CONTENT {
+            return Err(engine::Error::TooLong(MAX_CONTENT).into());
         }
         let begun = Instant::now();
         loop {
@@ -117,11 +116,12 @@ impl<M: StateMachine + Send + Sync> Client<M> {
             let left = self.timeout.saturating_sub(begun.elapsed());
             let (reply, _) = self.nodes.ask(left, |_| write.question(&command)).await?;
             if let Reply::Written(answer) = reply {
-                write.note_answer();
-                return read_answer::<M>(&answer).map_err(|error| {
-                    error!(%error, "a command was applied, but its answer cannot be read");
-                    Error::TimedOut
-                });
+                write.note_answer(answer.len());
+                return read_answer::<M>(&answer).map_err(Error::unreadable_answer);
+            }
+            if let Reply::Applied(reason) = reply {
+                write.note_answer(usize::MAX);
+                return Err(Error::Applied(reason));
             }
             warn!("the cluster does not know the session of this client, which begins a new one");
             if !(write.end_session() && matches!(reply, Reply::UnknownSession)) {
@@ -132,8 +132,8 @@ impl<M: StateMachine + Send + Sync> Client<M> {
 
     /// Calls `read` with the state, which contains every write that was acknowledged before.
     ///
-    /// If the state has changed since the last call, all of it comes over the network. If it is long, write a command that
-    /// returns a part of it.
+    /// If the state has changed since the last call, all of it comes over the network. Above some 100 kB, use
+    /// [`query`](Self::query). A state of more than 64 MiB is refused.
     pub async fn read<T>(&self, read: impl FnOnce(&M) -> T) -> Result<T, Error> {
         let known = lock(&self.state).clone();
         let index = |run| {
@@ -148,7 +148,7 @@ impl<M: StateMachine + Send + Sync> Client<M> {
         Ok(read(&new.or(known).ok_or(Error::TimedOut)?.machine))
     }
 
-    /// Returns the states that the nodes will have.
+    /// Returns the states that the nodes will have. Above some 100 kB, use [`watch_query`](Self::watch_query).
     #[must_use]
     pub fn watch(&self) -> Watch<'_, M> {
         Watch {
@@ -207,6 +207,14 @@ impl<M: StateMachine + Send + Sync> Watch<'_, M> {
                 return Ok(&self.state.insert(state).machine);
             }
             self.state = Some(state);
+        }
+    }
+}
+
+impl<M> Drop for Client<M> {
+    fn drop(&mut self) {
+        if let Some(end) = self.sessions.end() {
+            self.nodes.tell(&end);
         }
     }
 }

@@ -15,13 +15,13 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 use tracing::info;
 
-use crate::Status;
 use crate::arriving::Arriving;
-use crate::greeting::{Card, Details, Hello, Refusal, Welcome, decode};
+use crate::format::Format;
+use crate::greeting::{Card, Details, Hello, Refusal, Welcome, decode, encode};
 use crate::identity::Identity;
-use crate::input::{Call, Input, Then};
+use crate::input::{Call, Input, Then, export};
 use crate::internal::accept::{Clients, Place};
-use crate::internal::frames::{buffered, read_frame, read_value, write_value};
+use crate::internal::frames::{buffered, read_frame, read_value, write_long, write_value};
 use crate::internal::gather::Gather;
 use crate::internal::links::MAX_GREETING;
 use crate::internal::room::Room;
@@ -29,8 +29,10 @@ use crate::internal::stream::{PATIENCE, Stream};
 use crate::internal::tls::Tls;
 use crate::joining::{Joined, until_gone};
 use crate::peers::Peers;
-use crate::protocol::Members;
+use crate::protocol::{Members, Question};
+use crate::readers::Readers;
 use crate::refusals::Refusals;
+use crate::{Status, transfer};
 
 /// A connection without a frame for this time is closed. A node that is still there connects again.
 pub(crate) const IDLE: Duration = Duration::from_secs(60);
@@ -47,6 +49,8 @@ pub(crate) struct Connections<M> {
     pub(crate) calls: Gather<(Call, Then<M>)>,
     /// For the questions of clients.
     pub(crate) questions: Room,
+    pub(crate) queries: Room,
+    pub(crate) readers: Arc<Readers<M>>,
     pub(crate) max_frame: usize,
     tls: Option<Tls>,
     pub(crate) refusals: Refusals,
@@ -63,6 +67,8 @@ impl<M> Clone for Connections<M> {
             room: self.room.clone(),
             calls: self.calls.clone(),
             questions: self.questions.clone(),
+            queries: self.queries.clone(),
+            readers: self.readers.clone(),
             max_frame: self.max_frame,
             tls: self.tls.clone(),
             refusals: self.refusals.clone(),
@@ -78,6 +84,7 @@ impl<M: StateMachine + Send> Connections<M> {
         status: watch::Receiver<Status>,
         max_frame: usize,
         tls: Option<Tls>,
+        readers: Readers<M>,
     ) -> Self {
         let calls = inbox.clone();
         Self {
@@ -89,6 +96,8 @@ impl<M: StateMachine + Send> Connections<M> {
             status,
             room: Room::new(),
             questions: Room::new(),
+            queries: Room::new(),
+            readers: Arc::new(readers),
             max_frame,
             tls,
             refusals: Refusals::default(),
@@ -255,14 +264,28 @@ impl<M: StateMachine + Send> Connections<M> {
         let (mut sent, max) = (None, self.max_frame);
         loop {
             let question = timeout(IDLE, read_value(&mut stream, max)).await??;
-            let reply = self.answer(question).await;
-            let version = self.identity.version();
-            if is_old {
-                write_value(&mut stream, &reply.for_old_client(), max).await?;
-            } else if sent.replace(version) == Some(version) {
-                write_value(&mut stream, &reply, max).await?;
+            if let Question::Transfer = question {
+                let (end, spool) = export(&self.inbox, false)
+                    .await
+                    .ok_or(io::ErrorKind::BrokenPipe)??;
+                return transfer::send(&mut stream, end.index.get(), spool).await;
+            }
+            let reply = self.answer(question, Format::Postcard).await;
+            let reply = if is_old {
+                reply.for_old_client()
             } else {
-                write_value(&mut stream, &(reply, self.members()), max + MAX_GREETING).await?;
+                reply
+            };
+            let version = self.identity.version();
+            let members =
+                (!is_old && sent.replace(version) != Some(version)).then(|| self.members());
+            match (reply.head_if_long(), members) {
+                (None, None) => write_value(&mut stream, &reply, max).await?,
+                (None, Some(members)) => write_value(&mut stream, &(reply, members), max).await?,
+                (Some(head), members) => {
+                    let members = members.as_ref().map(encode).unwrap_or_default();
+                    write_long(&mut stream, [&head, reply.content(), &members]).await?;
+                }
             }
         }
     }

@@ -10,11 +10,11 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{Change, ClientWrite, Error};
 use tokio::io::BufReader;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{oneshot, watch};
+use tokio::sync::watch;
 
 use crate::connection::Connections;
 use crate::greeting::{Card, Details, Hello, decode};
-use crate::input::{Call, Input};
+use crate::input::{self, Call};
 use crate::internal::accept::{Place, accept};
 use crate::internal::record::Recorder;
 use crate::internal::store::{Payload, Store};
@@ -176,9 +176,6 @@ impl<M: StateMachine + Send> Access<M> {
         &self,
         visit: impl FnOnce(Inside<'_, M>) -> T + Send + 'static,
     ) -> Option<T> {
-        let (sender, result) = oneshot::channel();
-        let visit = Input::Visit(Box::new(|inside| drop(sender.send(visit(inside)))));
-        self.0.inbox.send(visit).ok()?;
-        result.await.ok()
+        input::visit(&self.0.inbox, visit).await
     }
 }

@@ -30,7 +30,7 @@ impl Directory {
             peers.identity.note_cluster();
         }
         let roster = engine.replicated().roster();
-        if engine.applied() < self.from || *roster == self.roster {
+        if engine.applied() < self.from || engine.is_rebuilding() || *roster == self.roster {
             return false;
         }
         for member in roster.members() {

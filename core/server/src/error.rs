@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use raftbare_service::engine;
+use raftbare_service::{FormatError, engine};
 
 /// The reason why a call has no answer.
 ///
@@ -13,10 +13,13 @@ use raftbare_service::engine;
 /// | `TimedOut` | unknown: perhaps later, at most once | read the state before you send it again |
 /// | `Excluded` | unknown: perhaps later, at most once | follow the advice in the text: waiting does not help |
 /// | `Stopped` | unknown | end the process with [`Stop::exit_code`] |
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// | `Applied` | yes | do not send it again; the text says why its answer is missing |
+///
+/// `Debug` writes the same text as `Display`, so that `?` in `main` and `unwrap` show it.
+#[derive(Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Error {
-    /// The command cannot be sent, for this reason. Sending it again is useless.
+    /// The command or query is refused, for this reason. Sending it again is useless until that has changed.
     Invalid(String),
     /// Too many calls are waiting at this node. The command was not sent.
     Busy,
@@ -26,6 +29,22 @@ pub enum Error {
     Stopped(Stop),
     /// No answer has arrived in time, because this node or client is kept out of the cluster, for this reason.
     Excluded(String),
+    /// The command was applied, but you cannot have its answer, for this reason.
+    Applied(String),
+}
+
+impl Error {
+    pub(crate) fn unreadable_answer(_: FormatError) -> Self {
+        Self::Applied(
+            "this program cannot read its answer: upgrade it to the version of the nodes".into(),
+        )
+    }
+}
+
+impl fmt::Debug for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
 }
 
 impl fmt::Display for Error {
@@ -38,6 +57,7 @@ impl fmt::Display for Error {
                 "{}. The log and `status().problems` of the nodes say what they wait for",
                 engine::Error::TimedOut
             ),
+            Self::Applied(reason) => write!(f, "the command was applied, but {reason}"),
             Self::Stopped(stop) => write!(f, "this node has stopped: {stop}"),
         }
     }
@@ -50,13 +70,14 @@ impl From<engine::Error> for Error {
         match error {
             engine::Error::Busy => Self::Busy,
             engine::Error::TimedOut => Self::TimedOut,
+            engine::Error::Outdated => Self::Excluded(error.to_string()),
             error => Self::Invalid(error.to_string()),
         }
     }
 }
 
 /// The reason why a node could not start, or has stopped. Its text says what you can do.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct Stop {
     code: u8,
     text: String,
@@ -119,6 +140,12 @@ impl Stop {
 impl fmt::Display for Stop {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.text)
+    }
+}
+
+impl fmt::Debug for Stop {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
     }
 }
 

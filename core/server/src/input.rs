@@ -1,16 +1,19 @@
 //! [`Input`]: everything that comes to the thread of a node.
 
+use std::io;
+use std::sync::mpsc::Sender;
 use std::time::Duration;
 
-use raftbare::NodeId;
-use raftbare_service::engine::{Change, ClientWrite, Engine, Error, Replicated};
+use raftbare::replica::NewSnapshot;
+use raftbare::{LogPosition, NodeId};
+use raftbare_service::engine::{Change, Checksum, ClientWrite, Engine, Error, Replicated};
 use tokio::sync::oneshot;
 
-use crate::backup::Backup;
 use crate::greeting::Refusal;
 use crate::internal::disk::{Payload, Report, StoreTimes};
 use crate::internal::room::Place;
-use crate::scout;
+use crate::internal::spool::Spool;
+use crate::{Stop, scout};
 
 /// Everything that a node waits for.
 pub(crate) enum Input<M> {
@@ -29,7 +32,14 @@ pub(crate) enum Input<M> {
     Withdraw(Change),
     /// The cluster refuses this node for good.
     Refused(Refusal),
-    BackUp(Backup),
+    Export(Export),
+    /// The second copy was written as the next snapshot.
+    Spooled(Box<(NewSnapshot, io::Result<Spool>)>),
+    /// The second copy has a new checksum, which took this time.
+    Checked(Checksum, Duration),
+    Rescue(Box<Result<Rescue<M>, String>>),
+    /// Another thread cannot go on.
+    Failed(Stop),
     /// Return metrics.
     Measure(oneshot::Sender<String>),
     Visit(Visit<M>),
@@ -37,6 +47,44 @@ pub(crate) enum Input<M> {
     ShutDown,
     /// Stop at once.
     End,
+}
+
+/// A request for the state as a snapshot, with the position of its last entry.
+pub(crate) struct Export {
+    pub(crate) is_for_new_cluster: bool,
+    pub(crate) sender: oneshot::Sender<io::Result<(LogPosition, Spool)>>,
+}
+
+/// The state of another member with its index, on its way to this node.
+pub(crate) enum Rescue<M> {
+    Fetched(u64, Spool),
+    Read(u64, Replicated<M>),
+}
+
+/// Returns the state of a node as a snapshot. `None`: the node has stopped.
+pub(crate) async fn export<M>(
+    inbox: &Sender<Input<M>>,
+    is_for_new_cluster: bool,
+) -> Option<io::Result<(LogPosition, Spool)>> {
+    let (sender, result) = oneshot::channel();
+    inbox
+        .send(Input::Export(Export {
+            is_for_new_cluster,
+            sender,
+        }))
+        .ok()?;
+    result.await.ok()
+}
+
+/// Runs a function on the thread of a node. `None`: the node has stopped.
+pub(crate) async fn visit<M, T: Send + 'static>(
+    inbox: &Sender<Input<M>>,
+    visit: impl FnOnce(Inside<'_, M>) -> T + Send + 'static,
+) -> Option<T> {
+    let (sender, result) = oneshot::channel();
+    let visit = Input::Visit(Box::new(|inside| drop(sender.send(visit(inside)))));
+    inbox.send(visit).ok()?;
+    result.await.ok()
 }
 
 /// A function that runs on the thread of a node, between two turns.
@@ -61,6 +109,10 @@ pub(crate) enum Call {
     Read,
     /// A read that can be old.
     Peek,
+    /// A read of the second copy, on its thread.
+    Query {
+        is_fresh: bool,
+    },
     Change(Change),
 }
 

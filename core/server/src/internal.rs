@@ -14,6 +14,7 @@ pub mod record;
 pub(crate) mod replace;
 mod resolve;
 pub(crate) mod room;
+pub(crate) mod spool;
 pub mod store;
 pub mod stream;
 #[cfg(not(feature = "tls"))]

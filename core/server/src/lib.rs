@@ -40,17 +40,24 @@
 //!
 //! - Everyone who reaches a node's port can read and change the state. Protect the ports with a firewall, or use the feature
 //!   `tls`: then all connections are encrypted and need a certificate.
-//! - A node needs up to five times the memory of its state, because it makes snapshots beside the running one.
+//! - A node needs up to three times the memory of its state, because it keeps a second copy for queries and snapshots.
+
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;
 
 mod arriving;
 mod backup;
 mod builder;
 mod client;
 mod connection;
+mod copy;
 #[doc(hidden)]
 pub mod custom;
 mod directory;
+mod encoding;
 mod error;
+mod format;
 mod greeting;
 mod identity;
 mod input;
@@ -63,9 +70,12 @@ mod naming;
 mod network;
 mod node;
 mod opening;
+mod panics;
 mod peers;
 mod problems;
 mod protocol;
+mod readers;
+mod reading;
 mod recovery;
 mod refusals;
 mod restoring;
@@ -76,19 +86,21 @@ mod start;
 mod status;
 #[cfg(test)]
 mod tests;
+mod transfer;
+mod upkeep;
 mod watching;
 #[cfg(feature = "web")]
 mod web;
 
 pub use builder::Builder;
-pub use client::{Client, Watch};
+pub use client::{Client, Watch, WatchQuery};
 pub use error::{Error, Stop};
 #[cfg(feature = "tls")]
 pub use internal::tls::Tls;
 pub use raftbare::Role;
 pub use raftbare::replica::Problem;
-pub use raftbare_service::{Context, StateMachine};
+pub use raftbare_service::{Context, Difference, Queries, StateMachine, check, decode};
 pub use recovery::{last_entry, recover};
 pub use restoring::restore;
-pub use service::Service;
+pub use service::{Changes, Service};
 pub use status::{Member, Status};

@@ -1,9 +1,10 @@
 //! [`metrics_of`]: numbers for Prometheus.
 
 use std::fmt::{Display, Write as _};
+use std::time::Duration;
 
 use raftbare::Role;
-use raftbare::replica::Snapshot;
+use raftbare::replica::{Problem, Snapshot};
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Engine;
 
@@ -24,7 +25,8 @@ pub(crate) fn metrics_of<M: StateMachine>(
     engine: &Engine<M, Payload>,
     requests: &Requests,
     times: &StoreTimes,
-    problems: usize,
+    work: &Work,
+    problems: &[Problem],
 ) -> String {
     let replica = engine.replica();
     let (raft, snapshot) = (replica.node(), replica.snapshot());
@@ -48,7 +50,38 @@ pub(crate) fn metrics_of<M: StateMachine>(
     text.gauge("snapshot_bytes", "Length of the snapshot.", len);
 
     let help = "Number of problems that an operator should look at.";
-    text.gauge("problems", help, problems);
+    text.gauge("problems", help, problems.len());
+    let differing = problems
+        .iter()
+        .filter(|it| matches!(it, Problem::StatesDiffer { .. }));
+    text.gauge(
+        "differing_members",
+        "Number of members with another state than this node.",
+        differing.count(),
+    );
+    text.gauge(
+        "program_version",
+        "Version of the state machine in this program.",
+        M::VERSION,
+    );
+    text.gauge(
+        "agreed_version",
+        "Version on which the cluster has agreed.",
+        engine.replicated().version(),
+    );
+    let help = "Longest time for which the thread of the node was busy at once.";
+    text.gauge(
+        "longest_turn_seconds",
+        help,
+        work.longest_turn.as_secs_f64(),
+    );
+    let checksums = [(String::new(), work.checksums.as_secs_f64())];
+    text.family(
+        "checksum_seconds_total",
+        "counter",
+        "Time for checksums of the state.",
+        &checksums,
+    );
 
     let last = raft.log().last_position().index;
     let lag = |id| Some((id, last.get().saturating_sub(raft.match_index(id)?.get())));
@@ -71,29 +104,39 @@ pub(crate) fn metrics_of<M: StateMachine>(
     text.0
 }
 
+/// The time that the threads with the state have worked.
+#[derive(Debug, Default)]
+pub(crate) struct Work {
+    pub(crate) turns: Duration,
+    pub(crate) longest_turn: Duration,
+    pub(crate) checksums: Duration,
+}
+
 /// The kinds of requests.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Kind {
     Write,
     Read,
     Change,
+    Query,
 }
 
 impl Kind {
-    const NAMES: [&str; 3] = ["write", "read", "change"];
+    const NAMES: [&str; 4] = ["write", "read", "change", "query"];
 
     pub(crate) fn of(call: &Call) -> Self {
         match call {
             Call::Write(_) | Call::ClientWrite(_) => Self::Write,
             Call::Read | Call::Peek => Self::Read,
             Call::Change(_) => Self::Change,
+            Call::Query { .. } => Self::Query,
         }
     }
 }
 
 /// Numbers of requests that have failed, and that were answered, by kind.
 #[derive(Debug, Default)]
-pub(crate) struct Requests([[u64; 2]; 3]);
+pub(crate) struct Requests([[u64; 2]; 4]);
 
 impl Requests {
     pub(crate) fn note(&mut self, kind: Kind, is_answered: bool) {

@@ -21,6 +21,7 @@ use crate::internal::links::{LinkOptions, Links};
 use crate::internal::listen::{Settings, listen};
 use crate::internal::tls::Tls;
 use crate::peers::Peers;
+use crate::readers::Readers;
 use crate::scout::Scout;
 use crate::{Status, Stop, problems};
 
@@ -72,6 +73,7 @@ impl Network {
         identity: Arc<Identity>,
         inbox: Sender<Input<M>>,
         status: watch::Receiver<Status>,
+        readers: Readers<M>,
     ) -> Result<(Self, Connections<M>), Stop> {
         let cannot = |error: io::Error| Stop::failed(format!("cannot start the network: {error}"));
         let runtime = Builder::new_current_thread().enable_all().build();
@@ -93,7 +95,7 @@ impl Network {
         let (end, ended) = oneshot::channel();
         let (opened, is_open) = channel();
         let thread = thread::Builder::new().name(format!("raft-net-{}", addresses.id));
-        let connections = Connections::new(peers.clone(), inbox, status, max_frame, tls);
+        let connections = Connections::new(peers.clone(), inbox, status, max_frame, tls, readers);
         let shared = connections.clone();
         let run = move || {
             run(runtime, &addresses, &connections, ended, |result| {

@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 use std::fmt;
 use std::sync::mpsc::Receiver;
-use std::thread;
 use std::time::{Duration, Instant};
 
 use raftbare::{NodeId, Role};
@@ -13,17 +12,21 @@ use raftbare_service::engine::{Change, Engine, Output, RequestId};
 use tokio::sync::watch;
 use tracing::info;
 
-use crate::backup::Backup;
+use crate::copy::SecondCopy;
 use crate::directory::Directory;
 use crate::greeting::Card;
-use crate::input::{Call, End, Input, Inside, LastStep, Then};
+use crate::input::{Export, Input, Inside, LastStep, Then};
 use crate::internal::disk::{Disk, Payload};
 use crate::internal::frames::Frame;
-use crate::metrics::{Kind, Requests, metrics_of};
+use crate::metrics::{Kind, Requests, Work, metrics_of};
 use crate::network::Network;
 use crate::opening::failure;
+use crate::upkeep::{Upkeep, discard};
 use crate::watching::Watching;
 use crate::{Problem, Status, Stop, problems};
+
+mod calls;
+mod jobs;
 
 /// Most inputs in a round, so that a leader sends its heartbeats in time.
 const INPUTS_PER_ROUND: usize = 1_024;
@@ -35,6 +38,8 @@ const ELECTION_MS: u64 = 1_000;
 pub(crate) struct Node<M> {
     /// The calls that have begun.
     pub(crate) waiting: HashMap<RequestId, (Kind, Then<M>)>,
+    /// The calls that take any state, except one that is being rebuilt.
+    pub(crate) peeks: Vec<(Kind, Then<M>)>,
     /// The last steps of calls that have ended.
     pub(crate) last_steps: Vec<LastStep>,
     /// The calls that have ended.
@@ -44,19 +49,20 @@ pub(crate) struct Node<M> {
     pub(crate) started: Instant,
     pub(crate) inbox: Receiver<Input<M>>,
     pub(crate) disk: Disk,
+    pub(crate) copy: SecondCopy<M>,
+    pub(crate) upkeep: Upkeep<M>,
     pub(crate) network: Network,
     pub(crate) directory: Directory,
     pub(crate) status: watch::Sender<Status>,
     pub(crate) leaving: Option<Leaving>,
-    /// Backups that have not begun.
-    pub(crate) backups: Vec<Backup>,
+    /// Those that have not begun.
+    pub(crate) exports: Vec<Export>,
     /// Whether this is one of the first nodes, and has started without data.
     pub(crate) is_founder: bool,
     /// The problems that the scout has found.
     pub(crate) scouted: Vec<Problem>,
     pub(crate) watching: Watching,
-    /// The time in which this thread did not wait.
-    pub(crate) busy: Duration,
+    pub(crate) work: Work,
 }
 
 impl<M> fmt::Debug for Node<M> {
@@ -97,12 +103,14 @@ impl<M: StateMachine + Send> Node<M> {
         let now_ms = self.now_ms();
         if let Some(leaving) = &mut self.leaving {
             let is_free = leaving.hand_over(self.engine.replica_mut(), now_ms);
-            if is_free && self.waiting.is_empty() {
+            if is_free && self.waiting.is_empty() && self.peeks.is_empty() {
                 return Err(Stop::shut_down());
             }
         }
         self.turn(now_ms)?;
-        self.busy += begun.elapsed();
+        let time = begun.elapsed();
+        self.work.turns += time;
+        self.work.longest_turn = self.work.longest_turn.max(time);
         Ok(())
     }
 
@@ -126,10 +134,7 @@ impl<M: StateMachine + Send> Node<M> {
             Input::Call(..) | Input::Calls(_) => {}
             Input::Done(done) => {
                 let done = (*done).map_err(|error| Stop::store(failure(&error)))?;
-                // To drop a large state takes long.
-                if let Some(old) = self.engine.finish(done) {
-                    thread::spawn(move || drop(old));
-                }
+                discard(self.engine.finish(done));
             }
             Input::Scouted(report) => {
                 if let Some(founders) = report.founders {
@@ -140,16 +145,29 @@ impl<M: StateMachine + Send> Node<M> {
             }
             Input::Withdraw(change) => self.engine.withdraw(&change),
             Input::Refused(refusal) => return Err(Stop::store(refusal.to_string())),
-            Input::BackUp(backup) => self.backups.push(backup),
+            Input::Export(export) => self.exports.push(export),
+            Input::Spooled(spooled) => self.save(spooled.0, spooled.1)?,
+            Input::Checked(checksum, time) => {
+                self.work.checksums += time;
+                self.upkeep.comparing.note(&mut self.engine, checksum);
+            }
+            Input::Rescue(step) => self.upkeep.rescue(&mut self.engine, *step, now_ms),
+            Input::Failed(stop) => return Err(stop),
             Input::Measure(sender) => {
-                let problems = self.status.borrow().problems.len();
-                let metrics = metrics_of(&self.engine, &self.requests, self.disk.times(), problems);
+                let problems = &self.status.borrow().problems;
+                let metrics = metrics_of(
+                    &self.engine,
+                    &self.requests,
+                    self.disk.times(),
+                    &self.work,
+                    problems,
+                );
                 let _ = sender.send(metrics);
             }
             Input::Visit(visit) => visit(Inside {
                 engine: &mut self.engine,
                 now_ms,
-                busy: self.busy,
+                busy: self.work.turns,
                 store_times: self.disk.times(),
             }),
             Input::ShutDown => {
@@ -180,29 +198,9 @@ impl<M: StateMachine + Send> Node<M> {
         }
     }
 
-    fn begin(&mut self, call: Call, then: Then<M>, now_ms: u64) {
-        let kind = Kind::of(&call);
-        let begun = match call {
-            Call::Write(command) => self.engine.write(command, now_ms),
-            Call::ClientWrite(write) => self.engine.write_for_client(write, now_ms),
-            Call::Read => self.engine.read(now_ms),
-            Call::Change(change) => self.engine.change_members(change, now_ms),
-            Call::Peek => {
-                let last_step = then(Ok(self.end(Vec::new())));
-                return self.last_steps.extend(last_step);
-            }
-        };
-        match begun {
-            Ok(id) => drop(self.waiting.insert(id, (kind, then))),
-            Err(error) => {
-                self.requests.note(kind, false);
-                self.last_steps.extend(then(Err(error)));
-            }
-        }
-    }
-
     /// Lets the engine do all that is due, and starts the jobs that follow.
     fn turn(&mut self, now_ms: u64) -> Result<(), Stop> {
+        self.upkeep.step(&mut self.engine, &mut self.copy, now_ms);
         let links = &self.network.links;
         let (mut answers, mut held) = (Vec::new(), Vec::new());
         let is_timeout = self.engine.is_timer_due(now_ms);
@@ -227,59 +225,33 @@ impl<M: StateMachine + Send> Node<M> {
             held.into_iter()
                 .for_each(|(to, frame)| links.send(to.get(), frame));
         }
-        while let Some(job) = self.engine.next_job() {
-            self.disk.begin(job);
-        }
-        for backup in std::mem::take(&mut self.backups) {
-            match self.engine.replay() {
-                Some(replay) => {
-                    let then = Box::new(|end, state| backup.finish(end, state));
-                    self.disk.copy_state(replay.for_new_cluster(), then);
-                }
-                None => self.backups.push(backup),
-            }
-        }
+        self.begin_jobs()?;
+        self.begin_exports();
+        self.copy.follow(&self.engine, now_ms);
         // Before the answers, so that a caller finds their effects in the status.
         self.publish(false);
-        for (id, answer) in answers {
-            if let Some((kind, then)) = self.waiting.remove(&id) {
-                self.requests.note(kind, answer.is_ok());
-                let last_step = then(answer.map(|it| self.end(it)));
-                self.last_steps.extend(last_step);
-            }
-        }
-        if !self.last_steps.is_empty() {
-            let last_steps = std::mem::take(&mut self.last_steps);
-            let run = async { last_steps.into_iter().for_each(|step| step()) };
-            self.network.links.runtime().spawn(run);
-        }
+        self.end_calls(answers);
         Ok(())
-    }
-
-    fn end(&self, answer: Vec<u8>) -> End<'_, M> {
-        End {
-            state: self.engine.machine(),
-            applied: self.engine.applied(),
-            answer,
-        }
     }
 
     pub(crate) fn publish(&mut self, is_scouted: bool) {
         let (engine, links) = (&self.engine, &self.network.links);
         let has_new_addresses = self.directory.update(engine, &self.network.peers) || is_scouted;
-        let problems = problems::of(engine.replica(), self.is_founder, &self.scouted);
+        let comparing = &self.upkeep.comparing;
+        let mut problems = problems::of(engine.replica(), self.is_founder, &self.scouted);
+        problems.extend(engine.problems().chain(comparing.problems()));
         self.status.send_if_modified(|status| {
-            let before = (status.role, status.term);
-            let is_changed = status.update(
-                engine.replica(),
-                engine.applied(),
-                links,
-                has_new_addresses,
-                problems,
-            );
+            let (before, version) = ((status.role, status.term), status.version);
+            let is_changed = status.update(engine, comparing, links, has_new_addresses, problems);
             let (role, term) = (status.role, status.term);
             if before != (role, term) && (role == Role::Leader || before.0 == Role::Leader) {
                 info!(%role, term, "the role of this node has changed");
+            }
+            if status.version > version {
+                info!(
+                    version = status.version,
+                    "the cluster has agreed on a version"
+                );
             }
             is_changed
         });

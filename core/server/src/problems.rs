@@ -41,8 +41,20 @@ pub(crate) fn exclusion(status: &Status) -> Option<Problem> {
     let has_no_majority =
         status.has_vote && 2 * problems().filter(is_refusal).count() >= status.members.len();
     problems().find(|it| {
-        matches!(it, Problem::LostData | Problem::NotJoined) || (has_no_majority && is_refusal(it))
+        is_stall(it)
+            || matches!(it, Problem::LostData | Problem::NotJoined)
+            || (has_no_majority && is_refusal(it))
     })
+}
+
+fn is_stall(problem: &Problem) -> bool {
+    matches!(
+        problem,
+        Problem::Outdated { .. }
+            | Problem::CommandUnreadable { .. }
+            | Problem::CommandPanicked { .. }
+            | Problem::CommandNotSkipped { .. }
+    )
 }
 
 /// Logs each problem that lasts, and its end.

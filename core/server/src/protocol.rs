@@ -1,6 +1,7 @@
 //! The questions of clients, and the answers. Both are frames, and take turns.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use raftbare_service::engine;
@@ -9,7 +10,14 @@ use serde::{Deserialize, Serialize};
 /// How long a client waits for a new state before it must ask again.
 pub(crate) const WATCH: Duration = Duration::from_secs(20);
 
-/// A question of a client.
+/// A watched query runs at most this often.
+pub(crate) const WATCH_PAUSE: Duration = Duration::from_millis(10);
+
+/// The longest frame between a client and a node, and the longest command, answer or state in it.
+pub(crate) const MAX_FRAME: usize = 64 << 20;
+pub(crate) const MAX_CONTENT: usize = MAX_FRAME - 64;
+
+/// A question of a client. Nodes before version 0.1.4 know the first three.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Question {
     /// A command, which is applied once for all questions with this session and number.
@@ -25,6 +33,39 @@ pub(crate) enum Question {
     Read { known: u64 },
     /// The next state after that of this index. The answer can take a while.
     Watch { known: u64 },
+    Query {
+        when: When,
+        #[serde(with = "at_once")]
+        query: Arc<Vec<u8>>,
+    },
+    /// The client ends, and needs no answers to commands below this number any more.
+    End { session: u64, open_from: u64 },
+    /// See [`transfer`](crate::transfer).
+    Transfer,
+}
+
+/// The state from which a query is answered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum When {
+    Fresh,
+    Old,
+    /// The first one whose answer has another digest than this. That can take a while.
+    Changed(u64),
+}
+
+impl Question {
+    /// Returns whether the node waits for a change before it replies.
+    pub(crate) fn is_watch(&self) -> bool {
+        matches!(
+            self,
+            Self::Watch { .. }
+                | Self::Query {
+                    when: When::Changed(_),
+                    ..
+                }
+        )
+    }
 }
 
 /// The answer to a question.
@@ -36,7 +77,7 @@ pub(crate) enum Reply {
     State {
         index: u64,
         #[serde(with = "at_once")]
-        bytes: Vec<u8>,
+        bytes: Arc<Vec<u8>>,
     },
     /// Asking again is useless, for this reason.
     Invalid(String),
@@ -46,13 +87,48 @@ pub(crate) enum Reply {
     UnknownSession,
     /// This node is kept out of its cluster, for this reason. Another one may answer.
     Excluded(String),
+    Found {
+        digest: u64,
+        #[serde(with = "at_once")]
+        bytes: Arc<Vec<u8>>,
+    },
+    /// The command was applied, but its answer cannot be sent, for this reason.
+    Applied(String),
 }
 
 impl Reply {
+    /// Returns the bytes with which the reply ends.
+    pub(crate) fn content(&self) -> &[u8] {
+        match self {
+            Self::Written(bytes) => bytes,
+            Self::State { bytes, .. } | Self::Found { bytes, .. } => bytes,
+            _ => &[],
+        }
+    }
+
+    /// Returns the bytes before the [content](Self::content), if that is too long to copy it at once.
+    pub(crate) fn head_if_long(&self) -> Option<Vec<u8>> {
+        let len = Some(self.content().len()).filter(|len| *len > 1 << 16)?;
+        let empty = match *self {
+            Self::State { index, .. } => Self::State {
+                index,
+                bytes: Arc::default(),
+            },
+            Self::Found { digest, .. } => Self::Found {
+                digest,
+                bytes: Arc::default(),
+            },
+            _ => Self::Written(Vec::new()),
+        };
+        let mut head = postcard::to_allocvec(&empty).ok()?;
+        head.pop();
+        postcard::to_extend(&len, head).ok()
+    }
+
     /// Returns the reply as clients before version 0.1.4 can read it.
     pub(crate) fn for_old_client(self) -> Self {
         match self {
-            Self::UnknownSession | Self::Excluded(_) => Self::Failed,
+            Self::UnknownSession | Self::Excluded(_) | Self::Applied(_) => Self::Failed,
             reply => reply,
         }
     }
@@ -63,6 +139,7 @@ impl From<engine::Error> for Reply {
         match error {
             engine::Error::Busy | engine::Error::TimedOut => Self::Failed,
             engine::Error::UnknownSession => Self::UnknownSession,
+            engine::Error::Outdated => Self::Excluded(error.to_string()),
             error => Self::Invalid(error.to_string()),
         }
     }
@@ -83,7 +160,9 @@ mod at_once {
         to.serialize_bytes(bytes)
     }
 
-    pub(super) fn deserialize<'a, D: Deserializer<'a>>(from: D) -> Result<Vec<u8>, D::Error> {
-        <&[u8]>::deserialize(from).map(<[u8]>::to_vec)
+    pub(super) fn deserialize<'a, D: Deserializer<'a>, T: From<Vec<u8>>>(
+        from: D,
+    ) -> Result<T, D::Error> {
+        <&[u8]>::deserialize(from).map(|it| it.to_vec().into())
     }
 }

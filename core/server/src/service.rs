@@ -1,25 +1,24 @@
 //! [`Service`]: the handle of a node.
 
 use std::fmt;
-use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::path::PathBuf;
 use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{self, Change, encode_command, read_answer};
+use raftbare_service::engine::{self, encode_command, read_answer};
 use tokio::sync::{oneshot, watch};
 use tokio::time::timeout;
-use tracing::error;
 
-use crate::backup::Backup;
-use crate::greeting::Refusal;
 use crate::input::{Call, End, Input};
 use crate::internal::room::Room;
-use crate::metrics::metrics_of_none;
 use crate::problems::exclusion;
 use crate::{Error, Status, Stop};
+
+mod operations;
+mod queries;
+
+pub use queries::Changes;
 
 /// A node of a replicated state machine.
 ///
@@ -48,6 +47,8 @@ use crate::{Error, Status, Stop};
 pub struct Service<M: StateMachine + Send> {
     pub(crate) inbox: Sender<Input<M>>,
     room: Room,
+    /// Queries that pile up behind a long one must not take the places of writes.
+    queries: Room,
     timeout: Duration,
     pub(crate) status: watch::Receiver<Status>,
     stop: watch::Receiver<Option<Stop>>,
@@ -63,6 +64,7 @@ impl<M: StateMachine + Send> Service<M> {
         Self {
             inbox,
             room: Room::new(),
+            queries: Room::new(),
             timeout,
             status,
             stop,
@@ -79,15 +81,13 @@ impl<M: StateMachine + Send> Service<M> {
         drop(command);
         let len = bytes.len();
         let answer = self.call(Call::Write(bytes), len, |end| end.answer);
-        read_answer::<M>(&answer.await?).map_err(|error| {
-            error!(%error, "a command was applied, but its answer cannot be read");
-            Error::TimedOut
-        })
+        read_answer::<M>(&answer.await?).map_err(Error::unreadable_answer)
     }
 
     /// Calls `read` with the state, which contains every write that was acknowledged before, at any node.
     ///
-    /// `read` runs on the thread of the node: it should be short, and return a part of the state.
+    /// `read` runs on the thread of the node: it should be short, and return a part of the state. For longer work, use
+    /// [`query`](Self::query).
     ///
     /// ```no_run
     /// # use std::collections::BTreeMap;
@@ -119,23 +119,6 @@ impl<M: StateMachine + Send> Service<M> {
         self.call(Call::Peek, 0, |end| read(end.state)).await
     }
 
-    /// Removes a node from the cluster, whether it is running or not. This works at every node.
-    ///
-    /// Returns when the node can be switched off. If it is running, it stops with a [`Stop`] that says why. Its number can
-    /// never be used again.
-    pub async fn remove_node(&self, id: u64) -> Result<(), Error> {
-        if self.status().members.iter().all(|it| it.id != id) {
-            return Err(Error::Invalid(format!("the cluster has no node {id}")));
-        }
-        match self.call(Call::Change(Change::Remove(id)), 0, |_| ()).await {
-            // This node has removed itself.
-            Err(Error::Stopped(stop)) if stop == Stop::store(Refusal::Removed(id).to_string()) => {
-                Ok(())
-            }
-            result => result,
-        }
-    }
-
     /// Returns the role of this node, its leader, and the members of the cluster.
     #[must_use]
     pub fn status(&self) -> Status {
@@ -164,64 +147,6 @@ impl<M: StateMachine + Send> Service<M> {
         }
     }
 
-    /// Writes the state into a file, with every write that was acknowledged before, at any node.
-    ///
-    /// The nodes go on meanwhile. This one needs memory for a second state. When this returns `Ok`, the file is complete and
-    /// on the disk; it replaces an older one of this name only then. [`restore`](crate::restore) begins a new cluster with it.
-    ///
-    /// ```no_run
-    /// # use raftbare_server::{Context, Service, StateMachine};
-    /// # #[derive(Default, serde::Serialize, serde::Deserialize)]
-    /// # struct Counter(i64);
-    /// # impl StateMachine for Counter {
-    /// #     type Command = i64;
-    /// #     type Answer = i64;
-    /// #     fn apply(&mut self, add: i64, _: &Context) -> i64 { self.0 += add; self.0 }
-    /// # }
-    /// # async fn run(counter: Service<Counter>) -> std::io::Result<()> {
-    /// counter.backup("counter.backup").await?;
-    /// # Ok(())
-    /// # }
-    /// ```
-    pub async fn backup(&self, file: impl Into<PathBuf>) -> io::Result<()> {
-        let file = file.into();
-        self.read(|_| ()).await.map_err(io::Error::other)?;
-        let (sender, end) = oneshot::channel();
-        let _ = self.inbox.send(Input::BackUp(Backup {
-            file,
-            service: M::SERVICE_NAME,
-            sender,
-        }));
-        match end.await {
-            Ok(result) => result,
-            Err(_) => Err(io::Error::other(Error::Stopped(self.stopped().await))),
-        }
-    }
-
-    /// Returns metrics of this node in the text format of Prometheus.
-    ///
-    /// Let your HTTP server return them with the content type `text/plain; version=0.0.4`. Each metric has a line that
-    /// explains it. If the node has stopped, `raftbare_running` is 0 and the others are missing.
-    ///
-    /// ```no_run
-    /// # use raftbare_server::{Context, Service, StateMachine};
-    /// # #[derive(Default, serde::Serialize, serde::Deserialize)]
-    /// # struct Counter(i64);
-    /// # impl StateMachine for Counter {
-    /// #     type Command = i64;
-    /// #     type Answer = i64;
-    /// #     fn apply(&mut self, add: i64, _: &Context) -> i64 { self.0 += add; self.0 }
-    /// # }
-    /// # async fn run(counter: Service<Counter>) {
-    /// println!("{}", counter.metrics().await);
-    /// # }
-    /// ```
-    pub async fn metrics(&self) -> String {
-        let (sender, metrics) = oneshot::channel();
-        let _ = self.inbox.send(Input::Measure(sender));
-        metrics.await.unwrap_or_else(|_| metrics_of_none())
-    }
-
     fn timed_out(&self) -> Error {
         let problem = exclusion(&self.status.borrow());
         problem.map_or(Error::TimedOut, |it| Error::Excluded(it.to_string()))
@@ -237,7 +162,12 @@ impl<M: StateMachine + Send> Service<M> {
         let (sender, answer) = oneshot::channel();
         let mut is_sent = false;
         let answer = async {
-            let place = self.room.take(len).await;
+            let room = if matches!(call, Call::Query { .. }) {
+                &self.queries
+            } else {
+                &self.room
+            };
+            let place = room.take(len).await;
             let then = move |result: Result<End<'_, M>, engine::Error>| {
                 // A panic belongs to the task of the caller, and not to the node.
                 let run = |end| catch_unwind(AssertUnwindSafe(|| then(end)));

@@ -1,6 +1,5 @@
 //! [`start`]: starts the threads of a node, and ends them.
 
-use std::any::Any;
 use std::collections::HashMap;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -13,26 +12,31 @@ use std::time::{Duration, Instant};
 use raftbare::NodeId;
 use raftbare::replica::Snapshot;
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{About, Engine, Options, Replicated, roster_in_log};
+use raftbare_service::engine::{About, Engine, Healing, Options, Replicated, roster_in_log};
 use tokio::sync::{oneshot, watch};
 use tracing::info;
 
 use crate::connection::Connections;
+use crate::copy::SecondCopy;
 use crate::directory::Directory;
 use crate::identity::{Dialect, Identity};
 use crate::input::Input;
 use crate::internal::disk::Disk;
 use crate::internal::record::{Did, Recorder};
 use crate::joining::{self, join};
-use crate::metrics::Requests;
+use crate::metrics::{Requests, Work};
 use crate::network::{Addresses, Network};
 use crate::node::Node;
 use crate::opening::{DAMAGED, MAX_ROSTER, Open, failure};
+use crate::panics::{self, text_of};
+use crate::readers::Readers;
+use crate::upkeep::Upkeep;
 use crate::watching::Watching;
 use crate::{Service, Status, Stop};
 
 /// Everything that a node needs to start.
-pub(crate) struct Plan {
+pub(crate) struct Plan<M> {
+    pub(crate) readers: Readers<M>,
     pub(crate) addresses: Addresses,
     pub(crate) timeout: Duration,
     pub(crate) options: Options,
@@ -48,7 +52,7 @@ pub(crate) struct Plan {
 
 /// Starts a node on threads of its own.
 pub(crate) async fn launch<M: StateMachine + Send>(
-    plan: Plan,
+    plan: Plan<M>,
 ) -> Result<(Service<M>, Connections<M>), Stop> {
     let (started, service) = oneshot::channel();
     let thread = thread::Builder::new().name(format!("raft-{}", plan.addresses.id));
@@ -73,7 +77,7 @@ pub(crate) async fn launch<M: StateMachine + Send>(
 }
 
 /// Starts a node, and lets it join its cluster if it must.
-pub(crate) async fn start<M: StateMachine + Send>(plan: Plan) -> Result<Service<M>, Stop> {
+pub(crate) async fn start<M: StateMachine + Send>(plan: Plan<M>) -> Result<Service<M>, Stop> {
     let (member, patience) = (plan.addresses.join.clone(), plan.timeout);
     let folder = plan.folder.clone();
     let (service, Connections { peers, .. }) = launch(plan).await?;
@@ -94,7 +98,7 @@ pub(crate) async fn start<M: StateMachine + Send>(plan: Plan) -> Result<Service<
 }
 
 fn begin<M: StateMachine + Send>(
-    plan: Plan,
+    plan: Plan<M>,
     inbox: Sender<Input<M>>,
     inputs: Receiver<Input<M>>,
     status: watch::Sender<Status>,
@@ -107,6 +111,7 @@ fn begin<M: StateMachine + Send>(
         dialect,
         record,
         mut watching,
+        readers,
         ..
     } = plan;
     let (id, nodes) = (addresses.id, addresses.nodes.clone());
@@ -116,9 +121,18 @@ fn begin<M: StateMachine + Send>(
         Stop::store(text)
     };
     let identity = store.identity();
-    options.driver.replays = true;
+    options.driver.has_copy = true;
+    options.driver.guard = Some(panics::guard);
     let engine = Engine::restart(NodeId::new(id), M::default(), options, stored, 0);
     let mut engine = engine.map_err(|error| damaged(&error))?;
+    let first = engine
+        .replica()
+        .node()
+        .log()
+        .snapshot_position()
+        .index
+        .get();
+    let healing = Healing::new(&mut engine, &panics::prepare(&folder, first));
 
     let len = engine.replica().snapshot().map_or(0, Snapshot::len);
     let len = usize::try_from(len).unwrap_or(usize::MAX).min(MAX_ROSTER);
@@ -178,7 +192,15 @@ fn begin<M: StateMachine + Send>(
         Arc::new(identity),
         inbox.clone(),
         status.subscribe(),
+        readers,
     )?;
+    // A custom store need not be a folder.
+    let scratch = folder
+        .parent()
+        .filter(|_| !folder.is_dir())
+        .unwrap_or(&folder);
+    let copy = SecondCopy::start(id, scratch.into(), inbox.clone());
+    let upkeep = Upkeep::new(healing, network.peers.clone(), inbox.clone());
     let report = move |done| drop(inbox.send(Input::Done(Box::new(done))));
     let disk = Disk::start::<Replicated<M>>(id, store, network.links.clone(), report);
     let node = Node {
@@ -186,6 +208,8 @@ fn begin<M: StateMachine + Send>(
         started: Instant::now(),
         inbox: inputs,
         disk: disk.map_err(|error| cannot_start(&error))?,
+        copy: copy.map_err(|error| cannot_start(&error))?,
+        upkeep,
         network,
         directory: Directory::new(roster, last),
         status,
@@ -193,11 +217,12 @@ fn begin<M: StateMachine + Send>(
         last_steps: Vec::new(),
         requests: Requests::default(),
         leaving: None,
-        backups: Vec::new(),
+        peeks: Vec::new(),
+        exports: Vec::new(),
         is_founder,
         scouted: Vec::new(),
         watching,
-        busy: Duration::ZERO,
+        work: Work::default(),
     };
     Ok((node, connections))
 }
@@ -216,10 +241,4 @@ fn run_to_its_end<M: StateMachine + Send>(mut node: Node<M>) -> Stop {
     drop(node);
     info!(reason = %stop, "the node has stopped");
     stop
-}
-
-fn text_of(panic: &(dyn Any + Send)) -> &str {
-    let text = panic.downcast_ref::<String>().map(String::as_str);
-    let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
-    text.unwrap_or("no reason is given")
 }

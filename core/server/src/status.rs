@@ -1,7 +1,9 @@
 //! [`Status`]: a node and its cluster, at a glance.
 
-use raftbare::replica::{Payload, Problem, Replica};
+use raftbare::replica::{Payload, Problem};
 use raftbare::{NodeId, Role};
+use raftbare_service::StateMachine;
+use raftbare_service::engine::{Comparing, Engine};
 
 use crate::internal::links::Links;
 
@@ -17,6 +19,8 @@ pub struct Status {
     pub term: u64,
     /// Index of the last log entry that the state of this node contains.
     pub applied: u64,
+    /// The [version](crate::StateMachine::VERSION) on which the cluster has agreed, as of that entry.
+    pub version: u32,
     /// The nodes of the cluster. Empty if this node has not heard of the cluster yet.
     pub members: Vec<Member>,
     /// Problems that an operator should look at. The leader knows most about other members.
@@ -37,6 +41,8 @@ pub struct Member {
     pub address: String,
     /// Number of log entries that the member lacks, as far as the leader knows. `None` at other nodes.
     pub lag: Option<u64>,
+    /// The last index at which its state had the same checksum as that of this node. 0 until then, and for this node.
+    pub equal_at: u64,
 }
 
 impl Status {
@@ -46,6 +52,7 @@ impl Status {
             leader: None,
             term: 0,
             applied: 0,
+            version: 0,
             members: Vec::new(),
             problems: vec![Problem::NoLeader],
             has_vote: false,
@@ -53,15 +60,18 @@ impl Status {
     }
 
     /// Takes over the current values. Returns whether one has changed.
-    pub(crate) fn update<P: Payload>(
+    pub(crate) fn update<M: StateMachine, P: Payload>(
         &mut self,
-        replica: &Replica<P>,
-        applied: u64,
+        engine: &Engine<M, P>,
+        comparing: &Comparing,
         links: &Links,
         has_new_addresses: bool,
         problems: Vec<Problem>,
     ) -> bool {
-        let node = replica.node();
+        let node = engine.replica().node();
+        // A state that is being rebuilt is older.
+        let applied = engine.applied().max(self.applied);
+        self.version = engine.replicated().version().max(self.version);
         let new = (
             node.role(),
             node.leader_id().map(NodeId::get),
@@ -83,6 +93,7 @@ impl Status {
         let mut is_same = !has_new_members;
         for member in &mut self.members {
             let lag = lag(NodeId::new(member.id));
+            member.equal_at = comparing.equal_at(NodeId::new(member.id));
             is_same &= std::mem::replace(&mut member.lag, lag) == lag;
         }
         if has_new_members {
@@ -90,6 +101,7 @@ impl Status {
                 id: id.get(),
                 address: links.address(id.get()).unwrap_or_default(),
                 lag: lag(id),
+                equal_at: comparing.equal_at(id),
             };
             self.members = ids().map(member).collect();
         }

@@ -7,7 +7,7 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{encode_command, read_answer};
 use serde::Deserialize;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::task::JoinSet;
+use tokio::task::{JoinSet, spawn_blocking, yield_now};
 use tokio::time::timeout;
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::Message;
@@ -16,9 +16,10 @@ use tracing::info;
 
 use crate::Stop;
 use crate::connection::{Connections, IDLE};
+use crate::format::Format;
 use crate::internal::accept::Place;
 use crate::internal::stream::PATIENCE;
-use crate::protocol::{Question, Reply};
+use crate::protocol::{Question, Reply, When};
 
 mod origins;
 mod whole_frames;
@@ -63,6 +64,14 @@ enum Ask<C> {
     },
     Watch {
         known: u64,
+    },
+    Query {
+        when: When,
+        query: serde_json::Value,
+    },
+    End {
+        session: u64,
+        open_from: u64,
     },
 }
 
@@ -110,12 +119,15 @@ impl<M: StateMachine + Send> Connections<M> {
                     for part in answer.map_err(io::Error::other)? {
                         let sent = timeout(IDLE, socket.send(Message::text(part))).await?;
                         sent.map_err(io::Error::other)?;
+                        yield_now().await;
                     }
                 }
                 message = timeout(IDLE, socket.next()), if is_free => match message? {
                     Some(Ok(Message::Text(text))) => {
                         let this = self.clone();
                         answers.spawn(async move { this.answer_json(&text).await });
+                        // It begins before the connection can end: a client's last message counts.
+                        yield_now().await;
                     }
                     Some(Ok(Message::Close(_))) | None => return Ok(()),
                     // Pings are answered by the library.
@@ -129,14 +141,22 @@ impl<M: StateMachine + Send> Connections<M> {
     /// Returns the messages that answer a question.
     async fn answer_json(&self, text: &str) -> Vec<String> {
         let (id, in_parts, reply) = match read::<M>(text) {
-            Ok(it) => (it.id, it.parts, self.answer_as(it.ask, encode).await),
+            Ok(it) => (it.id, it.parts, self.answer(it.ask, Format::Json).await),
             Err((id, reason)) => (id, false, Reply::Invalid(reason)),
         };
-        let (kind, value) = to_json::<M>(reply);
-        let answer = format!(r#"{{"id":{id},"reply":{{"{kind}":{value}}}}}"#);
-        match in_parts {
-            true => parts(&answer),
-            false => vec![answer],
+        let is_long = reply.content().len() > PART;
+        let write = move || {
+            let (kind, value) = to_json::<M>(reply);
+            let answer = format!(r#"{{"id":{id},"reply":{{"{kind}":{value}}}}}"#);
+            match in_parts {
+                true => parts(&answer),
+                false => vec![answer],
+            }
+        };
+        match is_long {
+            // This thread also sends the heartbeats.
+            true => spawn_blocking(write).await.unwrap_or_default(),
+            false => write(),
         }
     }
 }
@@ -155,11 +175,6 @@ fn parts(mut rest: &str) -> Vec<String> {
     let mark = if parts.is_empty() { "" } else { "=" };
     parts.push(format!("{mark}{rest}"));
     parts
-}
-
-fn encode<M: StateMachine>(state: &M, bytes: &mut Vec<u8>) -> Result<(), String> {
-    serde_json::to_writer(bytes, state)
-        .map_err(|error| format!("the state cannot be written as JSON: {error}"))
 }
 
 /// Returns the kind of a reply, and the rest of it as JSON.
@@ -182,6 +197,11 @@ fn to_json<M: StateMachine>(reply: Reply) -> (&'static str, String) {
             let state = String::from_utf8_lossy(&bytes);
             ("state", format!(r#"{{"index":{index},"value":{state}}}"#))
         }
+        Reply::Found { digest, bytes } => {
+            let found = String::from_utf8_lossy(&bytes);
+            ("found", format!(r#"{{"digest":{digest},"value":{found}}}"#))
+        }
+        Reply::Applied(reason) => ("invalid", text(&crate::Error::Applied(reason).to_string())),
         Reply::Invalid(reason) => ("invalid", text(&reason)),
         Reply::Failed => ("failed", "null".to_owned()),
         // Older pages ignore the value, and ask another node.
@@ -205,6 +225,11 @@ fn read<M: StateMachine>(text: &str) -> Result<Numbered<Question>, (u64, String)
     let ask = match ask {
         Ask::Read { known } => Question::Read { known },
         Ask::Watch { known } => Question::Watch { known },
+        Ask::Query { when, query } => Question::Query {
+            when,
+            query: query.to_string().into_bytes().into(),
+        },
+        Ask::End { session, open_from } => Question::End { session, open_from },
         Ask::Write {
             session,
             number,

@@ -26,9 +26,13 @@ impl StateMachine for Numbers {
 
     fn apply(&mut self, number: u64, _context: &Context) -> usize {
         self.0.push(number);
+        assert_ne!(number, POISON, "a planted panic");
         self.0.len() - 1
     }
 }
+
+/// The number at which all nodes panic.
+const POISON: u64 = 3;
 
 fn main() {
     let arguments: Vec<_> = std::env::args().skip(1).collect();
@@ -36,11 +40,18 @@ fn main() {
         [node, id, folder, first, nodes @ ..] if node == "node" => {
             let nodes = (1..).zip(nodes.iter().cloned()).collect();
             let first = first.parse().unwrap();
+            // As with `panic = "abort"`, but without a core dump.
+            std::panic::set_hook(Box::new(|panic| {
+                eprintln!("{panic}");
+                std::process::exit(134)
+            }));
             run_node(id.parse().unwrap(), folder, first, &nodes).unwrap();
         }
         _ => {
             no_acknowledged_write_is_lost();
             println!("no_acknowledged_write_is_lost: ok");
+            a_panic_ends_each_process_only_once();
+            println!("a_panic_ends_each_process_only_once: ok");
         }
     }
 }
@@ -90,13 +101,14 @@ struct Processes {
 }
 
 impl Processes {
-    fn new() -> Self {
+    /// Each process writes the numbers of the next million, beginning with this one.
+    fn new(started: u64) -> Self {
         let (sender, lines) = channel();
         let mut this = Self {
             folder: tempfile::tempdir().unwrap(),
             nodes: common::nodes(3),
             running: BTreeMap::new(),
-            started: 0,
+            started,
             sender,
             lines,
             acknowledged: BTreeMap::new(),
@@ -106,9 +118,9 @@ impl Processes {
     }
 
     fn start(&mut self, id: u64) {
-        self.started += 1;
         let folder = self.folder.path().join(id.to_string());
         let first = self.started * 1_000_000;
+        self.started += 1;
         let mut child = node(id, &folder, first, &self.nodes);
         let output = BufReader::new(child.stdout.take().unwrap());
         let sender = self.sender.clone();
@@ -161,8 +173,38 @@ fn node(id: u64, folder: &Path, first: u64, nodes: &BTreeMap<u64, String>) -> Ch
     command.spawn().unwrap()
 }
 
+fn a_panic_ends_each_process_only_once() {
+    let (mut processes, mut ended) = (Processes::new(0), Vec::new());
+    while ended.len() < 3 {
+        for id in 1..=3 {
+            if let Some(status) = processes
+                .running
+                .get_mut(&id)
+                .unwrap()
+                .0
+                .try_wait()
+                .unwrap()
+            {
+                assert!(
+                    status.code() == Some(134) && !ended.contains(&id),
+                    "node {id}: {status}"
+                );
+                ended.push(id);
+                processes.start(id);
+            }
+        }
+        thread::sleep(Duration::from_millis(10));
+    }
+    while processes.acknowledged.values().all(|it| *it < 3_000_000) {
+        processes.take(1);
+    }
+    let state = processes.state(1);
+    assert!(state.contains(&(POISON - 1)) && !state.contains(&POISON));
+    (1..=3).for_each(|id| processes.kill(id));
+}
+
 fn no_acknowledged_write_is_lost() {
-    let mut processes = Processes::new();
+    let mut processes = Processes::new(1);
     for killed in [
         &[1][..],
         &[2],

@@ -220,16 +220,16 @@ async fn a_panic_of_a_reader_is_its_own() {
 }
 
 #[tokio::test]
-async fn a_panic_of_the_state_machine_stops_the_node() {
+async fn a_panic_of_the_state_machine_fails_its_command() {
     let cluster = Cluster::new(1);
     let service = cluster.start(1).await;
-    let Err(Error::Stopped(stop)) = service.write("panic".into()).await else {
-        panic!("the node goes on");
-    };
-    assert_eq!(stop.exit_code(), 1);
-    assert!(stop.to_string().contains("a mistake in a state machine"));
-    assert_eq!(service.stopped().await, stop);
-    assert_eq!(service.shutdown().await, Err(stop));
+    let result = service.write("panic".into()).await;
+    assert!(
+        matches!(&result, Err(Error::Invalid(text)) if text.contains("skipped")),
+        "{result:?}"
+    );
+    service.write("next".into()).await.unwrap();
+    assert_eq!(service.shutdown().await, Ok(()));
 }
 
 /// Returns the exit code and the text of a node that cannot start.

@@ -1,14 +1,18 @@
 //! [`check`]: finds out whether a state machine is deterministic.
 
+use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
-use crate::format;
-use crate::machine::{Context, RawMachine, StateMachine};
+use crate::format::{self, FormatError};
+use crate::machine::{Context, StateMachine};
+use crate::outline::{contrast, describe};
 use crate::random::Random;
+use crate::raw::RawMachine;
 
-/// A difference between two state machines with the same commands.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// A difference between two state machines with the same commands. Its text names the command, and what differs.
+#[derive(Clone, PartialEq, Eq)]
 pub struct Difference {
     /// Number of the command, from 0 on.
     pub command: usize,
@@ -16,37 +20,59 @@ pub struct Difference {
     pub kind: DifferenceKind,
 }
 
-/// The parts in which two state machines with the same commands can differ.
+/// The part in which two state machines differ. `Debug` writes `Answers`, `States` or `Format`.
+#[derive(Clone, Copy, Eq)]
+pub struct DifferenceKind {
+    part: Part,
+    /// Leaked, because this type is `Copy`. A failed check ends its test.
+    details: &'static str,
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum DifferenceKind {
-    /// The answers to the command.
+enum Part {
     Answers,
-    /// The states after the command.
     States,
     /// The command, the answer or the state cannot be written as bytes, or not be read again.
     Format,
 }
 
+impl PartialEq for DifferenceKind {
+    fn eq(&self, other: &Self) -> bool {
+        self.part == other.part
+    }
+}
+
+impl fmt::Debug for DifferenceKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.part.fmt(f)
+    }
+}
+
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let command = self.command;
-        match self.kind {
-            DifferenceKind::Answers => {
-                write!(f, "two machines answer command {command} differently")?;
-            }
-            DifferenceKind::States => write!(f, "two machines differ after command {command}")?,
-            DifferenceKind::Format => {
-                return write!(
-                    f,
-                    "command {command}, its answer or the state after it cannot be written as bytes and read again: \
-                     avoid serde attributes that leave fields out"
-                );
-            }
+        let (command, details) = (self.command, self.kind.details);
+        if self.kind.part == Part::Format {
+            return write!(
+                f,
+                "command {command}, {details}, its answer or the state after it cannot be written as bytes and read again: \
+                 avoid serde attributes that leave fields out"
+            );
         }
-        f.write_str(
-            ": `apply` must not use a clock, random numbers, statics or the order of a HashMap",
+        write!(
+            f,
+            "two machines differ after command {command}, {details}. {ADVICE}"
         )
+    }
+}
+
+/// The usual causes of a difference.
+pub const ADVICE: &str = "`apply` must not use a clock, random numbers, statics, the order of a HashMap, or fields that \
+     serde skips";
+
+/// The same as `Display`, so that `unwrap` and `?` show it.
+impl fmt::Debug for Difference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
     }
 }
 
@@ -54,7 +80,7 @@ impl core::error::Error for Difference {}
 
 /// Checks that a state machine is deterministic.
 ///
-/// Applies the commands to two machines. The second one is saved and loaded now and then, as on a node that restarts.
+/// Applies the commands to two machines. The second one is saved and loaded each time, as on a node that restarts.
 /// After each command, answers and states must be equal. Use some thousand commands, as your clients would send them.
 ///
 /// ```
@@ -83,35 +109,56 @@ pub fn check<M: StateMachine>(
 ) -> Result<(), Difference> {
     let (mut first, mut second) = (M::default(), M::default());
     let mut random = Random::new(seed);
-    let mut context = Context::default();
+    let mut context = Context {
+        version: M::VERSION,
+        ..Context::default()
+    };
     for (command, value) in commands.into_iter().enumerate() {
-        let differs = |kind| Difference { command, kind };
-        let unreadable = |_| differs(DifferenceKind::Format);
         context.index = context.index.saturating_add(1);
         context.time_ms = context.time_ms.saturating_add(random.below(100));
-
-        let mut bytes = Vec::new();
-        format::write(&value, &mut bytes).map_err(unreadable)?;
-        let apply = |machine: &mut M| {
-            if machine.wakes_at().is_some_and(|at| at <= context.time_ms) {
-                machine.wake(&context);
+        let (part, details) = match compare(&mut first, &mut second, &value, &context) {
+            Ok(None) => continue,
+            Ok(Some((part, what))) => {
+                let what = what.unwrap_or_else(|| "their bytes are not the same".into());
+                (part, format!("{}: {what}", describe(&value)))
             }
-            let (mut answer, mut state) = (Vec::new(), Vec::new());
-            machine.apply_raw(&bytes, &context, &mut answer)?;
-            machine.save(&mut state)?;
-            Ok((answer, state))
+            Err(FormatError) => (Part::Format, describe(&value)),
         };
-        let (answer, state) = apply(&mut first).map_err(unreadable)?;
-        let (second_answer, second_state) = apply(&mut second).map_err(unreadable)?;
-        if answer != second_answer {
-            return Err(differs(DifferenceKind::Answers));
-        }
-        if state != second_state {
-            return Err(differs(DifferenceKind::States));
-        }
-        if random.below(8) == 0 {
-            second.load(&state).map_err(unreadable)?;
-        }
+        let kind = DifferenceKind {
+            part,
+            details: details.leak(),
+        };
+        return Err(Difference { command, kind });
     }
     Ok(())
+}
+
+/// Applies a command to both machines, and restarts the second one. Returns what differs.
+fn compare<M: StateMachine>(
+    first: &mut M,
+    second: &mut M,
+    command: &M::Command,
+    context: &Context,
+) -> Result<Option<(Part, Option<String>)>, FormatError> {
+    let mut bytes = Vec::new();
+    format::write(command, &mut bytes)?;
+    let apply = |machine: &mut M| {
+        if machine.wakes_at().is_some_and(|at| at <= context.time_ms) {
+            machine.wake(context);
+        }
+        let (mut answer, mut state) = (Vec::new(), Vec::new());
+        machine.apply_raw(&bytes, context, &mut answer)?;
+        machine.save(&mut state)?;
+        Ok((answer, state))
+    };
+    let (one, other) = (apply(first)?, apply(second)?);
+    if one.0 != other.0 {
+        let what =
+            contrast::<M::Answer>("answer", &format::read(&one.0)?, &format::read(&other.0)?);
+        return Ok(Some((Part::Answers, what)));
+    }
+    if one.1 != other.1 {
+        return Ok(Some((Part::States, contrast("state", first, second))));
+    }
+    second.load(&one.1).map(|()| None)
 }

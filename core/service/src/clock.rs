@@ -20,7 +20,7 @@ impl Clock {
         self.local_ms.saturating_add(rest)
     }
 
-    /// Takes note that a command of another leader has just been applied, with this time.
+    /// Takes note of the cluster time at a time of this node.
     pub(crate) fn set(&mut self, cluster_ms: u64, local_ms: u64) {
         *self = Self {
             cluster_ms,

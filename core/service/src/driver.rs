@@ -10,7 +10,6 @@ use alloc::collections::VecDeque;
 use raftbare::replica::{self, Batch, ChunkToSend, Payload, Replica, Stored, StoredError};
 use raftbare::{NodeId, Role};
 
-use crate::format::FormatError;
 use crate::random::Random;
 
 mod event;
@@ -18,28 +17,29 @@ mod job;
 mod leaving;
 mod options;
 mod pace;
-mod replay;
 mod saving;
+mod stalling;
 mod state;
 mod stop;
 
+pub use crate::fault::{Fault, Stall};
 pub use event::{Event, ReplicatedState};
 pub use job::{Done, Job};
 pub use leaving::Leaving;
-pub use options::Options;
-pub use replay::Replay;
+pub use options::{Guard, Options};
 pub use stop::Stop;
 
 use pace::Pace;
 use saving::Saving;
 use state::State;
+pub(crate) use state::command_at;
 
 /// A replica with its timer, its store and its state.
 #[derive(Debug)]
 pub struct Driver<S, P> {
     options: Options,
     replica: Replica<P>,
-    state: State<S, P>,
+    state: State<S>,
     random: Random,
     /// When the replica's timer ends.
     timer_ms: u64,
@@ -69,7 +69,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         let mut random = Random::new(options.seed);
         let saving = Saving::new(&options, &mut random);
         Ok(Self {
-            state: State::new(state, stored.applied.get()),
+            state: State::new(state, stored.applied.get(), options.guard),
             replica: Replica::restart(id, options.replica.clone(), stored)?,
             timer_ms: now_ms.saturating_add(options.random_timeout(&mut random)),
             random,
@@ -95,15 +95,15 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
 
     /// The state with all commands applied that this node knows to be committed. It can be old.
     pub fn state(&self) -> &S {
-        self.state.get()
+        &self.state.value
     }
 
     /// Returns both, for proposals that follow from the state.
     pub(crate) fn parts(&mut self) -> (&mut Replica<P>, &S) {
-        (&mut self.replica, self.state.get())
+        (&mut self.replica, &self.state.value)
     }
 
-    /// Returns whether the state has all commands that the replica has given out: not while a snapshot is loaded.
+    /// Returns whether the state has all commands that the replica has given out: not while it is loaded or stalls.
     pub fn is_current(&self) -> bool {
         self.state.is_current()
     }
@@ -146,7 +146,10 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     }
 
     fn execute(&mut self, now_ms: u64, run: &mut impl FnMut(Event<'_, S, P>)) -> Result<(), Stop> {
-        self.state.apply_held(run)?;
+        self.state
+            .catch_up(&self.replica, Self::COMMANDS_PER_TURN, run);
+        // A node whose state stalls leaves elections to the others.
+        let patience = if self.stall().is_some() { 3 } else { 1 };
         let outputs = match self.stored.take() {
             Some(batch) => {
                 self.pace.end();
@@ -159,6 +162,11 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
             match output {
                 replica::Output::SetTimer(role) => {
                     let wait_ms = timeout(role, &self.options, &mut self.random, &mut self.pace);
+                    let wait_ms = if role.is_leader() {
+                        wait_ms
+                    } else {
+                        wait_ms.saturating_mul(patience)
+                    };
                     self.timer_ms = now_ms.saturating_add(wait_ms);
                 }
                 replica::Output::Send(to, envelope) => run(Event::Send(to, envelope)),
@@ -170,9 +178,9 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
                     ticket,
                 } => {
                     self.saving.note_command(payload.as_ref());
-                    self.state.take(position, payload, ticket, run)?;
+                    self.state.take(position, payload, ticket, run);
                     commands = commands.saturating_add(1);
-                    if commands >= Self::COMMANDS_PER_TURN || !self.state.is_current() {
+                    if commands >= Self::COMMANDS_PER_TURN {
                         self.has_more = true;
                         break;
                     }
@@ -192,7 +200,8 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
                 replica::Output::ReadLost(ticket) => run(Event::ReadLost(ticket)),
             }
         }
-        Ok(())
+        self.has_more |= self.state.can_catch_up();
+        self.check_stall()
     }
 
     /// Takes the end of a job. Returns a state that is no longer needed, if there is one: to drop it can take long.
@@ -204,8 +213,6 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
                 self.replica.storage_failed(batch);
                 self.stop = Some(Stop::StoreFailed);
             }
-            Done::Replayed(new, Ok(bytes)) => self.saving.replayed = Some((new, bytes)),
-            Done::Replayed(_, Err(FormatError)) => self.stop = Some(Stop::UnreadableSnapshot),
             Done::Saved(new) => {
                 self.saving.is_busy = false;
                 self.replica.finish_snapshot(new);
@@ -214,15 +221,16 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
                 self.saving.is_busy = false;
                 self.replica.abandon_snapshot(new);
             }
-            Done::Loaded(snapshot, bytes) => {
-                if self.state.load(&snapshot, &bytes).is_err() {
-                    self.stop = Some(Stop::UnreadableSnapshot);
-                }
+            Done::Loaded(snapshot, bytes) if self.state.awaits(&snapshot) => {
+                let result = self.state.value.load(&bytes);
+                self.end_load(&snapshot, result.map_err(Into::into));
             }
-            Done::Decoded(snapshot, Ok(state)) => {
-                return Some(self.state.replace(&snapshot, state));
+            Done::Decoded(snapshot, state) if self.state.awaits(&snapshot) => {
+                self.end_load(&snapshot, state.as_ref().map(drop).map_err(|it| *it));
+                return Some(core::mem::replace(&mut self.state.value, state.ok()?));
             }
-            Done::Decoded(_, Err(FormatError)) => self.stop = Some(Stop::UnreadableSnapshot),
+            Done::Loaded(..) => {}
+            Done::Decoded(_, state) => return state.ok(),
         }
         None
     }

@@ -6,41 +6,56 @@
 
 use alloc::vec::Vec;
 
-use raftbare::NodeId;
 use raftbare::replica::{Payload, Replica, Stored, StoredError};
+use raftbare::{NodeId, Term};
 
 use crate::clock::Clock;
 use crate::driver::Driver;
 use crate::entry::{ENTRY_OVERHEAD, Entry};
 use crate::format::{self, FormatError};
-use crate::machine::{RawMachine, StateMachine};
+use crate::machine::{Queries, StateMachine};
 use crate::random::Random;
+use crate::raw::RawMachine;
 
+mod comparing;
 mod error;
 mod frame;
+mod healing;
 mod leading;
 mod members;
 mod options;
 mod recovery;
+mod replay;
+mod reports;
 mod requests;
 mod retry;
+mod tidying;
 mod turn;
+mod versions;
 
-pub use crate::driver::{Done, Job, Replay, Stop};
+pub use crate::check::ADVICE;
+pub use crate::driver::{Done, Fault, Job, Stall, Stop};
 pub use crate::ledger::Written;
+pub use crate::outline::{contrast, describe};
 pub use crate::predecessor::{LastWrite, Predecessor};
 pub use crate::replicated::Replicated;
 pub use crate::roster::{Member, Roster, Standing};
+pub use comparing::Comparing;
 pub use error::{Error, Refused, RequestId};
 pub use frame::Packet;
+pub use healing::Healing;
 pub use members::{About, Change};
 pub use options::Options;
 pub use recovery::{entry_of, roster_in_log};
+pub use replay::Replay;
+pub use reports::Checksum;
 pub use requests::ClientWrite;
+pub use tidying::Tidying;
 
 use error::End;
 use leading::Leading;
 use members::{Changes, Steps};
+use reports::Reports;
 use requests::Requests;
 
 /// Something that a runtime does at once.
@@ -65,6 +80,9 @@ pub struct Engine<M, P> {
     leading: Leading,
     changes: Changes,
     steps: Steps,
+    reports: Reports,
+    /// The last version that this node has proposed as the leader.
+    proposed: (Term, u32),
     clock: Clock,
     random: Random,
     /// Frames that leave in the next turn.
@@ -96,6 +114,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     ) -> Result<Self, StoredError> {
         let mut random = Random::new(options.driver.seed);
         options.driver.seed = random.next();
+        options.driver.keeps_vote = M::predecessor_raw().is_none();
         let requests = Requests::new(random.next(), &options);
         let max_entry = options.driver.replica.max_call_bytes;
         let state = state.with_max_sessions(options.max_sessions);
@@ -109,6 +128,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             leading: Leading::new(options.max_writers),
             changes: Changes::default(),
             steps: Steps::default(),
+            reports: Reports::default(),
+            proposed: (Term::ZERO, 0),
             clock: Clock::default(),
             random,
             frames: Vec::new(),
@@ -161,7 +182,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Begins to apply a command, whichever node leads. [`Output::Answer`] follows.
     pub fn write(&mut self, command: Vec<u8>, now_ms: u64) -> Result<RequestId, Error> {
         self.check_command(&command)?;
-        self.requests.write(command, now_ms, &mut self.random)
+        let version = self.version_for(&command);
+        self.requests
+            .write(command, version, now_ms, &mut self.random)
     }
 
     /// Begins to apply a command of a client elsewhere, which sends it again until it has the answer.
@@ -171,11 +194,13 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         now_ms: u64,
     ) -> Result<RequestId, Error> {
         self.check_command(&write.command)?;
-        self.requests.write_for_client(write, now_ms)
+        let version = self.version_for(&write.command);
+        self.requests.write_for_client(write, version, now_ms)
     }
 
-    /// Keeps a command out of the log that would stop every node, at each start.
+    /// Keeps a command out of the log that no node could apply.
     fn check_command(&self, command: &[u8]) -> Result<(), Error> {
+        self.check_program()?;
         if command.len() > self.max_command {
             return Err(Error::TooLong(self.max_command));
         }
@@ -185,6 +210,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Begins a linearizable read. [`Output::Answer`] follows when [`machine`](Self::machine) is fresh.
     pub fn read(&mut self, now_ms: u64) -> Result<RequestId, Error> {
+        self.check_program()?;
         self.requests.read(now_ms)
     }
 
@@ -227,9 +253,14 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.driver.next_job()
     }
 
-    /// See [`Driver::replay`].
-    pub fn replay(&self) -> Option<Replay<P>> {
-        self.driver.replay()
+    /// See [`Driver::is_current`].
+    pub fn is_current(&self) -> bool {
+        self.driver.is_current()
+    }
+
+    /// See [`Driver::is_rebuilding`].
+    pub fn is_rebuilding(&self) -> bool {
+        self.driver.is_rebuilding()
     }
 
     /// When [`outputs`](Self::outputs) must be called, if nothing happens before.
@@ -238,8 +269,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         if self.requests.has_new_question(leader) {
             return now_ms;
         }
-        let wakes = self.is_leader() && !self.leading.is_waking();
-        let wake_ms = self.machine().wakes_at_raw().filter(|_| wakes);
+        let wake_ms = self.wakes_at().filter(|_| !self.leading.is_waking());
         let wake_ms = wake_ms.map(|at| self.clock.local_time(at));
         // A leader that cannot take the entry now soon can.
         let soon_ms = now_ms.saturating_add(Self::SOON_MS);
@@ -249,6 +279,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             .min(self.requests.deadline(leader))
             .min(self.changes.deadline(leader))
             .min(wake_ms.unwrap_or(u64::MAX))
+    }
+
+    /// Returns the cluster time at which this node must wake the state machine.
+    fn wakes_at(&self) -> Option<u64> {
+        (self.is_leader() && self.takes_commands()).then(|| self.machine().wakes_at_raw())?
     }
 
     fn is_leader(&self) -> bool {
@@ -282,6 +317,11 @@ pub fn command_in(payload: &[u8]) -> Option<&[u8]> {
 /// Reads a command of a state machine.
 pub fn read_command<M: StateMachine>(bytes: &[u8]) -> Result<M::Command, FormatError> {
     format::read(bytes)
+}
+
+/// Reads a query, unless it is nested too deeply.
+pub fn read_query<M: Queries>(bytes: &[u8]) -> Result<M::Query, FormatError> {
+    format::read_nested(bytes, M::MAX_COMMAND_DEPTH)
 }
 
 /// Reads a state that [`RawMachine::save`] has written.

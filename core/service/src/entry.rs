@@ -38,15 +38,33 @@ pub(crate) enum Entry<'a> {
         time_ms: u64,
         member: Member,
     },
+    /// All members run this version of the state machine. Versions before 0.1.4 stop at this entry and the next two.
+    Version {
+        time_ms: u64,
+        version: u32,
+    },
+    /// The command at this earlier index has no effect.
+    Skip {
+        time_ms: u64,
+        index: u64,
+    },
+    /// Ends the sessions that were last used before this time.
+    Expire {
+        time_ms: u64,
+        before_ms: u64,
+    },
 }
 
 impl<'a> Entry<'a> {
     /// Returns the cluster time at which the leader has taken the entry.
     pub(crate) fn time_ms(&self) -> Option<u64> {
         match *self {
-            Self::Write { time_ms, .. } | Self::Wake { time_ms } | Self::Member { time_ms, .. } => {
-                Some(time_ms)
-            }
+            Self::Write { time_ms, .. }
+            | Self::Wake { time_ms }
+            | Self::Member { time_ms, .. }
+            | Self::Version { time_ms, .. }
+            | Self::Skip { time_ms, .. }
+            | Self::Expire { time_ms, .. } => Some(time_ms),
             Self::Reserved0 | Self::Reserved1 | Self::Reserved2 => None,
         }
     }
@@ -69,5 +87,25 @@ impl<'a> Entry<'a> {
 
     pub(crate) fn decode(bytes: &'a [u8]) -> Result<Self, FormatError> {
         format::read(bytes)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Entry;
+
+    /// A snapshot follows these entries at once, so no stored log in `tests/released` has them.
+    #[test]
+    fn rare_entries_keep_their_bytes() {
+        let (time_ms, version, index, before_ms) = (1, 2, 3, 4);
+        let entries = [
+            Entry::Version { time_ms, version },
+            Entry::Skip { time_ms, index },
+            Entry::Expire { time_ms, before_ms },
+        ];
+        assert_eq!(
+            entries.map(|it| it.encode().unwrap()),
+            [[6, 1, 2], [7, 1, 3], [8, 1, 4]]
+        );
     }
 }

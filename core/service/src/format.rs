@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 use core::fmt;
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize, Serializer};
 
 use crate::depth::Nested;
@@ -18,6 +19,12 @@ impl fmt::Display for FormatError {
 }
 
 impl core::error::Error for FormatError {}
+
+/// Reads the state of an older version, in [`upgrade`](crate::StateMachine::upgrade). `None`: the bytes are of another type.
+#[must_use]
+pub fn decode<T: DeserializeOwned>(state: &[u8]) -> Option<T> {
+    read(state).ok()
+}
 
 /// Appends a value to `bytes`.
 pub(crate) fn write(value: &impl Serialize, bytes: &mut Vec<u8>) -> Result<(), FormatError> {

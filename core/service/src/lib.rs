@@ -38,14 +38,18 @@ pub mod driver;
 #[doc(hidden)]
 pub mod engine;
 mod entry;
+mod fault;
 mod format;
 mod ledger;
 mod machine;
+mod outline;
 mod predecessor;
 mod random;
+mod raw;
 mod replicated;
 mod roster;
 
 pub use check::{Difference, check};
-pub use format::FormatError;
-pub use machine::{Context, RawMachine, StateMachine};
+pub use format::{FormatError, decode};
+pub use machine::{Context, Queries, StateMachine};
+pub use raw::RawMachine;

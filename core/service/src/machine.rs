@@ -1,10 +1,8 @@
-//! [`StateMachine`]: what you write, and [`RawMachine`], the same in bytes.
-
-use alloc::vec::Vec;
+//! [`StateMachine`] and [`Queries`]: the traits that you implement.
 
 use serde::{Serialize, de::DeserializeOwned};
 
-use crate::format::{self, FormatError};
+use crate::format;
 use crate::predecessor::Predecessor;
 
 /// The circumstances of a command. They are the same on every node.
@@ -18,6 +16,8 @@ pub struct Context {
     /// It never goes back, and stands still while all nodes are down. It is a duration, not a date: use it for leases and
     /// timeouts.
     pub time_ms: u64,
+    /// The [version](StateMachine::VERSION) on which the cluster had agreed when the command entered the log.
+    pub version: u32,
 }
 
 /// A replicated state, and the commands that change it.
@@ -25,9 +25,9 @@ pub struct Context {
 /// The state starts as `Default`. It must depend on nothing but the commands and their [`Context`]: not on the clock,
 /// random numbers, files, or the order of a `HashMap` (use a `BTreeMap`). [`check`](crate::check()) finds such mistakes.
 ///
-/// Commands, answers and the state are stored and sent in the format of `postcard`. To change a running cluster, upgrade
-/// all nodes first, and use new commands after that. You can add variants at the end of an `enum`. Do not remove,
-/// reorder or insert fields or variants: nodes could not read the commands in their logs.
+/// Commands, answers and the state are stored and sent in the format of `postcard`. In commands and answers, you can add
+/// variants at the end of an `enum`. Do not remove, reorder or insert fields or variants there: nodes would misread their
+/// logs. With each change of the types or of `apply`, raise [`VERSION`](Self::VERSION).
 pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     /// Changes the state.
     type Command: Serialize + DeserializeOwned;
@@ -40,6 +40,46 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     /// to fit. You can give a running service a name, one node after the other. Never change the name afterwards.
     const SERVICE_NAME: &'static str = "";
 
+    /// The version of this state machine. Default: 0.
+    ///
+    /// When all members run it, the cluster agrees on it with an entry in the log. [`Context::version`] changes at that
+    /// entry, so every node applies a command in the same way, whenever it does.
+    ///
+    /// ```
+    /// use raftbare_service::{Context, StateMachine, decode};
+    /// use serde::{Deserialize, Serialize};
+    ///
+    /// #[derive(Default, Serialize, Deserialize)]
+    /// struct Counter {
+    ///     sum: i64,
+    ///     commands: u64, // new in version 1
+    /// }
+    ///
+    /// impl StateMachine for Counter {
+    ///     type Command = i64;
+    ///     type Answer = ();
+    ///     const VERSION: u32 = 1;
+    ///
+    ///     fn apply(&mut self, add: i64, context: &Context) {
+    ///         self.sum += add;
+    ///         if context.version >= 1 {
+    ///             self.commands += 1;
+    ///         }
+    ///     }
+    ///
+    ///     fn upgrade(_version: u32, state: &[u8]) -> Option<Self> {
+    ///         decode(state).map(|sum| Self { sum, commands: 0 })
+    ///     }
+    /// }
+    /// ```
+    const VERSION: u32 = 0;
+
+    /// The oldest version that `apply` and `upgrade` still support. Default: 0.
+    ///
+    /// Raise it when you delete old branches. A node refuses data that needs them. Nodes take a snapshot as soon as a
+    /// version is agreed, and need no older one after that. Backups keep the version of their time.
+    const OLDEST_VERSION: u32 = 0;
+
     /// The deepest nesting of a command. Each collection, struct, enum and `Some` is a level.
     ///
     /// A deeper command is refused before it enters the log, because it could overflow the stack of every node. Lower
@@ -51,9 +91,28 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
 
     /// Applies a committed command.
     ///
-    /// This runs on every node, and again after a restart. So it must not have effects outside of the state: send the
-    /// mail or switch on the pump because of the state, not because this was called.
+    /// This runs on every node, and again after a restart. A server runs it twice, because it keeps two copies of the
+    /// state. So it must not have effects outside of the state: send the mail or switch on the pump because of the state,
+    /// not because this was called.
     fn apply(&mut self, command: Self::Command, context: &Context) -> Self::Answer;
+
+    /// Returns the [version](Self::VERSION) that has introduced a command. Default: 0.
+    ///
+    /// The command is refused until the cluster has agreed on that version.
+    fn needs_version(command: &Self::Command) -> u32 {
+        let _ = command;
+        0
+    }
+
+    /// Reads a state that an older [version](Self::VERSION) has stored. Default: reads it as it is.
+    ///
+    /// Use [`decode`](crate::decode) with the old type. Each node calls this at another point of the log. So give new
+    /// fields their `Default` values, and leave them alone in `apply` until their version is agreed.
+    #[must_use]
+    fn upgrade(version: u32, state: &[u8]) -> Option<Self> {
+        let _ = version;
+        format::decode(state)
+    }
 
     /// Returns the cluster time at which [`wake`](Self::wake) must run next, or `None` if it need not run.
     fn wakes_at(&self) -> Option<u64> {
@@ -68,88 +127,15 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     }
 }
 
-/// A [`StateMachine`] whose commands, answers and state are bytes.
+/// A [`StateMachine`] that answers queries, so that clients need not fetch all of the state.
 ///
-/// Implement it for another format or another language. Every `StateMachine` is a `RawMachine`.
-pub trait RawMachine: 'static {
-    /// Applies a committed command, and appends the answer to `answer`.
-    ///
-    /// A node that cannot read a command stops. The others would apply it, so going on without it would leave this node
-    /// with another state.
-    fn apply_raw(
-        &mut self,
-        command: &[u8],
-        context: &Context,
-        answer: &mut Vec<u8>,
-    ) -> Result<(), FormatError>;
+/// Queries do not enter the log. You can add variants at the end of both types without a new version.
+pub trait Queries: StateMachine {
+    /// Asks for a part of the state.
+    type Query: Serialize + DeserializeOwned;
+    /// The result that the sender of a query gets.
+    type Found: Serialize + DeserializeOwned;
 
-    /// Returns an error if [`apply_raw`](Self::apply_raw) could not read this command. Default: accepts all commands.
-    ///
-    /// The node that gets a command calls this, and so does the leader. A refused command never enters the log.
-    fn check_raw(&self, command: &[u8]) -> Result<(), FormatError> {
-        let _ = command;
-        Ok(())
-    }
-
-    /// Appends the state to `bytes`.
-    fn save(&self, bytes: &mut Vec<u8>) -> Result<(), FormatError>;
-
-    /// Replaces the state by one that [`save`](Self::save) has written.
-    fn load(&mut self, bytes: &[u8]) -> Result<(), FormatError>;
-
-    /// See [`StateMachine::wakes_at`].
-    fn wakes_at_raw(&self) -> Option<u64> {
-        None
-    }
-
-    /// See [`StateMachine::wake`].
-    fn wake_raw(&mut self, context: &Context) {
-        let _ = context;
-    }
-
-    #[doc(hidden)]
-    #[must_use]
-    fn predecessor_raw() -> Option<Predecessor<Self>>
-    where
-        Self: Sized,
-    {
-        None
-    }
-}
-
-impl<M: StateMachine> RawMachine for M {
-    fn apply_raw(
-        &mut self,
-        command: &[u8],
-        context: &Context,
-        answer: &mut Vec<u8>,
-    ) -> Result<(), FormatError> {
-        let command = format::read(command)?;
-        format::write(&self.apply(command, context), answer)
-    }
-
-    fn check_raw(&self, command: &[u8]) -> Result<(), FormatError> {
-        format::read_nested::<M::Command>(command, M::MAX_COMMAND_DEPTH).map(drop)
-    }
-
-    fn save(&self, bytes: &mut Vec<u8>) -> Result<(), FormatError> {
-        format::write(self, bytes)
-    }
-
-    fn load(&mut self, bytes: &[u8]) -> Result<(), FormatError> {
-        *self = format::read(bytes)?;
-        Ok(())
-    }
-
-    fn wakes_at_raw(&self) -> Option<u64> {
-        self.wakes_at()
-    }
-
-    fn wake_raw(&mut self, context: &Context) {
-        self.wake(context);
-    }
-
-    fn predecessor_raw() -> Option<Predecessor<Self>> {
-        M::PREDECESSOR
-    }
+    /// Answers a query.
+    fn find(&self, query: Self::Query) -> Self::Found;
 }

@@ -14,7 +14,7 @@ pub struct Predecessor<M> {
     pub owns: fn(&[u8]) -> bool,
     /// Applies the entry at this index.
     pub apply: fn(&mut M, u64, &[u8]) -> Result<(), FormatError>,
-    /// Appends a snapshot. It must not begin with the bytes 0 and 1.
+    /// Appends a snapshot. It must not begin with the bytes `0, 1` or `0, 2`.
     pub save: fn(&M, &mut Vec<u8>) -> Result<(), FormatError>,
     pub load: fn(&mut M, &[u8]) -> Result<(), FormatError>,
     /// Converts the state, and returns the sessions, which the engine continues.

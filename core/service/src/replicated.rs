@@ -1,23 +1,42 @@
 //! [`Replicated`]: all that the log determines, which is the user's state and the ledger.
+//!
+//! | Format of a snapshot | Content | Written |
+//! |---|---|---|
+//! | `0, 1` | ledger, state | by version 0 of a state machine, until a command is skipped |
+//! | `0, 2` | ledger, [`Agreed`], version of the program, state | otherwise |
 
 use alloc::vec::Vec;
 
+use postcard::de_flavors::Flavor;
+use serde::Deserialize;
+
 use crate::driver::ReplicatedState;
+use crate::entry::Entry;
+use crate::fault::Fault;
 use crate::format::{self, FormatError};
-use crate::ledger::{Ledger, Written};
-use crate::machine::RawMachine;
+use crate::ledger::{Agreed, Ledger, Written};
+use crate::machine::StateMachine;
 use crate::predecessor::Predecessor;
+use crate::raw::RawMachine;
 use crate::roster::Roster;
 
-/// The first bytes of a snapshot.
-const FORMAT: [u8; 2] = [0, 1];
+const PLAIN: [u8; 2] = [0, 1];
+const VERSIONED: [u8; 2] = [0, 2];
+
+/// Number of skipped writes that are remembered.
+const SKIPPED: usize = 256;
 
 /// Returns the roster in a snapshot, of which the beginning is enough.
 pub(crate) fn roster_in(snapshot: &[u8]) -> Option<Roster> {
-    let bytes = snapshot.strip_prefix(&FORMAT)?;
-    postcard::take_from_bytes(bytes)
-        .ok()
-        .map(|(roster, _)| roster)
+    let ((format, roster), _) = postcard::take_from_bytes(snapshot).ok()?;
+    [PLAIN, VERSIONED].contains(&format).then_some(roster)
+}
+
+/// Reads the next value of a snapshot.
+fn take<'a, T: Deserialize<'a>>(
+    from: &mut postcard::Deserializer<'a, impl Flavor<'a>>,
+) -> Result<T, Fault> {
+    T::deserialize(from).map_err(|_| Fault::Unreadable)
 }
 
 /// A state machine with its ledger. Two that have applied the same log are equal, and so are their snapshots.
@@ -57,6 +76,77 @@ impl<M: RawMachine> Replicated<M> {
         self.ledger.time_ms()
     }
 
+    /// Returns the version on which the cluster has agreed.
+    pub fn version(&self) -> u32 {
+        self.ledger.agreed.version
+    }
+
+    pub(crate) fn ledger(&self) -> &Ledger {
+        &self.ledger
+    }
+
+    /// Returns the state before the first command.
+    pub(crate) fn blank(&self) -> Self
+    where
+        M: Default,
+    {
+        Self::default().with_max_sessions(self.max_sessions)
+    }
+
+    /// Lets the write at this index have no effect when it is applied.
+    pub(crate) fn skip(&mut self, index: u64, entry: &[u8]) {
+        if let Ok(Entry::Write {
+            session, number, ..
+        }) = Entry::decode(entry)
+        {
+            let skipped = &mut self.ledger.agreed.skipped;
+            skipped.push((index, session, number));
+            skipped.drain(..skipped.len().saturating_sub(SKIPPED));
+        }
+    }
+
+    /// Appends the part of a snapshot before the user's state. A new cluster must not get the members of this one.
+    pub fn save_head(
+        &self,
+        is_for_new_cluster: bool,
+        bytes: &mut Vec<u8>,
+    ) -> Result<(), FormatError> {
+        let (agreed, version) = (&self.ledger.agreed, *self.machine.versions_raw().end());
+        let is_plain = version == 0 && *agreed == Agreed::default();
+        bytes.extend_from_slice(if is_plain { &PLAIN } else { &VERSIONED });
+        let nobody = Roster::default();
+        let roster = if is_for_new_cluster {
+            &nobody
+        } else {
+            self.roster()
+        };
+        format::write(&self.ledger.with_roster(roster), bytes)?;
+        match is_plain {
+            true => Ok(()),
+            false => format::write(&(agreed, version), bytes),
+        }
+    }
+
+    /// Reads the part of a snapshot before the user's state. Returns the ledger, and the version that has written it.
+    fn read_head<'a>(
+        &self,
+        from: &mut postcard::Deserializer<'a, impl Flavor<'a>>,
+    ) -> Result<(Ledger, u32), Fault> {
+        let format @ (PLAIN | VERSIONED) = take(from)? else {
+            return Err(Fault::Unreadable);
+        };
+        let (mut ledger, mut stored): (Ledger, u32) = (take(from)?, 0);
+        if format == VERSIONED {
+            (ledger.agreed, stored) = take(from)?;
+        }
+        let versions = self.machine.versions_raw();
+        match ledger.agreed.version {
+            _ if stored > *versions.end() => Err(Fault::Newer(stored)),
+            agreed if agreed < *versions.start() => Err(Fault::Retired(agreed)),
+            _ => Ok((ledger, stored)),
+        }
+    }
+
     /// Returns who is who in the cluster.
     pub fn roster(&self) -> &Roster {
         self.ledger.roster()
@@ -78,7 +168,7 @@ impl<M: RawMachine> Replicated<M> {
         predecessor: &Predecessor<M>,
         index: u64,
         entry: &[u8],
-    ) -> Result<Option<Written>, FormatError> {
+    ) -> Result<Option<Written>, Fault> {
         let is_inherited = self.is_inherited();
         if (predecessor.owns)(entry) {
             if is_inherited {
@@ -98,11 +188,25 @@ impl<M: RawMachine> Replicated<M> {
     }
 }
 
+impl<M: StateMachine> Replicated<M> {
+    /// Reads a snapshot that is not in memory. `None`: only [`load`](ReplicatedState::load) can read it, or say why not.
+    pub fn read<'a, F: Flavor<'a>>(from: F) -> Option<Self> {
+        let (mut this, mut from) = (Self::default(), postcard::Deserializer::from_flavor(from));
+        (this.ledger, _) = this
+            .read_head(&mut from)
+            .ok()
+            .filter(|it| it.1 == M::VERSION)?;
+        this.machine = take(&mut from).ok()?;
+        from.finalize().ok().map(|_| this)
+    }
+}
+
 impl<M: RawMachine> ReplicatedState for Replicated<M> {
     /// The answer to a write, unless its sender has it already.
     type Outcome = Option<Written>;
+    type Error = Fault;
 
-    fn apply(&mut self, index: u64, command: &[u8]) -> Result<Option<Written>, FormatError> {
+    fn apply(&mut self, index: u64, command: &[u8]) -> Result<Option<Written>, Fault> {
         if let Some(predecessor) = M::predecessor_raw() {
             return self.succeed(&predecessor, index, command);
         }
@@ -119,26 +223,36 @@ impl<M: RawMachine> ReplicatedState for Replicated<M> {
         {
             return (predecessor.save)(&self.machine, bytes);
         }
-        bytes.extend_from_slice(&FORMAT);
-        format::write(&self.ledger, bytes)?;
+        self.save_head(false, bytes)?;
         self.machine.save(bytes)
     }
 
-    fn load(&mut self, bytes: &[u8]) -> Result<(), FormatError> {
+    fn load(&mut self, bytes: &[u8]) -> Result<(), Fault> {
         if let Some(predecessor) = M::predecessor_raw()
-            && !bytes.starts_with(&FORMAT)
+            && !(bytes.starts_with(&PLAIN) || bytes.starts_with(&VERSIONED))
         {
             self.ledger = Ledger::default();
-            return (predecessor.load)(&mut self.machine, bytes);
+            return Ok((predecessor.load)(&mut self.machine, bytes)?);
         }
-        let bytes = bytes.strip_prefix(&FORMAT).ok_or(FormatError)?;
-        let (ledger, rest) = postcard::take_from_bytes(bytes).map_err(|_| FormatError)?;
-        self.machine.load(rest)?;
+        let mut from = postcard::Deserializer::from_bytes(bytes);
+        let (ledger, stored) = self.read_head(&mut from)?;
+        let state = from.finalize().map_err(|_| Fault::Unreadable)?;
+        let program = *self.machine.versions_raw().end();
+        if stored < program {
+            let upgraded = self.machine.upgrade_raw(stored, state);
+            upgraded.map_err(|_| Fault::NoUpgrade { stored, program })?;
+        } else {
+            self.machine.load(state)?;
+        }
         self.ledger = ledger;
         Ok(())
     }
 
-    fn forget_cluster(&mut self) {
-        self.ledger.forget_members();
+    fn skips(&self, index: u64) -> bool {
+        self.ledger.agreed.skipped.iter().any(|it| it.0 == index)
+    }
+
+    fn is_ahead(&self) -> bool {
+        *self.machine.versions_raw().end() > self.version()
     }
 }

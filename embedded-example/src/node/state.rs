@@ -10,6 +10,7 @@ use crate::app::{Outcome, Payload, Settings};
 impl ReplicatedState for Settings {
     /// The command, and what it has changed.
     type Outcome = (Payload, Outcome);
+    type Error = FormatError;
 
     /// Does nothing if the command is invalid: each node sees the same.
     fn apply(&mut self, _index: u64, command: &[u8]) -> Result<Self::Outcome, FormatError> {

@@ -115,7 +115,10 @@ impl StateMachine for Hashed {
 #[test]
 fn a_state_with_an_order_of_its_own_is_found() {
     let text = failure::<Hashed>(|random| random.below(100));
-    assert!(text.contains("different states"), "{text}");
+    assert!(
+        text.contains("`state.0` has its keys in another order"),
+        "{text}"
+    );
     assert!(
         text.contains("RAFTBARE_SEED=0 cargo test a_state_with"),
         "{text}"
@@ -142,8 +145,40 @@ impl StateMachine for Impure {
 #[test]
 fn an_answer_from_outside_of_the_state_is_found() {
     let text = failure::<Impure>(|random| random.below(100));
+    assert!(text.contains(": `answer` is "), "{text}");
+}
+
+/// Forgets a field in its snapshots. Only the command 7 shows that.
+#[derive(Default, Serialize, Deserialize)]
+struct Forgetful {
+    marks: BTreeMap<String, Vec<bool>>,
+    #[serde(skip)]
+    is_used: bool,
+}
+
+impl StateMachine for Forgetful {
+    type Command = Option<u64>;
+    type Answer = ();
+    const VERSION: u32 = 3;
+    const OLDEST_VERSION: u32 = 3;
+
+    fn apply(&mut self, command: Option<u64>, context: &Context) {
+        assert_eq!(context.version, 3);
+        let was_used = std::mem::replace(&mut self.is_used, true);
+        if command == Some(7) {
+            self.marks.entry("a".into()).or_default().push(was_used);
+        }
+    }
+}
+
+#[test]
+fn the_first_command_that_matters_is_named_with_the_difference() {
+    let what = r#", Some(7): `state.marks["a"][0]` is true in one, and false in the other."#;
+    let difference = raftbare_service::check::<Forgetful>((0..20).map(Some), 1).unwrap_err();
     assert!(
-        text.contains("different states") || text.contains("another answer"),
-        "{text}"
+        format!("{difference:?}").contains(&format!("command 7{what}")),
+        "{difference}"
     );
+    let text = failure::<Forgetful>(|random| Some(random.below(10)));
+    assert!(text.contains(what), "{text}");
 }

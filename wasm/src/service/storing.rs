@@ -49,7 +49,7 @@ impl Member {
                     items.append(&mut self.engine.machine().take_items());
                 }
                 // Only with an option that is off.
-                Job::Replay(new, _) => drop(self.engine.finish(Done::NotSaved(new))),
+                Job::SaveCopy(new) => drop(self.engine.finish(Done::NotSaved(new))),
             }
         }
     }

@@ -7,15 +7,15 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use tokio::io::{AsyncBufRead as _, AsyncRead, BufReader, ReadBuf};
+use tokio::task::unconstrained;
 use tokio::time::{Instant, Sleep, sleep, timeout};
 
-use crate::builder::MAX_ANSWER;
 use crate::greeting::{Details, Hello, Refusal, decode, greet};
 use crate::internal::frames::{buffered, read_frame, write_value};
 use crate::internal::links::MAX_GREETING;
 use crate::internal::stream::Stream;
 use crate::internal::tls::Tls;
-use crate::protocol::{Members, Question, Reply};
+use crate::protocol::{MAX_FRAME, Members, Question, Reply};
 
 /// The time that each byte of a command may take on its way: that of 1 Mbit/s.
 const PER_BYTE: Duration = Duration::from_micros(8);
@@ -25,6 +25,8 @@ pub(super) struct Connection {
     stream: BufReader<Stream>,
     /// See [`Details::run`].
     pub(super) run: u64,
+    /// Whether the node is from before version 0.1.4.
+    is_old: bool,
 }
 
 impl Connection {
@@ -47,6 +49,7 @@ impl Connection {
         let run = details
             .as_ref()
             .map_or_else(|| RandomState::new().hash_one(()), |it| it.run);
+        let is_old = details.is_none();
         let members = Members {
             cluster: card.cluster,
             nodes: details.unwrap_or_default().nodes,
@@ -55,6 +58,7 @@ impl Connection {
             Self {
                 stream: buffered(stream),
                 run,
+                is_old,
             },
             members,
         ))
@@ -68,6 +72,12 @@ impl Connection {
             .is_ready()
     }
 
+    /// Sends a question if the socket takes it at once, and closes the connection.
+    pub(super) fn tell(mut self, question: &Question) {
+        let write = unconstrained(write_value(&mut self.stream, question, MAX_FRAME));
+        let _ = pin!(write).poll(&mut Context::from_waker(Waker::noop()));
+    }
+
     /// Returns the reply, and the members if they have changed. Fails when no byte arrives for as long as `patience`.
     pub(super) async fn ask(
         &mut self,
@@ -76,17 +86,21 @@ impl Connection {
     ) -> io::Result<(Reply, Option<Members>)> {
         let len = match question {
             Question::Write { command, .. } => u32::try_from(command.len()).unwrap_or(u32::MAX),
+            Question::Query { .. } if self.is_old => {
+                let text = "the node answers no queries: upgrade all nodes, with `.queries()` in their builders";
+                return Ok((Reply::Invalid(text.into()), None));
+            }
             _ => 0,
         };
         let first = patience.saturating_add(PER_BYTE * len);
         let silence = pin!(sleep(first));
-        timeout(first, write_value(&mut self.stream, question, MAX_ANSWER)).await??;
+        timeout(first, write_value(&mut self.stream, question, MAX_FRAME)).await??;
         let mut reader = Patient {
             stream: &mut self.stream,
             silence,
             patience,
         };
-        decode(&read_frame(&mut reader, MAX_ANSWER + MAX_GREETING).await?)
+        decode(&read_frame(&mut reader, MAX_FRAME + MAX_GREETING).await?)
     }
 }
 

@@ -89,7 +89,7 @@ impl Nodes {
                 let left = || limit.saturating_sub(begun.elapsed());
                 let mut connection = timeout(left(), self.take(&address)).await??;
                 let question = question(connection.run);
-                let answer = if let Question::Watch { .. } = question {
+                let answer = if question.is_watch() {
                     // The first wait for a change is no failure, so its time does not count.
                     let asked = Instant::now();
                     let answer = connection.ask(&question, WATCH + patience).await;
@@ -116,6 +116,13 @@ impl Nodes {
             sleep(PAUSE).await;
         }
         Err(failures.into_error(&self.given))
+    }
+
+    /// Sends a last question, if that is possible without waiting.
+    pub(super) fn tell(&self, question: &Question) {
+        if let Some(connection) = lock(&self.known).idle.pop() {
+            connection.tell(question);
+        }
     }
 
     /// Returns an idle connection, or a new one.

@@ -11,6 +11,9 @@ use crate::protocol::Question;
 /// The cluster forgets a session after a day without a write. It surely remembers one for this time.
 const REMEMBERED: Duration = Duration::from_secs(3_600);
 
+/// Answers of up to this number of bytes take less room than the entry that would remove them.
+const SHORT: usize = 64;
+
 /// The present session of a client. Writes that have begun in an earlier one end in it.
 #[derive(Debug)]
 pub(super) struct Sessions(Mutex<Arc<Mutex<Session>>>);
@@ -23,6 +26,7 @@ struct Session {
     open: BTreeSet<u64>,
     /// Whether a write was answered.
     is_known: bool,
+    has_long_answers: bool,
     /// Whether the cluster has forgotten the session.
     is_over: bool,
     /// Number of unanswered questions that would open the session.
@@ -38,6 +42,7 @@ impl Session {
             next: 1,
             open: BTreeSet::new(),
             is_known: false,
+            has_long_answers: false,
             is_over: false,
             openings: 0,
             used: SystemTime::now(),
@@ -56,6 +61,16 @@ fn is_recent(time: SystemTime) -> bool {
 impl Sessions {
     pub(super) fn new() -> Self {
         Self(Mutex::new(Session::new()))
+    }
+
+    /// Returns the last question of a client, if it leaves answers behind.
+    pub(super) fn end(&self) -> Option<Question> {
+        let present = lock(&self.0);
+        let session = lock(&present);
+        session.has_long_answers.then(|| Question::End {
+            session: session.id,
+            open_from: session.next,
+        })
     }
 
     pub(super) fn begin_write(&self) -> Write {
@@ -107,9 +122,10 @@ impl Write {
         }
     }
 
-    pub(super) fn note_answer(self) {
+    pub(super) fn note_answer(self, len: usize) {
         let mut session = lock(&self.session);
         session.is_known = true;
+        session.has_long_answers |= len > SHORT;
         session.openings -= usize::from(self.is_opening);
     }
 
@@ -138,7 +154,7 @@ mod tests {
     fn second_write(sessions: &Sessions, attempts: usize) -> Write {
         let mut first = sessions.begin_write();
         (0..attempts).for_each(|_| drop(first.question(&[])));
-        first.note_answer();
+        first.note_answer(0);
         sessions.begin_write()
     }
 

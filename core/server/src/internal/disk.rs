@@ -1,4 +1,4 @@
-//! [`Disk`]: the thread that owns the store. So nobody else waits for an fsync.
+//! `Disk`: the thread that owns the store. So nobody else waits for an fsync.
 
 use std::collections::VecDeque;
 use std::io;
@@ -7,42 +7,48 @@ use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
 
-use raftbare_service::driver::{Done, Job, Replay, ReplicatedState};
+use raftbare::NodeId;
+use raftbare::replica::{Batch, ChunkToSend, NewSnapshot, Snapshot};
+use raftbare_service::driver::Done;
 use tracing::info;
 
 use super::frames::Frame;
 use super::links::Links;
+use super::spool::Spool;
 pub use super::store::Payload;
 use super::store::{Store, StoreError};
 
 mod background;
-mod replayer;
 mod sent;
 mod times;
 
-pub use replayer::{Report, Then};
 pub use times::StoreTimes;
 
 use background::Background;
-use replayer::{Purpose, Replayer};
 use sent::Sent;
 
 /// The text in the log when a node has loaded a snapshot.
 pub const SNAPSHOT_LOADED: &str = "continues from a snapshot";
 
+/// The end of a task, or of the store.
+pub(crate) type Report<S> = Result<Done<S, Payload>, StoreError>;
+
 /// Something to do for the thread.
 #[expect(
     clippy::large_enum_variant,
-    reason = "nearly every task is a job of the driver, and a box for each would cost more than the copy"
+    reason = "nearly every task is a batch, and a box for each would cost more than the copy"
 )]
-enum Task {
-    Job(Job<Payload>),
-    Copy(Replay<Payload>, Then),
+pub(crate) enum Task {
+    Store(Batch<Payload>),
+    SendChunk(NodeId, ChunkToSend),
+    Save(NewSnapshot, Spool),
+    /// Fill the spool with the stored snapshot, and pass it on.
+    Load(Snapshot, Spool, Sender<Spool>),
 }
 
 /// Does jobs in their order. When this is dropped, the thread ends the jobs that it has, and closes the store.
 #[derive(Debug)]
-pub struct Disk {
+pub(crate) struct Disk {
     /// `None` at the end.
     tasks: Option<Sender<Task>>,
     thread: Option<JoinHandle<()>>,
@@ -51,21 +57,21 @@ pub struct Disk {
 
 impl Disk {
     /// Starts the thread. It reports the ends of jobs, until the store fails.
-    pub fn start<S: ReplicatedState + Default>(
+    pub(crate) fn start<S>(
         id: u64,
         store: Box<dyn Store>,
         links: Links,
-        report: impl Fn(Report<S>) + Clone + Send + 'static,
+        report: impl Fn(Report<S>) + Send + 'static,
     ) -> io::Result<Self> {
         let (tasks, inbox) = channel();
         let times = Arc::new(StoreTimes::default());
         let worker = Worker {
             store,
             links,
-            replayer: Replayer::start::<S>(id, report.clone())?,
             times: times.clone(),
             sent: Sent::default(),
             must_clean: true,
+            logged: 0,
             background: VecDeque::new(),
         };
         let thread = thread::Builder::new().name(format!("raft-disk-{id}"));
@@ -78,20 +84,11 @@ impl Disk {
     }
 
     /// Returns how long the batches took.
-    pub fn times(&self) -> &StoreTimes {
+    pub(crate) fn times(&self) -> &StoreTimes {
         &self.times
     }
 
-    pub fn begin(&self, job: Job<Payload>) {
-        self.send(Task::Job(job));
-    }
-
-    /// Makes a copy of the state, in the form of a snapshot, and passes it to `then` on another thread.
-    pub fn copy_state(&self, replay: Replay<Payload>, then: Then) {
-        self.send(Task::Copy(replay, then));
-    }
-
-    fn send(&self, task: Task) {
+    pub(crate) fn begin(&self, task: Task) {
         if let Some(tasks) = &self.tasks {
             // If the store has failed, the report of that is on its way.
             let _ = tasks.send(task);
@@ -110,11 +107,12 @@ impl Drop for Disk {
 struct Worker {
     store: Box<dyn Store>,
     links: Links,
-    replayer: Replayer,
     times: Arc<StoreTimes>,
     sent: Sent,
     /// The store may have something to remove.
     must_clean: bool,
+    /// Number of bytes of the commands in the last batch.
+    logged: usize,
     background: VecDeque<Background>,
 }
 
@@ -128,8 +126,7 @@ impl Worker {
                 false => tasks.try_recv(),
             };
             let done = match task {
-                Ok(Task::Job(job)) => self.execute(job),
-                Ok(Task::Copy(replay, then)) => self.read(Purpose::Copy(then, replay)),
+                Ok(task) => self.execute(task),
                 Err(TryRecvError::Empty) => self.continue_background(),
                 Err(TryRecvError::Disconnected) => return,
             };
@@ -141,19 +138,23 @@ impl Worker {
         }
     }
 
-    fn execute<S>(&mut self, job: Job<Payload>) -> Result<Option<Done<S, Payload>>, StoreError> {
-        Ok(match job {
-            Job::Store(batch) => {
+    fn execute<S>(&mut self, task: Task) -> Result<Option<Done<S, Payload>>, StoreError> {
+        Ok(match task {
+            Task::Store(batch) => {
                 let start = Instant::now();
                 self.store.save(&batch)?;
                 self.times.note(start.elapsed());
+                self.logged = batch
+                    .records()
+                    .filter_map(|it| it.payload().map(<[u8]>::len))
+                    .sum();
                 if let Some(snapshot) = batch.snapshot() {
                     self.must_clean = true;
                     self.sent.replace(snapshot);
                 }
                 Some(Done::Stored(batch))
             }
-            Job::SendChunk(to, chunk) => {
+            Task::SendChunk(to, chunk) => {
                 let mut snapshot = self.store.snapshot()?;
                 let part = snapshot.read(chunk.offset(), chunk.len())?;
                 self.sent.check(to, &chunk, &part)?;
@@ -163,23 +164,17 @@ impl Worker {
                 self.links.send(to.get(), frame);
                 None
             }
-            Job::Replay(new, replay) => self.read(Purpose::Replace(new, replay))?,
-            Job::Save(new, bytes) => {
-                self.background.push_back(Background::save(new, bytes));
+            Task::Save(new, spool) => {
+                self.background.push_back(Background::Saving(new, spool, 0));
                 None
             }
-            Job::Load(snapshot) => {
+            Task::Load(snapshot, spool, to) => {
                 info!(%snapshot, len = snapshot.len(), "{SNAPSHOT_LOADED}");
-                self.read(Purpose::Load(snapshot))?
+                let reading = Background::Reading(snapshot, self.store.snapshot()?, spool, to);
+                self.background.push_front(reading);
+                None
             }
         })
-    }
-
-    /// Begins to read the stored snapshot, before a new one is written: that takes longer.
-    fn read<S>(&mut self, purpose: Purpose) -> Result<Option<Done<S, Payload>>, StoreError> {
-        let reading = Background::read(self.store.snapshot()?, purpose);
-        self.background.push_front(reading);
-        Ok(None)
     }
 
     fn continue_background<S>(&mut self) -> Result<Option<Done<S, Payload>>, StoreError> {
@@ -191,7 +186,7 @@ impl Worker {
         let Some(background) = self.background.pop_front() else {
             return Ok(None);
         };
-        let (rest, saved) = background.step(&mut *self.store, &self.replayer)?;
+        let (rest, saved) = background.step(&mut *self.store, std::mem::take(&mut self.logged))?;
         rest.into_iter()
             .for_each(|it| self.background.push_front(it));
         Ok(saved.map(Done::Saved))

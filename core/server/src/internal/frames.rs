@@ -5,8 +5,9 @@ use std::io;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::task::yield_now;
 
-use super::checksum::checksum;
+use super::checksum::{Hasher, checksum};
 
 /// The length and the checksum.
 const HEADER: usize = 8;
@@ -61,6 +62,32 @@ pub async fn write_frame(
 ) -> io::Result<()> {
     let frame = Frame::new(|frame| frame.extend_from_slice(bytes));
     frame.write(to, max).await
+}
+
+/// Writes a frame of these parts without copying them. Other tasks run in between.
+pub(crate) async fn write_long(
+    to: &mut (impl AsyncWrite + Unpin),
+    parts: [&[u8]; 3],
+) -> io::Result<()> {
+    let len =
+        u32::try_from(parts.map(<[u8]>::len).iter().sum::<usize>()).map_err(io::Error::other)?;
+    let steps: Vec<_> = parts.iter().flat_map(|part| part.chunks(1 << 18)).collect();
+    let mut hasher = Hasher::new();
+    for step in &steps {
+        hasher.update(step);
+        yield_now().await;
+    }
+    to.write_all(
+        [len, hasher.finalize()]
+            .map(u32::to_le_bytes)
+            .as_flattened(),
+    )
+    .await?;
+    for step in steps {
+        to.write_all(step).await?;
+        yield_now().await;
+    }
+    to.flush().await
 }
 
 /// Reads a frame with at most `max` bytes.

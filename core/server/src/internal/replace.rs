@@ -2,7 +2,7 @@
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::io::{self, Write as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, thread};
 
@@ -14,14 +14,30 @@ const ABANDONED: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// Writes a private file with these parts, durably. Of calls that overlap, the last to finish wins.
 pub(crate) fn replace(path: &Path, parts: &[&[u8]]) -> io::Result<()> {
+    replace_with(path, |file| {
+        parts.iter().try_for_each(|part| file.write_all(part))
+    })
+}
+
+/// Returns a new name for a temporary file in this folder.
+pub(crate) fn temporary(folder: &Path) -> PathBuf {
+    folder.join(format!(
+        ".{:016x}.{EXTENSION}",
+        RandomState::new().hash_one(())
+    ))
+}
+
+/// As [`replace`], with the bytes that `write` writes.
+pub(crate) fn replace_with(
+    path: &Path,
+    write: impl FnOnce(&mut fs::File) -> io::Result<()>,
+) -> io::Result<()> {
     let parent = path.parent().filter(|it| !it.as_os_str().is_empty());
     let parent = parent.unwrap_or(Path::new("."));
     remove_abandoned(parent);
-    let random = RandomState::new().hash_one(());
-    let new = parent.join(format!(".{random:016x}.{EXTENSION}"));
+    let new = temporary(parent);
     let mut file = folder::private_file().create_new(true).open(&new)?;
-    let written = parts.iter().try_for_each(|part| file.write_all(part));
-    let written = written.and_then(|()| file.sync_all());
+    let written = write(&mut file).and_then(|()| file.sync_all());
     drop(file);
     if let Err(error) = written.and_then(|()| rename(&new, path)) {
         let _ = fs::remove_file(&new);

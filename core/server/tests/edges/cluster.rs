@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use raftbare_server::{Builder, Client, Context, Service, StateMachine, Stop, last_entry};
+use raftbare_server::{Builder, Client, Context, Error, Service, StateMachine, Stop, last_entry};
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 use tokio::time::{sleep, timeout};
@@ -15,6 +15,8 @@ use crate::wire::Wire;
 pub(crate) const FOREVER: Duration = Duration::from_secs(60);
 
 /// All numbers that were written, and the text of the last command. The answer is the place of the number.
+///
+/// Texts such as `panic at 1 3` and `differ at 2` plant mistakes at these nodes.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Numbers(pub(crate) Vec<u64>, pub(crate) String);
 
@@ -25,6 +27,19 @@ impl StateMachine for Numbers {
 
     fn apply(&mut self, (number, text): (u64, String), _context: &Context) -> usize {
         self.0.push(number);
+        // The names of a node's threads end with its number.
+        let is_here = |nodes: &str| {
+            std::thread::current()
+                .name()
+                .is_some_and(|it| it.ends_with(|id| nodes.contains(id)))
+        };
+        assert!(
+            !text.strip_prefix("panic at ").is_some_and(is_here),
+            "a planted panic"
+        );
+        if text.strip_prefix("differ at ").is_some_and(is_here) {
+            self.0.push(number);
+        }
         self.1 = text;
         self.0.len() - 1
     }
@@ -32,6 +47,15 @@ impl StateMachine for Numbers {
 
 pub(crate) fn push(number: u64) -> (u64, String) {
     (number, String::new())
+}
+
+#[track_caller]
+pub(crate) fn assert_invalid<T>(result: Result<T, Error>, text: &str) {
+    let error = result.err();
+    assert!(
+        matches!(&error, Some(Error::Invalid(reason)) if reason.contains(text)),
+        "{error:?}"
+    );
 }
 
 /// Waits until a condition holds.
@@ -102,7 +126,9 @@ impl Cluster {
     }
 
     pub(crate) fn at(&self, id: u64, place: usize) -> Builder<Numbers> {
-        self.behind(id, place).address(&self.wires[place].front)
+        self.behind(id, place)
+            .address(&self.wires[place].front)
+            .queries()
     }
 
     /// The settings of a node that joins at the running node with the lowest number.

@@ -1,4 +1,5 @@
-//! The edges of a service: clients during a restore, new addresses, interrupted joins, and programs that are mixed up.
+//! The edges of a service: clients during a restore, new addresses, interrupted joins, upgrades, queries, panics, and
+//! programs that are mixed up.
 
 mod addresses;
 mod clients;
@@ -9,7 +10,12 @@ mod faults;
 mod joins;
 #[path = "../common/log.rs"]
 mod log;
+mod panics;
 mod problems;
+mod queries;
+#[path = "../../examples/jobs/queue.rs"]
+mod queue;
 mod strangers;
+mod upgrades;
 mod users;
 mod wire;

@@ -5,24 +5,33 @@ use alloc::vec::Vec;
 use raftbare::replica::{Envelope, ReadTicket, Ticket};
 use raftbare::{ClusterConfig, LogPosition, NodeId};
 
+use crate::fault::Fault;
 use crate::format::FormatError;
 
 /// A state that follows from the commands in the log, in bytes.
 pub trait ReplicatedState {
     /// The result of a command, beside the new state.
     type Outcome;
+    type Error: Into<Fault>;
 
     /// Applies the command at this index of the log.
-    fn apply(&mut self, index: u64, command: &[u8]) -> Result<Self::Outcome, FormatError>;
+    fn apply(&mut self, index: u64, command: &[u8]) -> Result<Self::Outcome, Self::Error>;
 
     /// Appends the state to `bytes`.
     fn save(&self, bytes: &mut Vec<u8>) -> Result<(), FormatError>;
 
     /// Replaces the state by one that [`save`](Self::save) has written.
-    fn load(&mut self, bytes: &[u8]) -> Result<(), FormatError>;
+    fn load(&mut self, bytes: &[u8]) -> Result<(), Self::Error>;
 
-    /// Removes what the state says of the cluster: another one will begin with it.
-    fn forget_cluster(&mut self) {}
+    /// Returns whether the command at this index will not be run.
+    fn skips(&self, _index: u64) -> bool {
+        false
+    }
+
+    /// Returns whether some members could not read a snapshot of this state yet.
+    fn is_ahead(&self) -> bool {
+        false
+    }
 }
 
 /// Something that has happened, or must happen at once.

@@ -5,8 +5,7 @@ use alloc::vec::Vec;
 use raftbare::NodeId;
 use raftbare::replica::{Batch, ChunkToSend, NewSnapshot, Snapshot};
 
-use super::Replay;
-use crate::format::FormatError;
+use crate::fault::Fault;
 
 /// Something that can take time.
 #[derive(Debug)]
@@ -19,8 +18,8 @@ pub enum Job<P> {
     Store(Batch<P>),
     /// Read this part of the stored snapshot, and send it to the node. Nothing follows.
     SendChunk(NodeId, ChunkToSend),
-    /// Run the replay on a thread of its own, and end with [`Done::Replayed`].
-    Replay(NewSnapshot, Replay<P>),
+    /// Store the second copy of the state as a new snapshot, and end with [`Done::Saved`].
+    SaveCopy(NewSnapshot),
     /// Store these bytes as a new snapshot, and end with [`Done::Saved`].
     Save(NewSnapshot, Vec<u8>),
     /// Read the stored snapshot, and end with [`Done::Loaded`] or [`Done::Decoded`].
@@ -33,12 +32,10 @@ pub enum Done<S, P> {
     Stored(Batch<P>),
     /// The batch was not stored, or perhaps not.
     Failed(Batch<P>),
-    /// The result of [`Replay::run`].
-    Replayed(NewSnapshot, Result<Vec<u8>, FormatError>),
     Saved(NewSnapshot),
     NotSaved(NewSnapshot),
     /// The bytes of the snapshot. The driver decodes the state, and does nothing else meanwhile.
     Loaded(Snapshot, Vec<u8>),
     /// The state in the snapshot, which another thread has decoded.
-    Decoded(Snapshot, Result<S, FormatError>),
+    Decoded(Snapshot, Result<S, Fault>),
 }

@@ -4,6 +4,9 @@ use raftbare::replica::ReplicaOptions;
 
 use crate::random::Random;
 
+/// Runs the command with this index, and returns even if it panics.
+pub type Guard = fn(u64, &mut dyn FnMut());
+
 /// The settings of a driver.
 #[derive(Debug, Clone)]
 pub struct Options {
@@ -15,9 +18,13 @@ pub struct Options {
     pub election_ms: u64,
     /// How much longer the longest one is. `None`: twice as long as the shortest.
     pub election_more_ms: Option<u64>,
-    /// Whether snapshots are made by [`Job::Replay`](super::Job::Replay). If not, the driver encodes the state itself, and does nothing else
-    /// meanwhile.
-    pub replays: bool,
+    /// Whether the runtime keeps a second copy of the state, for [`Job::SaveCopy`](super::Job::SaveCopy). If not, the driver
+    /// encodes the state itself, and does nothing else meanwhile.
+    pub has_copy: bool,
+    /// Whether a node that cannot read a command goes on voting and storing. If not, or if it is alone, it stops.
+    pub keeps_vote: bool,
+    /// A runtime with a guard must also run [`Healing`](crate::engine::Healing).
+    pub guard: Option<Guard>,
 }
 
 impl Options {
@@ -30,7 +37,9 @@ impl Options {
             heartbeat_ms: 50,
             election_ms: 300,
             election_more_ms: None,
-            replays: false,
+            has_copy: false,
+            keeps_vote: false,
+            guard: None,
         }
     }
 

@@ -1,64 +1,91 @@
-//! [`State`]: the replicated state of this node, and the snapshot that takes its place.
+//! [`State`]: the replicated state of this node, and its place in the log.
 
 use alloc::collections::VecDeque;
+use alloc::vec::Vec;
 
-use raftbare::LogPosition;
 use raftbare::replica::{Payload, Replica, Snapshot, Ticket};
+use raftbare::{LogIndex, LogPosition};
 
-use super::{Event, ReplicatedState, Stop};
-use crate::format::FormatError;
+use super::options::Guard;
+use super::{Event, ReplicatedState};
+use crate::fault::{Fault, Stall};
 
 /// The state of this node.
 #[derive(Debug)]
-pub(super) struct State<S, P> {
-    state: S,
+pub(super) struct State<S> {
+    pub(super) value: S,
     loading: Loading,
-    /// Commands that have come while a snapshot was loaded.
-    held: VecDeque<(LogPosition, P, Option<Ticket>)>,
-    /// The index of the last command.
+    /// The replica has given out entries that the state lacks. They are taken from the log later.
+    is_behind: bool,
+    /// While the state is behind, the index up to which it has all entries.
     last: u64,
+    /// The proposals among the entries that it lacks.
+    tickets: VecDeque<Ticket>,
+    /// The highest index of an [`Event::Applied`]. A state that is rebuilt does not report commands again.
+    reported: u64,
+    pub(super) stall: Option<Stall>,
+    /// The commands that are known to fail. They are not tried again.
+    pub(super) suspects: Vec<Stall>,
+    guard: Option<Guard>,
 }
 
 /// A snapshot that takes the place of the state.
 #[derive(Debug, PartialEq, Eq)]
 enum Loading {
     None,
+    /// A command has failed halfway, so the state must be rebuilt.
+    Spoiled,
     /// No job has begun yet.
     Wanted(Snapshot),
     Begun(Snapshot),
 }
 
-impl<S: ReplicatedState, P: Payload> State<S, P> {
+impl<S: ReplicatedState> State<S> {
     /// Takes a state that has all commands up to this index.
-    pub(super) fn new(state: S, last: u64) -> Self {
+    pub(super) fn new(value: S, last: u64, guard: Option<Guard>) -> Self {
         Self {
-            state,
+            value,
             loading: Loading::None,
-            held: VecDeque::new(),
+            is_behind: false,
             last,
+            tickets: VecDeque::new(),
+            reported: last,
+            stall: None,
+            suspects: Vec::new(),
+            guard,
         }
-    }
-
-    pub(super) fn get(&self) -> &S {
-        &self.state
     }
 
     /// Returns whether all commands that have come are applied.
     pub(super) fn is_current(&self) -> bool {
-        self.loading == Loading::None && self.held.is_empty()
+        !self.is_behind
+    }
+
+    pub(super) fn is_spoiled(&self) -> bool {
+        matches!(self.loading, Loading::Spoiled)
+    }
+
+    /// Returns whether the state lacks commands that it had before.
+    pub(super) fn is_rebuilding(&self) -> bool {
+        self.is_spoiled() || self.last < self.reported
+    }
+
+    /// Returns whether [`catch_up`](Self::catch_up) has work.
+    pub(super) fn can_catch_up(&self) -> bool {
+        self.is_behind && matches!(self.loading, Loading::None) && self.stall.is_none()
     }
 
     /// Returns the index up to which all entries are applied.
-    pub(super) fn applied(&self, replica: &Replica<P>) -> u64 {
-        match self.is_current() {
-            true => replica.applied().get(),
-            false => self.last,
+    pub(super) fn applied<P: Payload>(&self, replica: &Replica<P>) -> u64 {
+        match self.is_behind {
+            true => self.last,
+            false => replica.applied().get(),
         }
     }
 
     /// Takes note that a snapshot must take the place of the state. A replica counts it as applied at once.
     pub(super) fn replace_by(&mut self, snapshot: Snapshot) {
-        self.held.clear();
+        self.is_behind = true;
         self.loading = Loading::Wanted(snapshot);
     }
 
@@ -72,74 +99,125 @@ impl<S: ReplicatedState, P: Payload> State<S, P> {
         Some(snapshot)
     }
 
-    /// Takes the bytes of a snapshot, unless another one is wanted by now.
-    pub(super) fn load(&mut self, snapshot: &Snapshot, bytes: &[u8]) -> Result<(), FormatError> {
-        if self.is_wanted(snapshot) {
-            self.state.load(bytes)?;
-            self.end_load(snapshot);
-        }
-        Ok(())
-    }
-
-    /// Takes the state in a snapshot, unless another one is wanted by now. Returns the state that is not needed.
-    pub(super) fn replace(&mut self, snapshot: &Snapshot, state: S) -> S {
-        if !self.is_wanted(snapshot) {
-            return state;
-        }
-        self.end_load(snapshot);
-        core::mem::replace(&mut self.state, state)
-    }
-
-    fn is_wanted(&self, snapshot: &Snapshot) -> bool {
+    /// Returns whether this snapshot is still the one to load.
+    pub(super) fn awaits(&self, snapshot: &Snapshot) -> bool {
         matches!(&self.loading, Loading::Begun(wanted) if wanted == snapshot)
     }
 
-    fn end_load(&mut self, snapshot: &Snapshot) {
-        self.last = snapshot.position().index.get();
+    /// Call this when the value was replaced by one with all entries up to this index, or could not be.
+    pub(super) fn end_load(&mut self, index: u64, result: Result<(), Fault>) {
         self.loading = Loading::None;
+        self.stall = result.err().map(|fault| Stall { index, fault });
+        if result.is_ok() {
+            self.last = index;
+        }
     }
 
-    /// Applies a command, or keeps it while a snapshot is loaded.
-    pub(super) fn take(
+    /// Applies a command, unless the state is behind.
+    pub(super) fn take<P: Payload>(
         &mut self,
         position: LogPosition,
         payload: &P,
         ticket: Option<Ticket>,
         run: &mut impl FnMut(Event<'_, S, P>),
-    ) -> Result<(), Stop> {
-        if self.is_current() {
-            return self.apply(position, payload, ticket, run);
+    ) {
+        self.tickets.extend(ticket);
+        if !self.is_behind {
+            self.apply(position, payload, run);
         }
-        self.held.push_back((position, payload.clone(), ticket));
-        Ok(())
     }
 
-    /// Applies the commands that were kept, once the snapshot is there.
-    pub(super) fn apply_held(&mut self, run: &mut impl FnMut(Event<'_, S, P>)) -> Result<(), Stop> {
-        while self.loading == Loading::None
-            && let Some((position, payload, ticket)) = self.held.pop_front()
+    /// Applies up to `max` of the entries that the state lacks.
+    pub(super) fn catch_up<P: Payload>(
+        &mut self,
+        replica: &Replica<P>,
+        max: usize,
+        run: &mut impl FnMut(Event<'_, S, P>),
+    ) {
+        // If the log begins later, the order to load its snapshot is on its way.
+        let has_entries = self.last >= replica.node().log().snapshot_position().index.get();
+        for _ in 0..max {
+            if !(has_entries && self.can_catch_up()) {
+                break;
+            }
+            let next = self.last.saturating_add(1);
+            match command_at(replica, next) {
+                _ if next > replica.applied().get() => self.is_behind = false,
+                Some((position, payload)) => self.apply(position, payload, run),
+                None => self.last = next,
+            }
+        }
+        self.drop_tickets(run);
+    }
+
+    /// Ends the proposals that a snapshot has covered.
+    fn drop_tickets<P>(&mut self, run: &mut impl FnMut(Event<'_, S, P>)) {
+        while let Some(&ticket) = self.tickets.front()
+            && ticket.position().index.get() <= self.last
         {
-            self.apply(position, &payload, ticket, run)?;
+            self.tickets.pop_front();
+            run(Event::Unknown(ticket));
         }
-        Ok(())
     }
 
-    fn apply(
+    fn apply<P: Payload>(
         &mut self,
         position: LogPosition,
         payload: &P,
-        ticket: Option<Ticket>,
         run: &mut impl FnMut(Event<'_, S, P>),
-    ) -> Result<(), Stop> {
+    ) {
         let index = position.index.get();
+        self.last = index.saturating_sub(1);
+        self.drop_tickets(run);
+        let Some(outcome) = self.attempt(index, payload.as_ref()) else {
+            self.is_behind = true;
+            return;
+        };
         self.last = index;
-        let outcome = self.state.apply(index, payload.as_ref());
-        run(Event::Applied {
-            position,
-            ticket,
-            outcome: outcome.map_err(|_| Stop::UnreadableCommand(index))?,
-            state: &self.state,
-        });
-        Ok(())
+        if index > self.reported {
+            self.reported = index;
+            let is_own = self
+                .tickets
+                .front()
+                .is_some_and(|it| it.position() == position);
+            run(Event::Applied {
+                position,
+                ticket: is_own.then(|| self.tickets.pop_front()).flatten(),
+                outcome,
+                state: &self.value,
+            });
+        }
     }
+
+    /// Applies a command. `None`: the state stalls, or is spoiled.
+    fn attempt(&mut self, index: u64, command: &[u8]) -> Option<S::Outcome> {
+        let suspect = self.suspects.iter().find(|it| it.index == index);
+        if suspect.is_some() && !self.value.skips(index) {
+            self.stall = suspect.copied();
+            return None;
+        }
+        let mut result = Err(Fault::Panicked);
+        let mut apply = || result = self.value.apply(index, command).map_err(Into::into);
+        self.guard.unwrap_or(|_, apply| apply())(index, &mut apply);
+        match result {
+            Ok(outcome) => return Some(outcome),
+            Err(fault @ (Fault::Panicked | Fault::Unreadable)) if self.guard.is_some() => {
+                self.suspects.push(Stall { index, fault });
+                (self.loading, self.last) = (Loading::Spoiled, 0);
+            }
+            Err(fault) => self.stall = Some(Stall { index, fault }),
+        }
+        None
+    }
+}
+
+/// Returns the entry at this index, if it is a command after the snapshot.
+pub(crate) fn command_at<P: Payload>(
+    replica: &Replica<P>,
+    index: u64,
+) -> Option<(LogPosition, &P)> {
+    let index = LogIndex::new(index);
+    let term = replica.node().log().entries().get_term(index)?;
+    let position = LogPosition { term, index };
+    Some((position, replica.payload(position)?))
 }

@@ -27,6 +27,12 @@ pub enum Error {
     Unreadable,
     /// The session of a client elsewhere has expired, or is newer than the backup from which the cluster was restored.
     UnknownSession,
+    /// The command needs this version, on which the cluster has not agreed. It has not entered the log.
+    NeedsVersion(u32),
+    /// This node has no state, because its program is too old. The request was not begun.
+    Outdated,
+    /// The state machine could not apply the command, so the cluster has skipped it.
+    Skipped,
 }
 
 impl fmt::Display for Error {
@@ -43,6 +49,14 @@ impl fmt::Display for Error {
             Self::Unreadable => f.write_str(
                 "the cluster cannot read the command: check that it runs this service in this version, and that the \
                  command is not nested deeper than MAX_COMMAND_DEPTH",
+            ),
+            Self::NeedsVersion(version) => write!(
+                f,
+                "the command needs version {version}: send it when all nodes run that version"
+            ),
+            Self::Outdated => f.write_str("the program of this node is older than the data of its cluster: upgrade it"),
+            Self::Skipped => f.write_str(
+                "`apply` has failed at this command, so it was skipped: the log of each node has the details",
             ),
             Self::UnknownSession => f.write_str("unknown session: begin a new one"),
         }

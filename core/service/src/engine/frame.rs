@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::error::RequestId;
 use super::members::{Change, Progress};
+use super::reports::Report;
 use crate::format::{self, FormatError};
 
 /// The first byte of a frame. No envelope of a replica begins with it.
@@ -30,7 +31,7 @@ impl<P: Payload> Packet<'_, P> {
     }
 }
 
-/// Requests to the leader, and its answers.
+/// Requests to the leader, its answers, and reports.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Frame<'a> {
     Write {
@@ -73,6 +74,11 @@ pub(super) enum Frame<'a> {
     Unreadable {
         session: u64,
         number: u64,
+    },
+    /// For any member, which answers with its own report if it is asked. Versions before 0.1.4 drop this frame, too.
+    Report {
+        report: Report,
+        asks: bool,
     },
 }
 

@@ -46,6 +46,8 @@ struct Write {
     /// For a client elsewhere: it has received the answers to all commands with lower numbers.
     open_from: Option<u64>,
     command: Vec<u8>,
+    /// It waits until the cluster has agreed on this version.
+    version: u32,
     /// When to ask the leader, for the first time or again.
     retry: Retry,
     end_ms: u64,
@@ -114,6 +116,7 @@ impl Requests {
     pub(super) fn write(
         &mut self,
         command: Vec<u8>,
+        version: u32,
         now_ms: u64,
         random: &mut Random,
     ) -> Result<RequestId, Error> {
@@ -134,6 +137,7 @@ impl Requests {
             number: self.next_number,
             open_from: None,
             command,
+            version,
             retry: Retry::NOW,
             end_ms: now_ms.saturating_add(self.timeout_ms),
         });
@@ -145,6 +149,7 @@ impl Requests {
     pub(super) fn write_for_client(
         &mut self,
         write: ClientWrite,
+        version: u32,
         now_ms: u64,
     ) -> Result<RequestId, Error> {
         let id = self.next_id()?;
@@ -154,6 +159,7 @@ impl Requests {
             number: write.number,
             open_from: Some(write.open_from),
             command: write.command,
+            version,
             retry: Retry::NOW,
             end_ms: now_ms.saturating_add(self.timeout_ms),
         });
@@ -196,7 +202,7 @@ impl Requests {
         &mut self,
         term: Term,
         is_leader: bool,
-        applied: u64,
+        (applied, version): (u64, u32),
         now_ms: u64,
         mut ask: impl FnMut(Ask<'_>) -> bool,
     ) {
@@ -221,6 +227,12 @@ impl Requests {
                 write.retry.at_ms = retry_at(now_ms, false);
                 continue;
             }
+            if write.version > version {
+                write.retry.at_ms = retry_at(now_ms, false);
+                continue;
+            }
+            // It can be in the log from now on, so it must not be refused any more.
+            write.version = 0;
             let is_asked = ask(Ask::Write {
                 session: write.session,
                 number: write.number,
@@ -279,6 +291,14 @@ impl Requests {
             if write.command.len() <= FEW_BYTES {
                 break;
             }
+        }
+    }
+
+    /// Ends the writes that need a higher version than this.
+    pub(super) fn refuse_above(&mut self, version: u32, ends: &mut Vec<End>) {
+        while let Some(place) = self.writes.iter().position(|it| it.version > version) {
+            let write = self.writes.remove(place);
+            ends.extend(write.map(|it| (it.id, Err(Error::NeedsVersion(it.version)))));
         }
     }
 

@@ -12,8 +12,8 @@ use super::requests::Ask;
 use super::retry::Probe;
 use super::{Engine, Output, Stop};
 use crate::driver::Event;
-use crate::ledger::Written;
-use crate::machine::RawMachine;
+use crate::ledger::{RECEIPT, Written};
+use crate::raw::RawMachine;
 
 impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Takes a packet that has arrived from a node. Other bytes are dropped.
@@ -28,15 +28,30 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         };
         let time_ms = self.time_ms(now_ms);
         let ask = match frame {
+            // The sender asks again.
+            Frame::Write { .. } if !(self.is_leader() && self.takes_commands()) => return,
+            Frame::Write {
+                session,
+                number: RECEIPT,
+                open_from,
+                command: [],
+            } => {
+                return self.drop_answers(session, open_from, now_ms);
+            }
+            Frame::Report { report, asks } => {
+                self.reports.note(from, report, now_ms);
+                if asks {
+                    self.report_to(from, false);
+                }
+                return;
+            }
             Frame::Write {
                 session,
                 number,
                 open_from,
                 command,
             } => {
-                if self.is_leader()
-                    && let Err(error) = self.check_command(command)
-                {
+                if let Err(error) = self.check_command(command) {
                     let frame = match error {
                         Error::TooLong(max) => Frame::TooLong {
                             session,
@@ -97,12 +112,16 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Sends a frame at the end of this turn.
-    fn send(&mut self, to: NodeId, frame: &Frame<'_>) {
+    pub(super) fn send(&mut self, to: NodeId, frame: &Frame<'_>) {
         self.frames.extend(frame.encode().map(|bytes| (to, bytes)));
     }
 
     /// Carries out the next step of a change, if this node leads.
     fn take_step(&mut self, change: &Change, time_ms: u64) -> Option<Progress> {
+        // The roster must be the present one.
+        if !self.driver.is_current() {
+            return None;
+        }
         let (replica, state) = self.driver.parts();
         self.steps.take(replica, state.roster(), change, time_ms)
     }
@@ -119,10 +138,18 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// if the timeout came first, a busy node would take its leader for dead.
     pub fn outputs(&mut self, now_ms: u64, mut run: impl FnMut(Output<'_, P>)) -> Result<(), Stop> {
         self.driver.begin_turn(now_ms)?;
+        // A snapshot can have brought a later time.
+        self.clock.set(self.time_ms(now_ms), now_ms);
+        self.use_reports(now_ms);
         self.ask_leader(now_ms);
         self.ask_for_changes(now_ms);
         self.wake_machine(now_ms);
+        let version = self.replicated().version();
         let applied = self.apply_committed(now_ms, &mut run);
+        if self.replicated().version() > version {
+            // After that, this node needs no branches for older versions.
+            self.driver.save_soon();
+        }
         let applied_index = self.applied();
         self.requests.end(applied_index, now_ms, &mut self.ends);
         self.changes.end(now_ms, &mut self.ends);
@@ -143,31 +170,34 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             return;
         };
         let time_ms = self.time_ms(now_ms);
-        let applied = self.applied();
+        let (known, takes_commands) = (
+            (self.applied(), self.agreed_version()),
+            self.takes_commands(),
+        );
         let replica = self.driver.replica_mut();
         let (leading, frames) = (&mut self.leading, &mut self.frames);
-        self.requests
-            .ask(term, leader == id, applied, now_ms, |ask| {
-                if leader == id {
-                    return leading.lead(replica, ask, None, time_ms);
-                }
-                let frame = match ask {
-                    Ask::Write {
-                        session,
-                        number,
-                        open_from,
-                        command,
-                    } => Frame::Write {
-                        session,
-                        number,
-                        open_from,
-                        command,
-                    },
-                    Ask::Read { question } => Frame::Read { question },
-                };
-                frames.extend(frame.encode().map(|bytes| (leader, bytes)));
-                true
-            });
+        self.requests.ask(term, leader == id, known, now_ms, |ask| {
+            if leader == id {
+                let may = takes_commands || matches!(ask, Ask::Read { .. });
+                return may && leading.lead(replica, ask, None, time_ms);
+            }
+            let frame = match ask {
+                Ask::Write {
+                    session,
+                    number,
+                    open_from,
+                    command,
+                } => Frame::Write {
+                    session,
+                    number,
+                    open_from,
+                    command,
+                },
+                Ask::Read { question } => Frame::Read { question },
+            };
+            frames.extend(frame.encode().map(|bytes| (leader, bytes)));
+            true
+        });
     }
 
     /// Asks the leader for changes of the members, one of which can be that it learns the address of this node.
@@ -180,6 +210,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let roster = self.driver.state().roster();
         let mut asked = self.changes.ask(now_ms);
         if let Some(about) = &self.about
+            && self.driver.is_current()
             && node.config().voters.contains(&id)
             && self.changes.must_introduce(id.get(), about, roster, now_ms)
         {
@@ -211,9 +242,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Lets the leader bring the time to a state machine that waits for it.
     fn wake_machine(&mut self, now_ms: u64) {
         let time_ms = self.time_ms(now_ms);
-        let wakes_at = self.machine().wakes_at_raw();
-        let is_due = wakes_at.is_some_and(|at| at <= time_ms);
-        if is_due && self.is_leader() && self.driver.is_current() {
+        if self.wakes_at().is_some_and(|at| at <= time_ms) {
             self.leading.wake(self.driver.replica_mut(), time_ms);
         }
     }
@@ -273,7 +302,16 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             session,
             number,
             answer,
+            is_skipped,
         } = written;
+        if is_skipped {
+            // Another node learns it from its own log.
+            self.leading.take_writer(session, number);
+            while let Some(id) = self.requests.end_write(session, number) {
+                self.ends.push((id, Err(Error::Skipped)));
+            }
+            return;
+        }
         let answer = answer.as_deref();
         self.requests
             .note_written(session, number, answer, &mut self.ends);

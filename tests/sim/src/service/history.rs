@@ -7,8 +7,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use raftbare_service::driver::ReplicatedState;
-use raftbare_service::engine::{Error, Replicated};
-use raftbare_service::{Context, StateMachine};
+use raftbare_service::engine::{
+    ADVICE, Error, Replicated, command_in, contrast, describe, read_answer, read_command,
+};
+use raftbare_service::{Context, FormatError, StateMachine};
 
 use crate::random::{Random, mix};
 
@@ -33,6 +35,8 @@ pub(super) struct History<'a, M> {
     always: &'a Condition<M>,
     /// A digest of the state after each index, from 0 on.
     digests: Vec<u64>,
+    /// The commands with their indexes, to find where a difference began.
+    log: Vec<(u64, Vec<u8>)>,
     /// The index at which each write was applied, and its answer.
     writes: BTreeMap<(u64, u64), (u64, Vec<u8>)>,
     /// The highest index whose effects a client has seen.
@@ -49,6 +53,7 @@ impl<'a, M: StateMachine> History<'a, M> {
         Self {
             digests: [digest_of(&reference)].into(),
             reference,
+            log: Vec::new(),
             always,
             writes: BTreeMap::new(),
             seen: 0,
@@ -73,7 +78,8 @@ impl<'a, M: StateMachine> History<'a, M> {
         let index = self.digests.len() as u64;
         if let Some(payload) = payload {
             let written = self.reference.apply(index, payload);
-            let written = written.map_err(|error| format!("command {index}: {error}"))?;
+            let written = written.map_err(|_| format!("command {index}: {FormatError}"))?;
+            self.log.push((index, payload.to_vec()));
             if let Some(written) = written
                 && let Some(answer) = written.answer
             {
@@ -88,6 +94,7 @@ impl<'a, M: StateMachine> History<'a, M> {
             }
             let mut context = Context::default();
             (context.index, context.time_ms) = (index, self.reference.time_ms());
+            context.version = self.reference.version();
             if !(self.always)(self.reference.machine(), &context) {
                 return Err(format!(
                     "the condition of `always` is broken at index {index}"
@@ -112,13 +119,53 @@ impl<'a, M: StateMachine> History<'a, M> {
     fn check_bytes(&self, bytes: &[u8], index: u64) -> Result<(), String> {
         match self.digests.get(index as usize) {
             Some(&expected) if expected == digest(bytes) => Ok(()),
-            Some(_) => Err(format!(
-                "two nodes have different states after command {index}: `raftbare_service::check` helps to find out why"
-            )),
+            Some(_) => Err(self.explain(bytes, index)),
             None => Err(format!(
                 "a node has applied {index}, which is not committed"
             )),
         }
+    }
+
+    /// Says what differs, if a node has these bytes as its state at this index. Repeats the log on two states, one of which
+    /// restarts after each command, to find the first command that matters.
+    fn explain(&self, bytes: &[u8], end: u64) -> String {
+        let (mut one, mut other) = (Replicated::<M>::default(), Replicated::<M>::default());
+        let sentence = |index, payload: &[u8], what: Option<String>| {
+            let what =
+                what.unwrap_or_else(|| "an answer or the state changes from run to run".into());
+            let command = command_text::<M>(payload);
+            format!(
+                "two nodes have different states after command {index}, {command}: {what}. {ADVICE}"
+            )
+        };
+        let mut last = (end, &[][..]);
+        for (index, payload) in self.log.iter().take_while(|it| it.0 <= end) {
+            last = (*index, payload);
+            let answer = |state: &mut Replicated<M>| {
+                read_answer::<M>(&state.apply(*index, payload).ok()??.answer?).ok()
+            };
+            let answers = answer(&mut one).zip(answer(&mut other));
+            let state = bytes_of(&one);
+            if state != bytes_of(&other) || other.load(&state).is_err() {
+                let what = contrast("state", one.machine(), other.machine());
+                return sentence(
+                    *index,
+                    payload,
+                    what.or_else(|| answers.and_then(|it| contrast("answer", &it.0, &it.1))),
+                );
+            }
+        }
+        let what = other
+            .load(bytes)
+            .ok()
+            .and_then(|()| contrast("state", one.machine(), other.machine()));
+        sentence(last.0, last.1, what)
+    }
+
+    /// Returns the last commands in the log, for people.
+    pub(super) fn last_commands(&self) -> impl Iterator<Item = (u64, String)> {
+        let last = self.log.iter().skip(self.log.len().saturating_sub(20));
+        last.map(|(index, payload)| (*index, command_text::<M>(payload)))
     }
 
     /// Takes the answer to a request. A read has seen the state at index `applied`.
@@ -163,12 +210,17 @@ impl<'a, M: StateMachine> History<'a, M> {
     }
 }
 
+fn command_text<M: StateMachine>(payload: &[u8]) -> String {
+    let command = command_in(payload).and_then(|it| read_command::<M>(it).ok());
+    command.map_or_else(|| "the time".into(), |it| describe(&it))
+}
+
 fn digest_of<M: StateMachine>(state: &Replicated<M>) -> u64 {
     digest(&bytes_of(state))
 }
 
 /// The state as a snapshot has it. If it cannot be encoded, there are no bytes.
-fn bytes_of<M: StateMachine>(state: &Replicated<M>) -> Vec<u8> {
+pub(super) fn bytes_of<M: StateMachine>(state: &Replicated<M>) -> Vec<u8> {
     let mut bytes = Vec::new();
     let saved = state.save(&mut bytes);
     saved.map_or_else(|_| Vec::new(), |()| bytes)

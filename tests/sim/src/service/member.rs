@@ -4,11 +4,12 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use raftbare::NodeId;
-use raftbare_service::engine::{Done, Engine, Job, Options, Replay, Replicated, RequestId};
-use raftbare_service::{FormatError, StateMachine};
+use raftbare_service::StateMachine;
+use raftbare_service::driver::ReplicatedState as _;
+use raftbare_service::engine::{Done, Engine, Job, Options, Replicated, RequestId};
 
 use super::disk::Disk;
-use super::history::Request;
+use super::history::{Request, bytes_of};
 use crate::random::Random;
 
 pub(super) struct Member<M> {
@@ -23,8 +24,8 @@ pub(super) struct Member<M> {
     clock_rate: u64,
     /// The longest time that a job takes.
     disk_ms: u64,
-    /// Whether it makes its snapshots beside the running state.
-    replays: bool,
+    /// A second copy of the state and its index, if the node makes its snapshots from one.
+    copy: Option<(u64, Replicated<M>)>,
     /// The index and the bytes of snapshots that were made so, until they are compared.
     pub(super) replayed: Vec<(u64, Vec<u8>)>,
     pub(super) requests: BTreeMap<RequestId, Request>,
@@ -46,7 +47,7 @@ impl<M: StateMachine> Member<M> {
             started_ms: 0,
             clock_rate: random.between(950, 1_050),
             disk_ms,
-            replays: random.chance(500),
+            copy: random.chance(500).then(Default::default),
             replayed: Vec::new(),
             requests: BTreeMap::new(),
             checked: 0,
@@ -66,7 +67,8 @@ impl<M: StateMachine> Member<M> {
     ) -> &mut Engine<M, Vec<u8>> {
         self.started_ms = now_ms;
         options.driver.seed = random.next_u64();
-        options.driver.replays = self.replays;
+        self.copy = self.copy.take().map(|_| Default::default());
+        options.driver.has_copy = self.copy.is_some();
         let stored = self.disk.stored();
         let engine = Engine::restart(self.id, M::default(), options, stored, 0);
         self.engine
@@ -89,26 +91,29 @@ impl<M: StateMachine> Member<M> {
     /// Starts all jobs that there are.
     pub(super) fn begin_jobs(&mut self, now_ms: u64, random: &mut Random) {
         while let Some(job) = self.engine.as_mut().and_then(Engine::next_job) {
+            let job = match job {
+                Job::SaveCopy(new) => {
+                    Job::Save(new, self.copy_state().expect("the node has a copy"))
+                }
+                job => job,
+            };
             self.jobs
                 .push((now_ms + random.below(self.disk_ms + 1), job));
         }
     }
 
-    /// Makes a copy of the state, as for a backup.
-    pub(super) fn copy_state(&mut self) {
-        if let Some(replay) = self.engine.as_ref().and_then(Engine::replay) {
-            let _ = self.run(replay);
+    /// Brings the second copy up to date. Returns its bytes, and keeps them to be compared.
+    pub(super) fn copy_state(&mut self) -> Option<Vec<u8>> {
+        let (index, copy) = self.copy.as_mut()?;
+        if let Some(replay) = self.engine.as_ref()?.replay(*index) {
+            *index = replay.end();
+            replay
+                .run(copy, |_, _| ())
+                .expect("the engine has applied these commands");
         }
-    }
-
-    /// Returns the bytes of a state that is made from what is stored, and keeps them to be compared.
-    fn run(&mut self, replay: Replay<Vec<u8>>) -> Result<Vec<u8>, FormatError> {
-        let stored = self.disk.stored().snapshot;
-        assert_eq!(replay.last(), stored.as_ref(), "it begins with this");
-        let index = replay.end().index.get();
-        let bytes = replay.run(Replicated::<M>::default(), self.disk.snapshot.clone())?;
-        self.replayed.push((index, bytes.clone()));
-        Ok(bytes)
+        let bytes = bytes_of(copy);
+        self.replayed.push((*index, bytes.clone()));
+        Some(bytes)
     }
 
     /// Ends the jobs whose time is over. Returns packets with parts of snapshots.
@@ -131,16 +136,22 @@ impl<M: StateMachine> Member<M> {
                     }
                     continue;
                 }
-                Job::Replay(new, replay) => {
-                    let bytes = self.run(replay);
-                    Done::Replayed(new, bytes)
-                }
+                Job::SaveCopy(new) => Done::NotSaved(new),
                 Job::Save(mut new, bytes) => {
                     new.write(&bytes);
                     self.disk.save(new.position(), bytes);
                     Done::Saved(new)
                 }
-                Job::Load(snapshot) => Done::Loaded(snapshot, self.disk.snapshot.clone()),
+                Job::Load(snapshot) => {
+                    // If the snapshot cannot be read, the engine stops.
+                    if let Some((index, copy)) = &mut self.copy
+                        && self.disk.stored().snapshot.as_ref() == Some(&snapshot)
+                        && copy.load(&self.disk.snapshot).is_ok()
+                    {
+                        *index = snapshot.position().index.get();
+                    }
+                    Done::Loaded(snapshot, self.disk.snapshot.clone())
+                }
             };
             if let Some(engine) = &mut self.engine {
                 engine.finish(done);

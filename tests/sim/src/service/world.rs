@@ -1,6 +1,6 @@
 //! [`World`]: a cluster with one seed, its clients and its troubles, in simulated time.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use raftbare::replica::ReplicaOptions;
 use raftbare::{LogIndex, LogPosition, NodeId};
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Engine, Options, Output, command_in, read_command};
+use raftbare_service::engine::{Engine, Options, Output};
 
 use super::history::{Condition, Draw, History, Request};
 use super::member::Member;
@@ -28,7 +28,6 @@ pub struct World<'a, M: StateMachine> {
     loss: u64,
     next_command: &'a mut Draw<M::Command>,
     history: History<'a, M>,
-    last: VecDeque<(u64, String)>,
 }
 
 impl<M: StateMachine> core::fmt::Debug for World<'_, M> {
@@ -71,7 +70,6 @@ impl<'a, M: StateMachine> World<'a, M> {
             random,
             next_command,
             history: History::new(always),
-            last: VecDeque::new(),
         };
         this.start_all();
         this
@@ -116,9 +114,9 @@ impl<'a, M: StateMachine> World<'a, M> {
         self.history.snapshots
     }
 
-    /// The last commands in the log, as JSON.
+    /// The last commands in the log.
     pub(super) fn last_commands(&self) -> impl Iterator<Item = (u64, String)> {
-        self.last.iter().cloned()
+        self.history.last_commands()
     }
 
     /// Runs the cluster through its troubles, and until all requests are answered.
@@ -243,6 +241,9 @@ impl<'a, M: StateMachine> World<'a, M> {
                 Output::Answer(id, answer) => answers.push((id, answer)),
             })
             .map_err(|stop| format!("node {from} has stopped: {stop}"))?;
+        if let Some(problem) = engine.stall().and_then(|_| engine.problems().next()) {
+            return Err(format!("node {from} applies no commands: {problem}"));
+        }
 
         // The log is the order of all events. The first node that applies an entry defines it.
         let applied = engine.applied();
@@ -251,13 +252,6 @@ impl<'a, M: StateMachine> World<'a, M> {
             let term = engine.replica().node().log().entries().get_term(index);
             let position = term.map(|term| LogPosition { term, index });
             let payload = position.and_then(|it| engine.replica().payload(it));
-            if let Some(payload) = payload {
-                let text = command_text::<M>(payload);
-                self.last.push_back((index.get(), text));
-                if self.last.len() > 20 {
-                    self.last.pop_front();
-                }
-            }
             self.history.commit(payload.map(Vec::as_slice))?;
         }
         if core::mem::replace(&mut member.checked, applied) != applied {
@@ -294,11 +288,4 @@ impl<'a, M: StateMachine> World<'a, M> {
             self.wire.insert(key, (from, to, bytes.to_vec()));
         }
     }
-}
-
-/// Writes a command of the log as JSON.
-fn command_text<M: StateMachine>(payload: &[u8]) -> String {
-    let command = command_in(payload).and_then(|it| read_command::<M>(it).ok());
-    let text = command.and_then(|it| serde_json::to_string(&it).ok());
-    text.unwrap_or_else(|| "the time".into())
 }

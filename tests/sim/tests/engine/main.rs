@@ -1,14 +1,22 @@
 //! The rules of the service layer that need a closer look than whole worlds: time, timers, members, and what reads
 //! cost.
 
+extern crate alloc;
+
 mod cluster;
+#[path = "../../src/service/disk.rs"]
+mod disk;
+mod fleet;
 mod members;
 mod narrow;
+mod panics;
+mod upkeep;
+mod versions;
 
 use cluster::Cluster;
 use raftbare::NodeId;
 use raftbare::replica::Stored;
-use raftbare_service::engine::{Done, Engine, Error, Job, Options, Output, Packet, Stop};
+use raftbare_service::engine::{Done, Engine, Error, Job, Options, Output, Packet};
 use raftbare_service::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 
@@ -161,23 +169,22 @@ fn a_command_that_the_leader_cannot_read_stays_out_of_the_log() {
 }
 
 #[test]
-fn a_node_that_cannot_read_a_command_stops() {
+fn a_node_that_cannot_read_a_command_waits_before_it() {
     let mut cluster = Cluster::new([1_000; 3]);
     // The leader is a newer program, which knows the command 9.
     let leader = cluster.leader().expect("somebody leads");
     let entry = vec![3, 7, 1, 1, 0, 1, 9];
     let unknown = cluster.engine(leader).replica_mut().propose(entry);
     assert!(unknown.is_ok());
-    cluster.pass(50);
-    let stops: Vec<_> = cluster.stops.values().collect();
-    assert!(
-        stops
-            .iter()
-            .all(|it| matches!(it, Stop::UnreadableCommand(_)))
-            && !stops.is_empty(),
-        "{stops:?}"
-    );
-    assert!(stops[0].to_string().contains("newer"));
+    cluster.pass(5_000);
+    assert!(cluster.stops.is_empty() && cluster.leader().is_some());
+    let problem = cluster
+        .engine(1)
+        .problems()
+        .next()
+        .expect("nothing is skipped");
+    assert!(problem.to_string().contains("or a newer one"), "{problem}");
+    assert_eq!(cluster.engine(1).read(0), Err(Error::Outdated));
 }
 
 #[test]

@@ -59,6 +59,7 @@ pub struct State {
 
 impl ReplicatedState for State {
     type Outcome = Outcome;
+    type Error = FormatError;
 
     fn apply(&mut self, index: u64, command: &[u8]) -> Result<Outcome, FormatError> {
         let command = postcard::from_bytes(command).map_err(|_| FormatError)?;

@@ -1,83 +1,59 @@
 //! [`Background`]: snapshots are read and written in parts, between the other jobs of the disk.
 
-use std::fmt;
+use std::io::Write as _;
+use std::sync::mpsc::Sender;
 
 use raftbare::replica::{NewSnapshot, Snapshot};
 use tracing::info;
 
-use super::replayer::{Purpose, Replayer};
-use crate::internal::checksum::Hasher;
+use crate::internal::spool::Spool;
 use crate::internal::store::{ReadSnapshot, Store, StoreError};
 
-/// Something that takes the disk long.
-#[derive(Debug)]
+/// Something that takes the disk long. A batch waits for one step at most.
 pub(super) enum Background {
-    Reading(Box<Reading>),
-    /// The bytes of the next snapshot are written. The number says how many are; the checksum has these.
-    Saving(NewSnapshot, Vec<u8>, usize, Hasher),
-}
-
-/// The bytes of the stored snapshot are read.
-pub(super) struct Reading {
-    snapshot: Box<dyn ReadSnapshot>,
-    bytes: Vec<u8>,
-    len: usize,
-    purpose: Purpose,
-}
-
-impl fmt::Debug for Reading {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.purpose.fmt(f)
-    }
+    /// The stored snapshot is read, and passed on when it is complete.
+    Reading(Snapshot, Box<dyn ReadSnapshot>, Spool, Sender<Spool>),
+    /// The next snapshot is written. The number says how many of its bytes are.
+    Saving(NewSnapshot, Spool, u64),
 }
 
 impl Background {
-    /// Number of bytes in one step. A batch waits for one step at most.
-    const STEP: usize = 1 << 18;
+    /// The log stays in memory until a snapshot is complete. So a snapshot is written this many times faster than the log.
+    const LEAD: usize = 4;
+    const MAX_STEP: usize = 8 << 20;
 
-    pub(super) fn read(snapshot: Box<dyn ReadSnapshot>, purpose: Purpose) -> Self {
-        let len = purpose.snapshot().map_or(0, Snapshot::len);
-        let len = usize::try_from(len).unwrap_or(usize::MAX);
-        Self::Reading(Box::new(Reading {
-            snapshot,
-            bytes: Vec::with_capacity(len),
-            len,
-            purpose,
-        }))
-    }
-
-    pub(super) fn save(new: NewSnapshot, bytes: Vec<u8>) -> Self {
-        Self::Saving(new, bytes, 0, Hasher::new())
-    }
-
-    /// Does the next step. Returns what is left, and the snapshot once it is saved.
+    /// Does the next step, after the log has grown by these bytes. Returns what is left, and the snapshot once it is saved.
     pub(super) fn step(
         self,
         store: &mut dyn Store,
-        replayer: &Replayer,
+        logged: usize,
     ) -> Result<(Option<Self>, Option<NewSnapshot>), StoreError> {
         match self {
-            Self::Reading(mut reading) => {
-                let offset = reading.bytes.len();
-                let step = (reading.len - offset).min(Self::STEP);
-                let part = reading.snapshot.read(offset as u64, step)?;
-                reading.bytes.extend_from_slice(&part);
-                if reading.bytes.len() < reading.len {
-                    return Ok((Some(Self::Reading(reading)), None));
+            Self::Reading(snapshot, mut file, mut spool, to) => {
+                let step = (snapshot.len() - spool.len()).min(Spool::PART as u64);
+                spool.write_all(&file.read(spool.len(), step as usize)?)?;
+                if spool.len() < snapshot.len() {
+                    return Ok((Some(Self::Reading(snapshot, file, spool, to)), None));
                 }
-                replayer.begin(reading.bytes, reading.purpose);
+                if spool.checksum() != snapshot.checksum() {
+                    return Err(StoreError::damaged("a snapshot has the wrong checksum"));
+                }
+                let _ = to.send(spool);
                 Ok((None, None))
             }
-            Self::Saving(mut new, bytes, saved, mut hasher) => {
-                let rest = bytes.get(saved..).unwrap_or_default();
-                let part = rest.get(..Self::STEP).unwrap_or(rest);
-                store.save_own_snapshot(saved as u64, part)?;
-                hasher.update(part);
-                let saved = saved + part.len();
-                if saved < bytes.len() {
-                    return Ok((Some(Self::Saving(new, bytes, saved, hasher)), None));
+            Self::Saving(mut new, spool, saved) => {
+                let part = spool.read(
+                    saved,
+                    logged
+                        .saturating_mul(Self::LEAD)
+                        .clamp(Spool::PART, Self::MAX_STEP),
+                )?;
+                store.save_own_snapshot(saved, &part)?;
+                let saved = saved + part.len() as u64;
+                if saved < spool.len() {
+                    return Ok((Some(Self::Saving(new, spool, saved)), None));
                 }
-                new.set_checksum(saved as u64, hasher.finalize());
+                new.set_checksum(saved, spool.checksum());
                 info!(position = %new.position(), len = saved, "has a new snapshot");
                 Ok((None, Some(new)))
             }

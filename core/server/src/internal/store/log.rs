@@ -6,6 +6,7 @@
 //! | `snapshot-INDEX-CHECKSUM` | the snapshot up to this index |
 //! | `own.new`, `received.new` | the next snapshot, as far as it was written or has arrived |
 //! | `service`, `joined` | notes of a service: its name, and that this node has begun to join a cluster |
+//! | `panicked-INDEX` | a note that this command has ended the process |
 //! | `lock` | nothing: it keeps a second process out |
 
 use std::collections::BTreeMap;

@@ -1,0 +1,61 @@
+//! The calls at a node, from their beginning to their end.
+
+use raftbare_service::StateMachine;
+use raftbare_service::engine::{Error, RequestId};
+
+use super::Node;
+use crate::input::{Call, End, Then};
+use crate::metrics::Kind;
+
+impl<M: StateMachine + Send> Node<M> {
+    pub(super) fn begin(&mut self, call: Call, then: Then<M>, now_ms: u64) {
+        let kind = Kind::of(&call);
+        let begun = match call {
+            Call::Write(command) => self.engine.write(command, now_ms),
+            Call::ClientWrite(write) => self.engine.write_for_client(write, now_ms),
+            Call::Read | Call::Query { is_fresh: true } => self.engine.read(now_ms),
+            Call::Change(change) => self.engine.change_members(change, now_ms),
+            Call::Peek | Call::Query { is_fresh: false } => return self.peeks.push((kind, then)),
+        };
+        match begun {
+            Ok(id) => drop(self.waiting.insert(id, (kind, then))),
+            Err(error) => {
+                self.requests.note(kind, false);
+                self.end(kind, then, Err(error));
+            }
+        }
+    }
+
+    /// Ends the calls that have these answers, and those that need none.
+    pub(super) fn end_calls(&mut self, answers: Vec<(RequestId, Result<Vec<u8>, Error>)>) {
+        for (id, answer) in answers {
+            if let Some((kind, then)) = self.waiting.remove(&id) {
+                self.requests.note(kind, answer.is_ok());
+                self.end(kind, then, answer);
+            }
+        }
+        let has_state = self.engine.check_program();
+        if has_state.is_err() || !self.engine.is_rebuilding() {
+            for (kind, then) in std::mem::take(&mut self.peeks) {
+                self.end(kind, then, has_state.map(|()| Vec::new()));
+            }
+        }
+        if !self.last_steps.is_empty() {
+            let last_steps = std::mem::take(&mut self.last_steps);
+            let run = async { last_steps.into_iter().for_each(|step| step()) };
+            self.network.links.runtime().spawn(run);
+        }
+    }
+
+    fn end(&mut self, kind: Kind, then: Then<M>, answer: Result<Vec<u8>, Error>) {
+        if matches!(kind, Kind::Query) && answer.is_ok() {
+            return self.copy.show(&self.engine, then);
+        }
+        let (state, applied) = (self.engine.machine(), self.engine.applied());
+        self.last_steps.extend(then(answer.map(|answer| End {
+            state,
+            applied,
+            answer,
+        })));
+    }
+}

@@ -1,0 +1,139 @@
+//! The calls for operators: members, leadership, backups, metrics, and commands that cannot be applied.
+
+use std::io;
+use std::path::PathBuf;
+
+use raftbare::NodeId;
+use raftbare_service::StateMachine;
+use raftbare_service::engine::Change;
+use tokio::sync::oneshot;
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
+
+use super::Service;
+use crate::greeting::Refusal;
+use crate::input::{Call, Input, Inside, export, visit};
+use crate::metrics::metrics_of_none;
+use crate::{Error, Status, Stop, backup};
+
+impl<M: StateMachine + Send> Service<M> {
+    /// Removes a node from the cluster, whether it is running or not. This works at every node.
+    ///
+    /// Returns when the node can be switched off. If it is running, it stops with a [`Stop`] that says why. Its number can
+    /// never be used again.
+    pub async fn remove_node(&self, id: u64) -> Result<(), Error> {
+        if self.status().members.iter().all(|it| it.id != id) {
+            return Err(Error::Invalid(format!("the cluster has no node {id}")));
+        }
+        match self.call(Call::Change(Change::Remove(id)), 0, |_| ()).await {
+            // This node has removed itself.
+            Err(Error::Stopped(stop)) if stop == Stop::store(Refusal::Removed(id).to_string()) => {
+                Ok(())
+            }
+            result => result,
+        }
+    }
+
+    /// Writes the state into a file, with every write that was acknowledged before, at any node.
+    ///
+    /// The nodes go on meanwhile. When this returns `Ok`, the file is complete and
+    /// on the disk; it replaces an older one of this name only then. [`restore`](crate::restore) begins a new cluster with it.
+    ///
+    /// ```no_run
+    /// # use raftbare_server::{Context, Service, StateMachine};
+    /// # #[derive(Default, serde::Serialize, serde::Deserialize)]
+    /// # struct Counter(i64);
+    /// # impl StateMachine for Counter {
+    /// #     type Command = i64;
+    /// #     type Answer = i64;
+    /// #     fn apply(&mut self, add: i64, _: &Context) -> i64 { self.0 += add; self.0 }
+    /// # }
+    /// # async fn run(counter: Service<Counter>) -> std::io::Result<()> {
+    /// counter.backup("counter.backup").await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub async fn backup(&self, file: impl Into<PathBuf>) -> io::Result<()> {
+        let file = file.into();
+        self.read(|_| ()).await.map_err(io::Error::other)?;
+        let Some(exported) = export(&self.inbox, true).await else {
+            return Err(io::Error::other(Error::Stopped(self.stopped().await)));
+        };
+        let (end, state) = exported?;
+        spawn_blocking(move || backup::write(&file, end, &state, M::SERVICE_NAME)).await?
+    }
+
+    /// Returns metrics of this node in the text format of Prometheus.
+    ///
+    /// Let your HTTP server return them with the content type `text/plain; version=0.0.4`. Each metric has a line that
+    /// explains it. If the node has stopped, `raftbare_running` is 0 and the others are missing.
+    ///
+    /// ```no_run
+    /// # use raftbare_server::{Context, Service, StateMachine};
+    /// # #[derive(Default, serde::Serialize, serde::Deserialize)]
+    /// # struct Counter(i64);
+    /// # impl StateMachine for Counter {
+    /// #     type Command = i64;
+    /// #     type Answer = i64;
+    /// #     fn apply(&mut self, add: i64, _: &Context) -> i64 { self.0 += add; self.0 }
+    /// # }
+    /// # async fn run(counter: Service<Counter>) {
+    /// println!("{}", counter.metrics().await);
+    /// # }
+    /// ```
+    pub async fn metrics(&self) -> String {
+        let (sender, metrics) = oneshot::channel();
+        let _ = self.inbox.send(Input::Measure(sender));
+        metrics.await.unwrap_or_else(|_| metrics_of_none())
+    }
+
+    /// Lets this voter lead, and waits until it does. Call it at the leader.
+    pub async fn transfer_leadership(&self, to: u64) -> Result<(), Error> {
+        let transfer = move |it: Inside<'_, M>| {
+            let (replica, to) = (it.engine.replica_mut(), NodeId::new(to));
+            match replica.node().leader_id() == Some(to) {
+                true => Ok(()),
+                false => replica
+                    .transfer_leadership(to)
+                    .map_err(|refusal| refusal.to_string()),
+            }
+        };
+        self.order(transfer, |status| status.leader == Some(to))
+            .await
+    }
+
+    /// Lets all nodes skip the command at this index, and waits until this one is past it.
+    ///
+    /// Call it at a node with the problem [`CommandPanicked`](crate::Problem::CommandPanicked) or
+    /// [`CommandUnreadable`](crate::Problem::CommandUnreadable). Nothing is skipped while a running member has applied the
+    /// command. **If a member that is down or an earlier program has applied it, an acknowledged write can get lost.**
+    pub async fn skip_command(&self, index: u64) -> Result<(), Error> {
+        let skip = move |it: Inside<'_, M>| match it.engine.order_skip(index) {
+            true => Ok(()),
+            false => Err(format!(
+                "this node does not wait before a command with the index {index}: take the index from its status. If \
+                 `wake` panics, correct the program"
+            )),
+        };
+        self.order(skip, |status| status.applied >= index).await
+    }
+
+    /// Begins something on the thread of the node, and waits until the status shows that it is done.
+    async fn order(
+        &self,
+        begin: impl FnOnce(Inside<'_, M>) -> Result<(), String> + Send + 'static,
+        is_done: impl FnMut(&Status) -> bool,
+    ) -> Result<(), Error> {
+        let mut status = self.status.clone();
+        if let Some(begun) = visit(&self.inbox, begin).await {
+            begun.map_err(Error::Invalid)?;
+            let is_done = timeout(self.timeout, async {
+                status.wait_for(is_done).await.is_ok()
+            });
+            if is_done.await.map_err(|_| Error::TimedOut)? {
+                return Ok(());
+            }
+        }
+        Err(Error::Stopped(self.stopped().await))
+    }
+}

@@ -1,0 +1,57 @@
+//! Sends a state to a member that cannot apply a command. Raft sends it no snapshot, because its log is complete.
+//!
+//! The answer to [`Question::Transfer`] is a frame with the index and the length, and then frames with the bytes.
+
+use std::io::{self, Write as _};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::io::AsyncWrite;
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
+
+use crate::greeting::Hello;
+use crate::internal::frames::{read_frame, read_value, write_frame, write_value};
+use crate::internal::spool::Spool;
+use crate::peers::Peers;
+use crate::protocol::Question;
+
+/// For each frame. The first one waits until the state is written.
+const PATIENCE: Duration = Duration::from_secs(120);
+
+pub(crate) async fn send(
+    to: &mut (impl AsyncWrite + Unpin),
+    index: u64,
+    spool: Spool,
+) -> io::Result<()> {
+    write_value(to, &(index, spool.len()), Spool::PART).await?;
+    let (spool, mut offset) = (Arc::new(spool), 0);
+    while offset < spool.len() {
+        let spool = spool.clone();
+        let part = spawn_blocking(move || spool.part(offset)).await??;
+        timeout(PATIENCE, write_frame(to, &part, Spool::PART)).await??;
+        offset += part.len() as u64;
+    }
+    Ok(())
+}
+
+/// Returns the state of this member, and its index.
+pub(crate) async fn fetch(peers: &Peers, id: u64, mut spool: Spool) -> io::Result<(u64, Spool)> {
+    let address = peers.links.address(id).unwrap_or_default();
+    let (mut stream, welcome, _) = peers.greet(&address, &Hello::Client).await?;
+    let card = welcome.and_then(|card| peers.identity.check(&card).map(|()| card));
+    if card
+        .map_err(|refusal| io::Error::other(refusal.to_string()))?
+        .id
+        != id
+    {
+        return Err(io::Error::other(format!("node {id} is not at {address}")));
+    }
+    write_value(&mut stream, &Question::Transfer, Spool::PART).await?;
+    let (index, len) = timeout(PATIENCE, read_value(&mut stream, Spool::PART)).await??;
+    while spool.len() < len {
+        let part = timeout(PATIENCE, read_frame(&mut stream, Spool::PART)).await??;
+        spool = spawn_blocking(move || spool.write_all(&part).map(|()| spool)).await??;
+    }
+    Ok((index, spool))
+}

@@ -1,0 +1,219 @@
+//! The job queue of the examples goes through three upgrades under load.
+
+use std::any::Any;
+use std::cell::Cell;
+use std::collections::BTreeMap;
+
+use raftbare_server::{
+    Client, Context, Error, Problem, Role, Service, StateMachine, Status, decode, restore,
+};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::{Cluster, FOREVER, assert_invalid, until};
+use crate::queue::{self, Jobs};
+
+/// Version 1 limits leases, version 2 counts the finished jobs in `F`, and version 3 can clear the queue.
+#[derive(Default, Serialize, Deserialize)]
+struct Later<const V: u32, F>(Jobs, F);
+
+type Fixed = Later<1, [u64; 0]>;
+type Counting = Later<2, [u64; 1]>;
+type Clearing = Later<3, [u64; 1]>;
+
+#[derive(Serialize, Deserialize)]
+enum Command {
+    Add(String),
+    Take { lease_ms: u64 },
+    Finish(u64),
+    Clear,
+}
+
+impl<const V: u32, F: AsMut<[u64]> + Default + Serialize + DeserializeOwned + 'static> StateMachine
+    for Later<V, F>
+{
+    type Command = Command;
+    type Answer = Option<u64>;
+    const SERVICE_NAME: &str = "jobs";
+    const VERSION: u32 = V;
+    const OLDEST_VERSION: u32 = if V == 3 { 1 } else { 0 };
+
+    fn apply(&mut self, command: Command, context: &Context) -> Option<u64> {
+        let max = if context.version >= 1 {
+            3_600_000
+        } else {
+            u64::MAX
+        };
+        let command = match command {
+            Command::Add(text) => queue::Command::Add(text),
+            Command::Take { lease_ms } => queue::Command::Take {
+                lease_ms: lease_ms.min(max),
+            },
+            Command::Finish(id) => {
+                if context.version >= 2 {
+                    self.1.as_mut()[0] += 1;
+                }
+                queue::Command::Finish(id)
+            }
+            Command::Clear => return Some(std::mem::take(&mut self.0).jobs.len() as u64),
+        };
+        self.0.apply(command, context)
+    }
+
+    fn needs_version(command: &Command) -> u32 {
+        if matches!(command, Command::Clear) {
+            3
+        } else {
+            0
+        }
+    }
+
+    /// Version 3 has lost the first branch by mistake.
+    fn upgrade(version: u32, state: &[u8]) -> Option<Self> {
+        match version {
+            0 | 1 if V < 3 => decode(state).map(|jobs| Self(jobs, F::default())),
+            _ => decode(state),
+        }
+    }
+}
+
+/// Nodes with any of the programs.
+struct Nodes(Cluster, BTreeMap<u64, Box<dyn Any>>);
+
+impl Nodes {
+    fn get<M: StateMachine + Send>(&self, id: u64) -> &Service<M> {
+        self.1[&id].downcast_ref().unwrap()
+    }
+
+    async fn start<M: StateMachine + Send>(&mut self, id: u64) -> &Service<M> {
+        if self.1.remove(&id).is_some() {
+            self.0.kill(id).await;
+        }
+        let first = (1..=3).map(|id| (id, &self.0.wires[id as usize].front));
+        let service = self
+            .0
+            .behind::<M>(id, id as usize)
+            .first_nodes(first)
+            .start()
+            .await;
+        self.1.insert(id, Box::new(service.unwrap()));
+        self.0.places.insert(id, id as usize);
+        self.get(id)
+    }
+
+    /// Upgrades these nodes, of which the last completes the version. Then all must find the same checksum.
+    async fn upgrade<M: StateMachine + Send>(&mut self, ids: &[u64]) {
+        for &id in ids {
+            self.start::<M>(id).await.read(|_| ()).await.unwrap();
+        }
+        let first = self.get::<M>(1);
+        first.read(|_| ()).await.unwrap();
+        until("the version is agreed", || {
+            first.status().version == M::VERSION
+        })
+        .await;
+        let index = first.status().applied;
+        let is_equal = |status: Status| {
+            status.members[1..]
+                .iter()
+                .all(|it| it.equal_at > index + 10)
+        };
+        until("the states are equal", || is_equal(first.status())).await;
+        first
+            .backup(self.0.path(format!("backup-{}", M::VERSION)))
+            .await
+            .unwrap();
+    }
+
+    /// Returns why the newest program does not work with the backup of this version.
+    async fn refusal(&self, version: u32) -> String {
+        let folder = self.0.path(format!("restored-{version}"));
+        restore(self.0.path(format!("backup-{version}")), 1, &folder).unwrap();
+        let node = Service::<Clearing>::builder(1, folder)
+            .start()
+            .await
+            .unwrap();
+        node.read(|_| ()).await.unwrap_err().to_string()
+    }
+}
+
+#[tokio::test]
+async fn a_fix_a_new_field_and_a_new_command_leave_equal_states() {
+    let mut nodes = Nodes(Cluster::empty().await, BTreeMap::new());
+    for id in 1..=3 {
+        nodes.start::<Jobs>(id).await;
+    }
+    let client = Client::<Jobs>::connect((1..=3).map(|id| &nodes.0.wires[id].front)).await;
+    let (client, is_done) = (client.unwrap().with_timeout(FOREVER), Cell::new(false));
+    // Every second job stays, with its lease.
+    let work = async {
+        let mut rounds = 0_u64;
+        while !is_done.get() {
+            client
+                .write(queue::Command::Add("x".repeat(500)))
+                .await
+                .unwrap();
+            let id = client
+                .write(queue::Command::Take { lease_ms: u64::MAX })
+                .await
+                .unwrap();
+            rounds += 1;
+            if rounds % 2 == 1 {
+                client
+                    .write(queue::Command::Finish(id.unwrap()))
+                    .await
+                    .unwrap();
+            }
+        }
+        rounds / 2
+    };
+    let upgrade = async {
+        nodes.upgrade::<Jobs>(&[]).await;
+        nodes.upgrade::<Fixed>(&[1, 2, 3]).await;
+        nodes.upgrade::<Counting>(&[3, 1, 2]).await;
+        assert_invalid(
+            nodes.start::<Clearing>(2).await.write(Command::Clear).await,
+            "needs version 3",
+        );
+        nodes.upgrade::<Clearing>(&[3, 1]).await;
+        is_done.set(true);
+    };
+    let (left, ()) = tokio::join!(work, upgrade);
+
+    // An old program is put back, and the majority needs it.
+    let old = nodes.start::<Counting>(3).await;
+    until("it says why", || {
+        old.status()
+            .problems
+            .contains(&Problem::Outdated { version: 3 })
+    })
+    .await;
+    assert!(matches!(old.peek(|_| ()).await, Err(Error::Excluded(_))));
+    nodes.get::<Clearing>(2).shutdown().await.unwrap();
+    let first = nodes.get::<Clearing>(1);
+    let ends =
+        first.read(|it| [it.0.due.first(), it.0.due.last()].map(|end| end.unwrap().0 == u64::MAX));
+    assert_eq!(ends.await, Ok([false, true]));
+    assert_eq!(first.write(Command::Clear).await, Ok(Some(left)));
+
+    assert!(nodes.refusal(0).await.contains("still supports version 0"));
+    assert!(
+        nodes
+            .refusal(1)
+            .await
+            .contains("version 3 cannot read the state of version 1")
+    );
+}
+
+#[tokio::test]
+async fn the_leadership_moves_on_request() {
+    let cluster = Cluster::new(3).await;
+    let (id, leader) = cluster
+        .nodes
+        .iter()
+        .find(|it| it.1.status().role == Role::Leader)
+        .unwrap();
+    assert_invalid(leader.transfer_leadership(9).await, "node 9");
+    leader.transfer_leadership(id % 3 + 1).await.unwrap();
+    assert_eq!(leader.status().leader, Some(id % 3 + 1));
+}

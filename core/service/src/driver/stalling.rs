@@ -1,0 +1,86 @@
+//! A state that cannot follow the log: when its node stops, and the ways to go on.
+
+use core::mem;
+
+use raftbare::LogPosition;
+use raftbare::replica::{Payload, Snapshot};
+
+use super::{Driver, ReplicatedState, Stop};
+use crate::fault::{Fault, Stall};
+
+impl<S: ReplicatedState, P: Payload> Driver<S, P> {
+    /// Returns the entry before which the state waits.
+    pub fn stall(&self) -> Option<Stall> {
+        self.state.stall
+    }
+
+    /// Returns whether the state lacks commands that it had before. Nobody should see it then.
+    pub fn is_rebuilding(&self) -> bool {
+        self.state.is_rebuilding()
+    }
+
+    /// Returns an error if waiting cannot help.
+    pub(super) fn check_stall(&self) -> Result<(), Stop> {
+        let Some(Stall { index, fault }) = self.state.stall else {
+            return Ok(());
+        };
+        let is_needed = self.options.keeps_vote && self.replica.node().peers().next().is_some();
+        match fault {
+            Fault::Unreadable if !is_needed => Err(Stop::UnreadableCommand(index)),
+            Fault::Retired(version) => Err(Stop::Retired(version)),
+            Fault::NoUpgrade { stored, program } => Err(Stop::NoUpgrade { stored, program }),
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) fn end_load(&mut self, snapshot: &Snapshot, result: Result<(), Fault>) {
+        self.state.end_load(snapshot.position().index.get(), result);
+        if result == Err(Fault::Unreadable) {
+            self.stop = Some(Stop::UnreadableSnapshot);
+        }
+    }
+
+    /// Lets the state stall before this command, as if it had panicked.
+    pub(crate) fn suspect(&mut self, index: u64) {
+        let (fault, start) = (
+            Fault::Panicked,
+            self.replica.node().log().snapshot_position(),
+        );
+        self.state
+            .suspects
+            .retain(|it| it.index > start.index.get());
+        self.state.suspects.push(Stall { index, fault });
+    }
+
+    /// Ends the stall. The caller must remove its cause from the state.
+    pub(crate) fn resume(&mut self) -> &mut S {
+        self.has_more = true;
+        self.state.stall = None;
+        &mut self.state.value
+    }
+
+    /// Continues with a state that has all entries up to this index. Returns the old one.
+    pub(crate) fn adopt(&mut self, index: u64, state: S) -> S {
+        self.state.end_load(index, Ok(()));
+        mem::replace(self.resume(), state)
+    }
+
+    /// Returns whether the log begins at the stored snapshot, and will do so until the state is current.
+    fn is_settled(&self) -> bool {
+        let stored = self.replica.snapshot();
+        let start = stored.map_or(LogPosition::ZERO, Snapshot::position);
+        self.saving.is_settled(stored) && start == self.replica.node().log().snapshot_position()
+    }
+
+    /// Begins to rebuild a spoiled state from the snapshot and the log. Returns the spoiled one.
+    pub(crate) fn rebuild(&mut self, blank: impl FnOnce(&S) -> S) -> Option<S> {
+        if !(self.state.is_spoiled() && self.is_settled()) {
+            return None;
+        }
+        let spoiled = self.adopt(0, blank(self.state()));
+        if let Some(snapshot) = self.replica.snapshot() {
+            self.state.replace_by(snapshot.clone());
+        }
+        Some(spoiled)
+    }
+}

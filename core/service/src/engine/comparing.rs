@@ -1,0 +1,107 @@
+//! [`Comparing`]: finds members whose state differs from that of this node.
+
+use alloc::collections::{BTreeMap, VecDeque};
+
+use raftbare::NodeId;
+use raftbare::replica::{Payload, Problem};
+
+use super::Engine;
+use super::reports::Checksum;
+use crate::raw::RawMachine;
+
+/// Compares checksums that nodes with the same version have computed at the same index.
+#[derive(Debug, Default)]
+pub struct Comparing {
+    own: Recent,
+    members: BTreeMap<NodeId, Compared>,
+}
+
+#[derive(Debug, Default)]
+struct Compared {
+    checksums: Recent,
+    /// The last index at which both states were equal.
+    equal: u64,
+    /// The first index after that at which they were not.
+    unequal: Option<u64>,
+}
+
+/// The last checksums of a node. One node can be some of them ahead of another.
+#[derive(Debug, Default)]
+struct Recent(VecDeque<Checksum>);
+
+impl Recent {
+    const LEN: usize = 64;
+
+    /// Returns whether the checksum is new.
+    fn push(&mut self, checksum: Checksum) -> bool {
+        let is_new = checksum.index != 0 && self.0.front() != Some(&checksum);
+        if is_new {
+            self.0.push_front(checksum);
+            self.0.truncate(Self::LEN);
+        }
+        is_new
+    }
+
+    fn at(&self, index: u64) -> Option<&Checksum> {
+        self.0.iter().find(|it| it.index == index)
+    }
+}
+
+impl Compared {
+    fn compare(&mut self, own: &Recent, index: u64) {
+        match own.at(index).zip(self.checksums.at(index)) {
+            _ if index <= self.equal => {}
+            Some((own, other)) if own != other => self.unequal = self.unequal.or(Some(index)),
+            Some(_) => (self.equal, self.unequal) = (index, self.unequal.filter(|it| *it > index)),
+            None => {}
+        }
+    }
+}
+
+impl Comparing {
+    /// Takes a checksum of this node's state, and sends it to the other members.
+    pub fn note<M: RawMachine, P: Payload>(
+        &mut self,
+        engine: &mut Engine<M, P>,
+        checksum: Checksum,
+    ) {
+        engine.reports.checksum = checksum;
+        engine.report_to_all(false);
+        self.own.push(checksum);
+        for member in self.members.values_mut() {
+            member.compare(&self.own, checksum.index);
+        }
+    }
+
+    /// Takes the checksums that have arrived. Call this before each turn.
+    pub fn step<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) {
+        let same = engine
+            .reports
+            .iter()
+            .filter(|it| it.1.version == engine.own_version());
+        for (id, report) in same {
+            let member = self.members.entry(id).or_default();
+            if member.checksums.push(report.checksum) {
+                member.compare(&self.own, report.checksum.index);
+            }
+        }
+        let config = engine.replica().node().config();
+        self.members.retain(|id, _| config.contains(*id));
+    }
+
+    /// Returns the last index at which the state of a member was equal to that of this node, or 0.
+    #[must_use]
+    pub fn equal_at(&self, id: NodeId) -> u64 {
+        self.members.get(&id).map_or(0, |it| it.equal)
+    }
+
+    pub fn problems(&self) -> impl Iterator<Item = Problem> {
+        self.members.iter().filter_map(|(&node, it)| {
+            Some(Problem::StatesDiffer {
+                node,
+                after: it.equal,
+                at: it.unequal?,
+            })
+        })
+    }
+}

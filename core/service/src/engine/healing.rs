@@ -1,0 +1,207 @@
+//! [`Healing`]: takes a cluster past a command that panics.
+//!
+//! A node that panics rebuilds the state before the command, and waits there. If another member has applied the command,
+//! its answer may have been given, so the node takes that member's state. If all members have panicked, or an operator
+//! orders it, the leader appends [`Entry::Skip`], which the waiting nodes find in their logs.
+
+use raftbare::replica::Payload;
+use raftbare::{LogPosition, NodeId, Term};
+
+use super::Engine;
+use crate::driver::command_at;
+use crate::entry::Entry;
+use crate::fault::{Fault, Stall};
+use crate::raw::RawMachine;
+use crate::replicated::Replicated;
+
+/// For runtimes that catch panics with a [guard](crate::driver::Options::guard).
+#[derive(Debug)]
+pub struct Healing {
+    /// The end of the log at the last step.
+    seen: LogPosition,
+    case: Case,
+}
+
+/// The command before which the state waits.
+#[derive(Debug, Default)]
+struct Case {
+    index: u64,
+    /// The index up to which the log behind it was searched.
+    searched: u64,
+    /// Its leader has taken commands long after it, so it was once applied.
+    was_applied: bool,
+    /// The term in which this node has proposed to skip it.
+    proposed: Option<Term>,
+}
+
+impl Healing {
+    /// Begins with an engine that has just started. `panicked` are commands that have ended earlier runs of this program.
+    pub fn new<M: RawMachine, P: Payload>(engine: &mut Engine<M, P>, panicked: &[u64]) -> Self {
+        panicked
+            .iter()
+            .for_each(|index| engine.driver.suspect(*index));
+        Self {
+            seen: LogPosition::ZERO,
+            case: Case::default(),
+        }
+    }
+
+    /// Takes the next step. Call this before each turn. Returns a state that is no longer needed.
+    pub fn step<M: RawMachine + Default, P: Payload>(
+        &mut self,
+        engine: &mut Engine<M, P>,
+        now_ms: u64,
+    ) -> Option<Replicated<M>> {
+        self.look_ahead(engine);
+        let Some(stall) = engine.skippable() else {
+            return engine.driver.rebuild(Replicated::blank);
+        };
+        self.case.step(engine, stall, now_ms);
+        None
+    }
+
+    /// Finds new orders to skip a command before the state gets there: a corrected program must not apply it either.
+    fn look_ahead<M: RawMachine, P: Payload>(&mut self, engine: &mut Engine<M, P>) {
+        let log = engine.replica().node().log();
+        let seen = core::mem::replace(&mut self.seen, log.last_position());
+        let start = match log.entries().contains(seen) {
+            true => seen.index,
+            false => engine.replica().applied(),
+        };
+        for at in (start.get()..=self.seen.index.get()).skip(1) {
+            if let Some((_, Entry::Skip { index, .. })) = engine.entry_at(at) {
+                engine.driver.suspect(index);
+            }
+        }
+    }
+}
+
+impl Case {
+    /// A leader applies a command within this time, or steps down.
+    const APPLY_MS: u64 = 5_000;
+
+    fn step<M: RawMachine, P: Payload>(
+        &mut self,
+        engine: &mut Engine<M, P>,
+        stall: Stall,
+        now_ms: u64,
+    ) {
+        let (index, term) = (stall.index, engine.replica().node().current_term());
+        if self.index != index {
+            *self = Self {
+                index,
+                searched: index,
+                ..Self::default()
+            };
+        }
+        if self.finds_skip(engine)
+            && let Some(payload) = command_at(engine.replica(), index).map(|it| it.1.clone())
+        {
+            *self = Self::default();
+            engine.driver.resume().skip(index, payload.as_ref());
+            engine.driver.save_soon();
+        } else if engine.is_leader() && self.proposed != Some(term) && self.may_skip(engine, stall)
+        {
+            let time_ms = engine.time_ms(now_ms);
+            let ticket = Entry::Skip { time_ms, index }.propose(engine.replica_mut());
+            self.proposed = ticket.map(|_| term);
+        }
+    }
+
+    /// Searches the committed entries that are new for the order to skip the command.
+    fn finds_skip<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) -> bool {
+        let Some((term, command)) = engine.entry_at(self.index) else {
+            return false;
+        };
+        let begun_ms = command
+            .time_ms()
+            .unwrap_or(0)
+            .max(engine.replicated().time_ms());
+        while self.searched < engine.replica().applied().get() {
+            self.searched = self.searched.saturating_add(1);
+            match engine.entry_at(self.searched) {
+                Some((_, Entry::Skip { index, .. })) if index == self.index => return true,
+                Some((of, Entry::Write { time_ms, .. })) if of == term => {
+                    self.was_applied |= time_ms.saturating_sub(begun_ms) > Self::APPLY_MS;
+                }
+                _ => {}
+            }
+        }
+        false
+    }
+
+    fn may_skip<M: RawMachine, P: Payload>(&self, engine: &Engine<M, P>, stall: Stall) -> bool {
+        let (own, node) = (engine.report(), engine.replica().node());
+        let reports = || engine.reports.iter().map(|it| it.1).chain([&own]);
+        let has_all = node.peers().all(|id| engine.reports.of(id).is_some());
+        if reports().any(|it| it.order == stall.index) {
+            return (has_all || engine.reports.has_waited())
+                && reports().all(|it| it.applied < stall.index);
+        }
+        // A new program that panics at acknowledged commands must not erase them.
+        let has_whole_log = self.searched == node.log().last_position().index.get();
+        let is_new =
+            has_whole_log && !self.was_applied && reports().any(|it| it.version == it.agreed);
+        is_new
+            && has_all
+            && stall.fault == Fault::Panicked
+            && reports().all(|it| it.stall == Some(stall))
+    }
+}
+
+impl<M: RawMachine, P: Payload> Engine<M, P> {
+    fn entry_at(&self, index: u64) -> Option<(Term, Entry<'_>)> {
+        let (position, payload) = command_at(self.replica(), index)?;
+        Some((position.term, Entry::decode(payload.as_ref()).ok()?))
+    }
+
+    /// Returns the stall, if its entry is a user's command. No other entry is ever skipped.
+    fn skippable(&self) -> Option<Stall> {
+        let stall = self
+            .stall()
+            .filter(|it| matches!(it.fault, Fault::Panicked | Fault::Unreadable))?;
+        matches!(self.entry_at(stall.index)?.1, Entry::Write { .. }).then_some(stall)
+    }
+
+    /// Returns the session and the bytes of the command before which the state waits.
+    pub fn stalled_command(&self) -> Option<(u64, &[u8])> {
+        match self.entry_at(self.stall()?.index)?.1 {
+            Entry::Write {
+                session, command, ..
+            } => Some((session, command)),
+            _ => None,
+        }
+    }
+
+    /// Asks the leader to skip the command at this index. Returns whether this node waits before such a command.
+    pub fn order_skip(&mut self, index: u64) -> bool {
+        let waits = self.skippable().is_some_and(|it| it.index == index);
+        if waits {
+            self.reports.order = index;
+        }
+        waits
+    }
+
+    /// Returns the members whose state would end the stall of this node.
+    pub fn donors(&self) -> impl Iterator<Item = NodeId> {
+        let stall = self
+            .stall()
+            .filter(|it| matches!(it.fault, Fault::Panicked | Fault::NotSkipped(_)));
+        let past = self.reports.past(stall.map_or(u64::MAX, |it| it.index));
+        past.filter(|it| it.1.version <= self.own_version())
+            .map(|it| it.0)
+    }
+
+    /// Returns whether this node can [adopt](Self::adopt) a state with all entries up to this index.
+    pub fn can_adopt(&self, index: u64) -> bool {
+        let start = self.replica().node().log().snapshot_position().index.get();
+        let is_in_log = (start..=self.replica().applied().get()).contains(&index);
+        is_in_log && self.stall().is_some_and(|it| it.index <= index)
+    }
+
+    /// Continues with the state of a [donor](Self::donors). Returns the old one.
+    pub fn adopt(&mut self, index: u64, state: Replicated<M>) -> Replicated<M> {
+        self.driver.save_soon();
+        self.driver.adopt(index, state)
+    }
+}

@@ -1,0 +1,95 @@
+//! [`Reports`]: what nodes know about each other's programs and states.
+//!
+//! A node asks for reports only while it needs them. Versions before 0.1.4 do not answer. So an entry that they cannot read
+//! enters the log only when all members have reported.
+
+use alloc::vec::Vec;
+
+use raftbare::{Node, NodeId};
+use serde::{Deserialize, Serialize};
+
+use crate::fault::Stall;
+
+/// The program and the state of a node.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(super) struct Report {
+    /// The version of its program, and the agreed one in its state.
+    pub(super) version: u32,
+    pub(super) agreed: u32,
+    pub(super) applied: u64,
+    pub(super) stall: Option<Stall>,
+    /// The index of a command that an operator wants skipped, or 0.
+    pub(super) order: u64,
+    pub(super) checksum: Checksum,
+}
+
+/// The checksum of the state at an index. Index 0: there is none yet.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Checksum {
+    pub index: u64,
+    pub value: u32,
+}
+
+/// The recent reports of the other members.
+#[derive(Debug, Default)]
+pub(super) struct Reports {
+    /// Each with the time at which it expires.
+    heard: Vec<(NodeId, u64, Report)>,
+    /// How often this node has asked in a row, and when it may do so again.
+    rounds: u8,
+    ask_ms: u64,
+    /// This node needs reports for another reason than its version or its stall.
+    pub(super) is_wanted: bool,
+    /// Parts of its own report.
+    pub(super) order: u64,
+    pub(super) checksum: Checksum,
+}
+
+impl Reports {
+    const ASK_MS: u64 = 400;
+    /// A member that has not answered this many questions counts as silent.
+    const ROUNDS: u8 = 4;
+
+    pub(super) fn note(&mut self, from: NodeId, report: Report, now_ms: u64) {
+        let end_ms = now_ms.saturating_add(Self::ASK_MS * Self::ROUNDS as u64);
+        match self.heard.iter_mut().find(|it| it.0 == from) {
+            Some(row) => *row = (from, end_ms, report),
+            None => self.heard.push((from, end_ms, report)),
+        }
+    }
+
+    /// Drops old reports. Returns whether to ask for new ones now.
+    pub(super) fn must_ask(&mut self, node: &Node, is_needed: bool, now_ms: u64) -> bool {
+        self.heard
+            .retain(|it| now_ms < it.1 && node.config().contains(it.0));
+        if !(is_needed || self.is_wanted) {
+            (self.rounds, self.ask_ms) = (0, 0);
+            return false;
+        }
+        let is_due = now_ms >= self.ask_ms && node.leader_id().is_some();
+        if is_due {
+            self.rounds = self.rounds.saturating_add(1);
+            self.ask_ms = now_ms.saturating_add(Self::ASK_MS);
+        }
+        is_due
+    }
+
+    /// Returns whether each member had the time to answer.
+    pub(super) fn has_waited(&self) -> bool {
+        self.rounds > Self::ROUNDS
+    }
+
+    pub(super) fn of(&self, id: NodeId) -> Option<&Report> {
+        self.iter().find(|it| it.0 == id).map(|it| it.1)
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = (NodeId, &Report)> {
+        self.heard.iter().map(|it| (it.0, &it.2))
+    }
+
+    /// Returns the members whose states are past this index.
+    pub(super) fn past(&self, index: u64) -> impl Iterator<Item = (NodeId, &Report)> {
+        self.iter()
+            .filter(move |it| it.1.applied >= index && it.1.stall.is_none())
+    }
+}

@@ -1,0 +1,105 @@
+//! [`Tidying`]: limits what clients leave behind in the ledger.
+
+use raftbare::replica::Payload;
+
+use super::Engine;
+use super::frame::Frame;
+use crate::entry::Entry;
+use crate::ledger::RECEIPT;
+use crate::raw::RawMachine;
+
+/// The limits, which the leader enforces through the log. So nodes can have different ones.
+#[derive(Debug)]
+pub struct Tidying {
+    /// Most bytes of the answers for clients that have stopped asking.
+    pub max_answer_bytes: usize,
+    /// With more sessions than this, they expire after `idle_ms` instead of a day.
+    pub max_sessions: usize,
+    /// Clients rely on their sessions for an hour.
+    pub idle_ms: u64,
+    next_ms: u64,
+}
+
+impl Default for Tidying {
+    fn default() -> Self {
+        Self {
+            max_answer_bytes: 4 << 20,
+            max_sessions: 50_000,
+            idle_ms: 2 * 60 * 60 * 1_000,
+            next_ms: 0,
+        }
+    }
+}
+
+impl Tidying {
+    const PAUSE_MS: u64 = 1_000;
+    /// Most entries at once, so that commands find room.
+    const RECEIPTS: usize = 256;
+
+    /// Call this before each turn.
+    pub fn step<M: RawMachine, P: Payload>(&mut self, engine: &mut Engine<M, P>, now_ms: u64) {
+        // A predecessor has a limit of its own, and its clients expect their last answers.
+        if now_ms < self.next_ms || M::predecessor_raw().is_some() {
+            return;
+        }
+        self.next_ms = now_ms.saturating_add(Self::PAUSE_MS);
+        engine.reports.is_wanted = false;
+        if !(engine.is_leader() && engine.takes_commands()) {
+            return;
+        }
+        let (time_ms, ledger) = (engine.time_ms(now_ms), engine.replicated().ledger());
+        let excess = ledger.excess_answers(
+            time_ms.saturating_sub(engine.timeout_ms),
+            self.max_answer_bytes,
+        );
+        let before_ms = time_ms.saturating_sub(self.idle_ms);
+        engine.reports.is_wanted = ledger.has_excess_sessions(before_ms, self.max_sessions);
+        for (session, open_from) in excess.into_iter().take(Self::RECEIPTS) {
+            engine.drop_answers(session, open_from, now_ms);
+        }
+        let has_all = engine
+            .replica()
+            .node()
+            .peers()
+            .all(|id| engine.reports.of(id).is_some());
+        if engine.reports.is_wanted && has_all {
+            Entry::Expire { time_ms, before_ms }.propose(engine.replica_mut());
+        }
+    }
+}
+
+impl<M: RawMachine, P: Payload> Engine<M, P> {
+    /// Lets the cluster drop the answers to the writes of a session below this number. The request can get lost.
+    pub fn drop_answers(&mut self, session: u64, open_from: u64, now_ms: u64) {
+        let (number, command, time_ms) = (RECEIPT, &[][..], self.time_ms(now_ms));
+        match self
+            .replica()
+            .node()
+            .leader_id()
+            .filter(|_| open_from > number)
+        {
+            Some(leader) if !self.is_leader() => {
+                self.send(
+                    leader,
+                    &Frame::Write {
+                        session,
+                        number,
+                        open_from,
+                        command,
+                    },
+                );
+            }
+            Some(_) if self.takes_commands() => {
+                Entry::Write {
+                    session,
+                    number,
+                    open_from,
+                    time_ms,
+                    command,
+                }
+                .propose(self.replica_mut());
+            }
+            _ => {}
+        }
+    }
+}

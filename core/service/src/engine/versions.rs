@@ -1,0 +1,163 @@
+//! The version on which the cluster agrees, and nodes whose state stalls.
+
+use alloc::vec::Vec;
+
+use raftbare::NodeId;
+use raftbare::replica::{Payload, Problem};
+
+use super::frame::Frame;
+use super::reports::Report;
+use super::{Engine, Error};
+use crate::entry::Entry;
+use crate::fault::{Fault, Stall};
+use crate::raw::RawMachine;
+
+impl<M: RawMachine, P: Payload> Engine<M, P> {
+    /// Returns the entry before which the state waits.
+    pub fn stall(&self) -> Option<Stall> {
+        self.driver.stall()
+    }
+
+    /// Returns the problems of programs and states. The [replica](Self::replica) has the others.
+    pub fn problems(&self) -> impl Iterator<Item = Problem> {
+        let own = self.stall().map(|Stall { index, fault }| match fault {
+            Fault::Newer(version) => Problem::Outdated { version },
+            Fault::Panicked => Problem::CommandPanicked { index },
+            Fault::NotSkipped(index) => Problem::CommandNotSkipped { index },
+            _ => Problem::CommandUnreadable { index },
+        });
+        let stalled = self.reports.iter().filter(|it| it.1.stall.is_some());
+        let stalled = stalled.map(|(node, _)| Problem::MemberStalled { node });
+        let version = self.own_version();
+        let old = self
+            .not_upgraded()
+            .map(move |node| Problem::NotUpgraded { node, version });
+        own.into_iter().chain(stalled).chain(old)
+    }
+
+    pub(super) fn own_version(&self) -> u32 {
+        *self.machine().versions_raw().end()
+    }
+
+    /// Returns the highest version that is known to be agreed, even if the state is not there yet.
+    pub(super) fn agreed_version(&self) -> u32 {
+        let reported = self.reports.iter().map(|it| it.1.agreed);
+        reported.fold(self.replicated().version(), u32::max)
+    }
+
+    /// Returns the members that keep the cluster below the version of this program.
+    fn not_upgraded(&self) -> impl Iterator<Item = NodeId> {
+        let own = self.own_version();
+        let waits = own > self.agreed_version() && self.driver.is_current();
+        self.replica().node().peers().filter(move |id| {
+            let report = self.reports.of(*id);
+            waits && report.map_or(self.reports.has_waited(), |it| it.version < own)
+        })
+    }
+
+    /// Returns the version that must be agreed before this command enters the log.
+    pub(super) fn version_for(&self, command: &[u8]) -> u32 {
+        match self.own_version() > self.replicated().version() {
+            true => self.machine().needs_raw(command).min(self.own_version()),
+            false => 0,
+        }
+    }
+
+    /// Refuses requests at a node that needs a newer program.
+    pub fn check_program(&self) -> Result<(), Error> {
+        match self.stall().map(|it| it.fault) {
+            Some(Fault::Newer(_) | Fault::Unreadable) => Err(Error::Outdated),
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns whether this leader takes commands. It waits for an agreement that is under way, so that a new cluster
+    /// begins in the version of its programs.
+    pub(super) fn takes_commands(&self) -> bool {
+        let (version, versions) = (self.version_in_log(), self.machine().versions_raw());
+        let is_final = || version >= *versions.end() || self.not_upgraded().next().is_some();
+        self.driver.is_current() && version >= *versions.start() && is_final()
+    }
+
+    /// Returns the version in which the next entry of this leader will be applied.
+    fn version_in_log(&self) -> u32 {
+        let (term, proposed) = self.proposed;
+        let is_own = term == self.replica().node().current_term();
+        self.agreed_version().max(if is_own { proposed } else { 0 })
+    }
+
+    /// Asks for the reports that this node needs, and acts on those that it has.
+    pub(super) fn use_reports(&mut self, now_ms: u64) {
+        let is_ahead = self.own_version() > self.replicated().version();
+        let is_needed = is_ahead || self.stall().is_some();
+        if self
+            .reports
+            .must_ask(self.driver.replica().node(), is_needed, now_ms)
+        {
+            self.report_to_all(true);
+        }
+        if let Some(stall) = self.stall() {
+            self.step_aside(stall);
+        } else if is_ahead {
+            self.agree(now_ms);
+            if self.not_upgraded().next().is_some() {
+                self.requests
+                    .refuse_above(self.agreed_version(), &mut self.ends);
+            }
+        }
+    }
+
+    /// Lets the leader raise the version to the highest that all members run.
+    fn agree(&mut self, now_ms: u64) {
+        let node = self.replica().node();
+        let versions = node
+            .peers()
+            .map(|id| self.reports.of(id).map_or(0, |it| it.version));
+        let version = versions.fold(self.own_version(), u32::min);
+        let (term, time_ms) = (node.current_term(), self.time_ms(now_ms));
+        let is_due =
+            self.is_leader() && self.driver.is_current() && version > self.version_in_log();
+        if is_due
+            && (Entry::Version { time_ms, version })
+                .propose(self.replica_mut())
+                .is_some()
+        {
+            self.proposed = (term, version);
+        }
+    }
+
+    /// Lets a stalled leader hand over to a member that can apply commands.
+    fn step_aside(&mut self, stall: Stall) {
+        let voters = &self.replica().node().config().voters;
+        let next = self
+            .reports
+            .past(stall.index)
+            .map(|it| it.0)
+            .find(|id| voters.contains(id));
+        if let Some(next) = next.filter(|_| self.is_leader()) {
+            // Refused while a transfer is under way.
+            let _ = self.replica_mut().transfer_leadership(next);
+        }
+    }
+
+    pub(super) fn report_to_all(&mut self, asks: bool) {
+        let peers: Vec<_> = self.replica().node().peers().collect();
+        peers.into_iter().for_each(|id| self.report_to(id, asks));
+    }
+
+    pub(super) fn report_to(&mut self, to: NodeId, asks: bool) {
+        let report = self.report();
+        self.send(to, &Frame::Report { report, asks });
+    }
+
+    pub(super) fn report(&self) -> Report {
+        Report {
+            version: self.own_version(),
+            agreed: self.replicated().version(),
+            applied: self.applied(),
+            stall: self.stall(),
+            order: self.reports.order,
+            checksum: self.reports.checksum,
+        }
+    }
+}

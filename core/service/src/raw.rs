@@ -1,0 +1,130 @@
+//! [`RawMachine`]: a state machine in bytes.
+
+use alloc::vec::Vec;
+use core::ops::RangeInclusive;
+
+use crate::format::{self, FormatError};
+use crate::machine::{Context, StateMachine};
+use crate::predecessor::Predecessor;
+
+/// A [`StateMachine`] whose commands, answers and state are bytes.
+///
+/// Implement it for another format or another language. Every `StateMachine` is a `RawMachine`.
+pub trait RawMachine: 'static {
+    /// Applies a committed command, and appends the answer to `answer`.
+    ///
+    /// A node that cannot read a command applies nothing more. The others would apply it, so going on without it would
+    /// leave this node with another state.
+    fn apply_raw(
+        &mut self,
+        command: &[u8],
+        context: &Context,
+        answer: &mut Vec<u8>,
+    ) -> Result<(), FormatError>;
+
+    /// Returns an error if [`apply_raw`](Self::apply_raw) could not read this command. Default: accepts all commands.
+    ///
+    /// The node that gets a command calls this, and so does the leader. A refused command never enters the log.
+    fn check_raw(&self, command: &[u8]) -> Result<(), FormatError> {
+        let _ = command;
+        Ok(())
+    }
+
+    /// Appends the state to `bytes`.
+    fn save(&self, bytes: &mut Vec<u8>) -> Result<(), FormatError>;
+
+    /// Replaces the state by one that [`save`](Self::save) has written.
+    fn load(&mut self, bytes: &[u8]) -> Result<(), FormatError>;
+
+    /// Returns the versions from [`StateMachine::OLDEST_VERSION`] to [`StateMachine::VERSION`].
+    fn versions_raw(&self) -> RangeInclusive<u32> {
+        0..=0
+    }
+
+    /// See [`StateMachine::needs_version`].
+    fn needs_raw(&self, command: &[u8]) -> u32 {
+        let _ = command;
+        0
+    }
+
+    /// Replaces the state by one that an older version has written. See [`StateMachine::upgrade`].
+    fn upgrade_raw(&mut self, version: u32, bytes: &[u8]) -> Result<(), FormatError> {
+        let _ = version;
+        self.load(bytes)
+    }
+
+    /// See [`StateMachine::wakes_at`].
+    fn wakes_at_raw(&self) -> Option<u64> {
+        None
+    }
+
+    /// See [`StateMachine::wake`].
+    fn wake_raw(&mut self, context: &Context) {
+        let _ = context;
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    fn predecessor_raw() -> Option<Predecessor<Self>>
+    where
+        Self: Sized,
+    {
+        None
+    }
+}
+
+impl<M: StateMachine> RawMachine for M {
+    fn apply_raw(
+        &mut self,
+        command: &[u8],
+        context: &Context,
+        answer: &mut Vec<u8>,
+    ) -> Result<(), FormatError> {
+        let command = format::read(command)?;
+        format::write(&self.apply(command, context), answer)
+    }
+
+    fn check_raw(&self, command: &[u8]) -> Result<(), FormatError> {
+        format::read_nested::<M::Command>(command, M::MAX_COMMAND_DEPTH).map(drop)
+    }
+
+    fn save(&self, bytes: &mut Vec<u8>) -> Result<(), FormatError> {
+        format::write(self, bytes)
+    }
+
+    fn load(&mut self, bytes: &[u8]) -> Result<(), FormatError> {
+        *self = format::read(bytes)?;
+        Ok(())
+    }
+
+    fn versions_raw(&self) -> RangeInclusive<u32> {
+        const {
+            assert!(
+                M::OLDEST_VERSION <= M::VERSION,
+                "OLDEST_VERSION must not be above VERSION"
+            );
+        }
+        M::OLDEST_VERSION..=M::VERSION
+    }
+
+    fn needs_raw(&self, command: &[u8]) -> u32 {
+        format::read(command).map_or(0, |it| M::needs_version(&it))
+    }
+
+    fn upgrade_raw(&mut self, version: u32, bytes: &[u8]) -> Result<(), FormatError> {
+        *self = M::upgrade(version, bytes).ok_or(FormatError)?;
+        Ok(())
+    }
+
+    fn wakes_at_raw(&self) -> Option<u64> {
+        self.wakes_at()
+    }
+
+    fn wake_raw(&mut self, context: &Context) {
+        self.wake(context);
+    }
+
+    fn predecessor_raw() -> Option<Predecessor<Self>> {
+        M::PREDECESSOR
+    }
+}

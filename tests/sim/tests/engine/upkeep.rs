@@ -1,0 +1,80 @@
+//! Checksums are compared, and clients leave little behind.
+
+use raftbare::NodeId;
+use raftbare::replica::Problem;
+use raftbare_service::engine::{Checksum, ClientWrite, Error};
+
+use crate::fleet::{Fleet, bytes_of, version};
+
+fn check(fleet: &mut Fleet, index: u64, values: [u32; 3]) {
+    for (id, value) in (1..).zip(values) {
+        let node = fleet.node(id);
+        node.comparing
+            .note(&mut node.engine, Checksum { index, value });
+        fleet.pass(3_000);
+    }
+}
+
+#[test]
+fn a_difference_is_named_with_its_beginning_until_it_ends() {
+    let mut fleet = Fleet::new([0, 0, 1].map(version));
+    fleet.pass(500);
+    // The third node has another version, so its checksums do not count.
+    check(&mut fleet, 10, [1, 1, 9]);
+    check(&mut fleet, 20, [2, 3, 9]);
+    check(&mut fleet, 30, [4, 5, 9]);
+    for (id, other) in [(1, 2), (2, 1)] {
+        assert_eq!(
+            fleet.problems(id),
+            [Problem::StatesDiffer {
+                node: NodeId::new(other),
+                after: 10,
+                at: 20
+            }]
+        );
+    }
+    check(&mut fleet, 40, [6, 6, 9]);
+    assert_eq!(fleet.problems(1), []);
+}
+
+fn write(fleet: &mut Fleet, session: u8, number: u64) -> Result<(), Error> {
+    let write = ClientWrite {
+        session: session.into(),
+        number,
+        open_from: number,
+        command: vec![0, session],
+    };
+    let now_ms = fleet.now_ms;
+    let request = fleet.node(2).engine.write_for_client(write, now_ms)?;
+    fleet.answer(request).map(drop)
+}
+
+#[test]
+fn the_oldest_answers_go_and_their_commands_are_not_applied_again() {
+    let mut fleet = Fleet::new([version(0); 3]);
+    fleet.node(1).tidying.max_answer_bytes = 2;
+    // As long as a client can be asking again, it keeps its answer.
+    [1, 2, 1, 2]
+        .into_iter()
+        .for_each(|session| write(&mut fleet, session, 1).unwrap());
+    fleet.pass(12_000);
+    assert_eq!(write(&mut fleet, 2, 1), Ok(()));
+    assert_eq!(write(&mut fleet, 1, 1), Err(Error::TimedOut));
+    assert_eq!(write(&mut fleet, 1, 2), Ok(()));
+    assert_eq!(fleet.settle(), [[1, 0], [2, 0], [1, 0]]);
+}
+
+#[test]
+fn many_sessions_expire_early_once_all_members_can_read_that() {
+    let mut fleet = Fleet::new([version(0); 3]);
+    let tidying = &mut fleet.node(1).tidying;
+    (tidying.max_sessions, tidying.idle_ms) = (5, 4_000);
+    (0..10).for_each(|session| write(&mut fleet, session, 1).unwrap());
+    let len = bytes_of(fleet.node(1).engine.replicated()).len();
+    fleet.running.remove(&3);
+    fleet.pass(10_000);
+    assert_eq!(bytes_of(fleet.node(1).engine.replicated()).len(), len);
+    fleet.start(3, version(0));
+    fleet.settle();
+    assert_eq!(write(&mut fleet, 9, 2), Err(Error::UnknownSession));
+}
