@@ -82,6 +82,25 @@ test("a program writes, reads and watches, and each node can die", { timeout: TI
   await assert.rejects(poll.read(), { code: "stopped" });
 });
 
+test("queries are answered and watched without the state", { timeout: TIMEOUT }, async (t) => {
+  const poll = await Client.connect(urls, { WebSocket, timeoutMs: 60_000, state: false });
+  t.after(() => poll.close());
+  assert.throws(() => poll.state, /use `query`/);
+  const seen = [];
+  poll.watchQuery("tea", (votes) => seen.push(votes));
+  await until(() => seen.length === 1);
+  await poll.write("coffee");
+  await kill(1);
+  await poll.write("tea");
+  await start(1);
+  assert.deepEqual([await poll.query("tea"), await poll.queryOld("tea")], [1, 1]);
+  await until(() => seen.includes(1));
+  assert.deepEqual(seen, [0, 1]);
+  await assert.rejects(poll.query(7), { code: "invalid", message: /cannot read the query \(invalid type: integer/ });
+  const error = await new Promise((resolve, reject) => { poll.watchQuery(7, reject, resolve); });
+  assert.equal(error.code, "invalid");
+});
+
 test("wrong arguments and commands are refused", { timeout: TIMEOUT }, async () => {
   await assert.rejects(Client.connect([]), /needs the address of a node/);
   await assert.rejects(Client.connect("nowhere"), TypeError);

@@ -1,7 +1,8 @@
 import { describe, object } from "../check.js";
 import { ServiceError } from "../service/error.js";
 import { plain } from "../service/json.js";
-import { Connection, type Question, type Reply, type SocketClass } from "./connection.js";
+import type { Finding, SocketClass, When } from "./connection.js";
+import { Nodes, PATIENCE_MS, WATCH_MS, sleep } from "./nodes.js";
 import { Session } from "./session.js";
 
 /** The options of {@link Client.connect}. */
@@ -10,13 +11,9 @@ export interface ClientOptions {
   readonly timeoutMs?: number;
   /** The class for connections, where there is no global one, as in Node.js 20: `import { WebSocket } from "ws"`. */
   readonly WebSocket?: SocketClass;
+  /** Whether the client keeps a copy of the whole state. Above some 100 kB, use `false` and queries. Default: `true`. */
+  readonly state?: boolean;
 }
-
-/** How long to wait for one node before another one is asked. */
-const PATIENCE_MS = 2_000;
-/** A node answers the question for the next state after 20 seconds at most. */
-const WATCH_MS = 30_000;
-const PAUSE_MS = 50;
 
 /**
  * Access to a cluster of `raftbare-server` for a program that is no node of it. The nodes need `Builder::web`.
@@ -31,32 +28,29 @@ const PAUSE_MS = 50;
  * console.log(await poll.write("yes"), "votes for yes");
  * ```
  *
- * The types are those of the state, of its commands and of their answers, as serde writes them.
+ * The types are those of the state, of its commands and their answers, and of its queries and what they find,
+ * as serde writes them.
  */
-export class Client<State, Command, Answer = unknown> {
-  readonly #urls: readonly string[];
-  readonly #Socket: SocketClass;
-  readonly #timeoutMs: number;
+export class Client<State, Command, Answer = unknown, Query = unknown, Found = unknown> {
+  readonly #nodes: Nodes;
+  /** Each watched query has a connection of its own, whose end also ends the work of the node. */
+  readonly #watches = new Set<Nodes>();
+  readonly #hasState: boolean;
   #session = new Session();
   readonly #listeners = new Set<(state: State) => void>();
-  /** The node that is asked now. */
-  #place = 0;
-  #connection: Connection | undefined;
   #index = 0;
   #state!: State;
-  #isClosed = false;
 
-  private constructor(urls: readonly string[], Socket: SocketClass, timeoutMs: number) {
-    this.#urls = urls;
-    this.#Socket = Socket;
-    this.#timeoutMs = timeoutMs;
+  private constructor(urls: readonly string[], Socket: SocketClass, timeoutMs: number, hasState: boolean) {
+    this.#nodes = new Nodes(urls, Socket, timeoutMs, (index, state) => this.#take(index, state as State));
+    this.#hasState = hasState;
   }
 
   /** Connects to a cluster, of which these are the addresses for browsers. One node that answers is enough. */
-  static async connect<State, Command, Answer = unknown>(
+  static async connect<State, Command, Answer = unknown, Query = unknown, Found = unknown>(
     nodes: string | readonly string[],
     options: ClientOptions = {},
-  ): Promise<Client<State, Command, Answer>> {
+  ): Promise<Client<State, Command, Answer, Query, Found>> {
     const urls = [nodes].flat().map((node) => String(new URL(node)));
     if (urls.length === 0) throw new TypeError("connect needs the address of a node, such as ws://localhost:7181");
     const { timeoutMs = 10_000, WebSocket = globalThis.WebSocket } = object(options, "the second argument") as ClientOptions;
@@ -66,19 +60,21 @@ export class Client<State, Command, Answer = unknown> {
     if (typeof WebSocket !== "function") {
       throw new Error("there is no WebSocket here: pass that of the package ws as connect(nodes, { WebSocket })");
     }
-    const client = new Client<State, Command, Answer>(urls, WebSocket, timeoutMs);
+    const client = new Client<State, Command, Answer, Query, Found>(urls, WebSocket, timeoutMs, options.state !== false);
     try {
-      await client.read();
+      // The second question changes nothing.
+      await (client.#hasState ? client.read() : client.#nodes.ask(() => ({ end: { session: 0, openFrom: 0 } })));
     } catch (error) {
       client.close();
       throw error;
     }
-    void client.#watch();
+    if (client.#hasState) void client.#watch();
     return client;
   }
 
   /** The newest state that has come. It can be a little old: see {@link read}. */
   get state(): State {
+    if (!this.#hasState) throw new TypeError("this client has `state: false`: use `query` or `watchQuery`");
     return this.#state;
   }
 
@@ -88,17 +84,20 @@ export class Client<State, Command, Answer = unknown> {
    * Rejects with a {@link ServiceError}: its `code` says whether the command can have been applied.
    */
   async write(command: Command): Promise<Answer> {
-    const sent = plain(structuredClone(command), "the command", "send what serde reads");
+    const sent = sendable(command, "the command");
     if (this.#session.isOver) this.#session = new Session();
     const session = this.#session;
     const number = session.begin();
     let isAnswered = false;
     try {
-      const reply = await this.#ask(() => ({
+      const reply = await this.#nodes.ask(() => ({
         write: { session: session.id, number, openFrom: session.openFrom, command: sent },
       }));
       isAnswered = "written" in reply;
-      if ("written" in reply) return reply.written as Answer;
+      if ("written" in reply) {
+        session.hasLongAnswers ||= JSON.stringify(reply.written).length > 64;
+        return reply.written as Answer;
+      }
       session.forget();
       throw unknownSession();
     } finally {
@@ -108,7 +107,7 @@ export class Client<State, Command, Answer = unknown> {
 
   /** Resolves to a state that has all commands that were confirmed anywhere before this call. */
   async read(): Promise<State> {
-    await this.#ask((known) => ({ read: { known } }));
+    await this.#nodes.ask((known) => ({ read: { known } }));
     return this.#state;
   }
 
@@ -120,85 +119,95 @@ export class Client<State, Command, Answer = unknown> {
    */
   subscribe(listener: (state: State) => void): () => void {
     const own = (state: State): void => listener(state); // The same function can be subscribed twice.
-    own(this.#state);
+    own(this.state);
     this.#listeners.add(own);
     return () => this.#listeners.delete(own);
   }
 
-  /** Ends the connection. Calls that are under way fail. */
+  /** Answers a query from a state with all commands that were confirmed before. The nodes need `Builder::queries`. */
+  query(query: Query): Promise<Found> {
+    return this.#find(query, "fresh");
+  }
+
+  /** Answers a query from the state of the node that is asked. It can be old, but this works without a majority. */
+  queryOld(query: Query): Promise<Found> {
+    return this.#find(query, "old");
+  }
+
+  /**
+   * Calls `listener` with the answer to a query, and whenever that changes. Returns a function that ends this.
+   *
+   * While no node answers, the watch waits. If a node refuses the query, it calls `onError`, and tries again later.
+   */
+  watchQuery(query: Query, listener: (found: Found) => void, onError: (error: ServiceError) => void = console.error): () => void {
+    const [sent, nodes] = [sendable(query, "the query"), this.#nodes.fork()];
+    this.#watches.add(nodes);
+    void follow(nodes, sent, (found) => listener(found as Found), onError);
+    return () => {
+      this.#watches.delete(nodes);
+      nodes.close();
+    };
+  }
+
+  /** Ends the connections. Calls that are under way fail. */
   close(): void {
-    this.#isClosed = true;
-    this.#connection?.close();
+    const { id, openFrom, hasLongAnswers } = this.#session;
+    this.#nodes.close(hasLongAnswers ? { end: { session: id, openFrom } } : undefined);
+    for (const nodes of this.#watches) nodes.close();
+  }
+
+  async #find(query: Query, when: When): Promise<Found> {
+    const question = { query: { when, query: sendable(query, "the query") } };
+    const { found } = (await this.#nodes.ask(() => question)) as { found: Finding };
+    return found.value as Found;
   }
 
   async #watch(): Promise<void> {
-    while (!this.#isClosed) {
+    while (!this.#nodes.isClosed) {
       try {
         // A new connection begins with a read, so that a node that lags cannot take the state back.
-        await this.#ask((known) => (known === 0 ? { read: { known } } : { watch: { known } }), WATCH_MS, Infinity);
+        await this.#nodes.ask((known) => (known === 0 ? { read: { known } } : { watch: { known } }), WATCH_MS, Infinity);
       } catch {
         // The nodes refuse this page, or cannot send this state. Both can change.
-        if (!this.#isClosed) await sleep(PATIENCE_MS);
+        if (!this.#nodes.isClosed) await sleep(PATIENCE_MS);
       }
     }
   }
 
-  #take(connection: Connection, index: number, state: State): void {
-    if (index <= connection.known) return;
-    connection.known = index;
+  #take(index: number, state: State): void {
     if (index === this.#index && JSON.stringify(state) === JSON.stringify(this.#state)) return;
     this.#index = index;
     this.#state = state;
-    for (const listener of [...this.#listeners]) {
-      try {
-        listener(this.#state);
-      } catch (error) {
-        queueMicrotask(() => { throw error; }); // An ordinary uncaught exception, which does not stop other listeners.
-      }
-    }
+    for (const listener of [...this.#listeners]) notify(listener, state);
   }
+}
 
-  /** Asks one node after the other until one answers. */
-  async #ask(question: (known: number) => Question, patienceMs = PATIENCE_MS, timeoutMs = this.#timeoutMs): Promise<Reply> {
-    const end = performance.now() + Math.max(timeoutMs, patienceMs);
-    const refusals = new Map<number, string>();
-    let [attempts, silences] = [0, 0];
-    let problem: string | undefined;
-    for (;;) {
-      if (this.#isClosed) throw new ServiceError("stopped", "this client was closed");
-      const place = this.#place;
-      const connection = (this.#connection ??= new Connection(this.#Socket, this.#urls[place]!));
-      // If all nodes seem silent, the link can be slow.
-      const rounds = Math.floor(silences / this.#urls.length);
-      const reply = await connection.ask(question(connection.known), Math.min(patienceMs * 2 ** rounds, WATCH_MS), end);
-      if ("invalid" in reply) throw new ServiceError("invalid", reply.invalid);
-      if ("state" in reply) this.#take(connection, reply.state.index, reply.state.value as State);
-      if (!("failed" in reply) || reply.failed === "unknownSession") return reply;
-      // Only the first call that notices moves on.
-      if (this.#connection === connection) {
-        connection.close();
-        this.#connection = undefined;
-        this.#place = (place + 1) % this.#urls.length;
-      }
-      attempts += 1;
-      problem = reply.failed?.excluded ?? problem;
-      if (connection.wasSilent) silences += 1;
-      if (connection.refusal !== undefined) refusals.set(place, `${this.#urls[place]} refuses the connection: ${connection.refusal}`);
-      const [refusal] = refusals.values();
-      // After any other failure, a command can have arrived.
-      if (refusals.size === this.#urls.length && refusals.size === attempts) throw new ServiceError("invalid", refusal!);
-      if (performance.now() + PAUSE_MS >= end) throw timedOut(problem ?? refusal);
-      await sleep(PAUSE_MS);
+/** Watches a query until the connection is closed. */
+async function follow(nodes: Nodes, query: unknown, listener: (found: unknown) => void, onError: (error: ServiceError) => void): Promise<void> {
+  let when: When = "fresh";
+  while (!nodes.isClosed) {
+    try {
+      const reply = await nodes.ask(() => ({ query: { when, query } }), when === "fresh" ? PATIENCE_MS : WATCH_MS, Infinity);
+      if (!("found" in reply) || nodes.isClosed) continue;
+      when = { changed: reply.found.digest };
+      notify(listener, reply.found.value);
+    } catch (error) {
+      if (!nodes.isClosed) notify(onError, error as ServiceError);
+      if (!nodes.isClosed) await sleep(PATIENCE_MS);
     }
   }
 }
 
-function sleep(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
+function notify<T>(listener: (value: T) => void, value: T): void {
+  try {
+    listener(value);
+  } catch (error) {
+    queueMicrotask(() => { throw error; }); // An ordinary uncaught exception, which does not stop other listeners.
+  }
 }
 
-function timedOut(reason = "a majority of the nodes must run, and be reachable from here"): ServiceError {
-  return new ServiceError("timed-out", `no node has answered in time: ${reason}. A command can still be applied later, at most once`);
+function sendable<T>(value: T, name: string): T {
+  return plain(structuredClone(value), name, "send what serde reads");
 }
 
 function unknownSession(): ServiceError {

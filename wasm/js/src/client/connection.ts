@@ -13,16 +13,29 @@ export type SocketClass = new (url: string) => ClientSocket;
 export type Question =
   | { readonly write: { readonly session: number; readonly number: number; readonly openFrom: number; readonly command: unknown } }
   | { readonly read: { readonly known: number } }
-  | { readonly watch: { readonly known: number } };
+  | { readonly watch: { readonly known: number } }
+  | { readonly query: { readonly when: When; readonly query: unknown } }
+  | { readonly end: { readonly session: number; readonly openFrom: number } };
+
+/** The state that answers a query. `changed`: the first one whose answer has another digest than this. */
+export type When = "fresh" | "old" | { readonly changed: number };
+
+/** The answer to a query. */
+export interface Finding {
+  readonly digest: number;
+  readonly value: unknown;
+}
 
 /** An answer. `failed`: another node may know it, unless the cluster does not know the session of a write. */
 export type Reply =
   | { readonly written: unknown }
   | { readonly known: null }
   | { readonly state: { readonly index: number; readonly value: unknown } }
+  | { readonly found: Finding }
   | { readonly invalid: string }
   | { readonly failed: null | "unknownSession" | { readonly excluded: string } };
 
+const OPEN = 1;
 /** The close code with which a node refuses a page before it reads any question. Proxies use it with other reasons. */
 const POLICY_VIOLATION = 1008;
 /** A page cannot see the progress of an upload, so it assumes this speed: 0.8 Mbit/s. */
@@ -99,7 +112,9 @@ export class Connection {
     });
   }
 
-  close(): void {
+  /** Ends the connection, after a last question whose answer does not matter. */
+  close(last?: Question): void {
+    if (last !== undefined && this.#socket.readyState === OPEN) this.#socket.send(JSON.stringify({ id: 0, ask: last }));
     this.#socket.close();
     this.#end();
   }

@@ -4,6 +4,8 @@ const IDLE_MS = 3_600_000;
 /** Numbers the writes of a client, so that each is applied once, however often it is sent. A write never changes its session. */
 export class Session {
   readonly id = newId();
+  /** Whether the answers that the cluster keeps take more room than the entry that would remove them. */
+  hasLongAnswers = false;
   #next = 1;
   /** The numbers of the writes that wait for their answers. */
   readonly #open = new Set<number>();
