@@ -1,5 +1,7 @@
 //! [`Fault`]: the reasons why a state cannot follow the log.
 
+use core::fmt;
+
 use serde::{Deserialize, Serialize};
 
 use crate::format::FormatError;
@@ -22,6 +24,17 @@ pub enum Fault {
         program: u32,
     },
 }
+
+impl fmt::Display for Fault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unreadable => FormatError.fmt(f),
+            fault => write!(f, "the state cannot follow the log: {fault:?}"),
+        }
+    }
+}
+
+impl core::error::Error for Fault {}
 
 impl From<FormatError> for Fault {
     fn from(_: FormatError) -> Self {

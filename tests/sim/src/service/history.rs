@@ -10,7 +10,7 @@ use raftbare_service::driver::ReplicatedState;
 use raftbare_service::engine::{
     ADVICE, Error, Replicated, command_in, contrast, describe, read_answer, read_command,
 };
-use raftbare_service::{Context, FormatError, StateMachine};
+use raftbare_service::{Context, StateMachine};
 
 use crate::random::{Random, mix};
 
@@ -78,7 +78,7 @@ impl<'a, M: StateMachine> History<'a, M> {
         let index = self.digests.len() as u64;
         if let Some(payload) = payload {
             let written = self.reference.apply(index, payload);
-            let written = written.map_err(|_| format!("command {index}: {FormatError}"))?;
+            let written = written.map_err(|error| format!("command {index}: {error}"))?;
             self.log.push((index, payload.to_vec()));
             if let Some(written) = written
                 && let Some(answer) = written.answer
