@@ -1,6 +1,7 @@
 //! Describes a store of `raftbare-server`.
 
 use std::collections::VecDeque;
+use std::fmt::Debug;
 use std::path::Path;
 
 use anyhow::Result;
@@ -28,11 +29,29 @@ impl StateMachine for Numbers {
     }
 }
 
+/// A service with a name and a version. It keeps each number with its version, and panics at 0.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Versioned(Vec<(u64, u32)>);
+
+impl StateMachine for Versioned {
+    type Command = u64;
+    type Answer = ();
+    const SERVICE_NAME: &str = "versioned";
+    const VERSION: u32 = 2;
+
+    fn apply(&mut self, number: u64, context: &Context) {
+        self.0.push((number, context.version));
+        assert_ne!(number, 0, "a planted panic");
+    }
+}
+
 /// Describes the store in this folder, in which node 1 was the only member, and lets the node go on. That changes the store.
-pub async fn describe(folder: &Path) -> Result<String> {
+pub async fn describe<M: StateMachine<Command = u64> + Debug + Send>(
+    folder: &Path,
+) -> Result<String> {
     let mut text = String::new();
     for what in ["stored", "after another write, and a restart"] {
-        let service = Service::<Numbers>::builder(1, folder).start().await?;
+        let service = Service::<M>::builder(1, folder).start().await?;
         let metrics = service.metrics().await;
         let snapshot = metrics
             .lines()

@@ -38,7 +38,8 @@ const NEW_SERVERS: &[(&str, u64)] = &[
 ];
 
 /// Stores of `raftbare-server`.
-const SERVICES: &[&str] = &["0.1.1/service/alone"];
+const SERVICES: &[&str] = &["0.1.1/service/alone", "0.1.4/service/alone", VERSIONED];
+const VERSIONED: &str = "0.1.4/service/versioned";
 
 /// Flash images of applications on boards.
 const APPLICATIONS: &[&str] = &["0.1.2/applications/plain", "0.1.2/applications/snapshot"];
@@ -129,10 +130,27 @@ async fn the_stores_of_services_are_read_and_go_on() {
         let copy = tempfile::tempdir().expect("a folder");
         let store = folder().join(name).with_extension("store");
         unpack_folder(&store, &copy.path().join("store")).expect("it is there");
-        let found = service::describe(copy.path()).await;
+        let found = match *name {
+            VERSIONED => service::describe::<service::Versioned>(copy.path()).await,
+            _ => service::describe::<service::Numbers>(copy.path()).await,
+        };
         let found = found.unwrap_or_else(|error| panic!("{name}: {error:#}"));
         compare(&format!("{name}.txt"), &found);
     }
+}
+
+#[tokio::test]
+async fn a_backup_has_the_state_of_its_store() -> anyhow::Result<()> {
+    let (name, copy) = (folder().join(VERSIONED), tempfile::tempdir()?);
+    let backup = copy.path().join("backup");
+    std::fs::write(&backup, unpack(&name.with_extension("backup.gz"))?)?;
+    raftbare_server::restore(backup, 1, copy.path())?;
+    let found = service::describe::<service::Versioned>(copy.path()).await?;
+    assert_eq!(
+        found.lines().nth(1),
+        read(&name.with_extension("txt"))?.lines().nth(1)
+    );
+    Ok(())
 }
 
 #[test]
@@ -224,6 +242,7 @@ fn every_released_file_is_in_a_table() {
     let npm = forms("0.1.2/npm/folder", &["rows.gz", "txt"]);
     let tested: BTreeSet<_> = servers
         .chain(services)
+        .chain(forms(VERSIONED, &["backup.gz"]))
         .chain(boards)
         .chain(scenarios)
         .chain(recordings)

@@ -43,10 +43,19 @@ fn main() -> Result<()> {
     if is_wanted("applications") {
         applications::write(folder)?;
     }
-    let programs = programs::build()?;
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
+    if is_wanted("service") {
+        runtime.block_on(service::write(folder))?;
+    }
+    if !["boards", "recordings", "scenarios", "server"]
+        .into_iter()
+        .any(is_wanted)
+    {
+        return Ok(());
+    }
+    let programs = programs::build()?;
     if is_wanted("scenarios") {
         scenarios::write(&programs, folder)?;
     }
@@ -58,9 +67,6 @@ fn main() -> Result<()> {
     }
     if is_wanted("recordings") {
         runtime.block_on(server::record(&programs, folder))?;
-    }
-    if is_wanted("service") {
-        runtime.block_on(service::write(folder))?;
     }
     Ok(())
 }

@@ -1,18 +1,39 @@
-//! A store of `raftbare-server`.
+//! Stores of `raftbare-server`.
 
 use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use raftbare_released::files;
-use raftbare_released::service::{Numbers, describe};
+use raftbare_released::service::{Numbers, Versioned, describe};
 use raftbare_server::Service;
 use tempfile::TempDir;
 use tokio::task::JoinSet;
 
-/// A node alone, with many writers at once.
 pub(crate) async fn write(folder: &Path) -> Result<()> {
+    alone(folder).await?;
+    versioned(folder).await
+}
+
+/// A node with a name, a version and a skipped command, and its backup.
+async fn versioned(folder: &Path) -> Result<()> {
+    let (to, dir) = (folder.join("service/versioned"), TempDir::new()?);
+    let service = Service::<Versioned>::builder(1, dir.path()).start().await?;
+    for number in (0..20).map(|it| (it + 18) % 20) {
+        ensure!(service.write(number).await.is_ok() == (number != 0));
+    }
+    let backup = dir.path().join("backup");
+    service.backup(&backup).await?;
+    service.shutdown().await?;
+    files::pack(&to.with_extension("backup.gz"), &fs::read(backup)?)?;
+    files::pack_folder(&dir.path().join("store"), &to.with_extension("store"))?;
+    let text = describe::<Versioned>(dir.path()).await?;
+    Ok(fs::write(to.with_extension("txt"), text)?)
+}
+
+/// A node alone, with many writers at once.
+async fn alone(folder: &Path) -> Result<()> {
     let to = folder.join("service/alone");
     let dir = TempDir::new()?;
     let service = Arc::new(Service::<Numbers>::builder(1, dir.path()).start().await?);
@@ -37,6 +58,6 @@ pub(crate) async fn write(folder: &Path) -> Result<()> {
     files::pack_folder(&store, &to.with_extension("store"))?;
     Ok(fs::write(
         to.with_extension("txt"),
-        describe(dir.path()).await?,
+        describe::<Numbers>(dir.path()).await?,
     )?)
 }
