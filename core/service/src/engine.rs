@@ -253,6 +253,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.driver.next_job()
     }
 
+    /// See [`Driver::save_soon`].
+    pub fn save_soon(&mut self) -> bool {
+        self.driver.save_soon()
+    }
+
     /// See [`Driver::is_current`].
     pub fn is_current(&self) -> bool {
         self.driver.is_current()
