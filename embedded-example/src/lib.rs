@@ -24,7 +24,7 @@ pub mod service;
 pub mod store;
 
 pub use board::{Board, Light};
-pub use raftbare_service::{Context, Difference, StateMachine, check};
+pub use raftbare_service::{Context, Difference, StateMachine, check, decode};
 
 /// The CRC-32 of Ethernet, with a table of 1 kB, for frames, labels and snapshots.
 static CRC: crc::Crc<u32> = crc::Crc::<u32>::new(&crc::CRC_32_ISO_HDLC);

@@ -105,16 +105,19 @@ mod first_start;
 mod freshness;
 mod roll_call;
 mod start;
+mod versions;
 mod view;
 
 pub use config::Config;
 pub use error::{Error, Refused, Stop};
 pub use freshness::STALE_MS;
+pub use versions::VersionProblem;
 pub use view::{View, Watcher};
 
 use calls::{Answer, Call, Calls};
 use event_loop::Parts;
 use start::live;
+use versions::Versions;
 use view::Shown;
 
 /// Calls end after this time, even if the node is still waiting for its cluster to begin.
@@ -130,6 +133,7 @@ pub struct Service<M> {
     calls: Calls<M>,
     shown: Shown<M>,
     stop: Mutex<CriticalSectionRawMutex, Cell<Option<Stop>>>,
+    versions: Mutex<CriticalSectionRawMutex, Cell<Versions>>,
 }
 
 impl<M> Default for Service<M> {
@@ -146,12 +150,25 @@ impl<M> Service<M> {
             calls: Calls::new(),
             shown: Shown::new(),
             stop: Mutex::new(Cell::new(None)),
+            versions: Mutex::new(Cell::new(Versions::UNKNOWN)),
         }
     }
 
     /// Returns why the node has stopped, if it has. It must be restarted then, or needs help.
     pub fn stopped(&self) -> Option<Stop> {
         self.stop.lock(Cell::get)
+    }
+
+    /// Returns the [version](StateMachine::VERSION) on which the cluster has agreed, as far as this node knows.
+    ///
+    /// Returns `None` while the node has no state: it is loading a snapshot, is outdated, or is not running.
+    pub fn version(&self) -> Option<u32> {
+        self.versions.lock(Cell::get).agreed
+    }
+
+    /// Returns which board needs another firmware, if any. A problem of this board comes first.
+    pub fn version_problem(&self) -> Option<VersionProblem> {
+        self.versions.lock(Cell::get).problem
     }
 }
 
@@ -271,7 +288,9 @@ impl<M: StateMachine> Service<M> {
             let stop = live(parts, config).await;
             lamp.set(Light::Stopped);
             self.stop.lock(|it| it.set(Some(stop)));
+            self.versions.lock(|it| it.set(Versions::UNKNOWN));
             self.shown.end();
+            self.calls.end_all(Error::Stopped(stop));
             loop {
                 board.feed();
                 let pause = Timer::after_secs(1);

@@ -10,6 +10,8 @@ mod nor;
 mod numbers;
 #[path = "support/random.rs"]
 mod random;
+#[path = "service/versions.rs"]
+mod versions;
 #[path = "support/wire.rs"]
 mod wire;
 
@@ -49,14 +51,20 @@ impl<M: StateMachine> Cluster<M> {
     }
 
     fn power_on(&mut self, id: usize) {
+        self.services[id - 1] = self.install(id);
+    }
+
+    /// Restarts a board with the firmware of any state machine.
+    fn install<F: StateMachine>(&mut self, id: usize) -> &'static Service<F> {
+        self.boards.power_off(id);
         let service = new_service();
-        self.services[id - 1] = service;
         let (first_nodes, seed) = (&self.first_nodes, self.seed);
         self.boards.power_on(id, |parts| {
             let seed = seed.unwrap_or(parts.seed);
             let config = Config::new(parts.id, seed).first_nodes(first_nodes);
             Box::pin(async move { service.run(config, parts.ports, parts.store, Bare).await })
         });
+        service
     }
 
     /// Lets the time pass until a future of a task ends.

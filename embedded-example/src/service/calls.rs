@@ -96,6 +96,16 @@ impl<M> Calls<M> {
             }
         });
     }
+
+    /// Ends all calls that have no answer yet.
+    pub(super) fn end_all(&self, error: Error) {
+        self.waiting.0.lock(|rows| {
+            for row in &mut rows.borrow_mut().rows {
+                row.answer.get_or_insert(Err(error));
+                row.waker.take().into_iter().for_each(Waker::wake);
+            }
+        });
+    }
 }
 
 /// The calls that wait for their answers.

@@ -13,6 +13,8 @@ use crate::store::{OpenError, StoreError};
 /// | `TooLong`, `Unwritable`, `Unreadable` | no | change the command |
 /// | `Refused` | no | change the request: the text says how |
 /// | `Busy` | no | try again later |
+/// | `NeedsVersion` | no | install the new firmware on all boards |
+/// | `Outdated` | no | install the new firmware on this board |
 /// | `StateTooLong` | unknown: perhaps later, at most once | give the snapshots more sectors in your next cluster, and keep the state smaller |
 /// | `TimedOut` | unknown: perhaps later, at most once | read the state before you send it again |
 /// | `Excluded` | as for `TimedOut` | remove this node, erase its flash, and add it with a new number |
@@ -38,6 +40,11 @@ pub enum Error {
     Unreadable,
     /// The leader has excluded this node, because its flash went back to an older content.
     Excluded,
+    /// The command needs this version, on which the cluster has not agreed yet.
+    /// [`version_problem`](super::Service::version_problem) names the node that it waits for.
+    NeedsVersion(u32),
+    /// This node has no state, because its firmware is too old. It still votes.
+    Outdated,
 }
 
 impl fmt::Display for Error {
@@ -46,6 +53,8 @@ impl fmt::Display for Error {
             Self::TooLong(max) => engine::Error::TooLong(*max).fmt(f),
             Self::Unwritable => engine::Error::Unwritable.fmt(f),
             Self::Unreadable => engine::Error::Unreadable.fmt(f),
+            Self::NeedsVersion(version) => engine::Error::NeedsVersion(*version).fmt(f),
+            Self::Outdated => engine::Error::Outdated.fmt(f),
             Self::Excluded => f.write_str(crate::exclusion::TEXT),
             Self::Refused(refused) => refused.fmt(f),
             Self::Busy => engine::Error::Busy.fmt(f),
@@ -68,6 +77,9 @@ impl From<engine::Error> for Error {
             engine::Error::Unreadable => Self::Unreadable,
             engine::Error::Refused(refused) => Self::Refused(refused.into()),
             engine::Error::Busy => Self::Busy,
+            engine::Error::NeedsVersion(version) => Self::NeedsVersion(version),
+            engine::Error::Outdated => Self::Outdated,
+            // Boards have no clients and skip no commands, so only the timeout is left.
             _ => Self::TimedOut,
         }
     }
@@ -123,10 +135,19 @@ pub enum Stop {
     Open(OpenError),
     /// The flash has failed.
     Flash(StoreError),
-    /// This program cannot read the committed command at this index.
+    /// This program cannot read the committed command at this index, and no other node needs its vote.
     Command(u64),
     /// This program cannot read or write a snapshot of its state.
     Snapshot,
+    /// The data is of this version, which is below [`OLDEST_VERSION`](crate::StateMachine::OLDEST_VERSION).
+    Retired(u32),
+    /// [`upgrade`](crate::StateMachine::upgrade) cannot read the state of an older firmware.
+    NoUpgrade {
+        /// The version that has written the state.
+        stored: u32,
+        /// The version of this firmware.
+        program: u32,
+    },
 }
 
 impl fmt::Display for Stop {
@@ -155,6 +176,8 @@ impl fmt::Display for Stop {
             Self::Flash(error) => error.fmt(f),
             Self::Command(index) => engine::Stop::UnreadableCommand(*index).fmt(f),
             Self::Snapshot => engine::Stop::UnreadableSnapshot.fmt(f),
+            Self::Retired(version) => engine::Stop::Retired(*version).fmt(f),
+            &Self::NoUpgrade { stored, program } => engine::Stop::NoUpgrade { stored, program }.fmt(f),
         }
     }
 }
@@ -180,6 +203,9 @@ impl From<engine::Stop> for Stop {
     fn from(stop: engine::Stop) -> Self {
         match stop {
             engine::Stop::UnreadableCommand(index) => Self::Command(index),
+            engine::Stop::Retired(version) => Self::Retired(version),
+            engine::Stop::NoUpgrade { stored, program } => Self::NoUpgrade { stored, program },
+            // A failure of the flash stops the node before the engine learns of it.
             _ => Self::Snapshot,
         }
     }

@@ -15,6 +15,7 @@ use raftbare_service::engine::{self, Engine, Output, RequestId};
 use super::calls::{Answer, Call, CallId, MAX_CALLS, Read};
 use super::freshness::Freshness;
 use super::roll_call::{RollCall, Standing, nodes};
+use super::versions::Versions;
 use super::{Error, Service, Stop};
 use crate::board::{Board, Lamp, Light};
 use crate::exclusion::is_excluded;
@@ -257,10 +258,15 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         self.parts.service.calls.end(call, answer);
     }
 
-    /// Shows the state to the tasks, and the role at the lamp.
+    /// Shows the state and its version to the tasks, and the role at the lamp.
     fn show(&mut self, now_ms: u64) {
-        let is_current = self.freshness.is_current(now_ms);
         let engine = &self.engine;
+        if engine.stall().is_some() {
+            self.freshness = Freshness::default();
+        }
+        let is_current = self.freshness.is_current(now_ms);
+        let versions = Versions::of(engine);
+        self.parts.service.versions.lock(|it| it.set(versions));
         let shown = &self.parts.service.shown;
         shown.show(engine.machine(), engine.applied(), is_current);
         self.parts.lamp.set(match engine.replica().node().role() {

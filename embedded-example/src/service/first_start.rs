@@ -59,6 +59,10 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
 
     /// Returns whether somebody must know if the state is current.
     pub(super) fn needs_freshness(&self, now_ms: u64) -> bool {
+        // An outdated node refuses reads, so the next read would always be due.
+        if self.engine.stall().is_some() {
+            return false;
+        }
         let asked_ms = self.asked_ms.map(|it| it.saturating_add(STALE_MS));
         self.parts.service.shown.is_watched() || asked_ms.is_some_and(|end_ms| now_ms < end_ms)
     }

@@ -1,0 +1,79 @@
+//! [`Versions`]: the progress of a firmware upgrade, for the tasks of a board.
+
+use core::fmt;
+
+use raftbare::replica::Problem;
+use raftbare_service::StateMachine;
+use raftbare_service::engine::Engine;
+
+use super::event_loop::Payload;
+use crate::options::address;
+
+/// A board needs another firmware. The text says what you can do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum VersionProblem {
+    /// The cluster cannot agree on the version of this firmware, because this node runs an older version or does not
+    /// answer.
+    WaitsFor(u8),
+    /// This board votes, but has no current state: it needs a firmware of this version.
+    Outdated(u32),
+    /// This board votes, but has no current state: its firmware cannot read the command at this index.
+    Command(u64),
+    /// This other node has one of the two problems above.
+    OtherOutdated(u8),
+}
+
+// The `Display` of `Problem` would bring the texts of all problems into the firmware.
+impl fmt::Display for VersionProblem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::WaitsFor(id) => write!(
+                f,
+                "the new version waits for node {id}: install the new firmware there, switch it on, or remove it"
+            ),
+            Self::Outdated(version) => write!(
+                f,
+                "this node votes, but has no state: install the firmware of version {version}"
+            ),
+            Self::Command(index) => write!(
+                f,
+                "this node votes, but cannot read command {index}: install the newest firmware"
+            ),
+            Self::OtherOutdated(id) => write!(
+                f,
+                "node {id} votes, but has no state: install the newest firmware there"
+            ),
+        }
+    }
+}
+
+/// The agreed version and the most urgent problem, after the last turn of the node.
+#[derive(Clone, Copy)]
+pub(super) struct Versions {
+    pub(super) agreed: Option<u32>,
+    pub(super) problem: Option<VersionProblem>,
+}
+
+impl Versions {
+    /// The node is not running.
+    pub(super) const UNKNOWN: Self = Self {
+        agreed: None,
+        problem: None,
+    };
+
+    pub(super) fn of<M: StateMachine>(engine: &Engine<M, Payload>) -> Self {
+        let problem = engine.problems().next().and_then(|problem| match problem {
+            Problem::NotUpgraded { node, .. } => Some(VersionProblem::WaitsFor(address(node))),
+            Problem::Outdated { version } => Some(VersionProblem::Outdated(version)),
+            Problem::CommandUnreadable { index } => Some(VersionProblem::Command(index)),
+            Problem::MemberStalled { node } => Some(VersionProblem::OtherOutdated(address(node))),
+            // Only servers survive a panic, and skip commands.
+            _ => None,
+        });
+        Self {
+            agreed: engine.is_current().then(|| engine.replicated().version()),
+            problem,
+        }
+    }
+}
