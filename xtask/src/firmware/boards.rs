@@ -65,14 +65,14 @@ static BOARDS: [Board; 10] = [
         name: "pico-pump",
         package: "pico-pump",
         is_example: true,
-        most: Sizes::new(214_000, 64_800),
+        most: Sizes::new(220_000, 64_800),
         ..PICO
     },
     Board {
         name: "pico-junction",
         package: "pico-junction",
         is_example: true,
-        most: Sizes::new(205_000, 64_800),
+        most: Sizes::new(210_000, 64_800),
         ..PICO
     },
     Board {

@@ -32,7 +32,7 @@ use locks::{Command, Locks};
 const LIMITS: Limits = Limits {
     statics: 12_000,
     heap: 14_300,
-    stack: 11_200,
+    stack: 11_600,
 };
 
 /// Of these, 8 kB are the reserve below which a node takes no more requests.
