@@ -18,6 +18,7 @@ mod packet;
 mod start;
 mod status;
 mod storing;
+mod versions;
 
 use member::{Member, outcome};
 use start::{Rows, StartError};
@@ -52,15 +53,16 @@ impl RawService {
         self.rows.load(key as i64, self.buffer.argument());
     }
 
-    /// Starts the node with the rows. The buffer has the first nodes, numbers rising, with eight bytes each.
+    /// Starts the node with the rows. The buffer has the first nodes, numbers rising, with eight bytes each. The version
+    /// is 0 for a program without `needsVersion`.
     ///
     /// Returns 0, or the number of the node to which the store belongs. -1: the store is damaged. -2: a newer version has
     /// written it.
-    pub fn start(&mut self, id: f64, seed: u64, store: u64) -> f64 {
+    pub fn start(&mut self, id: f64, seed: u64, store: u64, version: u32) -> f64 {
         let rows = core::mem::take(&mut self.rows);
         let (nodes, _) = self.buffer.argument().as_chunks();
         let nodes: Vec<u64> = nodes.iter().copied().map(u64::from_le_bytes).collect();
-        match Member::start(id as u64, rows, (seed, store), nodes) {
+        match Member::start(id as u64, rows, (seed, store), nodes, version) {
             Ok(member) => self.member = Some(member),
             Err(StartError::OtherNode(id)) => return id as f64,
             Err(StartError::Damaged) => return -1.0,
@@ -100,8 +102,12 @@ impl RawService {
         }
     }
 
-    /// Begins to write the command in the buffer. Returns the number of the request, or minus an outcome.
-    pub fn write(&mut self, now_ms: f64) -> f64 {
+    /// Begins to write the command in the buffer, as soon as the version that it needs is agreed. Returns the number of
+    /// the request, or minus an outcome.
+    pub fn write(&mut self, needs: u32, now_ms: f64) -> f64 {
+        if let Some(member) = &self.member {
+            member.engine.machine().set_needs(needs);
+        }
         let command = self.buffer.argument().to_vec();
         self.request(Some(command), now_ms)
     }

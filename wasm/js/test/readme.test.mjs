@@ -28,6 +28,10 @@ test("the first program elects a leader and commits a command", () => {
   assert.deepEqual(run("three-nodes.mjs"), ["leader committed"]);
 });
 
+test("a new cluster begins in the version of its program", () => {
+  assert.deepEqual(run("versions.mjs"), ['version 2: ["milk"]']);
+});
+
 test("a snapshot shortens the log, and a new node begins with it", () => {
   assert.deepEqual(run("snapshots.mjs"), ["ready 42", "{1,2,4} 42"]);
 });

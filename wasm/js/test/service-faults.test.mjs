@@ -121,6 +121,8 @@ test("a program that is too old stops, and the new one treats old commands as be
   const { services: updated } = await start({ machine, network, stores, nodes: [1, 2] });
   assert.deepEqual(await ended(updated[0].write("b")), ["a", "B"]);
   await until(() => old.status.role === "stopped");
+  assert.deepEqual([old.status.isOutdated, updated[0].status.isOutdated, updated[0].status.version], [true, false, 2]);
+  await assert.rejects(old.write("c"), { code: "stopped", detail: "outdated" });
   assert.match(old.status.error.message, /command \d+ is of version 2, and this program has version 1: load the new/);
   await stop(updated);
 });

@@ -153,6 +153,10 @@ test("wrong options are refused with what to write", async () => {
     [{ machine: { initial: 0 } }, "machine.apply must be a function (state, command) => state, got undefined"],
     [{ machine: { ...list, save() {} } }, "machine.save and machine.load must be two functions, or both missing"],
     [{ machine: { ...list, version: 0.5 } }, "machine.version must be a whole number from 1, got the number 0.5"],
+    [{ machine: { ...list, needsVersion: 1 } }, "machine.needsVersion must be a function (command) => version, got the number 1"],
+    [{ machine: { ...list, oldestVersion: 1 } }, "machine.oldestVersion works only with machine.needsVersion"],
+    [{ machine: { ...list, needsVersion: () => 1, oldestVersion: 2 } }, "machine.oldestVersion must be a whole number from 1 to "
+      + "machine.version (1), got the number 2"],
     [{ machine: { ...list, initial: new Map() } }, "`initial` is a Map, which JSON does not keep: use plain objects, arrays, "
       + "strings, numbers and booleans, or give the machine `save` and `load`"],
   ]) {

@@ -11,7 +11,7 @@ pub(super) enum Kind {
     End,
     /// Send a packet to a node: its number, bytes.
     Send,
-    /// Apply a command: index, cluster time, bytes.
+    /// Apply a command: index, cluster time, the agreed version or 0, bytes.
     Apply,
     /// Replace the state by these bytes.
     Load,
@@ -25,12 +25,14 @@ pub(super) enum Kind {
     Remove,
     /// Return the state as bytes at once.
     Save,
-    /// The node has stopped, for a [`Reason`].
+    /// The node has stopped, for a [`Reason`]. A version or 0 follows.
     Stop,
     /// The state has all commands up to this index.
     Applied,
     /// The others do not need this node, which wants to leave.
     Free,
+    /// The cluster has agreed on this version.
+    Agreed,
 }
 
 /// The end of a request.
@@ -40,6 +42,8 @@ pub(super) enum Outcome {
     TimedOut,
     TooLong,
     Busy,
+    NeedsVersion,
+    Outdated,
 }
 
 /// Why a node has stopped.
@@ -49,6 +53,8 @@ pub(super) enum Reason {
     Unreadable,
     /// The cluster knows another store of this node.
     OtherStore,
+    /// The data is of a program with `needsVersion`, which this program lacks.
+    Newer,
 }
 
 /// Appends items to a result.

@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 use core::cell::Cell;
 use core::fmt;
+use core::ops::RangeInclusive;
 
 use raftbare_service::{Context, FormatError, RawMachine};
 
@@ -14,9 +15,29 @@ use super::items::{Items, Kind};
 #[derive(Default)]
 pub(super) struct Machine {
     items: Cell<Vec<u8>>,
+    /// 0 for a program without `needsVersion`. Then logs and snapshots keep the form that all releases can read.
+    version: u32,
+    needs: Cell<u32>,
 }
 
 impl Machine {
+    pub(super) fn new(version: u32) -> Self {
+        Self {
+            version,
+            ..Self::default()
+        }
+    }
+
+    /// Returns whether the program takes part in agreements on versions.
+    pub(super) fn agrees(&self) -> bool {
+        self.version > 0
+    }
+
+    /// Sets the version that the next write of this node needs. The engine asks only at the sender.
+    pub(super) fn set_needs(&self, version: u32) {
+        self.needs.set(version);
+    }
+
     /// Takes the items that JavaScript does not have yet.
     pub(super) fn take_items(&self) -> Vec<u8> {
         self.items.take()
@@ -36,6 +57,7 @@ impl RawMachine for Machine {
         items.kind(Kind::Apply);
         items.number(context.index);
         items.number(context.time_ms);
+        items.number(context.version.into());
         items.bytes(command);
         Ok(())
     }
@@ -50,6 +72,15 @@ impl RawMachine for Machine {
         items.kind(Kind::Load);
         items.bytes(bytes);
         Ok(())
+    }
+
+    /// JavaScript checks `oldestVersion`, because commands before the first agreement have versions of their own.
+    fn versions_raw(&self) -> RangeInclusive<u32> {
+        0..=self.version
+    }
+
+    fn needs_raw(&self, _: &[u8]) -> u32 {
+        self.needs.get()
     }
 }
 

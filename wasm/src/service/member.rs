@@ -48,6 +48,8 @@ pub(super) struct Member {
     is_refused: bool,
     /// Another cluster uses the same transport.
     pub(super) has_strangers: bool,
+    /// See [`Rows::newer`]. The engine finds this version only when a leader says what is committed.
+    pub(super) newer: Option<u32>,
 }
 
 /// Most bytes of a command.
@@ -85,19 +87,25 @@ impl Member {
         mut rows: Rows,
         (seed, new_store): (u64, u64),
         first_nodes: Vec<u64>,
+        version: u32,
     ) -> Result<Self, StartError> {
         let identity = rows.identity(id)?;
         let store = identity.unwrap_or(new_store);
         let options = options(seed, store);
-        let (replica, state) = rows.restore(id, &options.driver.replica)?;
+        let (replica, state) = rows.restore(id, &options.driver.replica, version)?;
         let log = replica.node().log();
         let is_new = log.latest_config().unique_nodes().next().is_none();
-        let applied = rows.stored.applied.get();
+        let applied = rows.stored.applied.get().max(rows.applied);
         let engine = Engine::restart_with(NodeId::new(id), state, options, rows.stored, 0);
+        let mut engine = engine.map_err(|_| StartError::Damaged)?;
+        if rows.is_upgraded {
+            // The last process has ended before its snapshot, which a higher `oldestVersion` will need.
+            engine.save_soon();
+        }
         Ok(Self {
             id,
             store,
-            engine: engine.map_err(|_| StartError::Damaged)?,
+            engine,
             first_roster: roster_in_log(&replica, &rows.snapshot),
             first_last: log.last_position().index.get(),
             disk: Disk::new(rows.log, rows.snapshot),
@@ -113,6 +121,7 @@ impl Member {
             next_request: 0,
             is_refused: false,
             has_strangers: false,
+            newer: rows.newer,
         })
     }
 
@@ -205,7 +214,7 @@ impl Member {
     /// Does all that is due, and writes what JavaScript must do.
     pub(super) fn turn(&mut self, now_ms: u64, items: &mut Vec<u8>) {
         if self.is_refused {
-            return stop(items, Reason::OtherStore);
+            return stop(items, Reason::OtherStore, 0);
         }
         self.found(now_ms);
         let replica = self.engine.replica_mut();
@@ -236,8 +245,12 @@ impl Member {
         }
         items.append(&mut self.engine.machine().take_items());
         if outputs.is_err() {
-            return stop(items, Reason::Unreadable);
+            return stop(items, Reason::Unreadable, 0);
         }
+        if let Some((reason, version)) = self.must_stop() {
+            return stop(items, reason, version);
+        }
+        self.note_version(items);
         self.begin_jobs(items);
         self.note_applied(now_ms, items);
         for (to, packet) in self.packets.drain(..) {
@@ -282,6 +295,7 @@ impl Member {
     /// Begins a request. Returns its number.
     pub(super) fn request(&mut self, command: Option<Vec<u8>>, now_ms: u64) -> Result<u64, Error> {
         let id = match command {
+            _ if self.fault().is_some() => Err(Error::Outdated),
             Some(command) => self.engine.write(command, now_ms),
             None => self.engine.read(now_ms),
         };
@@ -311,12 +325,15 @@ pub(super) fn outcome(error: &Error) -> Outcome {
     match error {
         Error::TooLong(_) => Outcome::TooLong,
         Error::Busy => Outcome::Busy,
+        Error::NeedsVersion(_) => Outcome::NeedsVersion,
+        Error::Outdated => Outcome::Outdated,
         _ => Outcome::TimedOut,
     }
 }
 
-fn stop(items: &mut Vec<u8>, reason: Reason) {
+fn stop(items: &mut Vec<u8>, reason: Reason, version: u32) {
     items.kind(Kind::Stop);
     items.number(reason as u64);
+    items.number(version.into());
     items.kind(Kind::End);
 }

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use raftbare::NodeId;
 use raftbare::replica::{Replica, ReplicaOptions, STATE_KEY, Stored};
 use raftbare_service::driver::ReplicatedState;
-use raftbare_service::engine::Replicated;
+use raftbare_service::engine::{Fault, Replicated};
 
 use super::disk::{Payload, key};
 use super::machine::Machine;
@@ -30,7 +30,11 @@ pub(super) struct Rows {
     /// The number of the node, and the identity of the store.
     about: Option<(u64, u64)>,
     /// The index up to which the log is known to be committed.
-    applied: u64,
+    pub(super) applied: u64,
+    /// A version above that of the program, on which the log has agreed up to that index.
+    pub(super) newer: Option<u32>,
+    /// The state has a higher version than the snapshot.
+    pub(super) is_upgraded: bool,
     pub(super) snapshot: Vec<u8>,
     pub(super) stored: Stored<Payload>,
     /// The first and the last index of the log.
@@ -75,31 +79,41 @@ impl Rows {
     }
 
     /// Returns the replica as it was, to read its log, and the state with all commands that are known to be committed. Sets
-    /// [`Stored::applied`] accordingly.
+    /// [`Stored::applied`] accordingly. The state ends before data of a newer program.
     pub(super) fn restore(
         &mut self,
         id: u64,
         options: &ReplicaOptions,
+        version: u32,
     ) -> Result<(Replica<Payload>, Replicated<Machine>), StartError> {
         let stored = self.stored.clone();
         let replica = Replica::restart(NodeId::new(id), options.clone(), stored);
         let replica = replica.map_err(|_| StartError::Damaged)?;
-        let mut state = Replicated::new(Machine::default());
+        let mut state = Replicated::new(Machine::new(version));
         if let Some(snapshot) = replica.snapshot() {
-            let loaded = state.load(&self.snapshot);
-            loaded.map_err(|_| StartError::Damaged)?;
-            self.stored.applied = snapshot.position().index;
+            match state.load(&self.snapshot) {
+                Ok(()) => self.stored.applied = snapshot.position().index,
+                // The engine tries again in its first turn, and stalls.
+                Err(Fault::Newer(_)) => return Ok((replica, state)),
+                Err(_) => return Err(StartError::Damaged),
+            }
         }
+        let saved_version = state.version();
         for (position, _) in replica.node().log().entries().iter_with_positions() {
             if position.index.get() > self.applied {
                 break;
             }
             if let Some(payload) = replica.payload(position) {
                 let applied = state.apply(position.index.get(), payload);
+                if let Err(Fault::Newer(version)) = applied {
+                    self.newer = Some(version);
+                    break;
+                }
                 applied.map_err(|_| StartError::Damaged)?;
             }
             self.stored.applied = position.index;
         }
+        self.is_upgraded = state.version() > saved_version;
         Ok((replica, state))
     }
 }

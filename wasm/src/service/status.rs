@@ -9,7 +9,7 @@ use super::founding::Heard;
 use super::items::Items;
 use super::member::Member;
 
-/// The problems that a status can list. A number follows each: that of a node, or 0.
+/// The problems that a status can list. A number follows each: that of a node, a version, an index, or 0.
 #[derive(Debug, Clone, Copy)]
 enum Trouble {
     Other,
@@ -25,10 +25,15 @@ enum Trouble {
     LostData,
     SnapshotDamaged,
     MemberRejectsSnapshot,
+    NotUpgraded,
+    Outdated,
+    CommandUnreadable,
+    MemberStalled,
 }
 
 impl Member {
-    /// Writes role, leader, term, the number of voters and these, the number of problems and these.
+    /// Writes role, leader, term, whether this node is outdated, the number of voters and these, the number of problems
+    /// and these.
     pub(super) fn status(&self, now_ms: u64, result: &mut Vec<u8>) {
         let node = self.engine.replica().node();
         result.number(match node.role() {
@@ -38,6 +43,7 @@ impl Member {
         });
         result.number(node.leader_id().map_or(0, NodeId::get));
         result.number(node.current_term().get());
+        result.number(self.fault().is_some().into());
         let voters = &node.config().voters;
         result.number(voters.len() as u64);
         voters.iter().for_each(|id| result.number(id.get()));
@@ -45,6 +51,10 @@ impl Member {
         let mut problems = self.troubles(now_ms);
         if problems.is_empty() {
             problems = self.engine.replica().problems().map(trouble).collect();
+        }
+        match self.newer {
+            Some(version) => problems.push((Trouble::Outdated, version.into())),
+            None => problems.extend(self.engine.problems().map(trouble)),
         }
         if self.has_strangers {
             problems.push((Trouble::Strangers, 0));
@@ -80,6 +90,10 @@ fn trouble(problem: Problem) -> (Trouble, u64) {
         Problem::SnapshotDamaged => (Trouble::SnapshotDamaged, 0),
         Problem::MemberRejectsSnapshot(id) => (Trouble::MemberRejectsSnapshot, id.get()),
         Problem::MemberTakesNothing(id) => (Trouble::Other, id.get()),
+        Problem::NotUpgraded { node, .. } => (Trouble::NotUpgraded, node.get()),
+        Problem::Outdated { version } => (Trouble::Outdated, version.into()),
+        Problem::CommandUnreadable { index } => (Trouble::CommandUnreadable, index),
+        Problem::MemberStalled { node } => (Trouble::MemberStalled, node.get()),
         _ => (Trouble::Other, 0),
     }
 }

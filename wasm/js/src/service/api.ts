@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 export { broadcastChannel } from "./broadcast-channel.js";
-export { ServiceError, type ServiceErrorCode } from "./error.js";
+export { ServiceError, type ServiceErrorCode, type ServiceErrorDetail } from "./error.js";
 export { indexedDb } from "./indexed-db.js";
 export type { Context, Machine } from "./machine.js";
 export { memory } from "./memory.js";

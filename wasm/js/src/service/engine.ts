@@ -2,6 +2,7 @@ import * as glue from "../wasm/service.js";
 import { base64 } from "../wasm/service_inline.js";
 import { ServiceError } from "./error.js";
 import { type Changes, type Item, ItemReader, type Outcome, outcomeOf } from "./items.js";
+import type { Encoded } from "./machine.js";
 import { type Status, readStatus } from "./status.js";
 
 let loading: Promise<WebAssembly.Memory> | undefined;
@@ -27,11 +28,12 @@ export class Engine {
     this.#memory = memory;
   }
 
-  /** Starts a node with the rows of its store. */
+  /** Starts a node with the rows of its store. `version` is 0 for a program without `needsVersion`. */
   static async start(
     id: number,
     firstNodes: readonly number[],
     rows: ReadonlyMap<number, Uint8Array>,
+    version: number,
   ): Promise<Engine> {
     const engine = new Engine(await loadModule());
     const raw = engine.#raw;
@@ -42,14 +44,15 @@ export class Engine {
     const nodes = BigUint64Array.from([...firstNodes].sort((a, b) => a - b), BigInt);
     engine.#put(new Uint8Array(nodes.buffer));
     const [seed, store] = crypto.getRandomValues(new BigUint64Array(2));
-    const owner = raw.start(id, seed!, store! | 1n);
+    const owner = raw.start(id, seed!, store! | 1n, version);
     if (owner === 0) return engine;
     raw.free();
     if (owner > 0) {
       throw new ServiceError("stopped", `this store belongs to node ${owner}, not to node ${id}: give each node its own`);
     }
     const advice = owner === -2 ? "a newer version of raftbare has written it" : DAMAGED;
-    throw new ServiceError("stopped", `the store of node ${id} cannot be used: ${advice}`);
+    const detail = owner === -2 ? "outdated" : undefined;
+    throw new ServiceError("stopped", `the store of node ${id} cannot be used: ${advice}`, undefined, detail);
   }
 
   #put(bytes: Uint8Array): void {
@@ -68,9 +71,9 @@ export class Engine {
   }
 
   /** Begins a write, or a read if there is no command. Returns its number, or why it cannot begin. */
-  request(command: Uint8Array | undefined, nowMs: number): number | Outcome {
-    if (command !== undefined) this.#put(command);
-    const number = command === undefined ? this.#raw.read(nowMs) : this.#raw.write(nowMs);
+  request(command: Encoded | undefined, nowMs: number): number | Outcome {
+    if (command !== undefined) this.#put(command.bytes);
+    const number = command === undefined ? this.#raw.read(nowMs) : this.#raw.write(command.needs, nowMs);
     return number > 0 ? number : outcomeOf(number);
   }
 
@@ -96,8 +99,8 @@ export class Engine {
   }
 
   /** Returns the same object while nothing changes. */
-  status(nowMs: number): Status {
-    const value = readStatus(this.#read(this.#raw.status(nowMs)));
+  status(nowMs: number, version: number): Status {
+    const value = readStatus(this.#read(this.#raw.status(nowMs)), version);
     const text = JSON.stringify(value);
     if (this.#status?.text !== text) this.#status = { text, value };
     return this.#status!.value;

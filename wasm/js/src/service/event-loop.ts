@@ -1,8 +1,9 @@
 import { bytes } from "../check.js";
 import type { Engine } from "./engine.js";
 import { ServiceError, reason } from "./error.js";
-import type { Changes, Item, Outcome, StopReason } from "./items.js";
-import type { MachineState } from "./machine.js";
+import { callError, stopError } from "./failures.js";
+import type { Changes, Item, Outcome } from "./items.js";
+import type { Encoded, MachineState } from "./machine.js";
 import type { Status } from "./status.js";
 import type { Store } from "./store.js";
 import { Timer } from "./timer.js";
@@ -18,20 +19,6 @@ interface Call<State> {
 const MOST_TURNS = 8;
 /** A node that stops waits for this time until its state has the last commands that were answered. */
 const PATIENCE_MS = 1_000;
-
-const ERRORS: Readonly<Record<Exclude<Outcome, "done">, (problems?: readonly string[]) => ServiceError>> = {
-  "timed-out": (problems = []) => new ServiceError("timed-out", "no answer in time: "
-    + (problems.join("; ") || "a majority of the nodes must be open and connected")
-    + ". A command can still be applied later, at most once"),
-  "too-long": () => new ServiceError("invalid", "the command has more than 1,048,576 bytes as JSON"),
-  busy: () => new ServiceError("busy", "4,096 calls are waiting already: wait for some of them first"),
-};
-
-const STOP_REASONS: Readonly<Record<StopReason, string>> = {
-  unreadable: "the log or a snapshot cannot be read: load the newest version of this program",
-  "other-store": "the cluster knows another store of this node. If a second program runs as this node, close one of them. If "
-    + "the data of this node was deleted, its number cannot be used again, because it has forgotten its votes",
-};
 
 /**
  * Connects an engine with its state, its store, its transport and a timer.
@@ -73,7 +60,7 @@ export class EventLoop<State, Command> {
     this.#store = store;
     this.#transport = transport;
     this.#publish = publish;
-    this.#status = engine.status(0);
+    this.#status = this.#statusAt(0);
   }
 
   get status(): Status {
@@ -100,6 +87,10 @@ export class EventLoop<State, Command> {
     return Math.floor(performance.now() - this.#startedMs);
   }
 
+  #statusAt(nowMs: number): Status {
+    return this.#engine.status(nowMs, this.#machine.versions.current);
+  }
+
   #wake(): void {
     if (this.#isAwake) return;
     this.#isAwake = true;
@@ -117,7 +108,9 @@ export class EventLoop<State, Command> {
         now = this.#now();
         if (this.#engine.deadline(now) > now) break;
       }
-      this.#status = this.#engine.status(now);
+      this.#status = this.#statusAt(now);
+      // The state will not reach the answers.
+      if (this.#status.isOutdated) this.#rejectAll(() => callError("outdated"));
     } catch (error) {
       this.#fail(error instanceof ServiceError ? error : new ServiceError("stopped", reason(error), error));
       return;
@@ -132,8 +125,11 @@ export class EventLoop<State, Command> {
       case "send":
         return this.#transport.send(item.to, item.packet);
       case "apply":
-        this.#machine.apply(item.index, item.timeMs, item.command);
+        this.#machine.apply(item.index, item.timeMs, item.agreed, item.command);
         return this.#reach(item.index);
+      case "agreed":
+        this.#machine.versions.current = item.version;
+        return undefined;
       case "load":
         return this.#machine.load(item.state);
       case "applied":
@@ -146,18 +142,18 @@ export class EventLoop<State, Command> {
       case "save":
         return this.#engine.save(this.#machine.save());
       case "stop":
-        throw new ServiceError("stopped", STOP_REASONS[item.reason]);
+        throw stopError(item.reason, item.version, this.#machine.versions);
       case "free":
         if (this.#answered.size === 0 || this.#now() > this.#leavingMs! + PATIENCE_MS) this.#close();
     }
   }
 
   /** Begins a write, or a read if there is no command. Resolves to the state that has the command, or that is fresh. */
-  request(command?: Uint8Array): Promise<State> {
+  request(command?: Encoded): Promise<State> {
     return new Promise((resolve, reject) => {
       if (this.#closed !== undefined || this.#leavingMs !== undefined) return reject(this.#stoppedError());
       const number = this.#engine.request(command, this.#now());
-      if (typeof number !== "number") return reject(ERRORS[number as Exclude<Outcome, "done">]());
+      if (typeof number !== "number") return reject(callError(number as Exclude<Outcome, "done">));
       this.#calls.set(number, { resolve, reject });
       this.#wake();
     });
@@ -167,7 +163,7 @@ export class EventLoop<State, Command> {
     const call = this.#calls.get(number);
     this.#calls.delete(number);
     if (call === undefined) return;
-    if (outcome !== "done") return call.reject(ERRORS[outcome](this.#engine.status(this.#now()).problems));
+    if (outcome !== "done") return call.reject(callError(outcome, this.#statusAt(this.#now()).problems));
     if (index <= this.#applied) return call.resolve(this.#machine.state);
     const others = this.#answered.get(index) ?? [];
     this.#answered.set(index, [...others, call]);
@@ -222,20 +218,28 @@ export class EventLoop<State, Command> {
     if (error === undefined) this.#written = this.#write(this.#written, this.#engine.unsaved(), false);
     const { term, members } = this.#status;
     const problems = error === undefined ? [] : [error.message];
-    this.#status = { role: "stopped", leader: undefined, term, members, problems, error };
+    const isOutdated = this.#status.isOutdated || error?.detail === "outdated";
+    const version = isOutdated ? undefined : this.#machine.versions.current;
+    this.#status = { role: "stopped", leader: undefined, term, members, problems, error, version, isOutdated };
     const closed = this.#written.then(() => this.#store.close());
     this.#closed = error === undefined ? closed : closed.catch(() => {}); // The first error is the one to report.
     this.#resolveEnd(this.#closed);
     // A trap leaves the memory of the node as it was in the middle of a call.
     if (!(error?.cause instanceof WebAssembly.RuntimeError)) this.#engine.free();
-    for (const call of [...this.#calls.values(), ...[...this.#answered.values()].flat()]) call.reject(this.#stoppedError());
+    this.#rejectAll(() => this.#stoppedError());
     this.#publish();
+  }
+
+  #rejectAll(error: () => ServiceError): void {
+    for (const call of [...this.#calls.values(), ...[...this.#answered.values()].flat()]) call.reject(error());
+    this.#calls.clear();
+    this.#answered.clear();
   }
 
   #stoppedError(): ServiceError {
     const { error } = this.#status;
     return error === undefined
       ? new ServiceError("stopped", "this node was stopped")
-      : new ServiceError("stopped", `this node has stopped: ${error.message}`, error.cause);
+      : new ServiceError("stopped", `this node has stopped: ${error.message}`, error.cause, error.detail);
   }
 }

@@ -1,25 +1,27 @@
 /** Something that the module wants done; see `wasm/src/service/items.rs`. */
 export type Item =
   | { readonly type: "send"; readonly to: number; readonly packet: Uint8Array<ArrayBuffer> }
-  | { readonly type: "apply"; readonly index: number; readonly timeMs: number; readonly command: Uint8Array }
+  | { readonly type: "apply"; readonly index: number; readonly timeMs: number; readonly agreed: number;
+    readonly command: Uint8Array }
   | { readonly type: "load"; readonly state: Uint8Array }
   | { readonly type: "answer"; readonly request: number; readonly outcome: Outcome; readonly index: number }
   | { readonly type: "store"; readonly isBatch: boolean; readonly changes: Changes }
   | { readonly type: "save" }
   | { readonly type: "applied"; readonly index: number }
-  | { readonly type: "stop"; readonly reason: StopReason }
+  | { readonly type: "stop"; readonly reason: StopReason; readonly version: number }
+  | { readonly type: "agreed"; readonly version: number }
   | { readonly type: "free" };
 
 /** Rows to store, or to remove where there are no bytes. */
 export type Changes = ReadonlyMap<number, Uint8Array | undefined>;
 
 /** The end of a request. */
-export type Outcome = "done" | "timed-out" | "too-long" | "busy";
-const OUTCOMES: readonly Outcome[] = ["done", "timed-out", "too-long", "busy"];
+export type Outcome = "done" | "timed-out" | "too-long" | "busy" | "needs-version" | "outdated";
+const OUTCOMES: readonly Outcome[] = ["done", "timed-out", "too-long", "busy", "needs-version", "outdated"];
 
 /** Why the module has stopped. */
-export type StopReason = "unreadable" | "other-store";
-const STOP_REASONS: readonly StopReason[] = ["unreadable", "other-store"];
+export type StopReason = "unreadable" | "other-store" | "newer";
+const STOP_REASONS: readonly StopReason[] = ["unreadable", "other-store", "newer"];
 
 /** The outcome that a request returns at once, as a negative number. */
 export function outcomeOf(number: number): Outcome {
@@ -69,7 +71,7 @@ export class ItemReader {
       case 1:
         return { type: "send", to: this.number(), packet: this.#bytes() };
       case 2:
-        return { type: "apply", index: this.number(), timeMs: this.number(), command: this.#bytes() };
+        return { type: "apply", index: this.number(), timeMs: this.number(), agreed: this.number(), command: this.#bytes() };
       case 3:
         return { type: "load", state: this.#bytes() };
       case 4:
@@ -79,11 +81,13 @@ export class ItemReader {
       case 8:
         return { type: "save" };
       case 9:
-        return { type: "stop", reason: STOP_REASONS[this.number()]! };
+        return { type: "stop", reason: STOP_REASONS[this.number()]!, version: this.number() };
       case 10:
         return { type: "applied", index: this.number() };
       case 11:
         return { type: "free" };
+      case 12:
+        return { type: "agreed", version: this.number() };
       default:
         throw new Error(`the module has returned an unknown item: ${kind}`);
     }

@@ -1,6 +1,7 @@
 import { describe } from "../check.js";
 import { ServiceError, reason } from "./error.js";
 import { plain } from "./json.js";
+import { Versions, checkVersions, versionUpTo } from "./versions.js";
 
 /** The circumstances of a command. They are the same on every node. */
 export interface Context {
@@ -11,7 +12,10 @@ export interface Context {
    * a date: use it for leases and timeouts.
    */
   readonly timeMs: number;
-  /** The {@link Machine.version} of the program that has written the command. */
+  /**
+   * With {@link Machine.needsVersion}, the version on which the cluster had agreed when the command entered the log.
+   * Otherwise, the {@link Machine.version} of the program that has written the command.
+   */
   readonly version: number;
 }
 
@@ -36,15 +40,40 @@ export interface Machine<State, Command, Saved = unknown> {
    * The version of this program, from 1 on. Raise it when `apply` treats a command in another way, or when the form of the
    * state changes.
    *
-   * `apply` gets the version of each command, and must treat old ones as it did then. A node that meets a command of a newer
-   * version stops, and says that it must be updated.
+   * `apply` gets the version of each command, and must treat old ones as it did then. Without {@link needsVersion}, a node
+   * stops at the first command of a newer version.
    */
   readonly version?: number;
+  /**
+   * Returns the version that has introduced a command: 1 for the first commands.
+   *
+   * With this function, a new version begins only when all nodes run it. Until then, `apply` gets the old version, nodes
+   * with the old program go on working, and `write` rejects commands that need more. Keep it in all later programs.
+   */
+  readonly needsVersion?: (command: Command) => number;
+  /**
+   * The oldest version that `apply` and `load` still support; default 1. It requires {@link needsVersion}.
+   *
+   * Raise it when you delete old branches: a node refuses data that needs them. Nodes save their state as soon as a version
+   * is agreed, and need no older version after that.
+   */
+  readonly oldestVersion?: number;
   /** Returns the state as a `Uint8Array`, or as a value that JSON keeps. */
   readonly save?: (state: State) => Saved;
   /** Returns the state that `save` was given. `version` is that of the program that has saved it. */
   readonly load?: (saved: Saved, version: number) => State;
 }
+
+/** A command for the log. */
+export interface Encoded {
+  readonly bytes: Uint8Array;
+  /** The version that must be agreed first, or 0. */
+  readonly needs: number;
+}
+
+/** Flags in the first byte of a saved state. */
+const IS_BYTES = 1;
+const HAS_CURRENT = 2;
 
 const ADVICE = "use plain objects, arrays, strings, numbers and booleans";
 const SAVE_ADVICE = `${ADVICE}, or give the machine \`save\` and \`load\``;
@@ -62,14 +91,13 @@ export function checkNotApplying(): void {
 /** The state of a node. */
 export class MachineState<State, Command> {
   readonly #machine: Machine<State, Command>;
-  readonly #version: number;
+  readonly versions: Versions;
   #state: State;
-  #context: Context;
+  #last = { index: 0, timeMs: 0 };
 
   constructor(machine: Machine<State, Command>) {
     this.#machine = machine;
-    this.#version = machine.version ?? 1;
-    this.#context = { index: 0, timeMs: 0, version: this.#version };
+    this.versions = new Versions(machine.version, machine.oldestVersion);
     this.#state = this.#take(machine.initial, "`initial`");
   }
 
@@ -78,18 +106,22 @@ export class MachineState<State, Command> {
   }
 
   /** Returns a command as bytes, after it was tried: one that cannot be applied would stop every node. */
-  encode(command: Command): Uint8Array<ArrayBuffer> {
-    const text = JSON.stringify([this.#version, plain(command, "the command", ADVICE)]);
-    const [, copy] = JSON.parse(text) as [number, Command];
-    this.#run(copy, this.#context);
-    return new TextEncoder().encode(text);
+  encode(command: Command): Encoded {
+    const list = JSON.stringify([plain(command, "the command", ADVICE)]);
+    const [copy] = JSON.parse(list) as [Command];
+    const { needsVersion } = this.#machine;
+    const { own, current } = this.versions;
+    const needs = needsVersion === undefined ? 0 : versionUpTo(own, needsVersion(copy), "the result of `needsVersion`");
+    const version = needsVersion === undefined ? own : Math.max(current, needs);
+    this.#run(copy, { ...this.#last, version });
+    return { bytes: new TextEncoder().encode(`[${version},${list.slice(1)}`), needs: needs > current ? needs : 0 };
   }
 
   /** Applies a committed command. */
-  apply(index: number, timeMs: number, bytes: Uint8Array): void {
-    const [version, command] = JSON.parse(new TextDecoder().decode(bytes)) as [number, Command];
-    this.#checkVersion(version, `command ${index}`);
-    this.#context = { index, timeMs, version: this.#version };
+  apply(index: number, timeMs: number, agreed: number, bytes: Uint8Array): void {
+    const [written, command] = JSON.parse(new TextDecoder().decode(bytes)) as [number, Command];
+    const version = this.versions.ofCommand(index, written, agreed);
+    this.#last = { index, timeMs };
     try {
       this.#state = this.#run(command, { index, timeMs, version });
     } catch (error) {
@@ -116,9 +148,9 @@ export class MachineState<State, Command> {
     return this.#machine.save === undefined ? plain(state, name, SAVE_ADVICE) : state;
   }
 
-  /** Returns the state as bytes: its kind, the version of the program, and the content. */
+  /** Returns the state as bytes: flags, the version of the program, with `needsVersion` the current version, and the content. */
   save(): Uint8Array<ArrayBuffer> {
-    const { save } = this.#machine;
+    const { save, needsVersion } = this.#machine;
     try {
       const saved = save === undefined ? this.#state : save(this.#state);
       const isBytes = saved instanceof Uint8Array;
@@ -126,10 +158,14 @@ export class MachineState<State, Command> {
       if (content.length > MOST_BYTES) {
         throw new RangeError(`it has ${content.length} bytes, and ${MOST_BYTES} are allowed`);
       }
-      const bytes = new Uint8Array(5 + content.length);
-      bytes[0] = isBytes ? 1 : 0;
-      new DataView(bytes.buffer).setUint32(1, this.#version);
-      bytes.set(content, 5);
+      const hasCurrent = needsVersion !== undefined;
+      const start = hasCurrent ? 9 : 5;
+      const bytes = new Uint8Array(start + content.length);
+      const head = new DataView(bytes.buffer);
+      head.setUint8(0, (isBytes ? IS_BYTES : 0) | (hasCurrent ? HAS_CURRENT : 0));
+      head.setUint32(1, this.versions.own);
+      if (hasCurrent) head.setUint32(5, this.versions.current);
+      bytes.set(content, start);
       return bytes;
     } catch (error) {
       throw new ServiceError("stopped", `the state cannot be saved: ${reason(error)}`, error);
@@ -138,37 +174,31 @@ export class MachineState<State, Command> {
 
   /** Replaces the state by one that {@link save} has written. */
   load(bytes: Uint8Array): void {
-    const version = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1);
-    this.#checkVersion(version, "the state");
+    const head = new DataView(bytes.buffer, bytes.byteOffset);
+    const [flags, version] = [head.getUint8(0), head.getUint32(1)];
+    const current = flags & HAS_CURRENT ? head.getUint32(5) : version;
+    this.versions.check("the state", version, current);
+    this.versions.current = current;
     const { load } = this.#machine;
-    const content = bytes.slice(5);
+    const content = bytes.slice(flags & HAS_CURRENT ? 9 : 5);
     try {
-      const saved: unknown = bytes[0] === 1 ? content : JSON.parse(new TextDecoder().decode(content));
+      const saved: unknown = flags & IS_BYTES ? content : JSON.parse(new TextDecoder().decode(content));
       this.#state = this.#take(load === undefined ? (saved as State) : load(saved, version), "the loaded state");
     } catch (error) {
       throw new ServiceError("stopped", `the saved state cannot be loaded: ${reason(error)}`, error);
     }
-  }
-
-  #checkVersion(version: number, what: string): void {
-    if (version <= this.#version) return;
-    const advice = "load the new program, for example by reloading the page";
-    const message = `${what} is of version ${version}, and this program has version ${this.#version}: ${advice}`;
-    throw new ServiceError("stopped", message);
   }
 }
 
 /** Checks a machine. */
 export function checkMachine(machine: Record<string, unknown>): void {
   if (!("initial" in machine)) throw new TypeError("machine.initial is missing: it is the state before the first command");
-  const { apply, save, load, version } = machine;
+  const { apply, save, load } = machine;
   if (typeof apply !== "function") {
     throw new TypeError(`machine.apply must be a function (state, command) => state, got ${describe(apply)}`);
   }
   if (typeof save !== typeof load || (save !== undefined && typeof save !== "function")) {
     throw new TypeError("machine.save and machine.load must be two functions, or both missing");
   }
-  if (version !== undefined && !(Number.isInteger(version) && Number(version) >= 1 && Number(version) < 2 ** 32)) {
-    throw new RangeError(`machine.version must be a whole number from 1, got ${describe(version)}`);
-  }
+  checkVersions(machine);
 }

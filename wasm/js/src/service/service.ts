@@ -1,6 +1,7 @@
 import { Engine } from "./engine.js";
 import { ServiceError, reason } from "./error.js";
 import { EventLoop } from "./event-loop.js";
+import { callError } from "./failures.js";
 import { MachineState, checkNotApplying } from "./machine.js";
 import { type ServiceOptions, checkOptions } from "./options.js";
 import type { Status } from "./status.js";
@@ -52,7 +53,7 @@ export class Service<State, Command> {
     const rows = await store.open();
     let engine;
     try {
-      engine = await Engine.start(id, firstNodes, rows);
+      engine = await Engine.start(id, firstNodes, rows, machine.needsVersion === undefined ? 0 : state.versions.own);
       // The others will know this node by the identity of its store.
       const identity = engine.unsaved();
       if (identity.size > 0) await store.write(identity);
@@ -84,13 +85,14 @@ export class Service<State, Command> {
   write(command: Command): Promise<State> {
     checkNotApplying();
     if (this.status.role === "stopped") return this.#loop.request();
-    let bytes;
+    if (this.status.isOutdated) return Promise.reject(callError("outdated"));
+    let encoded;
     try {
-      bytes = this.#machine.encode(command);
+      encoded = this.#machine.encode(command);
     } catch (error) {
       return Promise.reject(new ServiceError("invalid", `the command was not sent: ${reason(error)}`, error));
     }
-    return this.#loop.request(bytes);
+    return this.#loop.request(encoded);
   }
 
   /** Resolves to a state that has all commands that were confirmed anywhere before this call. */

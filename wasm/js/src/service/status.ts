@@ -1,5 +1,6 @@
 import type { ItemReader } from "./items.js";
 import type { ServiceError } from "./error.js";
+import { RELOAD } from "./versions.js";
 
 /** A node and its cluster, as this node sees them. The object stays the same until something changes. */
 export interface Status {
@@ -15,6 +16,13 @@ export interface Status {
   readonly problems: readonly string[];
   /** Why this node has stopped. `undefined` while it runs, and after {@link Service.stop}. */
   readonly error: ServiceError | undefined;
+  /**
+   * The version on which the cluster has agreed, as far as this node knows; see {@link Machine.needsVersion}. Without an
+   * agreement, it is the highest version in the data. `undefined` if this node is outdated.
+   */
+  readonly version?: number | undefined;
+  /** Whether this program is too old for the data of its cluster. Then the state is not current: load the new program. */
+  readonly isOutdated?: boolean;
 }
 
 const ROLES = ["follower", "candidate", "leader"] as const;
@@ -32,14 +40,20 @@ const PROBLEMS: readonly ((id: number) => string)[] = [
   () => "this node has lost data and is excluded: close it, and do not use its number again",
   () => "the snapshot of the leader is damaged: close the leader",
   (id) => `the snapshot of this node arrives damaged at node ${id}: close this node`,
+  (id) => `the new version waits for node ${id}: open it with the new program`,
+  (version) => `this node votes, but its state needs version ${version}: ${RELOAD}`,
+  (index) => `this node votes, but cannot read log entry ${index}: ${RELOAD}`,
+  (id) => `node ${id} is outdated: open it with the new program`,
 ];
 
 /** Reads a status that the module has written. */
-export function readStatus(reader: ItemReader): Status {
+export function readStatus(reader: ItemReader, current: number): Status {
   const role = ROLES[reader.number()]!;
   const leader = reader.number();
   const term = reader.number();
+  const isOutdated = reader.number() === 1;
+  const version = isOutdated ? undefined : current;
   const members = Array.from({ length: reader.number() }, () => reader.number());
   const problems = Array.from({ length: reader.number() }, () => PROBLEMS[reader.number()]!(reader.number()));
-  return { role, leader: leader === 0 ? undefined : leader, term, members, problems, error: undefined };
+  return { role, leader: leader === 0 ? undefined : leader, term, members, problems, error: undefined, version, isOutdated };
 }

@@ -49,6 +49,18 @@ export async function names(): Promise<Map<string, number>> {
   return service.state;
 }
 
+export async function mustReload(): Promise<boolean> {
+  const { status } = await Service.start({
+    ...common,
+    machine: { ...machine, version: 3, oldestVersion: 2, needsVersion: (add) => (add < 0 ? 3 : 1) },
+  });
+  return status.isOutdated || status.error?.detail === "outdated" || status.version === undefined;
+}
+
+// Programs make a status of their own, and list all codes.
+export const blank: Status = { role: "stopped", leader: undefined, term: 0, members: [], problems: [], error: undefined };
+export const retries: Record<ServiceError["code"], boolean> = { invalid: false, busy: true, "timed-out": false, stopped: false };
+
 export const stores: readonly Store[] = [memory(), folder("node-1")];
 export const transports: readonly Transport[] = [messagePort({}), relay(), webSocket("wss://example.org")];
 export const isBusy = (error: unknown): boolean => error instanceof ServiceError && error.code === "busy";

@@ -7,3 +7,5 @@ Service.start({ ...common, machine, id: "1" });
 Service.start({ ...common, machine: { initial: 0 } });
 Service.start({ ...common, machine: { initial: 0, apply: (sum: number, add: number) => `${sum + add}` } });
 Service.start({ ...common, machine, store: new Map() });
+Service.start({ ...common, machine: { ...machine, needsVersion: (add: number) => add < 0 } });
+Service.start({ ...common, machine }).then((service) => service.status.error?.detail === "old");

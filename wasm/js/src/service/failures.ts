@@ -1,0 +1,37 @@
+import { ServiceError } from "./error.js";
+import type { Outcome, StopReason } from "./items.js";
+import { RELOAD, type Versions } from "./versions.js";
+
+/** Returns the error of a call. `problems` are those of the status. */
+export function callError(outcome: Exclude<Outcome, "done">, problems: readonly string[] = []): ServiceError {
+  const advice = (otherwise: string): string => problems.join("; ") || otherwise;
+  switch (outcome) {
+    case "timed-out":
+      return new ServiceError("timed-out", `no answer in time: ${advice("a majority of the nodes must be open and connected")}`
+        + ". A command can still be applied later, at most once");
+    case "too-long":
+      return new ServiceError("invalid", "the command has more than 1,048,576 bytes as JSON");
+    case "busy":
+      return new ServiceError("busy", "4,096 calls are waiting already: wait for some of them first");
+    case "needs-version":
+      return new ServiceError("invalid", "the command needs a version on which the cluster has not agreed: "
+        + advice("send it when all nodes run that version"), undefined, outcome);
+    case "outdated":
+      return new ServiceError("stopped", `this program is older than the data of its cluster: ${RELOAD}`, undefined, outcome);
+  }
+}
+
+/** Returns the error with which a node stops. */
+export function stopError(reason: StopReason, version: number, versions: Versions): ServiceError {
+  switch (reason) {
+    case "unreadable":
+      return new ServiceError("stopped", "the log or a snapshot cannot be read: load the newest version of this program",
+        undefined, "outdated");
+    case "other-store":
+      return new ServiceError("stopped", "the cluster knows another store of this node. If a second program runs as this "
+        + "node, close one of them. If the data of this node was deleted, its number cannot be used again, because it has "
+        + "forgotten its votes");
+    case "newer":
+      return versions.cannotAgree(version);
+  }
+}
