@@ -79,6 +79,7 @@ const LAYERS: &[&[&str]] = &[
         "replica::flow",
         "replica::options",
         "replica::payloads",
+        "replica::problem",
         "replica::snapshot",
         "replica::tickets",
     ],

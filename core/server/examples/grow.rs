@@ -24,6 +24,8 @@ type Outcome<T = ()> = Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
 const LEN: usize = 500;
 
+static LONGEST_WRITE_MS: AtomicU64 = AtomicU64::new(0);
+
 /// A client that asks again as soon as it has an answer.
 #[derive(Debug, Clone, Copy)]
 enum Reader {
@@ -74,7 +76,7 @@ async fn main() -> Outcome {
     let client = Arc::new(Client::<Jobs>::connect(&addresses[..3]).await?);
 
     let writes = Arc::new(AtomicU64::new(0));
-    let mut filling: JoinSet<_> = (0..writers)
+    let mut filling: JoinSet<_> = (0..8 * writers)
         .map(|_| fill(client.clone(), writes.clone(), jobs))
         .collect();
     while let Some(result) = filling.join_next().await {
@@ -90,11 +92,15 @@ async fn main() -> Outcome {
     let begun = Instant::now();
     nodes.push(block_in_place(|| start(4, &folder, &addresses))?);
     println!("a fourth node joins in {:.1?}", begun.elapsed());
-    sleep(Duration::from_secs(10 + jobs / 50_000)).await;
+    sleep(Duration::from_secs(10 + jobs / 100_000)).await;
     if let Some(failure) = writing.try_join_next() {
         failure??;
     }
     drop(writing);
+    println!(
+        "the longest write took {} ms",
+        LONGEST_WRITE_MS.load(Relaxed)
+    );
     for node in &mut nodes {
         println!("{}", report(node)?);
     }
@@ -172,11 +178,17 @@ async fn fill(client: Arc<Client<Jobs>>, next: Arc<AtomicU64>, end: u64) -> Outc
 
 /// Replaces the oldest job by a new one, again and again.
 async fn churn(client: Arc<Client<Jobs>>, writes: Arc<AtomicU64>) -> Outcome {
+    let write = |command| async {
+        let begun = Instant::now();
+        let answer = client.write(command).await;
+        LONGEST_WRITE_MS.fetch_max(begun.elapsed().as_millis() as u64, Relaxed);
+        writes.fetch_add(1, Relaxed);
+        answer
+    };
     loop {
-        client.write(Command::Add("x".repeat(LEN))).await?;
-        let id = client.write(Command::Take { lease_ms: 60_000 }).await?;
-        client.write(Command::Finish(id.ok_or("no job")?)).await?;
-        writes.fetch_add(3, Relaxed);
+        write(Command::Add("x".repeat(LEN))).await?;
+        let id = write(Command::Take { lease_ms: 60_000 }).await?;
+        write(Command::Finish(id.ok_or("no job")?)).await?;
     }
 }
 
@@ -197,21 +209,19 @@ async fn time_queries(client: &Client<Jobs>, jobs: u64) -> Outcome {
 
 /// Counts the writes without and with readers, in turns.
 async fn compare(reader: Reader, count: usize, addresses: &[String], writes: &AtomicU64) {
-    const TURNS: u64 = 8;
-    const SECONDS: u64 = 2;
+    const TURNS: u64 = 16;
     let (reads, mut sums) = (Arc::new(AtomicU64::new(0)), [0; 2]);
-    for _ in 0..TURNS {
-        for (sum, count) in sums.iter_mut().zip([0, count]) {
-            let _readers: JoinSet<_> = (0..count)
-                .map(|_| read(reader, addresses.to_vec(), reads.clone()))
-                .collect();
-            let before = writes.load(Relaxed);
-            sleep(Duration::from_secs(SECONDS)).await;
-            *sum += writes.load(Relaxed) - before;
-        }
+    for turn in 0..2 * TURNS {
+        // This order has no period, which checksums and snapshots could fall in with.
+        let side = turn.count_ones() as usize % 2;
+        let _readers: JoinSet<_> = (0..side * count)
+            .map(|_| read(reader, addresses.to_vec(), reads.clone()))
+            .collect();
+        let before = writes.load(Relaxed);
+        sleep(Duration::from_secs(1)).await;
+        sums[side] += writes.load(Relaxed) - before;
     }
-    let [alone, beside, reads] =
-        [sums[0], sums[1], reads.load(Relaxed)].map(|it| it / TURNS / SECONDS);
+    let [alone, beside, reads] = [sums[0], sums[1], reads.load(Relaxed)].map(|it| it / TURNS);
     let ratio = beside as f64 / alone as f64;
     println!(
         "{count} × {reader:?}, {reads} answers a second: {alone} writes a second become {beside} ({ratio:.2})"

@@ -166,8 +166,8 @@ impl<M: StateMachine + Send> Builder<M> {
         self
     }
 
-    /// Sets the percentage of one core that the queries of clients may take while the cluster applies more than 500 writes
-    /// per second. Whole reads get as much again. Default: 2 for each core.
+    /// Sets the percentage of one core that the queries of clients may take while the cluster applies more than 2,000 writes
+    /// per second. Whole reads get as much again, from 100 writes per second on. Default: 2 for each core.
     ///
     /// Beyond that, reads wait for up to a second, and watches longer. With 100, nobody waits.
     pub fn read_share(mut self, percent: u32) -> Self {

@@ -33,8 +33,9 @@ impl<M: Serialize> Readers<M> {
     pub(crate) fn new(find: Find<M>, percent: u32) -> Self {
         Self {
             find,
-            queries: Budget::new(percent),
-            states: Budget::new(percent),
+            queries: Budget::new(percent, 2_000.0),
+            // Without a limit, large states would keep the writes below a higher rate.
+            states: Budget::new(percent, 100.0),
             encoded: Default::default(),
         }
     }
@@ -81,6 +82,8 @@ impl Encoded {
 #[derive(Debug)]
 pub(crate) struct Budget {
     percent: u32,
+    /// With fewer writes per second, there is no limit.
+    busy: f64,
     account: Mutex<Account>,
 }
 
@@ -91,27 +94,28 @@ struct Account {
     at: Instant,
     /// A recent time with the index then.
     sample: (Instant, u64),
-    is_busy: bool,
+    busy_until: Instant,
 }
 
 impl Budget {
     /// Nobody waits below this debt.
-    const CREDIT: Duration = Duration::from_secs(2);
+    const CREDIT: Duration = Duration::from_secs(1);
     const MAX_DEBT: Duration = Duration::from_secs(15);
-    /// With fewer writes per second, there is no limit.
-    const BUSY: f64 = 500.0;
+    /// The limit outlasts a stall of the disk.
+    const HOLD: Duration = Duration::from_secs(3);
     const SAMPLE: Duration = Duration::from_millis(500);
 
-    fn new(percent: u32) -> Self {
+    fn new(percent: u32, busy: f64) -> Self {
         let at = Instant::now();
         let account = Account {
             debt: Duration::ZERO,
             at,
             sample: (at, u64::MAX),
-            is_busy: false,
+            busy_until: at,
         };
         Self {
             percent: percent.max(1),
+            busy,
             account: Mutex::new(account),
         }
     }
@@ -126,13 +130,14 @@ impl Budget {
         let mut account = lock(&self.account);
         let (since, before) = account.sample;
         if now - since >= Self::SAMPLE || applied < before {
-            account.is_busy =
-                applied.saturating_sub(before) as f64 > Self::BUSY * (now - since).as_secs_f64();
+            if applied.saturating_sub(before) as f64 > self.busy * (now - since).as_secs_f64() {
+                account.busy_until = now + Self::HOLD;
+            }
             account.sample = (now, applied);
         }
         account.debt = account.debt.saturating_sub(now - account.at);
         account.at = now;
-        if !account.is_busy || self.percent >= 100 {
+        if now >= account.busy_until || self.percent >= 100 {
             account.debt = Duration::ZERO;
         }
         account.debt.saturating_sub(Self::CREDIT)
@@ -146,7 +151,7 @@ mod tests {
 
     /// Returns the percentage of 100 simulated seconds that a greedy reader gets.
     fn share(percent: u32, writes_per_second: u64) -> u128 {
-        let (budget, start) = (Budget::new(percent), Instant::now());
+        let (budget, start) = (Budget::new(percent, 500.0), Instant::now());
         let (mut time, mut worked, step) =
             (Duration::ZERO, Duration::ZERO, Duration::from_millis(5));
         while time.as_secs() < 100 {

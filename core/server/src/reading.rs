@@ -17,7 +17,7 @@ use crate::readers::Budget;
 /// The longest delay of a read. After two seconds, a client would ask another node.
 const MAX_DELAY: Duration = Duration::from_secs(1);
 /// Estimates of the work outside of the second copy: for a question, and for each byte of the reply.
-const PER_QUESTION: Duration = Duration::from_micros(100);
+const PER_QUESTION: Duration = Duration::from_micros(200);
 const PER_BYTE: Duration = Duration::from_nanos(3);
 
 impl<M: StateMachine + Send> Connections<M> {

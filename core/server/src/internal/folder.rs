@@ -6,6 +6,14 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
+/// Closes a file that was removed. To free a large one takes long, so another thread does that.
+pub(crate) fn close_later(file: File) {
+    if file.metadata().is_ok_and(|it| it.len() > 16 << 20) {
+        // Without a thread, the closure drops it here.
+        let _ = std::thread::Builder::new().spawn(move || drop(file));
+    }
+}
+
 /// Makes a private folder, with those above it, so that it is there after a power failure.
 pub fn make(path: &Path) -> io::Result<()> {
     let changed = changed_by_making(path, Path::is_dir);

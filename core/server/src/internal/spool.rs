@@ -109,10 +109,7 @@ impl Write for Spool {
 
 impl Drop for Spool {
     fn drop(&mut self) {
-        // To free a large file takes long. Without a thread, the closure drops it here.
-        if let Some(file) = self.file.take() {
-            let _ = std::thread::Builder::new().spawn(move || drop(file));
-        }
+        self.file.take().into_iter().for_each(folder::close_later);
     }
 }
 

@@ -23,7 +23,7 @@ pub(super) struct Report {
     pub(super) checksum: Checksum,
 }
 
-/// The checksum of the state at an index. Index 0: there is none yet.
+/// The checksum of the state at an index. Before the first one, the index is 0.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Checksum {
     pub index: u64,

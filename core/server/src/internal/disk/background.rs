@@ -20,6 +20,7 @@ pub(super) enum Background {
 impl Background {
     /// The log stays in memory until a snapshot is complete. So a snapshot is written this many times faster than the log.
     const LEAD: usize = 4;
+    const MIN_STEP: usize = 1 << 20;
     const MAX_STEP: usize = 8 << 20;
 
     /// Does the next step, after the log has grown by these bytes. Returns what is left, and the snapshot once it is saved.
@@ -46,7 +47,7 @@ impl Background {
                     saved,
                     logged
                         .saturating_mul(Self::LEAD)
-                        .clamp(Spool::PART, Self::MAX_STEP),
+                        .clamp(Self::MIN_STEP, Self::MAX_STEP),
                 )?;
                 store.save_own_snapshot(saved, &part)?;
                 let saved = saved + part.len() as u64;

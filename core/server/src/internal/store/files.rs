@@ -105,7 +105,12 @@ impl Folder for DiskFolder {
     }
 
     fn remove(&self, name: &str) -> io::Result<()> {
-        fs::remove_file(self.path.join(name))
+        let path = self.path.join(name);
+        // The space is freed when the file is closed.
+        let open = File::open(&path).ok().filter(|_| cfg!(unix));
+        fs::remove_file(path)?;
+        open.into_iter().for_each(folder::close_later);
+        Ok(())
     }
 
     fn sync(&self) -> io::Result<()> {
