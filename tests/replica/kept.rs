@@ -183,7 +183,7 @@ fn a_long_log_is_freed_in_steps() {
     let (id, payload) = (NodeId::new(1), Rc::<[u8]>::from([7]));
     let mut replica = Replica::start(id, keeping(0));
     replica.create_cluster(&[id]);
-    for _ in 0..5_000 {
+    for _ in 0..300 {
         replica.propose(payload.clone()).expect("it leads");
         while let Some(batch) = replica.next_batch() {
             replica.persisted(batch).for_each(drop);
@@ -192,7 +192,7 @@ fn a_long_log_is_freed_in_steps() {
     let snapshot = replica.begin_snapshot().expect("there are commands");
     let last = snapshot.position();
     assert!(replica.finish_snapshot(snapshot));
-    assert!(Rc::strong_count(&payload) > 2_000 && replica.payload(last).is_none());
+    assert!(Rc::strong_count(&payload) > 100 && replica.payload(last).is_none());
     (0..2).for_each(|_| replica.handle_timeout());
     assert_eq!(Rc::strong_count(&payload), 1);
 }

@@ -98,8 +98,6 @@ struct Account {
 }
 
 impl Budget {
-    /// Nobody waits below this debt.
-    const CREDIT: Duration = Duration::from_secs(1);
     const MAX_DEBT: Duration = Duration::from_secs(15);
     /// The limit outlasts a stall of the disk.
     const HOLD: Duration = Duration::from_secs(3);
@@ -125,8 +123,8 @@ impl Budget {
         account.debt = (account.debt + time * 100 / self.percent).min(Self::MAX_DEBT);
     }
 
-    /// Returns how long new work should wait, at a node that has applied this index.
-    pub(crate) fn delay(&self, applied: u64, now: Instant) -> Duration {
+    /// Returns the time until the work so far is paid for, at a node that has applied this index.
+    pub(crate) fn debt(&self, applied: u64, now: Instant) -> Duration {
         let mut account = lock(&self.account);
         let (since, before) = account.sample;
         if now - since >= Self::SAMPLE || applied < before {
@@ -140,7 +138,7 @@ impl Budget {
         if now >= account.busy_until || self.percent >= 100 {
             account.debt = Duration::ZERO;
         }
-        account.debt.saturating_sub(Self::CREDIT)
+        account.debt
     }
 }
 
@@ -155,7 +153,7 @@ mod tests {
         let (mut time, mut worked, step) =
             (Duration::ZERO, Duration::ZERO, Duration::from_millis(5));
         while time.as_secs() < 100 {
-            time += budget.delay(
+            time += budget.debt(
                 time.as_millis() as u64 * writes_per_second / 1_000,
                 start + time,
             ) + step;

@@ -16,6 +16,8 @@ use crate::readers::Budget;
 
 /// The longest delay of a read. After two seconds, a client would ask another node.
 const MAX_DELAY: Duration = Duration::from_secs(1);
+/// No read waits below this debt.
+const CREDIT: Duration = Duration::from_secs(1);
 /// Estimates of the work outside of the second copy: for a question, and for each byte of the reply.
 const PER_QUESTION: Duration = Duration::from_micros(200);
 const PER_BYTE: Duration = Duration::from_nanos(3);
@@ -84,10 +86,15 @@ impl<M: StateMachine + Send> Connections<M> {
 
     pub(crate) async fn query(&self, query: Arc<Vec<u8>>, when: When, format: Format) -> Reply {
         let begun = Instant::now();
+        let max_delay = if matches!(when, When::Changed(_)) {
+            WATCH
+        } else {
+            MAX_DELAY
+        };
         let mut seen = self.status.borrow().applied;
         // A watch begins fresh, so that a node that lags cannot take an answer back.
         let mut reply = self
-            .find(&query, when != When::Old, format, MAX_DELAY)
+            .find(&query, when != When::Old, format, max_delay)
             .await;
         while matches!(reply, Reply::Found { digest, .. } if when == When::Changed(digest)) {
             drop(reply);
@@ -142,7 +149,10 @@ impl<M: StateMachine + Send> Connections<M> {
     }
 
     async fn pause(&self, budget: &Budget, max: Duration) {
-        let delay = budget.delay(self.status.borrow().applied, Instant::now());
+        // Watches can wait longer, and begin to wait earlier. That leaves room for clients that ask now and then.
+        let credit = if max > MAX_DELAY { CREDIT / 10 } else { CREDIT };
+        let debt = budget.debt(self.status.borrow().applied, Instant::now());
+        let delay = debt.saturating_sub(credit);
         if !delay.is_zero() {
             sleep(delay.min(max)).await;
         }

@@ -37,8 +37,9 @@ fn cost_of<P: AsRef<[u8]>>((_, payload): &Slot<P>) -> usize {
 }
 
 impl<P: AsRef<[u8]>> PayloadLog<P> {
-    /// Most slots that are freed at once. A snapshot can replace millions, and heartbeats must not wait for that.
-    const FREED: usize = 2_048;
+    /// Most slots that are freed for one input, beside two for each new one. A snapshot can replace millions, and
+    /// heartbeats must not wait for that.
+    const FREED: usize = 128;
 
     pub(crate) fn new(prev: LogIndex) -> Self {
         Self {
@@ -103,8 +104,16 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
 
     /// Frees slots before the start: all of them if the log was replaced, and otherwise some.
     fn free(&mut self, entries: &LogEntries) {
+        let new = entries
+            .last_position()
+            .index
+            .distance_from(self.last_index());
+        let most = usize::try_from(new)
+            .unwrap_or(0)
+            .saturating_mul(2)
+            .saturating_add(Self::FREED);
         let end = match self.slots.back().zip(entries.get_term(self.last_index())) {
-            Some((last, term)) if last.0 == term => self.start.min(self.prev.plus(Self::FREED)),
+            Some((last, term)) if last.0 == term => self.start.min(self.prev.plus(most)),
             _ => self.start,
         };
         while self.prev < end {

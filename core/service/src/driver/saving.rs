@@ -22,7 +22,7 @@ pub(super) struct Saving {
 
 impl Saving {
     /// The commands since the last snapshot stay in memory. A new one is due when they have this part of its bytes, and
-    /// at most half as many again.
+    /// at most a quarter more.
     const PART: u64 = 6;
 
     /// But at least and at most at these bytes.
@@ -32,7 +32,7 @@ impl Saving {
     const ENTRY: u64 = 64;
 
     /// Snapshots keep the disk busy for a while. If the nodes make theirs at different times, a majority stays fast.
-    const MAX_DELAY: u64 = 128;
+    const MAX_DELAY: u64 = 64;
 
     pub(super) fn new(options: &Options, random: &mut Random) -> Self {
         let delay = match options.has_copy {
