@@ -31,8 +31,10 @@ let browser: Browser;
 /** Starts the browser before the tests of a file. */
 export function withBrowser(): void {
   beforeAll(async () => {
+    // These pages live for seconds, so optimising their code takes longer than it saves.
+    const quick = IS_LONG ? "" : " --max-optimized-bytecode-size=0 --no-maglev --liftoff-only";
     // Root may start no sandbox, and a container has little shared memory.
-    const args = ["--disable-dev-shm-usage", "--disable-gpu", "--js-flags=--expose-gc"];
+    const args = ["--disable-dev-shm-usage", "--disable-gpu", `--js-flags=--expose-gc${quick}`];
     if (process.getuid?.() === 0) args.push("--no-sandbox");
     browser = await chromium.launch({ executablePath: variable("CHROMIUM"), args });
   });
