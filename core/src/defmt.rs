@@ -325,6 +325,15 @@ impl Format for Problem {
             Self::RefusedBy { node } => write!(f, "node {} refuses this node", node),
             Self::NotFounded => write!(f, "not all first nodes are up"),
             Self::NotJoined => write!(f, "this node is not a member yet"),
+            Self::NotUpgraded { node, version } => {
+                write!(f, "version {} waits for node {}", version, node);
+            }
+            Self::Outdated { version } => write!(f, "this node needs version {}", version),
+            Self::CommandUnreadable { index } => write!(f, "cannot read command {}", index),
+            Self::CommandPanicked { index } => write!(f, "command {} has panicked", index),
+            Self::CommandNotSkipped { index } => write!(f, "command {} was not skipped", index),
+            Self::MemberStalled { node } => write!(f, "node {} applies no commands", node),
+            Self::StatesDiffer { node, at, .. } => write!(f, "node {} differs at {}", node, at),
         }
     }
 }

@@ -38,7 +38,7 @@ pub(crate) enum Question {
         #[serde(with = "at_once")]
         query: Arc<Vec<u8>>,
     },
-    /// The client ends, and needs no answers to commands below this number any more.
+    /// The client ends, and no longer needs the answers to commands below this number.
     End { session: u64, open_from: u64 },
     /// See [`transfer`](crate::transfer).
     Transfer,

@@ -2,11 +2,10 @@
 
 use core::fmt;
 
-use raftbare::replica::Problem;
+use raftbare::replica::{Payload, Problem};
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Engine;
 
-use super::event_loop::Payload;
 use crate::options::address;
 
 /// A board needs another firmware. The text says what you can do.
@@ -62,7 +61,7 @@ impl Versions {
         problem: None,
     };
 
-    pub(super) fn of<M: StateMachine>(engine: &Engine<M, Payload>) -> Self {
+    pub(super) fn of<M: StateMachine>(engine: &Engine<M, impl Payload>) -> Self {
         let problem = engine.problems().next().and_then(|problem| match problem {
             Problem::NotUpgraded { node, .. } => Some(VersionProblem::WaitsFor(address(node))),
             Problem::Outdated { version } => Some(VersionProblem::Outdated(version)),

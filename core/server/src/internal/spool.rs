@@ -45,7 +45,7 @@ impl Spool {
         hasher.finalize()
     }
 
-    /// Returns the next bytes from this offset on. At the end, there are none.
+    /// Returns the next bytes from this offset on. At the end, the result is empty.
     pub(crate) fn part(&self, offset: u64) -> io::Result<Vec<u8>> {
         self.read(offset, Self::PART)
     }
