@@ -202,8 +202,8 @@ impl StateMachine for Slow {
 
     fn apply(&mut self, add: u64, _context: &Context) -> u64 {
         let thread = thread::current();
-        let is_snapshot = thread.name().is_some_and(|it| it.starts_with("raft-save"));
-        if is_snapshot && !IS_PASSED.swap(true, Ordering::SeqCst) {
+        let is_copy = thread.name().is_some_and(|it| it.starts_with("raft-copy"));
+        if is_copy && !IS_PASSED.swap(true, Ordering::SeqCst) {
             GATE.wait();
             GATE.wait();
         }
