@@ -3,6 +3,7 @@
 //! Each step is a process of its own, whose output goes to a file. It is shown if the step fails.
 
 use crate::{
+    deadline,
     long::LONG,
     once::TOGETHER,
     process::{in_background, target_dir},
@@ -26,6 +27,8 @@ const LANES: usize = 3;
 const RUN: &str = "run";
 /// How often the running steps are shown.
 const PROGRESS: Duration = Duration::from_secs(30);
+/// Minutes after which a step is taken to hang. Long runs have no limit.
+const LIMIT_MINUTES: u64 = 30;
 /// Lines of output that are shown of a failed step.
 const SHOWN: usize = 400;
 
@@ -178,21 +181,30 @@ fn run_step(step: &Step, folder: &Path, is_long: bool) -> Result<bool> {
     if !step.is_live {
         command = in_background(&command);
     }
-    let status = command
+    let mut child = command
         .stdin(Stdio::null())
         .stdout(output)
         .stderr(errors)
-        .status()
+        .spawn()
         .with_context(|| format!("cannot start step {}", step.name))?;
-    if !status.success() {
+    let limit = (!is_long).then_some(Duration::from_secs(60 * LIMIT_MINUTES));
+    let status = deadline::wait(&mut child, limit)?;
+    let is_success = status.is_some_and(|status| status.success());
+    if !is_success {
         let text = String::from_utf8_lossy(&fs::read(&path)?).into_owned();
         let skipped = text.lines().count().saturating_sub(SHOWN);
         for line in text.lines().skip(skipped) {
             eprintln!("{line}");
         }
+        if status.is_none() {
+            let name = step.name;
+            say::error(&anyhow!(
+                "step {name} was stopped after {LIMIT_MINUTES} minutes; `cargo xtask {name}` runs it without a limit"
+            ));
+        }
         say::note(&format!("the whole output is in {}", path.display()));
     }
-    Ok(status.success())
+    Ok(is_success)
 }
 
 fn log(step: &Step, folder: &Path) -> PathBuf {

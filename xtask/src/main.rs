@@ -10,6 +10,7 @@ mod chaos;
 mod checksums;
 mod compat;
 mod coverage;
+mod deadline;
 mod debian;
 mod examples;
 mod faults;
