@@ -7,6 +7,7 @@ mod checks;
 mod elf;
 mod emulator;
 mod hex;
+mod picos;
 mod published;
 mod scripts;
 mod sizes;
@@ -64,6 +65,8 @@ enum Task {
     },
     /// Check hashes and memory of the core on an emulated microcontroller
     Check,
+    /// Run a program on emulated Picos, with buttons, power failures and checks from a script
+    Emulate(picos::Options),
     /// Build the firmware of a board, and write it to the one at the probe
     Flash {
         /// Board to flash
@@ -90,6 +93,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         },
         Some(Task::Convert { board, program }) => convert(board, program).map(drop),
         Some(Task::Check) => checks::all(),
+        Some(Task::Emulate(options)) => picos::run(options),
         Some(Task::Flash { board }) => build::flash(board),
         None => emulate(options),
     }

@@ -14,7 +14,7 @@ use std::{
 };
 
 /// The folders with the tests. Everything else beside them belongs to npm.
-const SOURCES: [&str; 2] = ["src", "test"];
+const SOURCES: [&str; 3] = ["scripts", "src", "test"];
 const MANIFESTS: [&str; 4] = [
     ".npmrc",
     "package.json",

@@ -1,15 +1,16 @@
-import { GPIOPinState } from "rp2040js";
 import { Chip, type Remains, type Restart } from "./chip.js";
 import { Console } from "./console.js";
 import { FLASH_LENGTH, type Kind } from "./flash.js";
+import { Pins } from "./pins.js";
 import type { Random } from "./random.js";
 import type { Signal } from "./uart.js";
 import { type Page, write } from "./uf2.js";
+import { Wear } from "./wear.js";
 
 /** The pins, as in `embedded-example/HARDWARE.md`. */
 const STRAPS = [2, 3, 6];
 const BUTTON = 14;
-const LAMP = 25;
+export const LAMP = 25;
 const LINKS = [
   { out: 0, in: 1 },
   { out: 4, in: 5 },
@@ -35,8 +36,14 @@ export class Board {
   linesBefore = 0;
   /** Why it has started again without a loss of power. */
   readonly restarts: Restart[] = [];
+  readonly pins = new Pins((pin, isHigh) => this.seePin(pin, isHigh));
+  readonly wear = new Wear();
   onByte: (port: Port, byte: number, time: number) => void = () => {};
   onLine: (line: Line) => void = () => {};
+  onPin: (pin: number, isHigh: boolean) => void = () => {};
+  onRestart = (restart: Restart): void => {
+    if (!this.isHung) throw new Error(`node ${this.id} has restarted unexpectedly: ${restart}`);
+  };
 
   /** There was another program on it before. */
   private flash = new Uint8Array(FLASH_LENGTH).fill(0xff).fill(0, 0, FLASH_LENGTH / 2);
@@ -46,7 +53,6 @@ export class Board {
   private start = 0;
   private isNew = true;
   private isHung = false;
-  private isPressed = false;
   private lamp = { isOn: false, since: 0, total: 0 };
 
   constructor(
@@ -55,6 +61,14 @@ export class Board {
     image: Page[],
   ) {
     write(image, this.flash);
+    STRAPS.forEach((pin, bit) => this.press((((id - 1) >> bit) & 1) === 1, pin));
+  }
+
+  /** Switches the board off and replaces its firmware. The rest of the flash stays. */
+  install(image: Page[]): void {
+    this.powerOff();
+    write(image, this.flash);
+    this.isNew = true;
   }
 
   get hasPower(): boolean {
@@ -71,20 +85,25 @@ export class Board {
     if (this.chip === undefined) return;
     this.chip.flash.tear(this.random);
     this.flash = this.chip.rp.flash.slice(0, FLASH_LENGTH);
+    this.pins.disconnect();
     this.chip = undefined;
     this.console = undefined;
-    this.lamp.isOn = false;
   }
 
   /** Runs until this time, in nanoseconds. */
   run(until: number): void {
     const { chip } = this;
     if (chip === undefined) return;
-    this.pullPins(chip);
-    chip.run(until - this.start);
+    try {
+      chip.run(until - this.start);
+    } catch (cause) {
+      if (!(cause instanceof Error)) throw cause;
+      throw new Error(`board ${this.id}, near address 0x${chip.rp.core.PC.toString(16)}: ${cause.message}`, { cause });
+    }
     if (chip.restart !== undefined) {
-      if (!this.isHung) throw new Error(`node ${this.id} has restarted unexpectedly: ${chip.restart}`);
       this.restarts.push(chip.restart);
+      this.onRestart(chip.restart);
+      this.pins.disconnect();
       this.flash = chip.rp.flash.slice(0, FLASH_LENGTH);
       this.begin(this.start + chip.clock.nanos, chip.remains);
     }
@@ -118,14 +137,14 @@ export class Board {
     return this.chip?.rp.gpio[LINKS[port].in]?.pullupEnabled ?? false;
   }
 
-  /** Presses or releases the button between its pin and ground. */
-  press(isPressed: boolean): void {
-    this.isPressed = isPressed;
+  /** Presses or releases a button between a pin and ground. */
+  press(isPressed: boolean, pin = BUTTON): void {
+    this.pins.drive(pin, isPressed ? 0 : undefined);
   }
 
   /** Whether its program has set a pin to high. */
   isHigh(pin: number): boolean {
-    return this.chip?.rp.gpio[pin]?.value === GPIOPinState.High;
+    return this.pins.isHigh(pin);
   }
 
   /** The current operation of its flash. */
@@ -176,18 +195,13 @@ export class Board {
         if (isConnected(chip, LINKS[port as Port].out)) this.onByte(port as Port, byte, this.start + chip.clock.nanos);
       };
     });
-    chip.rp.gpio[LAMP]?.addListener((state) => this.shine(state === GPIOPinState.High, this.start + chip.clock.nanos));
+    chip.flash.onBegin = (operation) => this.wear.see(operation, this.start + chip.clock.nanos);
+    this.pins.connect(chip.rp);
   }
 
-  /** A pin that is connected to ground is low; an open one is what its pin pulls it to. */
-  private pullPins(chip: Chip): void {
-    const pull = (pin: number, isGrounded: boolean): void => {
-      const gpio = chip.rp.gpio[pin];
-      const isHigh = !isGrounded && gpio?.pullupEnabled === true;
-      if (gpio !== undefined && gpio.inputValue !== isHigh) gpio.setInputValue(isHigh);
-    };
-    STRAPS.forEach((pin, bit) => pull(pin, (((this.id - 1) >> bit) & 1) === 1));
-    pull(BUTTON, this.isPressed);
+  private seePin(pin: number, isHigh: boolean): void {
+    if (pin === LAMP) this.shine(isHigh, this.start + (this.chip?.clock.nanos ?? 0));
+    this.onPin(pin, isHigh);
   }
 
   private shine(isOn: boolean, now: number): void {

@@ -1,6 +1,7 @@
 import { type Logger, type Peripheral, RP2040 } from "rp2040js";
 import { Clock } from "./clock.js";
 import { Flash } from "./flash.js";
+import { complain, guard } from "./limits.js";
 import type { Random } from "./random.js";
 import { flashCache, regulator, RingOscillator } from "./registers.js";
 import { Rom } from "./rom.js";
@@ -12,6 +13,8 @@ const [UART0_IRQ, UART1_IRQ] = [20, 21];
 const WATCHDOG_REASON = 0x08;
 /** A register of the core, and its bit for a reset that the firmware asks for. */
 const [AIRCR, SYSRESETREQ] = [0xd0c, 1 << 2];
+/** The upper half of that register: a write must have the first value, a read returns the second. */
+const [VECTKEY, VECTKEYSTAT] = [0x05fa, 0xfa05];
 
 /**
  * Why a chip starts again: its watchdog, or the firmware asks for it, or the boot loader has taken new firmware, and
@@ -63,6 +66,7 @@ export class Chip {
     rp.peripherals[XIP_CTRL] = flashCache(rp);
     rp.peripherals[VREG] = regulator(rp);
     rp.peripherals[ROSC] = new RingOscillator(rp, random);
+    guard(rp);
     this.connectResets(restart);
     if (scratch !== undefined) this.watchdog.scratchData.set(scratch);
     this.cycle = 1e9 / rp.clkSys;
@@ -105,10 +109,12 @@ export class Chip {
 
   private connectResets(restart: Restart | undefined): void {
     const { ppb } = this.rp;
+    const readCore = ppb.readUint32.bind(ppb);
+    ppb.readUint32 = (offset) => (offset === AIRCR ? (VECTKEYSTAT << 16) >>> 0 : readCore(offset));
     const write = ppb.writeUint32.bind(ppb);
     ppb.writeUint32 = (offset, value) => {
       if (offset !== AIRCR) write(offset, value);
-      else if ((value & SYSRESETREQ) !== 0) this.restart = "request";
+      else if (value >>> 16 === VECTKEY && (value & SYSRESETREQ) !== 0) this.restart = "request";
     };
     const { watchdog } = this;
     watchdog.onWatchdogTrigger = () => {
@@ -142,10 +148,3 @@ type Watchdog = Peripheral & {
   readonly alarm: { enable: boolean };
   readonly scratchData: Uint32Array;
 };
-
-/** Fails: the firmware should never use an address, register or instruction that the emulator does not support. */
-function complain(part: string, message: string): void {
-  // The driver of the USB writes zeros to all registers.
-  if (part === "USB" && /^Unimplemented peripheral write to 0x\w+: 0x0$/.test(message)) return;
-  throw new Error(`${part}: ${message}`);
-}

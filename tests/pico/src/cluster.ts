@@ -6,7 +6,7 @@ import type { Page } from "./uf2.js";
 import { Witness } from "./witness.js";
 
 /** Nanoseconds in a millisecond. */
-const MS = 1e6;
+export const MS = 1e6;
 /** How long anything may take, in milliseconds of the cluster. */
 const LIMIT = 20_000;
 /** A node that has been leader for this many seconds has heard from a majority. */
@@ -189,7 +189,8 @@ export class Cluster {
     throw new Error(`the answer to \`${line}\` was \`${answer}\`, again and again\n${this.story()}`);
   }
 
-  private step(end: number): void {
+  /** Runs until just after the next event, at most until this time. */
+  step(end: number): void {
     // If there is nothing to do, skip the time.
     let next = Infinity;
     for (const board of this.boards) next = Math.min(next, board.next);

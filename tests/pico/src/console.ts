@@ -72,7 +72,7 @@ export class Console {
   private take(byte: number): void {
     const char = String.fromCharCode(byte);
     if (char === "\n") {
-      this.onLine(this.line);
+      this.onLine(Buffer.from(this.line, "latin1").toString());
       this.line = "";
     } else if (char !== "\r") {
       this.line += char;

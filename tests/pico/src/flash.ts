@@ -14,7 +14,7 @@ const PROGRAM_TIME = 0.4e6;
 export type Kind = "erase" | "program";
 
 /** A change under way: what the bytes become from this address on. */
-interface Operation {
+export interface Operation {
   readonly kind: Kind;
   readonly start: number;
   readonly after: Uint8Array;
@@ -25,6 +25,7 @@ interface Operation {
 export class Flash {
   private operation: Operation | undefined;
   readonly counts: Record<Kind, number> = { erase: 0, program: 0 };
+  onBegin: (operation: Operation) => void = () => {};
 
   constructor(private readonly bytes: Uint8Array) {}
 
@@ -75,6 +76,7 @@ export class Flash {
     if (this.operation !== undefined) throw new Error("the flash is busy already");
     this.counts[operation.kind] += 1;
     this.operation = operation;
+    this.onBegin(operation);
   }
 }
 

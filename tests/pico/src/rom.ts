@@ -1,5 +1,6 @@
 import type { RP2040 } from "rp2040js";
 import { FLASH_START, type Flash, PAGE } from "./flash.js";
+import { lacks } from "./limits.js";
 
 /** Address to which the boot ROM copies the first page of the flash, to run it. */
 const BOOT = 0x20041f00;
@@ -39,8 +40,7 @@ export class Rom {
   boot(): void {
     const { chip } = this;
     const page = chip.flash.slice(0, PAGE);
-    const sum = new DataView(page.buffer).getUint32(PAGE - 4, true);
-    if (checksum(page.subarray(0, PAGE - 4)) !== sum) throw new Error("the flash has no second stage of booting");
+    if (!canBoot(page)) throw new Error("the flash has no second stage of booting");
     chip.sram.set(page, BOOT - 0x20000000);
     chip.core.VTOR = 0;
     chip.core.LR = 0;
@@ -54,9 +54,10 @@ export class Rom {
   }
 
   private call(code: number): void {
-    const { registers } = this.chip.core;
+    const { registers, PC } = this.chip.core;
     const [first = 0, second = 0, third = 0] = registers;
-    const name = FUNCTIONS[code];
+    // A breakpoint in the flash belongs to the firmware, whatever its number is.
+    const name = isInFlash(PC) ? undefined : FUNCTIONS[code];
     switch (name) {
       case "lookup":
         registers[0] = stub(second);
@@ -92,7 +93,7 @@ export class Rom {
   private checkQuiet(name: Name): void {
     const { core } = this.chip;
     if (!core.PM) throw new Error(`interrupts are on during ${name}`);
-    if (core.LR >= FLASH_START && core.LR < 2 * FLASH_START) throw new Error(`${name} returns to the flash`);
+    if (isInFlash(core.LR)) throw new Error(`${name} returns to the flash`);
   }
 
   private read(address: number, length: number): Uint8Array {
@@ -100,15 +101,24 @@ export class Rom {
   }
 }
 
-/** The address of a function, or 0. */
+/** Whether the first page of a flash has the checksum that the boot ROM requires. */
+export function canBoot(page: Uint8Array): boolean {
+  return checksum(page.subarray(0, PAGE - 4)) === Buffer.from(page).readUInt32LE(PAGE - 4);
+}
+
+function isInFlash(address: number): boolean {
+  return address >= FLASH_START && address < 2 * FLASH_START;
+}
+
+/** The address of a function. */
 function stub(code: number): number {
   const name = String.fromCharCode(code & 0xff, code >>> 8);
   const number = FUNCTIONS.indexOf(name as Name);
-  return number < 0 ? 0 : (STUBS + 4 * number) | 1;
+  return number < 0 ? lacks(`the entry "${name}" of the boot ROM`) : (STUBS + 4 * number) | 1;
 }
 
 /** The CRC-32 of the boot ROM: of MPEG-2, bits not reflected. */
-function checksum(bytes: Uint8Array): number {
+export function checksum(bytes: Uint8Array): number {
   let crc = 0xffffffff;
   for (const byte of bytes) {
     crc ^= byte << 24;

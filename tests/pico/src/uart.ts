@@ -1,4 +1,5 @@
 import { BasePeripheral, type RP2040 } from "rp2040js";
+import { lacks } from "./limits.js";
 
 const [DR, RSR, FR, IBRD, FBRD, LCR_H, CR, IFLS, IMSC, RIS, MIS, ICR, DMACR] = [
   0x00, 0x04, 0x18, 0x24, 0x28, 0x2c, 0x30, 0x34, 0x38, 0x3c, 0x40, 0x44, 0x48,
@@ -133,7 +134,7 @@ export class Uart extends BasePeripheral {
         this.update();
         break;
       case DMACR:
-        if (value !== 0) throw new Error(`${this.name}: DMA is not emulated`);
+        if (value !== 0) lacks(`DMA for ${this.name}`);
         break;
       default:
         super.writeUint32(offset, value);

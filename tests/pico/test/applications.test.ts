@@ -6,7 +6,7 @@ import type { Board } from "../src/board.js";
 import { Cluster } from "../src/cluster.js";
 import { image } from "./image.js";
 
-/** The pin with the pump, the light of the README, and the green light of a junction. */
+/** The pin with the pump, and the green light of a junction. */
 const OUTPUT = 15;
 
 /** Waits until a pump runs, and checks that it is the only one. */
@@ -29,26 +29,6 @@ test("one of three boards runs the pump, and another one takes over", () => {
   cluster.powerOn(first);
   cluster.run(8000);
   assert.equal(pumping(cluster), second, "the old owner waits for the lock");
-});
-
-test("the program of the README: a button at any board switches the lights at all", () => {
-  const cluster = new Cluster(image("RAFTBARE_LIGHTS_UF2"), 3, 42);
-  const wait = (isOn: boolean): void => {
-    const isDone = (): boolean => cluster.boards.every((board) => board.isHigh(OUTPUT) === isOn);
-    cluster.until(`all lights to be ${isOn ? "on" : "off"}`, isDone);
-  };
-  cluster.run(500);
-  let isOn = false;
-  for (const board of cluster.boards) {
-    board.press(true);
-    wait((isOn = !isOn));
-    board.press(false);
-    cluster.run(500);
-  }
-  for (const board of cluster.boards) cluster.powerOff(board);
-  wait(false);
-  for (const board of cluster.boards) cluster.powerOn(board);
-  wait(isOn);
 });
 
 /** Looks at the lights of a junction in each step. Boards 1 and 3 stand at one road, board 2 at the other. */
