@@ -30,6 +30,7 @@ mod reports;
 mod requests;
 mod retry;
 mod tidying;
+mod trial;
 mod turn;
 mod versions;
 
@@ -51,6 +52,7 @@ pub use replay::Replay;
 pub use reports::Checksum;
 pub use requests::ClientWrite;
 pub use tidying::Tidying;
+pub use trial::{Judge, Trial, Veto};
 
 use error::End;
 use leading::Leading;

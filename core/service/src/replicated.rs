@@ -8,6 +8,7 @@
 use alloc::vec::Vec;
 
 use postcard::de_flavors::Flavor;
+use postcard::ser_flavors::Size;
 use serde::Deserialize;
 
 use crate::driver::ReplicatedState;
@@ -189,6 +190,25 @@ impl<M: RawMachine> Replicated<M> {
 }
 
 impl<M: StateMachine> Replicated<M> {
+    /// Returns the number of bytes of the user's state in a snapshot.
+    pub fn state_len(&self) -> usize {
+        postcard::serialize_with_flavor(&self.machine, Size::default()).unwrap_or(0)
+    }
+
+    /// Returns a snapshot, in no more memory than it needs.
+    pub fn to_bytes(&self) -> Result<Vec<u8>, FormatError> {
+        let mut bytes = Vec::new();
+        self.save_head(false, &mut bytes)?;
+        bytes.reserve_exact(self.state_len());
+        self.machine.save(&mut bytes).map(|()| bytes)
+    }
+
+    /// Returns a copy, by way of a snapshot.
+    pub fn duplicate(&self) -> Option<Self> {
+        let mut copy = self.blank();
+        copy.load(&self.to_bytes().ok()?).ok().map(|()| copy)
+    }
+
     /// Reads a snapshot that is not in memory. `None`: only [`load`](ReplicatedState::load) can read it, or say why not.
     pub fn read<'a, F: Flavor<'a>>(from: F) -> Option<Self> {
         let (mut this, mut from) = (Self::default(), postcard::Deserializer::from_flavor(from));

@@ -4,7 +4,7 @@ use raftbare::replica::ReplicaOptions;
 
 use crate::random::Random;
 
-/// Runs the command with this index, and returns even if it panics.
+/// Runs the command with this index, and catches or records a panic.
 pub type Guard = fn(u64, &mut dyn FnMut());
 
 /// The settings of a driver.
@@ -23,7 +23,7 @@ pub struct Options {
     pub has_copy: bool,
     /// Whether a node that cannot read a command goes on voting and storing. If not, or if it is alone, it stops.
     pub keeps_vote: bool,
-    /// A runtime with a guard must also run [`Healing`](crate::engine::Healing).
+    /// A runtime whose guard catches panics must also run [`Healing`](crate::engine::Healing).
     pub guard: Option<Guard>,
 }
 

@@ -27,6 +27,8 @@ pub(super) struct State<S> {
     /// The commands that are known to fail. They are not tried again.
     pub(super) suspects: Vec<Stall>,
     guard: Option<Guard>,
+    /// Whether a state that a command has spoiled is rebuilt.
+    pub(super) can_rebuild: bool,
 }
 
 /// A snapshot that takes the place of the state.
@@ -53,6 +55,7 @@ impl<S: ReplicatedState> State<S> {
             stall: None,
             suspects: Vec::new(),
             guard,
+            can_rebuild: false,
         }
     }
 
@@ -201,7 +204,7 @@ impl<S: ReplicatedState> State<S> {
         self.guard.unwrap_or(|_, apply| apply())(index, &mut apply);
         match result {
             Ok(outcome) => return Some(outcome),
-            Err(fault @ (Fault::Panicked | Fault::Unreadable)) if self.guard.is_some() => {
+            Err(fault @ (Fault::Panicked | Fault::Unreadable)) if self.can_rebuild => {
                 self.suspects.push(Stall { index, fault });
                 (self.loading, self.last) = (Loading::Spoiled, 0);
             }

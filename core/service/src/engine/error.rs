@@ -33,6 +33,10 @@ pub enum Error {
     Outdated,
     /// The state machine could not apply the command, so the cluster has skipped it.
     Skipped,
+    /// The leader has tried the command, and the state would be too large.
+    Full,
+    /// The leader has tried the command, and has panicked.
+    Panics,
 }
 
 impl fmt::Display for Error {
@@ -58,6 +62,8 @@ impl fmt::Display for Error {
             Self::Skipped => f.write_str(
                 "`apply` has failed at this command, so it was skipped: the log of each node has the details",
             ),
+            Self::Full => f.write_str("the state is full: remove data from it first"),
+            Self::Panics => f.write_str("the state machine has panicked: see the status of the nodes"),
             Self::UnknownSession => f.write_str("unknown session: begin a new one"),
         }
     }

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::error::RequestId;
 use super::members::{Change, Progress};
 use super::reports::Report;
+use super::trial::Veto;
 use crate::format::{self, FormatError};
 
 /// The first byte of a frame. No envelope of a replica begins with it.
@@ -79,6 +80,12 @@ pub(super) enum Frame<'a> {
     Report {
         report: Report,
         asks: bool,
+    },
+    /// The command has failed its trial. Versions before 0.1.4 drop this frame, too.
+    Vetoed {
+        session: u64,
+        number: u64,
+        veto: Veto,
     },
 }
 

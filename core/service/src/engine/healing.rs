@@ -37,6 +37,7 @@ struct Case {
 impl Healing {
     /// Begins with an engine that has just started. `panicked` are commands that have ended earlier runs of this program.
     pub fn new<M: RawMachine, P: Payload>(engine: &mut Engine<M, P>, panicked: &[u64]) -> Self {
+        engine.driver.allow_rebuilds();
         panicked
             .iter()
             .for_each(|index| engine.driver.suspect(*index));
@@ -150,6 +151,25 @@ impl Case {
 }
 
 impl<M: RawMachine, P: Payload> Engine<M, P> {
+    /// Lets the state stall before it reaches this index, by a command or by the stored snapshot. Call this at the start,
+    /// in a runtime without [`Healing`] whose last run has ended there. A later snapshot of the leader ends the stall.
+    pub fn avoid(&mut self, index: u64) {
+        let start = self.replica().node().log().snapshot_position().index.get();
+        // Other entries do not change the state.
+        let command = (start..=index).rfind(|it| command_at(self.replica(), *it).is_some());
+        let last = self.replica().node().log().last_position().index.get();
+        self.driver.suspect(if index > last {
+            index
+        } else {
+            command.unwrap_or(start)
+        });
+    }
+
+    /// Returns whether the state must not reach this index: see [`avoid`](Self::avoid).
+    pub fn avoids(&self, index: u64) -> bool {
+        self.driver.suspects(index)
+    }
+
     fn entry_at(&self, index: u64) -> Option<(Term, Entry<'_>)> {
         let (position, payload) = command_at(self.replica(), index)?;
         Some((position.term, Entry::decode(payload.as_ref()).ok()?))

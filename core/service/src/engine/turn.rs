@@ -10,6 +10,7 @@ use super::frame::{Frame, Packet};
 use super::members::{About, Change, Progress, half_removed};
 use super::requests::Ask;
 use super::retry::Probe;
+use super::trial::{self, Judge, Vetoed};
 use super::{Engine, Output, Stop};
 use crate::driver::Event;
 use crate::ledger::{RECEIPT, Written};
@@ -18,6 +19,17 @@ use crate::raw::RawMachine;
 impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Takes a packet that has arrived from a node. Other bytes are dropped.
     pub fn receive(&mut self, from: NodeId, bytes: &[u8], now_ms: u64) {
+        self.receive_with(&mut (), from, bytes, now_ms);
+    }
+
+    /// As [`receive`](Self::receive), with a judge for new commands.
+    pub fn receive_with(
+        &mut self,
+        judge: &mut impl Judge<M, P>,
+        from: NodeId,
+        bytes: &[u8],
+        now_ms: u64,
+    ) {
         let frame = match Frame::decode(bytes) {
             Some(Ok(frame)) => frame,
             Some(Err(_)) => return,
@@ -77,6 +89,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             Frame::Unreadable { session, number } => {
                 return self.refuse(session, number, Error::Unreadable);
             }
+            Frame::Vetoed {
+                session,
+                number,
+                veto,
+            } => return self.refuse(session, number, veto.into()),
             Frame::Read { question } => Ask::Read { question },
             Frame::Written {
                 session,
@@ -100,8 +117,23 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 return self.note_progress(id, progress, now_ms);
             }
         };
+        let (replica, state) = self.driver.parts();
+        if let Some(Vetoed {
+            session,
+            number,
+            veto,
+        }) = trial::hold(judge, (replica, state), &ask, time_ms)
+        {
+            return self.send(
+                from,
+                &Frame::Vetoed {
+                    session,
+                    number,
+                    veto,
+                },
+            );
+        }
         // If this node does not lead, or has no room, the other one asks again.
-        let replica = self.driver.replica_mut();
         let _ = self.leading.lead(replica, ask, Some(from), time_ms);
     }
 
@@ -136,12 +168,22 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     ///
     /// Call this after the inputs, and at the [`deadline`](Self::deadline). Pass on all frames that have arrived before:
     /// if the timeout came first, a busy node would take its leader for dead.
-    pub fn outputs(&mut self, now_ms: u64, mut run: impl FnMut(Output<'_, P>)) -> Result<(), Stop> {
+    pub fn outputs(&mut self, now_ms: u64, run: impl FnMut(Output<'_, P>)) -> Result<(), Stop> {
+        self.outputs_with(&mut (), now_ms, run)
+    }
+
+    /// As [`outputs`](Self::outputs), with a judge for new commands.
+    pub fn outputs_with(
+        &mut self,
+        judge: &mut impl Judge<M, P>,
+        now_ms: u64,
+        mut run: impl FnMut(Output<'_, P>),
+    ) -> Result<(), Stop> {
         self.driver.begin_turn(now_ms)?;
         // A snapshot can have brought a later time.
         self.clock.set(self.time_ms(now_ms), now_ms);
         self.use_reports(now_ms);
-        self.ask_leader(now_ms);
+        self.ask_leader(judge, now_ms);
         self.ask_for_changes(now_ms);
         self.wake_machine(now_ms);
         let version = self.replicated().version();
@@ -163,7 +205,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Sends the requests of this node to the leader.
-    fn ask_leader(&mut self, now_ms: u64) {
+    fn ask_leader(&mut self, judge: &mut impl Judge<M, P>, now_ms: u64) {
         let node = self.replica().node();
         let (id, term) = (node.id(), node.current_term());
         let Some(leader) = node.leader_id() else {
@@ -174,11 +216,15 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             (self.applied(), self.agreed_version()),
             self.takes_commands(),
         );
-        let replica = self.driver.replica_mut();
+        let ((replica, state), mut vetoed) = (self.driver.parts(), Vec::new());
         let (leading, frames) = (&mut self.leading, &mut self.frames);
         self.requests.ask(term, leader == id, known, now_ms, |ask| {
             if leader == id {
                 let may = takes_commands || matches!(ask, Ask::Read { .. });
+                if may && let Some(write) = trial::hold(judge, (replica, state), &ask, time_ms) {
+                    vetoed.push(write);
+                    return true;
+                }
                 return may && leading.lead(replica, ask, None, time_ms);
             }
             let frame = match ask {
@@ -198,6 +244,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             frames.extend(frame.encode().map(|bytes| (leader, bytes)));
             true
         });
+        for write in vetoed {
+            self.refuse(write.session, write.number, write.veto.into());
+        }
     }
 
     /// Asks the leader for changes of the members, one of which can be that it learns the address of this node.

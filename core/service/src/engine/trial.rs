@@ -1,0 +1,117 @@
+//! [`Trial`]: lets a leader try a command on a copy of the state, before the command enters the log.
+//!
+//! If the command is ever committed, exactly the entries of this log precede it, so the trial has the same result. Only the
+//! leader decides, so its limits need not be those of other nodes.
+
+use alloc::vec::Vec;
+
+use raftbare::replica::{Payload, Replica};
+use serde::{Deserialize, Serialize};
+
+use super::error::Error;
+use super::requests::Ask;
+use crate::driver::command_at;
+use crate::entry::Entry;
+use crate::replicated::Replicated;
+
+/// The reason why a command has failed its trial.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Veto {
+    /// It would make the state too large.
+    Full,
+    Panics,
+}
+
+/// Decides which commands enter the log.
+pub trait Judge<M, P> {
+    fn judge(&mut self, trial: &Trial<'_, M, P>) -> Result<(), Veto>;
+}
+
+/// Admits all commands.
+impl<M, P> Judge<M, P> for () {
+    fn judge(&mut self, _: &Trial<'_, M, P>) -> Result<(), Veto> {
+        Ok(())
+    }
+}
+
+/// A command that is about to enter the log.
+#[derive(Debug)]
+pub struct Trial<'a, M, P> {
+    pub state: &'a Replicated<M>,
+    pub replica: &'a Replica<P>,
+    pub command: &'a [u8],
+    entry: Entry<'a>,
+}
+
+impl<M, P: Payload> Trial<'_, M, P> {
+    /// Returns the entries between the state and the command, each with its index.
+    pub fn pending(&self) -> impl Iterator<Item = (u64, &[u8])> {
+        let indexes = (self.replica.applied().get()..self.index()).skip(1);
+        indexes.filter_map(|index| Some((index, command_at(self.replica, index)?.1.as_ref())))
+    }
+
+    /// Returns the index that the command would get.
+    pub fn index(&self) -> u64 {
+        let last = self.replica.node().log().last_position();
+        last.index.get().saturating_add(1)
+    }
+
+    /// Returns the entry with the command.
+    pub fn entry(&self) -> Vec<u8> {
+        self.entry.encode().unwrap_or_default()
+    }
+}
+
+/// A write that was refused.
+pub(super) struct Vetoed {
+    pub(super) session: u64,
+    pub(super) number: u64,
+    pub(super) veto: Veto,
+}
+
+impl From<Veto> for Error {
+    fn from(veto: Veto) -> Self {
+        match veto {
+            Veto::Full => Self::Full,
+            Veto::Panics => Self::Panics,
+        }
+    }
+}
+
+/// Tries a request, if it is a write. Precondition: the state is current.
+pub(super) fn hold<M, P>(
+    judge: &mut impl Judge<M, P>,
+    (replica, state): (&Replica<P>, &Replicated<M>),
+    ask: &Ask<'_>,
+    time_ms: u64,
+) -> Option<Vetoed> {
+    let &Ask::Write {
+        session,
+        number,
+        open_from,
+        command,
+    } = ask
+    else {
+        return None;
+    };
+    let entry = Entry::Write {
+        session,
+        number,
+        open_from,
+        time_ms,
+        command,
+    };
+    let veto = judge
+        .judge(&Trial {
+            state,
+            replica,
+            command,
+            entry,
+        })
+        .err()?;
+    Some(Vetoed {
+        session,
+        number,
+        veto,
+    })
+}
