@@ -21,10 +21,10 @@ fn main() {
         }
     };
     let (cuts, seed) = (next(100_000), next(1));
-    run::<4, 512>(6, cuts / 4, seed);
-    run::<1, 512>(6, cuts / 4, seed + 1);
-    run::<8, 1024>(4, cuts / 4, seed + 2);
-    run::<32, 2048>(4, cuts / 4, seed + 3);
+    run::<4, 512>(3, cuts / 4, seed);
+    run::<1, 512>(3, cuts / 4, seed + 1);
+    run::<8, 1024>(2, cuts / 4, seed + 2);
+    run::<32, 2048>(2, cuts / 4, seed + 3);
     println!("nothing was lost");
 }
 

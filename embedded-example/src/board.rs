@@ -5,7 +5,9 @@ use core::cell::Cell;
 use embassy_futures::select::select;
 use embassy_sync::blocking_mutex::raw::NoopRawMutex;
 use embassy_sync::signal::Signal;
-use embassy_time::{Duration, Timer};
+use embassy_time::{Duration, Instant, Timer};
+
+use crate::note::Note;
 
 /// The board as seen by the loop. All methods are optional.
 pub trait Board {
@@ -25,9 +27,36 @@ pub trait Board {
         0
     }
 
-    /// The reason for the last start of the board.
+    /// The reason for the last start of the board: `power`, `watchdog`, a text that begins with `panic`, or another one.
     fn start_reason(&self) -> &'static str {
         "power"
+    }
+
+    /// Keeps a note in memory that a restart does not clear. A service calls this around each use of your state machine.
+    ///
+    /// Without notes, a board that panics at a committed command does so after each restart.
+    fn leave_note(_note: &Note)
+    where
+        Self: Sized,
+    {
+    }
+
+    /// Returns the note that was left last, in this life of the board or in the one before.
+    fn last_note(&self) -> Note {
+        Note::EMPTY
+    }
+}
+
+/// Feeds the watchdog only while the clock runs. With a clock that has stopped, an old state would count as current forever.
+#[derive(Default)]
+pub(crate) struct Feeder(Option<Instant>);
+
+impl Feeder {
+    pub(crate) fn feed(&mut self, board: &impl Board) {
+        let now = Instant::now();
+        if self.0.replace(now) != Some(now) {
+            board.feed();
+        }
     }
 }
 

@@ -4,6 +4,7 @@
 //! acknowledgements wait until the batch is back.
 
 use alloc::vec::Vec;
+use core::cell::Cell;
 
 use embassy_sync::blocking_mutex::raw::NoopRawMutex;
 use embassy_sync::channel::Channel;
@@ -47,6 +48,7 @@ pub(crate) enum Done<P> {
 pub(crate) struct Jobs<P> {
     jobs: Channel<NoopRawMutex, Job<P>, 1>,
     done: Channel<NoopRawMutex, Done<P>, 1>,
+    laps: Cell<u32>,
 }
 
 impl<P: Payload> Jobs<P> {
@@ -54,12 +56,18 @@ impl<P: Payload> Jobs<P> {
         Self {
             jobs: Channel::new(),
             done: Channel::new(),
+            laps: Cell::new(0),
         }
     }
 
     /// Starts a job. Precondition: no other job is in progress, and all results were taken.
     pub(crate) fn start(&self, job: Job<P>) {
         let _ = self.jobs.try_send(job);
+    }
+
+    /// See [`Store::laps`].
+    pub(crate) fn laps(&self) -> u32 {
+        self.laps.get()
     }
 
     /// Waits for the end of the job.
@@ -75,6 +83,7 @@ impl<P: Payload> Jobs<P> {
         }
         self.done.send(Done::Opened(opened)).await;
         loop {
+            self.laps.set(store.laps());
             let done = match self.jobs.receive().await {
                 Job::Replica(job) => perform(&mut store, job).await,
                 Job::Format => Done::Opened(match store.format(id).await {
@@ -83,7 +92,7 @@ impl<P: Payload> Jobs<P> {
                 }),
             };
             self.done.send(done).await;
-            // While others work on the answer, one sector at a time: an erase may stop all of the chip.
+            // While others work on the answer, because an erase may stop all of the chip.
             let _ = store.tidy().await;
         }
     }
@@ -114,7 +123,7 @@ async fn perform<P: Payload, F: NorFlash>(store: &mut Store<F>, job: driver::Job
             let bytes = load(store, &snapshot).await;
             Done::Loaded(snapshot, bytes)
         }
-        // There is one processor, so the driver makes its snapshots itself.
+        // There is one processor, so the loop makes its snapshots itself.
         driver::Job::SaveCopy(new) => Done::Saved(new, Err(StoreError::NoSnapshot)),
     }
 }
@@ -125,7 +134,9 @@ async fn load<F: NorFlash>(
 ) -> Result<Vec<u8>, StoreError> {
     let len = usize::try_from(snapshot.len()).ok();
     let len = len.filter(|&len| len <= store.max_snapshot());
-    let mut bytes = alloc::vec![0; len.ok_or(StoreError::SnapshotTooLong)?];
+    let mut bytes = Vec::new();
+    let len = len.filter(|&len| bytes.try_reserve_exact(len).is_ok());
+    bytes.resize(len.ok_or(StoreError::SnapshotTooLong)?, 0);
     store.read_snapshot(0, &mut bytes).await?;
     Ok(bytes)
 }

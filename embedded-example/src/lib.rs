@@ -19,12 +19,14 @@ mod exclusion;
 mod flash;
 pub mod link;
 pub mod node;
+mod note;
 mod options;
 pub mod service;
 pub mod store;
 
 pub use board::{Board, Light};
+pub use note::Note;
 pub use raftbare_service::{Context, Difference, StateMachine, check, decode};
 
-/// The CRC-32 of Ethernet, with a table of 1 kB, for frames, labels and snapshots.
+/// The CRC-32 of Ethernet, with a table of 1 kB, for frames and the store.
 static CRC: crc::Crc<u32> = crc::Crc::<u32>::new(&crc::CRC_32_ISO_HDLC);

@@ -13,6 +13,8 @@ pub const MAX_VOTERS: usize = 7;
 pub const OPTIONS: ReplicaOptions = {
     let mut options = ReplicaOptions::small();
     options.node.asynchronous_storage = true;
+    // Each snapshot wears the flash, so it waits until the log only has room for the commands in flight.
+    options.snapshot_after = options.max_log - options.max_uncommitted;
     options
 };
 

@@ -77,7 +77,7 @@
 
 use alloc::boxed::Box;
 use alloc::string::String;
-use core::cell::Cell;
+use core::cell::{Cell, RefCell};
 use core::fmt;
 use core::pin::pin;
 
@@ -99,23 +99,34 @@ use crate::store::Store;
 
 mod calls;
 mod config;
+mod console;
 mod error;
 mod event_loop;
 mod first_start;
 mod freshness;
+mod hearing;
+mod limits;
+mod panics;
+mod presence;
 mod roll_call;
+mod showing;
 mod start;
+mod status;
 mod versions;
 mod view;
 
 pub use config::Config;
 pub use error::{Error, Refused, Stop};
 pub use freshness::STALE_MS;
+pub use presence::{Presence, Roll};
+pub use status::{Panic, Status, Usage};
 pub use versions::VersionProblem;
 pub use view::{View, Watcher};
 
 use calls::{Answer, Call, Calls};
 use event_loop::Parts;
+use hearing::Heard;
+use limits::Room;
 use start::live;
 use versions::Versions;
 use view::Shown;
@@ -134,6 +145,8 @@ pub struct Service<M> {
     shown: Shown<M>,
     stop: Mutex<CriticalSectionRawMutex, Cell<Option<Stop>>>,
     versions: Mutex<CriticalSectionRawMutex, Cell<Versions>>,
+    status: Mutex<CriticalSectionRawMutex, RefCell<Status>>,
+    heard: Mutex<CriticalSectionRawMutex, Cell<Option<Heard>>>,
 }
 
 impl<M> Default for Service<M> {
@@ -151,7 +164,14 @@ impl<M> Service<M> {
             shown: Shown::new(),
             stop: Mutex::new(Cell::new(None)),
             versions: Mutex::new(Cell::new(Versions::UNKNOWN)),
+            status: Mutex::new(RefCell::new(Status::STARTING)),
+            heard: Mutex::new(Cell::new(None)),
         }
+    }
+
+    /// Returns the role of the node, how full its state and how worn its flash is, and its last panic.
+    pub fn status(&self) -> Status {
+        self.status.lock(|it| it.borrow().clone())
     }
 
     /// Returns why the node has stopped, if it has. It must be restarted then, or needs help.
@@ -193,7 +213,11 @@ impl<M: StateMachine> Service<M> {
         &self,
         read: impl FnOnce(&M) -> T + Send + 'static,
     ) -> Result<T, Error> {
-        let read = Call::Read(Box::new(|state: &M| Box::new(read(state))));
+        self.part(Call::Read(Box::new(|state: &M| Box::new(read(state)))))
+            .await
+    }
+
+    async fn part<T: 'static>(&self, read: Call<M>) -> Result<T, Error> {
         match self.call(read).await? {
             Answer::Read(part) => part.downcast().map_or(Err(Error::TimedOut), |it| Ok(*it)),
             Answer::Written(_) => Err(Error::TimedOut),
@@ -282,13 +306,22 @@ impl<M: StateMachine> Service<M> {
             board: &board,
         };
         let id = NodeId::new(u64::from(config.id));
+        let room = Room {
+            state: store.max_state(),
+            snapshot: store.max_snapshot(),
+        };
+        // Before the store is opened, which fills the log.
+        let heap = board.heap_free();
         let flash = pin!(jobs.work(id, store.for_service()));
         let shining = pin!(lamp.shine());
         let node = pin!(async {
-            let stop = live(parts, config).await;
+            let stop = live(parts, config, room, heap).await;
             lamp.set(Light::Stopped);
             self.stop.lock(|it| it.set(Some(stop)));
             self.versions.lock(|it| it.set(Versions::UNKNOWN));
+            self.status
+                .lock(|it| it.borrow_mut().light = Light::Stopped);
+            self.heard.lock(|it| it.set(None));
             self.shown.end();
             self.calls.end_all(Error::Stopped(stop));
             loop {

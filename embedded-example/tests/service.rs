@@ -4,14 +4,32 @@ extern crate alloc;
 
 #[path = "support/boards.rs"]
 mod boards;
+#[path = "service/crossing.rs"]
+mod crossing;
+#[path = "../examples/junction/junction.rs"]
+mod junction;
+#[path = "service/limits.rs"]
+mod limits;
+#[path = "../examples/locks/locks.rs"]
+mod locks;
 #[path = "support/nor.rs"]
 mod nor;
 #[path = "support/numbers.rs"]
 mod numbers;
+#[path = "../examples/pump/pump.rs"]
+mod pump;
+#[path = "service/pumps.rs"]
+mod pumps;
 #[path = "support/random.rs"]
 mod random;
+#[path = "service/site.rs"]
+mod site;
+#[path = "support/task.rs"]
+mod task;
 #[path = "service/versions.rs"]
 mod versions;
+#[path = "service/wear.rs"]
+mod wear;
 #[path = "support/wire.rs"]
 mod wire;
 

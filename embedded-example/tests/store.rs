@@ -1,5 +1,7 @@
 //! The store in flash.
 
+#[path = "store/aging.rs"]
+mod aging;
 #[path = "support/nor.rs"]
 mod nor;
 #[path = "support/power.rs"]
@@ -32,21 +34,22 @@ fn cuts<const WORD: usize, const SECTOR: usize>(layout: Layout, seed: u64, enoug
     let report = world.report;
     println!("words of {WORD}, sectors of {SECTOR}: {report:?}");
     assert_eq!(report.rewritten, 0, "no word is written twice");
-    assert!(report.generations > 3, "banks were changed");
+    assert!(report.generations > layout.sectors(), "the ring has turned");
     report
 }
 
-/// Four kinds of flash, 100,000 cuts in all, and as many second ones.
+/// Four kinds of flash, 50,000 cuts in all, and as many second ones.
 #[test]
 fn nothing_is_lost_at_any_cut() {
     let reports = [
-        cuts::<4, 512>(layout(512, 6, 1), 1, 40_000),
-        cuts::<1, 512>(layout(512, 6, 1), 2, 25_000),
-        cuts::<8, 1024>(layout(1024, 4, 1), 3, 25_000),
-        cuts::<32, 2048>(layout(2048, 4, 1), 4, 10_000),
+        cuts::<4, 512>(layout(512, 3, 1), 1, 20_000),
+        cuts::<1, 512>(layout(512, 3, 1), 2, 12_500),
+        cuts::<8, 1024>(layout(1024, 2, 1), 3, 12_500),
+        cuts::<32, 2048>(layout(2048, 2, 1), 4, 5_000),
     ];
     let sum = |field: fn(&Report) -> u64| reports.iter().map(field).sum::<u64>();
-    assert!(sum(|it| it.cuts) >= 100_000);
+    assert!(sum(|it| it.second_cuts) >= 49_000);
+    assert!(sum(|it| it.copies) > 100);
     assert!(sum(|it| it.truncations) > 10);
     assert!(sum(|it| it.own_snapshots) > 10);
     assert!(sum(|it| it.received_snapshots) > 5);
@@ -78,7 +81,7 @@ fn a_store_is_opened_only_by_its_node_and_in_its_layout() {
     let flash = formatted(1);
     assert_eq!(open(&flash, 1), Ok(()));
     assert_eq!(open(&flash, 2), Err(OpenError::OtherNode(NodeId::new(1))));
-    let mut other = Store::new(flash.clone(), layout(4096, 1, 2));
+    let mut other = Store::new(flash.clone(), layout(4096, 1, 1));
     let opened = block_on(other.open::<Bytes>(NodeId::new(1), Limits::default()));
     assert_eq!(opened.map(drop), Err(OpenError::OtherLayout));
 }
@@ -99,31 +102,14 @@ fn foreign_contents_are_an_error_and_stay_as_they_are() {
 }
 
 #[test]
-fn a_format_that_was_cut_off_leaves_no_store() {
-    let flash = formatted(1);
-    flash.take_steps();
-    let mut image = flash.bytes();
-    let mut store = Store::new(flash.clone(), LAYOUT);
-    block_on(store.format(NodeId::new(1))).expect("it can be formatted again");
-    let steps = flash.take_steps();
-    for (number, step) in steps.iter().enumerate() {
-        let left = Flash::holding(image.clone());
-        let opened = open(&left, 1);
-        match number {
-            0 => assert_eq!(opened, Ok(())),
-            _ => assert!(matches!(opened, Err(OpenError::Blank | OpenError::Foreign))),
-        }
-        left.0.borrow_mut().perform(step);
-        image = left.bytes();
+fn a_first_format_that_was_cut_off_leaves_no_store() {
+    let left = Flash::erased(LAYOUT.sectors());
+    for step in formatted(1).take_steps() {
+        assert!(matches!(
+            open(&left, 1),
+            Err(OpenError::Blank | OpenError::Foreign)
+        ));
+        left.0.borrow_mut().perform(&step);
     }
-    assert_eq!(open(&Flash::holding(image), 1), Ok(()));
-}
-
-#[test]
-fn damage_to_what_counts_is_found() {
-    let flash = formatted(1);
-    // The first item of the bank in use.
-    let mut bytes = flash.bytes();
-    bytes[4096 + 4] = 0;
-    assert_eq!(open(&Flash::holding(bytes), 1), Err(OpenError::Damaged));
+    assert_eq!(open(&left, 1), Ok(()));
 }

@@ -1,9 +1,10 @@
-/* The store has 11 sectors of 4 KiB behind the program. */
+/* The store spreads its wear over all sectors between the program and the end of STORE. */
 MEMORY
 {
-  FLASH : ORIGIN = 0x00000000, LENGTH = 1024K - 64K
-  STORE : ORIGIN = ORIGIN(FLASH) + LENGTH(FLASH), LENGTH = 44K
+  FLASH : ORIGIN = 0x00000000, LENGTH = 1024K - 64K - 384K
+  STORE : ORIGIN = ORIGIN(FLASH) + LENGTH(FLASH) + 384K, LENGTH = 44K
   RAM   : ORIGIN = 0x20000000, LENGTH = 256K
 }
 
+_store_before = 384K;
 INCLUDE store.x

@@ -8,4 +8,5 @@ MEMORY
 
 _store_sector_len = 2K;
 _store_snapshot_len = 4K;
+_store_after = 212K;
 INCLUDE store.x

@@ -1,10 +1,11 @@
-/* The store has 11 sectors of 4 KiB behind the program. */
+/* The store spreads its wear over all sectors between the program and the end of STORE. */
 MEMORY
 {
   BOOT2 : ORIGIN = 0x10000000, LENGTH = 0x100
-  FLASH : ORIGIN = 0x10000100, LENGTH = 2048K - 0x100 - 64K
-  STORE : ORIGIN = ORIGIN(FLASH) + LENGTH(FLASH), LENGTH = 44K
+  FLASH : ORIGIN = 0x10000100, LENGTH = 2048K - 0x100 - 64K - 1024K
+  STORE : ORIGIN = ORIGIN(FLASH) + LENGTH(FLASH) + 1024K, LENGTH = 44K
   RAM   : ORIGIN = 0x20000000, LENGTH = 256K
 }
 
+_store_before = 1024K;
 INCLUDE store.x

@@ -1,11 +1,12 @@
-/* The store has 11 sectors of 4 KiB behind the program. The boot ROM looks for the two blocks. */
+/* The store spreads its wear over all sectors between the program and the end of STORE. The boot ROM looks for the two blocks. */
 MEMORY
 {
-  FLASH : ORIGIN = 0x10000000, LENGTH = 4096K - 64K
-  STORE : ORIGIN = ORIGIN(FLASH) + LENGTH(FLASH), LENGTH = 44K
+  FLASH : ORIGIN = 0x10000000, LENGTH = 4096K - 64K - 1536K
+  STORE : ORIGIN = ORIGIN(FLASH) + LENGTH(FLASH) + 1536K, LENGTH = 44K
   RAM   : ORIGIN = 0x20000000, LENGTH = 512K
 }
 
+_store_before = 1536K;
 INCLUDE store.x
 
 SECTIONS

@@ -24,8 +24,8 @@ pub(crate) enum Light {
     Blinking,
 }
 
-/// The number of the phase. Road 0 has green in phase 0, road 1 in phase 2, and both have red in phases 1 and 3. Then it goes
-/// on in the same way.
+/// The number of the phase. Road 0 has green in phase 0, road 1 in phase 2, and so on in turns. An odd phase begins with red
+/// for both, and then shows the next one. Each board times that itself, so it needs no write.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Junction(pub(crate) u32);
 
@@ -36,28 +36,29 @@ pub(crate) struct End(u32);
 impl StateMachine for Junction {
     type Command = End;
     type Answer = ();
+    const VERSION: u32 = 1;
 
-    fn apply(&mut self, End(phase): End, _context: &Context) {
+    fn apply(&mut self, End(phase): End, context: &Context) {
         // Another board may have been faster.
         if self.0 == phase {
-            self.0 = phase.wrapping_add(1);
+            self.0 = match context.version {
+                0 => phase.wrapping_add(1),
+                // Only odd phases, with numbers that take two bytes in the flash.
+                _ => (phase.wrapping_add(1) | 1) % (1 << 14),
+            };
         }
     }
 }
 
 impl Junction {
-    fn light(self, road: u32) -> Light {
-        match self.0 % 4 == 2 * road {
-            true => Light::Green,
-            false => Light::Red,
-        }
+    /// How long both roads have red at the beginning of this phase.
+    fn red(self) -> Duration {
+        RED * (self.0 % 2)
     }
 
-    fn duration(self) -> Duration {
-        match self.0 % 2 {
-            0 => GREEN,
-            _ => RED,
-        }
+    /// The road that has green after that.
+    fn road(self) -> u32 {
+        self.0.div_ceil(2) % 2
     }
 }
 
@@ -70,10 +71,20 @@ pub(crate) async fn run(
 ) {
     let lights = async {
         let mut watcher = junction.watch();
+        let (mut phase, mut green) = (None, Instant::MAX);
+        show(Light::Blinking);
         loop {
-            let view = watcher.changed().await;
-            let light = view.current().map(|junction| junction.light(road));
-            show(light.unwrap_or(Light::Blinking));
+            let Ok(view) = with_deadline(green, watcher.changed()).await else {
+                show(Light::Green);
+                green = Instant::MAX;
+                continue;
+            };
+            if view.current() != phase.as_ref() {
+                phase = view.current().copied();
+                show(phase.map_or(Light::Blinking, |_| Light::Red));
+                let own = phase.filter(|it| it.road() == road);
+                green = own.map_or(Instant::MAX, |it| Instant::now() + it.red());
+            }
         }
     };
     join(lights, end_phases(junction, id)).await;
@@ -91,7 +102,7 @@ async fn end_phases(junction: &Service<Junction>, id: u8) {
                     && phase != Some(now)
                 {
                     phase = Some(now);
-                    end = Instant::now() + now.duration() + STEP * u32::from(id);
+                    end = Instant::now() + now.red() + GREEN + STEP * u32::from(id);
                 }
             }
             Err(_) => {

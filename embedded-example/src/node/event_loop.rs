@@ -14,7 +14,7 @@ use super::config::Config;
 use super::events::EventHandler;
 use super::waiting::Waiting;
 use crate::app::{Payload, Settings};
-use crate::board::{Board, Lamp, Light};
+use crate::board::{Board, Feeder, Lamp, Light};
 use crate::console::{Console, MAX_VOTERS, Request, Usage};
 use crate::flash::{Done, Job, Jobs};
 use crate::link::{Frame, Kind, Link};
@@ -81,8 +81,9 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
 
     /// Runs forever.
     pub(super) async fn run(&mut self) {
+        let mut feeder = Feeder::default();
         loop {
-            self.board.feed();
+            feeder.feed(self.board);
             match self.next_request.take_if(|it| self.handler.may_begin(it)) {
                 Some(request) => self.take_request(request),
                 None => self.take_inputs().await,

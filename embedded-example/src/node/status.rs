@@ -32,6 +32,12 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
                         .console
                         .say(format_args!("* {}", exclusion::TEXT));
                 }
+                if driver.state().len() * 5 >= MAX_SETTINGS * 4 {
+                    let console = self.handler.console;
+                    console.say(format_args!(
+                        "* warning: the table is nearly full: `del` keys that you do not need"
+                    ));
+                }
                 let log = node.log();
                 self.handler.ok(format_args!(
                     "node {id} {} term {} commit {} applied {} last {} snapshot {} settings {}/{MAX_SETTINGS} {rest}",

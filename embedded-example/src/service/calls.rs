@@ -28,6 +28,8 @@ pub(super) enum Call<M> {
     Change(Change),
     /// Call this with the state when that is fresh.
     Read(Box<Read<M>>),
+    /// Call this with the state at once.
+    Peek(Box<Read<M>>),
 }
 
 /// A part of the state, of any type.

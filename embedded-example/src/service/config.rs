@@ -59,6 +59,11 @@ impl Config {
         self
     }
 
+    /// Returns the time after which a silent board is absent.
+    pub(super) fn silence_ms(&self) -> u64 {
+        4 * self.election_ms
+    }
+
     /// Returns the first nodes, one bit for each.
     pub(super) fn checked_nodes(&self) -> Result<u16, Stop> {
         let is_valid = |bits: &u16| bits.count_ones() as usize <= MAX_VOTERS;
@@ -78,6 +83,8 @@ impl Config {
         options.driver.replica = OPTIONS;
         options.driver.heartbeat_ms = self.heartbeat_ms;
         options.driver.election_ms = self.election_ms;
+        // The loop makes the snapshots, with less memory than the driver would need.
+        options.driver.has_copy = true;
         options.max_requests = max_requests;
         options.timeout_ms = timeout_ms;
         options.max_writers = MAX_VOTERS * max_requests;

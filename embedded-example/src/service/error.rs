@@ -15,7 +15,8 @@ use crate::store::{OpenError, StoreError};
 /// | `Busy` | no | try again later |
 /// | `NeedsVersion` | no | install the new firmware on all boards |
 /// | `Outdated` | no | install the new firmware on this board |
-/// | `StateTooLong` | unknown: perhaps later, at most once | give the snapshots more sectors in your next cluster, and keep the state smaller |
+/// | `StateTooLong` | no, unless it was sent to the leader twice | remove data from the state |
+/// | `Panicked` | the same | correct the firmware: see [`Status::panic`](super::Status::panic) |
 /// | `TimedOut` | unknown: perhaps later, at most once | read the state before you send it again |
 /// | `Excluded` | as for `TimedOut` | remove this node, erase its flash, and add it with a new number |
 /// | `Stopped` | unknown | see [`Stop`] |
@@ -30,7 +31,7 @@ pub enum Error {
     Refused(Refused),
     /// Too many calls are waiting at this node, or its memory is nearly full.
     Busy,
-    /// The log is full, since the state does not fit into the sectors for snapshots.
+    /// The command would make the state grow beyond its [limits](super::Usage). Other commands still work.
     StateTooLong,
     /// No answer has arrived in time. Perhaps no majority of the nodes is up.
     TimedOut,
@@ -45,6 +46,8 @@ pub enum Error {
     NeedsVersion(u32),
     /// This node has no state, because its firmware is too old. It still votes.
     Outdated,
+    /// The command has made a board panic, or this node has no state since a panic.
+    Panicked,
 }
 
 impl fmt::Display for Error {
@@ -58,9 +61,8 @@ impl fmt::Display for Error {
             Self::Excluded => f.write_str(crate::exclusion::TEXT),
             Self::Refused(refused) => refused.fmt(f),
             Self::Busy => engine::Error::Busy.fmt(f),
-            Self::StateTooLong => f.write_str(
-                "the log is full, since the state does not fit into the sectors for snapshots: see `Layout`",
-            ),
+            Self::StateTooLong => engine::Error::Full.fmt(f),
+            Self::Panicked => engine::Error::Panics.fmt(f),
             Self::TimedOut => engine::Error::TimedOut.fmt(f),
             Self::Stopped(stop) => write!(f, "this node has stopped: {stop}"),
         }
@@ -79,6 +81,8 @@ impl From<engine::Error> for Error {
             engine::Error::Busy => Self::Busy,
             engine::Error::NeedsVersion(version) => Self::NeedsVersion(version),
             engine::Error::Outdated => Self::Outdated,
+            engine::Error::Full => Self::StateTooLong,
+            engine::Error::Panics => Self::Panicked,
             // Boards have no clients and skip no commands, so only the timeout is left.
             _ => Self::TimedOut,
         }

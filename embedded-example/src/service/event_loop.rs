@@ -7,21 +7,23 @@ use core::task::Poll;
 use embassy_futures::poll_once;
 use embassy_futures::select::{Either4, select4};
 use embassy_time::{Instant, Timer};
-use raftbare::Role;
 use raftbare::replica::NewSnapshot;
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{self, Engine, Output, RequestId};
+use raftbare_service::engine::{self, Engine, Fault, Output, RequestId};
 
 use super::calls::{Answer, Call, CallId, MAX_CALLS, Read};
 use super::freshness::Freshness;
+use super::hearing::Hearing;
+use super::limits::{HEAP_RESERVE, Limits};
+use super::panics::noted;
 use super::roll_call::{RollCall, Standing, nodes};
-use super::versions::Versions;
 use super::{Error, Service, Stop};
-use crate::board::{Board, Lamp, Light};
+use crate::board::{Board, Feeder, Lamp};
 use crate::exclusion::is_excluded;
 use crate::flash::{Done, Job, Jobs};
 use crate::link::{Kind, Network, payload};
-use crate::options::{HEAP_RESERVE, address};
+use crate::note::Note;
+use crate::options::address;
 use crate::store::StoreError;
 
 /// An entry of the log.
@@ -65,6 +67,10 @@ pub(super) struct EventLoop<'a, M, N, B> {
     pub(super) freshness: Freshness,
     /// When a new node has asked whether it belongs to the cluster.
     pub(super) asked_ms: Option<u64>,
+    pub(super) limits: Limits<'a, B>,
+    /// The index at which the state was last measured, and when that can be done again.
+    pub(super) measured: (u64, u64),
+    pub(super) hearing: Hearing,
     /// Whether the flash is at work.
     is_busy: bool,
     /// A snapshot that was too long for the flash, and when to give it up and try the next one.
@@ -78,6 +84,8 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         parts: Parts<'a, M, N, B>,
         engine: Box<Engine<M, Payload>>,
         first_nodes: u16,
+        limits: Limits<'a, B>,
+        hearing: Hearing,
     ) -> Self {
         let id = address(engine.replica().node().id());
         let creates = nodes(first_nodes).next() == Some(id);
@@ -90,6 +98,9 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             requests: heapless::Vec::new(),
             freshness: Freshness::default(),
             asked_ms: None,
+            limits,
+            measured: (0, 0),
+            hearing,
             is_busy: false,
             too_long: None,
         }
@@ -97,8 +108,9 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
 
     /// Runs until the node cannot go on.
     pub(super) async fn run(&mut self) -> Stop {
+        let mut feeder = Feeder::default();
         loop {
-            self.parts.board.feed();
+            feeder.feed(self.parts.board);
             if let Err(stop) = self.take_inputs().await {
                 return stop;
             }
@@ -158,7 +170,15 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         let now_ms = now_ms();
         let has_room = !self.requests.is_full() && self.parts.board.heap_free() >= HEAP_RESERVE;
         let (begun, read) = match what {
+            Call::Peek(read) => {
+                let part = read(self.engine.machine());
+                return self.parts.service.calls.end(call, Ok(Answer::Read(part)));
+            }
             _ if !has_room => (Err(engine::Error::Busy), None),
+            _ if self.panicked_at().is_some() => (Err(engine::Error::Panics), None),
+            Call::Write(command) if self.limits.is_banned(&command) => {
+                (Err(engine::Error::Panics), None)
+            }
             Call::Write(command) => (self.engine.write(command, now_ms), None),
             Call::Change(change) => (self.engine.change_members(change, now_ms), None),
             Call::Read(read) => (self.engine.read(now_ms), Some(read)),
@@ -185,7 +205,15 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
                 return Ok(());
             }
             Done::Saved(_, Err(error)) => return Err(error.into()),
-            Done::Loaded(snapshot, bytes) => engine::Done::Loaded(snapshot, bytes?),
+            Done::Loaded(snapshot, bytes) => {
+                let index = snapshot.position().index.get();
+                let done = match self.engine.avoids(index) {
+                    true => engine::Done::Decoded(snapshot, Err(Fault::Panicked)),
+                    false => engine::Done::Loaded(snapshot, bytes?),
+                };
+                noted::<B, _>(&Note::state(index), || self.engine.finish(done));
+                return Ok(());
+            }
             Done::Chunk(to, envelope) => {
                 if !envelope.is_empty() {
                     self.parts.network.send(address(to), Kind::Bulk, envelope);
@@ -214,16 +242,17 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         }
         let network = self.parts.network;
         let mut answers = Vec::new();
-        self.engine.outputs(now_ms, |output| match output {
-            Output::Send(to, packet) => {
-                let bytes = payload(|output| packet.encode(output));
-                // One that is too long is the answer to a write. The other node finds the same answer itself.
-                if !bytes.is_empty() {
-                    network.send(address(to), Kind::Raft, bytes);
+        self.engine
+            .outputs_with(&mut self.limits, now_ms, |output| match output {
+                Output::Send(to, packet) => {
+                    let bytes = payload(|output| packet.encode(output));
+                    // One that is too long is the answer to a write. The other node finds the same answer itself.
+                    if !bytes.is_empty() {
+                        network.send(address(to), Kind::Raft, bytes);
+                    }
                 }
-            }
-            Output::Answer(id, answer) => answers.push((id, answer)),
-        })?;
+                Output::Answer(id, answer) => answers.push((id, answer)),
+            })?;
         for (id, answer) in answers {
             if !self.freshness.finish(id, answer.is_ok()) {
                 self.answer(id, answer);
@@ -232,6 +261,14 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         if !self.is_busy
             && let Some(job) = self.engine.next_job()
         {
+            let job = match job {
+                engine::Job::SaveCopy(new) => {
+                    let note = Note::state(self.engine.applied());
+                    let bytes = noted::<B, _>(&note, || self.engine.replicated().to_bytes());
+                    engine::Job::Save(new, bytes.map_err(|_| Stop::Snapshot)?)
+                }
+                job => job,
+            };
             self.is_busy = true;
             self.parts.flash.start(Job::Replica(job));
         }
@@ -256,25 +293,6 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             (Ok(_), Some(read)) => Ok(Answer::Read(read(self.engine.machine()))),
         };
         self.parts.service.calls.end(call, answer);
-    }
-
-    /// Shows the state and its version to the tasks, and the role at the lamp.
-    fn show(&mut self, now_ms: u64) {
-        let engine = &self.engine;
-        if engine.stall().is_some() {
-            self.freshness = Freshness::default();
-        }
-        let is_current = self.freshness.is_current(now_ms);
-        let versions = Versions::of(engine);
-        self.parts.service.versions.lock(|it| it.set(versions));
-        let shown = &self.parts.service.shown;
-        shown.show(engine.machine(), engine.applied(), is_current);
-        self.parts.lamp.set(match engine.replica().node().role() {
-            _ if self.standing() == Standing::New => Light::NoStore,
-            Role::Follower => Light::Follower,
-            Role::Candidate => Light::Candidate,
-            Role::Leader => Light::Leader,
-        });
     }
 }
 

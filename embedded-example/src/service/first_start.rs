@@ -17,8 +17,10 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
     #[inline(never)]
     pub(super) fn take_message(&mut self, from: u8, payload: &[u8]) -> Result<(), Stop> {
         let Some(card) = Card::decode(payload) else {
+            self.hearing.note(from, now_ms());
             let from = NodeId::new(u64::from(from));
-            self.engine.receive(from, payload, now_ms());
+            self.engine
+                .receive_with(&mut self.limits, from, payload, now_ms());
             return Ok(());
         };
         if card.is_question

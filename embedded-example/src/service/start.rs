@@ -5,37 +5,61 @@ use alloc::boxed::Box;
 use embassy_futures::select::{Either, select};
 use embassy_time::Timer;
 use raftbare::NodeId;
-use raftbare::replica::Stored;
+use raftbare::replica::{ReplicaOptions, Stored};
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Engine;
 
 use super::event_loop::{EventLoop, MAX_REQUESTS, Parts, Payload, now_ms};
+use super::hearing::Hearing;
+use super::limits::{Limits, Room};
+use super::panics::{fatal_work, guard};
 use super::roll_call::{Card, RollCall, Standing};
 use super::{Config, Stop};
 use crate::board::Board;
 use crate::flash::{Done, Job};
 use crate::link::Network;
+use crate::note::Work;
+use crate::options::OPTIONS;
 use crate::store::OpenError;
 
 /// The engine ends its requests a little earlier, since it can say why.
 const REQUEST_MS: u64 = 9_500;
 
+/// With less free heap at the start, a board keeps its log shorter.
+const LARGE_HEAP: usize = 32 * 1024;
+
 /// Starts a node, and runs it until it cannot go on.
 pub(super) async fn live<M: StateMachine, N: Network, B: Board>(
     parts: Parts<'_, M, N, B>,
     config: Config,
+    room: Room,
+    heap: usize,
 ) -> Stop {
-    let started = start(&parts, &config).await;
-    match started {
-        Ok((engine, first_nodes)) => EventLoop::new(parts, engine, first_nodes).run().await,
-        Err(stop) => stop,
+    let full_log = match heap >= LARGE_HEAP {
+        true => OPTIONS.snapshot_after,
+        false => ReplicaOptions::small().snapshot_after,
+    };
+    let (mut engine, first_nodes) = match start(&parts, &config, full_log).await {
+        Ok(started) => started,
+        Err(stop) => return stop,
+    };
+    let mut limits = Limits::new(parts.board, room, full_log);
+    match fatal_work(parts.board) {
+        Some(Work::State(index)) => engine.avoid(index),
+        Some(Work::Trial(command)) => limits.banned = Some(command),
+        None => {}
     }
+    let hearing = Hearing::new(config.silence_ms());
+    EventLoop::new(parts, engine, first_nodes, limits, hearing)
+        .run()
+        .await
 }
 
 /// Opens the store. If it is empty, and this is the first start of the whole cluster, makes it before.
 async fn start<M: StateMachine, N: Network, B: Board>(
     parts: &Parts<'_, M, N, B>,
     config: &Config,
+    full_log: u64,
 ) -> Result<(Box<Engine<M, Payload>>, u16), Stop> {
     let first_nodes = config.checked_nodes()?;
     let mut roll_call = RollCall::new(config.id, first_nodes, Standing::Blank);
@@ -49,18 +73,24 @@ async fn start<M: StateMachine, N: Network, B: Board>(
             Done::Opened(stored) => stored?,
             _ => continue,
         };
-        return Ok((restart(config, stored, life)?, first_nodes));
+        return Ok((
+            restart::<M, B>(config, stored, life, full_log)?,
+            first_nodes,
+        ));
     }
 }
 
 /// Makes the engine, at the place where it stays.
 #[inline(never)]
-fn restart<M: StateMachine>(
+fn restart<M: StateMachine, B: Board>(
     config: &Config,
     stored: Stored<Payload>,
     life: u32,
+    full_log: u64,
 ) -> Result<Box<Engine<M, Payload>>, OpenError> {
-    let options = config.engine(life, MAX_REQUESTS + 1, REQUEST_MS);
+    let mut options = config.engine(life, MAX_REQUESTS + 1, REQUEST_MS);
+    options.driver.guard = Some(guard::<B>);
+    options.driver.replica.snapshot_after = full_log;
     let id = NodeId::new(u64::from(config.id));
     let engine = Engine::restart(id, M::default(), options, stored, now_ms());
     engine.map(Box::new).map_err(OpenError::Stored)

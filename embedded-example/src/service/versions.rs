@@ -19,7 +19,7 @@ pub enum VersionProblem {
     Outdated(u32),
     /// This board votes, but has no current state: its firmware cannot read the command at this index.
     Command(u64),
-    /// This other node has one of the two problems above.
+    /// This other node has one of the two problems above, or has panicked.
     OtherOutdated(u8),
 }
 
@@ -67,7 +67,7 @@ impl Versions {
             Problem::Outdated { version } => Some(VersionProblem::Outdated(version)),
             Problem::CommandUnreadable { index } => Some(VersionProblem::Command(index)),
             Problem::MemberStalled { node } => Some(VersionProblem::OtherOutdated(address(node))),
-            // Only servers survive a panic, and skip commands.
+            // The status has panics.
             _ => None,
         });
         Self {

@@ -1,176 +1,165 @@
-//! The layout of the flash area, and its owner.
+//! [`Area`]: the sectors of a store, as a circle. The address of its first byte names a sector.
 
 use core::ops::Range;
 
 use embassy_futures::yield_now;
-use embassy_sync::blocking_mutex::raw::NoopRawMutex;
-use embassy_sync::mutex::Mutex;
-use embedded_storage_async::nor_flash::NorFlash;
-use raftbare::NodeId;
+use embedded_storage_async::nor_flash::{NorFlash, NorFlashErrorKind};
 
-use super::error::{OpenError, StoreError};
-use crate::CRC;
+use super::error::StoreError;
+use super::header::{self, Header};
+use super::item::{Buffer, Item, PIECE};
+use super::layout::Layout;
 
-/// The sectors of a store.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Layout {
-    /// The address of the first sector, as the flash counts.
-    pub start: u32,
-    /// The size of a sector, the smallest part that can be erased.
-    pub sector_len: u32,
-    /// The sectors of each of the two banks of the log: at least two.
-    pub log_sectors: u32,
-    /// The sectors of each of the two slots for snapshots: at least one.
-    pub snapshot_sectors: u32,
-}
+/// The flash has not stored what it was given.
+const WORN: StoreError = StoreError::Flash(NorFlashErrorKind::Other);
 
-impl Layout {
-    /// How many sectors there are in all.
-    #[must_use]
-    pub const fn sectors(&self) -> u32 {
-        1 + 2 * self.log_sectors + 2 * self.snapshot_sectors
-    }
-
-    /// How many bytes there are in all.
-    #[must_use]
-    pub const fn len(&self) -> u32 {
-        self.sectors() * self.sector_len
-    }
-
-    /// Whether there is nothing: never.
-    #[must_use]
-    pub const fn is_empty(&self) -> bool {
-        false
-    }
-
-    /// The most bytes of a snapshot.
-    #[must_use]
-    pub const fn max_snapshot(&self) -> u32 {
-        self.snapshot_sectors * self.sector_len
-    }
-
-    /// The first sector of a bank.
-    pub(super) const fn bank_sector(&self, bank: u32) -> u32 {
-        1 + bank * self.log_sectors
-    }
-
-    /// The addresses of a bank.
-    pub(super) const fn bank(&self, bank: u32) -> Range<u32> {
-        let start = self.address(self.bank_sector(bank));
-        start..start + self.log_sectors * self.sector_len
-    }
-
-    /// The first sector of a slot.
-    pub(super) const fn slot_sector(&self, slot: u32) -> u32 {
-        1 + 2 * self.log_sectors + slot * self.snapshot_sectors
-    }
-
-    /// The address of a slot.
-    pub(super) const fn slot(&self, slot: u32) -> u32 {
-        self.address(self.slot_sector(slot))
-    }
-
-    const fn address(&self, sector: u32) -> u32 {
-        self.start + sector * self.sector_len
-    }
-}
-
-pub(super) type Shared<F> = Mutex<NoopRawMutex, F>;
-
-/// Erases a sector of the area; then it is the turn of others.
-pub(super) async fn erase_sector<F: NorFlash>(
-    flash: &Shared<F>,
-    layout: Layout,
-    sector: u32,
-) -> Result<(), StoreError> {
-    let start = layout.address(sector);
-    let end = start + layout.sector_len;
-    let done = flash.lock().await.erase(start, end).await;
-    yield_now().await;
-    done.map_err(StoreError::flash)
-}
-
-const MAGIC: [u8; 8] = *b"raftbare";
-const VERSION: u8 = 1;
-/// A multiple of every size of a word there is.
-const LABEL_LEN: usize = 32;
-
-/// The form of the commands and snapshots in a store.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Content {
-    /// Those of the table of settings.
-    Settings = 0,
-    /// Those of a service.
-    Service = 1,
-}
-
-/// Says whose store this is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Label {
-    pub(super) id: NodeId,
+/// The part of a flash that belongs to a store.
+pub(super) struct Area<F> {
+    pub(super) flash: F,
     pub(super) layout: Layout,
-    pub(super) content: Content,
+    addresses: Range<u32>,
 }
 
-impl Label {
-    fn encode(self) -> [u8; LABEL_LEN] {
-        let mut bytes = [0; LABEL_LEN];
-        bytes[..8].copy_from_slice(&MAGIC);
-        bytes[8] = VERSION;
-        bytes[9..17].copy_from_slice(&self.id.get().to_le_bytes());
-        bytes[17..21].copy_from_slice(&self.layout.log_sectors.to_le_bytes());
-        bytes[21..25].copy_from_slice(&self.layout.snapshot_sectors.to_le_bytes());
-        bytes[25] = self.content as u8;
-        let crc = CRC.checksum(&bytes[..28]);
-        bytes[28..].copy_from_slice(&crc.to_le_bytes());
-        bytes
+impl<F: NorFlash> Area<F> {
+    pub(super) fn new(flash: F, layout: Layout) -> Self {
+        Self {
+            flash,
+            layout,
+            addresses: layout.start..layout.start + layout.len(),
+        }
     }
 
-    pub(super) async fn write<F: NorFlash>(self, flash: &Shared<F>) -> Result<(), StoreError> {
-        let mut flash = flash.lock().await;
-        let done = flash.write(self.layout.start, &self.encode()).await;
+    pub(super) fn spread_over(&mut self, addresses: Range<u32>) {
+        let before = self.addresses.start.checked_sub(addresses.start);
+        let after = addresses.end.checked_sub(self.addresses.end);
+        let is_whole = |len: u32| len.is_multiple_of(self.layout.sector_len);
+        assert!(
+            before.is_some_and(is_whole) && after.is_some_and(is_whole),
+            "the range must consist of whole sectors, and contain the layout"
+        );
+        self.addresses = addresses;
+    }
+
+    fn len(&self) -> u32 {
+        self.addresses.end - self.addresses.start
+    }
+
+    pub(super) fn sectors(&self) -> u32 {
+        self.len() / self.layout.sector_len
+    }
+
+    pub(super) fn contains(&self, address: u32) -> bool {
+        self.addresses.contains(&address)
+    }
+
+    /// Returns the sector that contains an address.
+    pub(super) fn sector_of(&self, address: u32) -> u32 {
+        address - (address - self.addresses.start) % self.layout.sector_len
+    }
+
+    /// Returns the sector that comes this many steps after another one.
+    pub(super) fn after(&self, sector: u32, steps: u32) -> u32 {
+        let start = self.addresses.start;
+        start + (sector - start + steps * self.layout.sector_len) % self.len()
+    }
+
+    /// Returns the number of bytes from one address forwards to another one.
+    pub(super) fn distance(&self, from: u32, to: u32) -> u32 {
+        to.checked_sub(from)
+            .unwrap_or_else(|| self.len() - (from - to))
+    }
+
+    /// Number of bytes of a snapshot that fit into a sector.
+    fn snapshot_per_sector(&self) -> u32 {
+        (self.layout.sector_len - header::LEN) / PIECE.next_power_of_two() as u32 * PIECE as u32
+    }
+
+    /// The most bytes of a snapshot. It can exceed the layout: a state that is too long must be stored until it is shortened.
+    pub(super) fn max_snapshot(&self) -> u32 {
+        let sectors = self.sectors().saturating_sub(self.layout.log_sectors + 3) / 2;
+        let planned = self.layout.max_snapshot();
+        (sectors * self.snapshot_per_sector()).clamp(planned, 4 * planned)
+    }
+
+    /// Number of sectors that are kept free. The ring can pass one less in a row that are worn.
+    pub(super) fn reserve(&self) -> u32 {
+        let snapshots = 2 * self.max_snapshot().div_ceil(self.snapshot_per_sector());
+        let needed = snapshots + self.layout.log_sectors;
+        self.sectors().saturating_sub(needed).div_ceil(2).max(1)
+    }
+
+    pub(super) async fn read(&mut self, address: u32, bytes: &mut [u8]) -> Result<(), StoreError> {
+        let done = self.flash.read(address, bytes).await;
         done.map_err(StoreError::flash)
     }
 
-    async fn read<F: NorFlash>(self, flash: &Shared<F>) -> Result<[u8; LABEL_LEN], StoreError> {
-        let mut bytes = [0; LABEL_LEN];
-        let start = self.layout.start;
-        let done = flash.lock().await.read(start, &mut bytes).await;
+    /// Writes whole words, and checks that the flash has them.
+    pub(super) async fn write(&mut self, mut address: u32, bytes: &[u8]) -> Result<(), StoreError> {
+        let done = self.flash.write(address, bytes).await;
         done.map_err(StoreError::flash)?;
+        let mut buffer = [0; 32];
+        for part in bytes.chunks(buffer.len()) {
+            let stored = &mut buffer[..part.len()];
+            self.read(address, stored).await?;
+            if stored != part {
+                return Err(WORN);
+            }
+            address += part.len() as u32;
+        }
+        Ok(())
+    }
+
+    /// Erases a sector; then it is the turn of other tasks.
+    pub(super) async fn erase(&mut self, sector: u32) -> Result<(), StoreError> {
+        let done = self
+            .flash
+            .erase(sector, sector + self.layout.sector_len)
+            .await;
+        yield_now().await;
+        done.map_err(StoreError::flash)
+    }
+
+    /// Reads as many bytes as a header has.
+    pub(super) async fn block(&mut self, address: u32) -> Result<header::Bytes, StoreError> {
+        let mut bytes = header::ERASED;
+        self.read(address, &mut bytes).await?;
         Ok(bytes)
     }
 
-    /// Returns whether only some bits of this label are written.
-    pub(super) async fn is_half_written<F: NorFlash>(
-        self,
-        flash: &Shared<F>,
-    ) -> Result<bool, StoreError> {
-        let bytes = self.read(flash).await?;
-        let label = self.encode();
-        // To write is to clear bits.
-        let mut pairs = bytes.iter().zip(&label);
-        Ok(bytes != label && pairs.all(|(byte, whole)| byte & whole == *whole))
+    pub(super) async fn header(&mut self, sector: u32) -> Result<Option<Header>, StoreError> {
+        Ok(Header::decode(&self.block(sector).await?))
     }
 
-    /// Checks that the area holds this store.
-    pub(super) async fn check<F: NorFlash>(self, flash: &Shared<F>) -> Result<(), OpenError> {
-        let bytes = self.read(flash).await?;
-        if bytes == [0xff; LABEL_LEN] {
-            return Err(OpenError::Blank);
+    /// Reads the item at an address, if it is complete and belongs to the sector with this number.
+    pub(super) async fn item<'a>(
+        &mut self,
+        address: u32,
+        sequence: u32,
+        buffer: &'a mut Buffer,
+    ) -> Result<Option<Item<'a>>, StoreError> {
+        // No item begins a sector, so such an address is the end of the sector before.
+        let room = self.sector_of(address - 1) + self.layout.sector_len - address;
+        let mut start = [0xff; 2];
+        if room >= 2 {
+            self.read(address, &mut start).await?;
         }
-        let crc = CRC.checksum(&bytes[..28]).to_le_bytes();
-        if bytes[..8] != MAGIC || bytes[8] != VERSION || bytes[28..] != crc {
-            return Err(OpenError::Foreign);
-        }
-        let mut stored_id = [0; 8];
-        stored_id.copy_from_slice(&bytes[9..17]);
-        let stored_id = NodeId::new(u64::from_le_bytes(stored_id));
-        if stored_id != self.id {
-            return Err(OpenError::OtherNode(stored_id));
-        }
-        match bytes == self.encode() {
-            true => Ok(()),
-            false => Err(OpenError::OtherLayout),
-        }
+        let bytes = buffer.get_mut(..Item::announced_len(start));
+        let Some(bytes) = bytes.filter(|it| it.len() <= room as usize) else {
+            return Ok(None);
+        };
+        self.read(address, bytes).await?;
+        Ok(Item::decode(bytes, sequence))
+    }
+
+    /// Reads an item that must be there.
+    pub(super) async fn known_item<'a>(
+        &mut self,
+        address: u32,
+        buffer: &'a mut Buffer,
+    ) -> Result<Item<'a>, StoreError> {
+        let header = self.header(self.sector_of(address)).await?;
+        let sequence = header.ok_or(StoreError::Damaged)?.sequence;
+        let item = self.item(address, sequence, buffer).await?;
+        item.ok_or(StoreError::Damaged)
     }
 }

@@ -9,13 +9,13 @@ use raftbare::replica::StoredError;
 /// Why something could not be stored or read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StoreError {
-    /// The flash reports an error.
+    /// The flash reports an error, or no longer keeps what is written.
     Flash(NorFlashErrorKind),
-    /// The current data is larger than a bank.
+    /// The current data is larger than the store.
     Full,
     /// An entry is longer than an item.
     ItemTooLong,
-    /// A snapshot is longer than a slot.
+    /// A snapshot is longer than the store allows.
     SnapshotTooLong,
     /// There is no snapshot.
     NoSnapshot,
@@ -50,9 +50,9 @@ impl fmt::Display for StoreError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Flash(kind) => write!(f, "the flash reports {kind:?}: replace the board"),
-            Self::Full => f.write_str("the log does not fit into a bank: give it more sectors"),
+            Self::Full => f.write_str("the data does not fit into the store: give it more sectors"),
             Self::ItemTooLong => f.write_str("an entry is too long for the store"),
-            Self::SnapshotTooLong => f.write_str("the snapshot is longer than its slot"),
+            Self::SnapshotTooLong => f.write_str("the snapshot is too long for the store"),
             Self::NoSnapshot => f.write_str("there is no snapshot"),
             Self::NotOpen => f.write_str("the store is not open"),
             Self::Damaged => f.write_str("the store is damaged: replace this node by a new one"),
@@ -73,7 +73,7 @@ pub enum OpenError {
     OtherNode(NodeId),
     /// The store is laid out in another way.
     OtherLayout,
-    /// No bank is complete, or an item makes no sense.
+    /// An item or a sector is damaged, in a way that a power cut does not explain.
     Damaged,
     /// The bytes of the snapshot are not those that were written.
     Snapshot,

@@ -1,78 +1,121 @@
-//! The items of a bank.
+//! [`Item`]: the unit in which a store is written.
+//!
+//! | Bytes | Content, in little-endian |
+//! |---|---|
+//! | 2 | from the lowest bit on: length of the item (9 bits), length of the number less one (3), kind (3), whether it is a copy |
+//! | 1 to 8 | number |
+//! | any | value |
+//! | 4 | CRC-32, XOR the sequence of the sector: remains of an earlier lap are invalid |
+//! | to the end of a word | erased |
 
-/// The longest item of a bank: an encoded entry with its payload and header.
-pub(super) const MAX_ITEM: usize = 320;
+use crate::CRC;
 
-/// An item of a bank: a tag, then numbers in little-endian, then a value of the replica.
+/// The most bytes of a value.
+pub(super) const MAX_VALUE: usize = 320;
+
+/// Number of bytes of a snapshot in one item, which then has at most 128.
+pub(super) const PIECE: usize = 120;
+
+/// Room for any item.
+pub(super) type Buffer = [u8; MAX_VALUE + 32];
+
+pub(super) const BUFFER: Buffer = [0; _];
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Item<'a> {
-    /// The first one: how many banks were begun before and with this one.
-    Begin(u32),
-    /// The state of the replica, and where its snapshot is.
-    State { slot: Option<u32>, value: &'a [u8] },
-    /// A log entry.
-    Record { index: u64, value: &'a [u8] },
+pub(super) enum Kind {
+    /// The piece with this number of the snapshot in slot 0. One slot holds the snapshot, the other receives the next.
+    Slot0,
+    Slot1,
+    /// The log entry at this index.
+    Record,
+    /// Term, vote and snapshot. The number is twice the index of the snapshot, plus its slot.
+    State,
     /// Entries at this index and above are gone.
-    Cut(u64),
-    /// All data was copied to this bank.
-    Done,
+    Cut,
 }
 
-mod tag {
-    pub(super) const BEGIN: u8 = 1;
-    pub(super) const STATE: u8 = 2;
-    pub(super) const RECORD: u8 = 3;
-    pub(super) const CUT: u8 = 4;
-    pub(super) const DONE: u8 = 5;
+impl Kind {
+    const ALL: [Self; 5] = [
+        Self::Slot0,
+        Self::Slot1,
+        Self::Record,
+        Self::State,
+        Self::Cut,
+    ];
+
+    /// Returns the slot that the lowest bit names.
+    pub(super) fn slot(number: u64) -> Self {
+        Self::ALL[number as usize % 2]
+    }
 }
 
-const NO_SLOT: u8 = 0xff;
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Item<'a> {
+    pub(super) kind: Kind,
+    pub(super) number: u64,
+    pub(super) value: &'a [u8],
+    /// It comes from an older sector, and was written before the header of its own.
+    pub(super) is_copy: bool,
+}
 
 impl<'a> Item<'a> {
-    /// The bytes of the item; `None` if they are too many.
-    pub(super) fn encode(&self) -> Option<heapless::Vec<u8, MAX_ITEM>> {
-        let mut bytes = heapless::Vec::new();
-        let (tag, value) = match self {
-            Self::Begin(_) => (tag::BEGIN, &[] as &[u8]),
-            Self::State { value, .. } => (tag::STATE, *value),
-            Self::Record { value, .. } => (tag::RECORD, *value),
-            Self::Cut(_) => (tag::CUT, &[] as &[u8]),
-            Self::Done => (tag::DONE, &[] as &[u8]),
-        };
-        bytes.push(tag).ok()?;
-        match self {
-            Self::Begin(generation) => bytes.extend_from_slice(&generation.to_le_bytes()),
-            Self::State { slot, .. } => {
-                let slot = slot.map_or(NO_SLOT, |slot| slot.to_le_bytes()[0]);
-                bytes.extend_from_slice(&[slot])
-            }
-            Self::Record { index, .. } => bytes.extend_from_slice(&index.to_le_bytes()),
-            Self::Cut(from) => bytes.extend_from_slice(&from.to_le_bytes()),
-            Self::Done => Ok(()),
+    pub(super) fn new(kind: Kind, number: u64, value: &'a [u8]) -> Self {
+        Self {
+            kind,
+            number,
+            value,
+            is_copy: false,
         }
-        .ok()?;
-        bytes.extend_from_slice(value).ok()?;
-        Some(bytes)
     }
 
-    /// Decodes an item. Returns `None` if the bytes are invalid.
-    pub(super) fn decode(bytes: &'a [u8]) -> Option<Self> {
-        let (&tag, rest) = bytes.split_first()?;
-        match tag {
-            tag::BEGIN => Some(Self::Begin(u32::from_le_bytes(rest.try_into().ok()?))),
-            tag::STATE => {
-                let (&slot, value) = rest.split_first()?;
-                let slot = (slot != NO_SLOT).then(|| u32::from(slot));
-                Some(Self::State { slot, value })
-            }
-            tag::RECORD => {
-                let (index, value) = rest.split_first_chunk()?;
-                let index = u64::from_le_bytes(*index);
-                Some(Self::Record { index, value })
-            }
-            tag::CUT => Some(Self::Cut(u64::from_le_bytes(rest.try_into().ok()?))),
-            tag::DONE => rest.is_empty().then_some(Self::Done),
-            _ => None,
-        }
+    fn number_len(&self) -> usize {
+        (self.number | 1).ilog2() as usize / 8 + 1
+    }
+
+    /// Number of bytes in a flash with words of this size.
+    pub(super) fn len(&self, word: usize) -> u32 {
+        (2 + self.number_len() + self.value.len() + 4).next_multiple_of(word) as u32
+    }
+
+    /// Returns the length of the item that begins with these bytes. For erased bytes, it exceeds a [`Buffer`].
+    pub(super) fn announced_len(start: [u8; 2]) -> usize {
+        usize::from(u16::from_le_bytes(start) & 0x1ff)
+    }
+
+    /// Precondition: the value has at most [`MAX_VALUE`] bytes.
+    pub(super) fn encode<'b>(
+        &self,
+        sequence: u32,
+        word: usize,
+        buffer: &'b mut Buffer,
+    ) -> &'b [u8] {
+        let (number_len, len) = (self.number_len(), self.len(1) as usize);
+        let start = len
+            | (number_len - 1) << 9
+            | (self.kind as usize) << 12
+            | usize::from(self.is_copy) << 15;
+        let bytes = &mut buffer[..self.len(word) as usize];
+        bytes.fill(0xff);
+        bytes[..2].copy_from_slice(&start.to_le_bytes()[..2]);
+        bytes[2..][..number_len].copy_from_slice(&self.number.to_le_bytes()[..number_len]);
+        bytes[2 + number_len..len - 4].copy_from_slice(self.value);
+        let crc = CRC.checksum(&bytes[..len - 4]) ^ sequence;
+        bytes[len - 4..len].copy_from_slice(&crc.to_le_bytes());
+        bytes
+    }
+
+    pub(super) fn decode(bytes: &'a [u8], sequence: u32) -> Option<Self> {
+        let (checked, crc) = bytes.split_last_chunk()?;
+        let (&[_, bits], rest) = checked.split_first_chunk()?;
+        let (number, value) = rest.split_at_checked(usize::from(bits >> 1 & 7) + 1)?;
+        let item = Self {
+            kind: *Kind::ALL.get(usize::from(bits >> 4 & 7))?,
+            number: number
+                .iter()
+                .rfold(0, |sum, &byte| sum << 8 | u64::from(byte)),
+            value,
+            is_copy: bits >> 7 == 1,
+        };
+        (CRC.checksum(checked) ^ sequence == u32::from_le_bytes(*crc)).then_some(item)
     }
 }

@@ -1,16 +1,28 @@
-//! Writing: a batch, change by change; and the change of banks.
+//! Turns batches and snapshots into items.
 
+use embassy_futures::yield_now;
 use embedded_storage_async::nor_flash::NorFlash;
-use raftbare::replica::{Batch, Change, Payload, Value};
+use raftbare::replica::{Batch, Change, Payload, STATE_KEY};
 
-use super::bank::Bank;
+use super::Store;
 use super::error::StoreError;
-use super::item::{Item, MAX_ITEM};
-use super::{Mounted, Store};
+use super::item::{Item, Kind, MAX_VALUE, PIECE};
+
+/// A snapshot that is being written.
+///
+/// Bytes that do not fill a piece stay in memory. That is safe: a snapshot counts only from its last chunk on, and an
+/// interrupted transfer starts again.
+#[derive(Debug, Default)]
+pub(super) struct Pieces {
+    /// Number of bytes that have arrived.
+    len: usize,
+    rest: heapless::Vec<u8, PIECE>,
+}
 
 impl<F: NorFlash> Store<F> {
     /// Stores a batch: each change is durable before the next one. When this returns, all of it is.
     pub async fn save<P: Payload>(&mut self, batch: &Batch<P>) -> Result<(), StoreError> {
+        self.check_open()?;
         let chunk = batch.chunk();
         // A chunk may come together with an own snapshot, which stands in the spare slot. Then that comes first.
         let is_after = chunk.is_some_and(|chunk| {
@@ -36,104 +48,74 @@ impl<F: NorFlash> Store<F> {
 
     /// Writes the bytes of an own snapshot, to be marked by a batch that follows.
     pub async fn write_snapshot(&mut self, bytes: &[u8]) -> Result<(), StoreError> {
+        self.check_open()?;
         self.write_chunk(0, bytes, bytes.len() as u64).await
     }
 
+    /// The offset is 0, or the end of the chunk before. `total` is the length of the snapshot.
     async fn write_chunk(
         &mut self,
         offset: u64,
         bytes: &[u8],
         total: u64,
     ) -> Result<(), StoreError> {
-        let mounted = self.mounted.as_mut().ok_or(StoreError::NotOpen)?;
-        let slot = mounted.spare_slot();
-        mounted
-            .writer
-            .write(&self.flash, self.layout, slot, offset, bytes, total)
-            .await
+        if total > self.max_snapshot() as u64 {
+            return Err(StoreError::SnapshotTooLong);
+        }
+        let (slot, pieces) = (self.ring.table.spare_slot(), &mut self.pieces);
+        if offset == 0 {
+            *pieces = Pieces::default();
+            self.ring.table.keep(slot, 0..0);
+        }
+        if pieces.len as u64 != offset {
+            return Err(StoreError::Damaged);
+        }
+        for &byte in bytes {
+            let number = (pieces.len / PIECE) as u64;
+            // There is room: a full piece is written at once.
+            let _ = pieces.rest.push(byte);
+            pieces.len += 1;
+            if pieces.rest.is_full() || pieces.len as u64 == total {
+                self.ring
+                    .append(&Item::new(slot, number, &pieces.rest))
+                    .await?;
+                pieces.rest.clear();
+                yield_now().await;
+            }
+        }
+        Ok(())
     }
 
-    /// Makes a change; `snapshot` is the index of the snapshot in the spare slot, if the state is to name that one.
+    /// Makes a change. `snapshot` is the index of the snapshot in the spare slot, if the state must name that one.
     async fn apply<P: Payload>(
         &mut self,
         change: Change<'_, P>,
         snapshot: Option<u64>,
     ) -> Result<(), StoreError> {
-        let mounted = self.mounted.as_mut().ok_or(StoreError::NotOpen)?;
-        let mut buffer = [0; MAX_ITEM];
-        match change {
-            // Entries that a snapshot stands for: the state says so.
-            Change::Remove(keys) if *keys.end() < u64::MAX => Ok(()),
-            Change::Remove(keys) if *keys.start() > mounted.last => Ok(()),
-            Change::Remove(keys) => {
-                let from = *keys.start();
-                self.push(&Item::Cut(from)).await?;
-                self.note(|mounted| mounted.last = from.saturating_sub(1));
-                Ok(())
+        let (table, mut buffer) = (&self.ring.table, [0; MAX_VALUE]);
+        let (slot, records) = (table.slot(), table.numbers(Kind::Record));
+        let item = match change {
+            // The state says which entries a snapshot has replaced.
+            Change::Remove(keys) if *keys.end() < u64::MAX || *keys.start() >= records.end => {
+                return Ok(());
             }
-            Change::Put(0, value) => {
-                let slot = snapshot.map_or(mounted.slot, |_| Some(mounted.spare_slot()));
-                let value = encode(&value, &mut buffer)?;
-                self.push(&Item::State { slot, value }).await?;
-                // Not before: until then the older snapshot counts, and the entries after it.
-                self.note(|mounted| {
-                    mounted.slot = slot;
-                    mounted.snapshot_index = snapshot.unwrap_or(mounted.snapshot_index);
-                });
-                Ok(())
+            Change::Remove(keys) => Item::new(Kind::Cut, *keys.start(), &[]),
+            Change::Put(key, value) => {
+                let len = value.encode(&mut buffer.as_mut_slice());
+                let value = &buffer[..len.map_err(|_| StoreError::ItemTooLong)?];
+                match (key, snapshot) {
+                    (STATE_KEY, Some(index)) => {
+                        Item::new(Kind::State, index << 1 | table.spare_slot() as u64, value)
+                    }
+                    (STATE_KEY, None) => Item::new(Kind::State, table.state, value),
+                    _ => Item::new(Kind::Record, key, value),
+                }
             }
-            Change::Put(index, value) => {
-                let value = encode(&value, &mut buffer)?;
-                self.push(&Item::Record { index, value }).await?;
-                self.note(|mounted| mounted.last = index);
-                Ok(())
-            }
+        };
+        self.ring.append(&item).await?;
+        if self.ring.table.slot() != slot {
+            self.ring.table.keep(slot, 0..0);
         }
+        Ok(())
     }
-
-    fn note(&mut self, change: impl FnOnce(&mut Mounted)) {
-        self.mounted.as_mut().map(change);
-    }
-
-    /// Adds an item to the bank in use; if that is full, goes on to the other one.
-    async fn push(&mut self, item: &Item<'_>) -> Result<(), StoreError> {
-        let mounted = self.mounted.as_ref().ok_or(StoreError::NotOpen)?;
-        if mounted.is_fresh {
-            let mut bank = Bank::new(&self.flash, self.layout, mounted.bank);
-            match bank.push(item).await {
-                Err(StoreError::Full) => {}
-                done => return done,
-            }
-        }
-        let bank = self.change_banks().await?;
-        Bank::new(&self.flash, self.layout, bank).push(item).await
-    }
-
-    /// Copies what is of use to the other bank, and goes on there; returns which one that is.
-    async fn change_banks(&mut self) -> Result<u32, StoreError> {
-        while self.tidy().await? {}
-        let mounted = self.mounted.as_mut().ok_or(StoreError::NotOpen)?;
-        let mut old = Bank::new(&self.flash, self.layout, mounted.bank);
-        let mut new = Bank::new(&self.flash, self.layout, 1 - mounted.bank);
-        let generation = mounted.generation.wrapping_add(1);
-        let summary = old.scan().await?;
-        new.push(&Item::Begin(generation)).await?;
-        old.copy(&summary, mounted.snapshot_index, &mut new).await?;
-        new.push(&Item::Done).await?;
-        mounted.bank = 1 - mounted.bank;
-        mounted.is_fresh = true;
-        mounted.generation = generation;
-        mounted.unerased = self.layout.log_sectors;
-        Ok(mounted.bank)
-    }
-}
-
-fn encode<'a, P: Payload>(
-    value: &Value<'_, P>,
-    buffer: &'a mut [u8; MAX_ITEM],
-) -> Result<&'a [u8], StoreError> {
-    let len = value
-        .encode(&mut buffer.as_mut_slice())
-        .map_err(|_| StoreError::ItemTooLong)?;
-    buffer.get(..len).ok_or(StoreError::ItemTooLong)
 }

@@ -1,24 +1,26 @@
 //! How long a flash lasts.
 
-use super::area::Layout;
+use super::header;
+use super::item::{Item, Kind, PIECE};
+use super::layout::Layout;
 
-/// Bytes that an item needs in addition to its content: the header of sequential-storage, the tag and the index.
-const ITEM_OVERHEAD: u32 = 8 + 9;
+/// Number of bytes of a term, a vote and the description of a snapshot.
+const STATE_LEN: u32 = 40;
 
 impl Layout {
-    /// How many entries can be committed until a sector was erased so often as the flash endures.
+    /// Estimates how many entries can be committed until each sector was erased `endurance` times. For a store that is
+    /// [spread](super::Store::spread_over) over more sectors, the result grows in proportion.
     ///
-    /// `entry_len` is the length of an encoded entry with its payload, some 9 bytes more than the payload;
-    /// `kept` how many entries are of use when a bank is full; `snapshot_after` and `snapshot_len` say how often
-    /// a snapshot is taken, and how long it is.
+    /// `entry_len` is the length of an encoded entry, some 9 bytes more than its payload. `snapshot_after` and
+    /// `snapshot_len` say how often a snapshot is taken, and how long it is. `kept` has no effect.
     ///
     /// ```
     /// use raftbare_embedded::store::Layout;
     ///
     /// let layout = Layout { start: 0, sector_len: 4096, log_sectors: 4, snapshot_sectors: 2 };
-    /// let entries = layout.lifetime_entries(100_000, 41, 48, 48, 1000);
+    /// let entries = layout.lifetime_entries(100_000, 41, 0, 80, 1000);
     /// let years = entries / (365 * 24 * 60); // one a minute
-    /// assert!(years >= 18);
+    /// assert!((130..150).contains(&years));
     /// ```
     #[must_use]
     pub fn lifetime_entries(
@@ -29,16 +31,13 @@ impl Layout {
         snapshot_after: u32,
         snapshot_len: u32,
     ) -> u64 {
-        let item_len = (ITEM_OVERHEAD + entry_len).next_multiple_of(4);
-        let items = self.log_sectors * (self.sector_len / item_len);
-        let new_items = u64::from(items.saturating_sub(kept));
-        // Two banks and two slots, each erased every other time.
-        let by_log = 2 * u64::from(endurance) * new_items;
-        let is_first_sector_used = snapshot_len > 0 && snapshot_after > 0;
-        let by_snapshots = match is_first_sector_used {
-            true => 2 * u64::from(endurance) * u64::from(snapshot_after),
-            false => u64::MAX,
-        };
-        by_log.min(by_snapshots)
+        let _ = kept;
+        let overhead = Item::new(Kind::Record, u32::MAX.into(), &[]).len(1);
+        let item = (overhead + entry_len).next_multiple_of(4);
+        let snapshot =
+            snapshot_len + STATE_LEN + overhead * (1 + snapshot_len.div_ceil(PIECE as u32));
+        let per_entry = item + snapshot.checked_div(snapshot_after).unwrap_or(0) + 1;
+        let lap = self.sectors() * self.sector_len.saturating_sub(header::LEN + item / 2);
+        u64::from(endurance) * u64::from(lap) / u64::from(per_entry)
     }
 }

@@ -88,28 +88,46 @@ fn a_new_version_begins_when_the_last_board_has_it() {
     let cluster = &mut Cluster::new(3, 20);
     let [.., old] = install_all::<Old>(cluster);
     // Enough for a snapshot.
-    for sum in 1..=60 {
+    for sum in 1..=90 {
         assert_eq!(cluster.wait(old.write(OldCommand::Add(50))), Ok(sum * 10));
     }
     let one = cluster.install::<New>(1);
-    assert_eq!(cluster.wait(one.write(Command::Add(50))), Ok(610));
+    assert_eq!(cluster.wait(one.write(Command::Add(50))), Ok(910));
     let two = cluster.install::<New>(2);
-    assert_eq!(add_ones(cluster, two, 50), 50);
+    assert_eq!(add_ones(cluster, two, 80), 80);
     let refused = cluster.wait(two.write(Command::Double));
     assert_eq!(refused, Err(Error::NeedsVersion(1)));
-    assert_eq!(cluster.wait(old.read(|it| it.0)), Ok(660));
+    assert_eq!(cluster.wait(old.read(|it| it.0)), Ok(990));
     cluster.boards.power_off(3);
     cluster.boards.run(4_000);
     assert_eq!(one.version(), Some(0));
     assert_eq!(one.version_problem(), Some(VersionProblem::WaitsFor(3)));
 
     let three = cluster.install::<New>(3);
-    assert_eq!(cluster.wait(three.write(Command::Double)), Ok(1_320));
-    assert_eq!(cluster.wait(one.write(Command::Add(50))), Ok(1_370));
+    assert_eq!(cluster.wait(three.write(Command::Double)), Ok(1_980));
+    assert_eq!(cluster.wait(one.write(Command::Add(50))), Ok(2_030));
     for board in install_all(cluster) {
-        assert_eq!(state(cluster, board), Ok((1_370, 2)));
+        assert_eq!(state(cluster, board), Ok((2_030, 2)));
         assert_eq!((board.version(), board.version_problem()), (Some(1), None));
     }
+}
+
+#[test]
+fn three_boards_with_three_versions_agree_on_the_lowest() {
+    let cluster = &mut Cluster::new(3, 24);
+    cluster.boards.bits_per_error = 50_000;
+    let (old, one, two) = (
+        cluster.install::<Old>(1),
+        cluster.install::<New>(2),
+        cluster.install::<New<2>>(3),
+    );
+    assert_eq!(add_ones(cluster, one, 100), 100);
+    assert_eq!(cluster.wait(two.write(Command::Add(50))), Ok(110));
+    assert_eq!(cluster.wait(old.read(|it| it.0)), Ok(110));
+    cluster.install::<New>(1);
+    cluster.boards.run(5_000);
+    assert_eq!(cluster.wait(two.write(Command::Add(50))), Ok(160));
+    assert_eq!(two.version(), Some(1));
 }
 
 /// Starts a cluster of version 1 with the sum 50, then puts the old firmware on board 3. Returns boards 1 and 3.

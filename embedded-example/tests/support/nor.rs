@@ -2,6 +2,7 @@
 //! programmed, each sector that is erased, is a step at which the power may fail.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use embedded_storage_async::nor_flash::{
@@ -15,6 +16,18 @@ pub(crate) enum Step {
     Erase(usize),
 }
 
+/// The ways in which a sector ends.
+#[allow(dead_code, reason = "not every test wears a flash out")]
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Wear {
+    /// An erase returns an error.
+    Fails,
+    /// An erase does nothing.
+    KeepsData,
+    /// An erase leaves a zero at this offset.
+    WeakByte(usize),
+}
+
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Memory {
     pub(crate) bytes: Vec<u8>,
@@ -24,7 +37,11 @@ pub(crate) struct Memory {
     pub(crate) rewritten: u64,
     pub(crate) programmed: u64,
     pub(crate) erased: u64,
-    word: usize,
+    /// The same for each sector.
+    pub(crate) erases: Vec<u32>,
+    pub(crate) writes: Vec<Vec<u8>>,
+    pub(crate) worn: BTreeMap<usize, Wear>,
+    pub(crate) word: usize,
     sector: usize,
 }
 
@@ -50,6 +67,11 @@ impl Memory {
         self.half(step, &[0xff]);
     }
 
+    #[allow(dead_code, reason = "not every test counts")]
+    pub(crate) fn reset_counts(&mut self) {
+        (self.programmed, self.erased, self.writes) = (0, 0, Vec::new());
+    }
+
     fn take(&mut self, step: Step) {
         match &step {
             Step::Program(at, data) => {
@@ -57,7 +79,10 @@ impl Memory {
                 let old = &self.bytes[*at..*at + data.len()];
                 self.rewritten += u64::from(old.iter().any(|&byte| byte != 0xff));
             }
-            Step::Erase(_) => self.erased += 1,
+            Step::Erase(at) => {
+                self.erased += 1;
+                self.erases[at / self.sector] += 1;
+            }
         }
         self.perform(&step);
         self.steps.push(step);
@@ -76,6 +101,7 @@ impl<const WORD: usize, const SECTOR: usize> Nor<WORD, SECTOR> {
     pub(crate) fn holding(bytes: Vec<u8>) -> Self {
         let (word, sector) = (WORD, SECTOR);
         let memory = Memory {
+            erases: vec![0; bytes.len() / SECTOR],
             bytes,
             word,
             sector,
@@ -142,14 +168,24 @@ impl<const WORD: usize, const SECTOR: usize> NorFlash for Nor<WORD, SECTOR> {
     async fn erase(&mut self, from: u32, to: u32) -> Result<(), Misuse> {
         let mut memory = self.0.borrow_mut();
         let at = check(&memory, from, (to - from) as usize, SECTOR)?;
-        let steps = (at..to as usize).step_by(SECTOR).map(Step::Erase);
-        steps.for_each(|step| memory.take(step));
+        for at in (at..to as usize).step_by(SECTOR) {
+            match memory.worn.get(&(at / SECTOR)).copied() {
+                None => memory.take(Step::Erase(at)),
+                Some(Wear::Fails) => return Err(Misuse(NorFlashErrorKind::Other)),
+                Some(Wear::KeepsData) => {}
+                Some(Wear::WeakByte(offset)) => {
+                    memory.take(Step::Erase(at));
+                    memory.bytes[at + offset] = 0;
+                }
+            }
+        }
         Ok(())
     }
 
     async fn write(&mut self, offset: u32, bytes: &[u8]) -> Result<(), Misuse> {
         let mut memory = self.0.borrow_mut();
         let at = check(&memory, offset, bytes.len(), WORD)?;
+        memory.writes.push(bytes.to_vec());
         let word = memory.word;
         for (number, data) in bytes.chunks(word).enumerate() {
             memory.take(Step::Program(at + number * word, data.to_vec()));

@@ -31,6 +31,8 @@ pub(crate) struct Report {
     pub(crate) own_snapshots: u64,
     pub(crate) received_snapshots: u64,
     pub(crate) generations: u32,
+    /// Items that were moved out of the way of the ring.
+    pub(crate) copies: u64,
     pub(crate) rewritten: u64,
 }
 
@@ -42,6 +44,7 @@ fn options() -> ReplicaOptions {
     options.chunk_bytes = 50;
     options.snapshot_after = 16;
     options.keep_bytes = 0; // so that snapshots are sent
+    options.node.stable_leadership = None; // so that each timeout stores a vote
     options
 }
 
@@ -125,13 +128,15 @@ impl<const WORD: usize, const SECTOR: usize> World<WORD, SECTOR> {
                 0..=1 => self.time_out(who),
                 2..=5 => self.propose(who),
                 6 => self.take_snapshot(who),
-                7 if self.random.one_in(12) => self.power_cycle(),
+                7 if self.random.one_in(3) => self.power_cycle(),
                 8 if self.random.one_in(6) => self.isolate(),
                 _ => self.deliver(),
             }
             self.drain(who);
         }
         self.report.generations = self.store.generation();
+        let writes = std::mem::take(&mut self.flash.0.borrow_mut().writes);
+        self.report.copies += writes.iter().filter(|it| it[1] >> 7 == 1).count() as u64;
         self.report.rewritten = self.flash.0.borrow().rewritten;
     }
 

@@ -35,6 +35,11 @@ impl<'a, T> Task<'a, T> {
             alarm: Arc::new(alarm),
         }
     }
+
+    #[allow(dead_code, reason = "most tests have an executor")]
+    pub(crate) fn is_woken(&self) -> bool {
+        self.alarm.is_on.load(Ordering::Relaxed)
+    }
 }
 
 impl<T> Future for Task<'_, T> {

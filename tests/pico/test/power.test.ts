@@ -20,16 +20,16 @@ function cycle(cluster: Cluster): void {
 test("all boards lose their power at once, and nothing is lost", () => {
   const cluster = founded(3, 11);
   // More than a snapshot's worth of entries.
-  for (let at = 0; at < 60; at += 1) cluster.put(`key${at % 20}`, `value ${at}`);
+  for (let at = 0; at < 90; at += 1) cluster.put(`key${at % 20}`, `value ${at}`);
   for (let round = 0; round < 3; round += 1) {
     cluster.put("round", `${round}`);
     cycle(cluster);
     assert.equal(cluster.get("round"), `${round}`);
   }
-  for (let at = 40; at < 60; at += 1) assert.equal(cluster.get(`key${at % 20}`), `value ${at}`);
+  for (let at = 70; at < 90; at += 1) assert.equal(cluster.get(`key${at % 20}`), `value ${at}`);
   const snapshots = cluster.boards.map((board) => /snapshot \d+\/(\d+)/.exec(cluster.ask(board, "status"))?.[1]);
   assert.ok(
-    snapshots.every((index) => Number(index) >= 48),
+    snapshots.every((index) => Number(index) >= 80),
     `${snapshots}`,
   );
 });

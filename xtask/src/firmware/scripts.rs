@@ -35,24 +35,33 @@ const MAPS: [(&str, &str); 6] = [
     ),
 ];
 
+/// The same, with a setting after the regions.
+const SPREAD: [(&str, &str, &str); 4] = [
+    (MAPS[1].0, "_store_after = 36K;", ""),
+    (MAPS[1].0, "_store_after = 40K;", "overlaps FLASH"),
+    (MAPS[0].0, "_store_before = 4K;", "overlaps FLASH"),
+    (MAPS[0].0, "_store_after = 1K;", "whole sectors"),
+];
+
 pub(crate) fn check() -> Result<()> {
     let folder = target_dir().join("memory-maps");
     fs::create_dir_all(&folder)?;
     fs::write(folder.join("program"), "a program")?;
-    for (regions, expected) in MAPS {
-        let said = link(&folder, regions)?;
+    let plain = MAPS.map(|(regions, expected)| (regions, "", expected));
+    for (regions, settings, expected) in plain.into_iter().chain(SPREAD) {
+        let said = link(&folder, regions, settings)?;
         ensure!(
             said.contains(expected) && said.is_empty() == expected.is_empty(),
-            "the linker says about {regions:?}: {said:?}, not {expected:?}"
+            "the linker says about {regions:?} {settings}: {said:?}, not {expected:?}"
         );
     }
     Ok(())
 }
 
 /// Links a file to the flash; returns the errors.
-fn link(folder: &Path, regions: &str) -> Result<String> {
+fn link(folder: &Path, regions: &str, settings: &str) -> Result<String> {
     let map = format!(
-        "MEMORY {{ {regions} }}\nINCLUDE store.x\nSECTIONS {{ .data : {{ *(.data) }} > FLASH }}\n"
+        "MEMORY {{ {regions} }}\n{settings}\nINCLUDE store.x\nSECTIONS {{ .data : {{ *(.data) }} > FLASH }}\n"
     );
     fs::write(folder.join("memory.x"), map)?;
     let output = program(linker())

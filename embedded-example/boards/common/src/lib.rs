@@ -6,6 +6,7 @@ mod rest;
 
 use core::fmt::{self, Write as _};
 use core::mem::MaybeUninit;
+use core::ops::Range;
 use core::panic::PanicInfo;
 use core::ptr;
 
@@ -106,6 +107,16 @@ pub fn store_layout(flash_start: usize) -> Layout {
         log_sectors: (sectors - 1) / 2 - snapshot_sectors,
         snapshot_sectors,
     }
+}
+
+/// Returns the addresses for `Store::spread_over`: `STORE`, with `_store_before` and `_store_after` of `memory.x`.
+pub fn store_ring(flash_start: usize) -> Range<u32> {
+    unsafe extern "C" {
+        static _store_ring_start: u8;
+        static _store_ring_end: u8;
+    }
+    let address = |symbol: *const u8| (symbol.addr() - flash_start) as u32;
+    address(&raw const _store_ring_start)..address(&raw const _store_ring_end)
 }
 
 /// How many bytes of the heap are free.

@@ -1,9 +1,14 @@
 //! [`Rest`]: the lamp, the watchdog, and what is known about the memory.
 
 use core::cell::RefCell;
+use core::mem::MaybeUninit;
 
 use embedded_hal::digital::{OutputPin, PinState};
-use raftbare_embedded::node::Board;
+use raftbare_embedded::{Board, Note};
+
+/// A reset does not clear it.
+#[unsafe(link_section = ".uninit.work")]
+static mut WORK: MaybeUninit<Note> = MaybeUninit::uninit();
 
 /// A watchdog that is running.
 pub trait Watchdog {
@@ -52,5 +57,15 @@ impl<L: OutputPin, W: Watchdog> Board for Rest<L, W> {
 
     fn start_reason(&self) -> &'static str {
         self.start_reason
+    }
+
+    fn leave_note(note: &Note) {
+        // SAFETY: a board has one node, and only its task uses this memory.
+        unsafe { (&raw mut WORK).cast::<Note>().write_volatile(*note) };
+    }
+
+    fn last_note(&self) -> Note {
+        // SAFETY: as above. Any bytes are a `Note`.
+        unsafe { (&raw const WORK).cast::<Note>().read_volatile() }
     }
 }

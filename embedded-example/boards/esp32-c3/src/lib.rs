@@ -27,6 +27,7 @@ use esp_hal::time::Duration;
 use esp_hal::timer::timg::{MwdtStage, TimerGroup, Wdt};
 use esp_hal::uart::{self, Uart, UartRx, UartTx};
 use esp_storage::FlashStorage;
+use raftbare_embedded::Note;
 use raftbare_embedded::node::Board;
 use raftbare_embedded::store::{Layout, Store};
 
@@ -121,12 +122,12 @@ impl Esp {
         let seed = u64::from(noise.random()) << 32 | u64::from(noise.random());
         drop(noise);
         let mut flash = FlashStorage::new(parts.FLASH);
-        let layout = layout(&mut flash);
+        let (layout, end) = layout(&mut flash);
         Self {
             id,
             seed,
             ports,
-            store: Store::new(BlockingAsync::new(flash), layout),
+            store: Store::new(BlockingAsync::new(flash), layout).spread_over(layout.start..end),
             usb: parts.USB_DEVICE,
             pins: Pins {
                 gpio0: parts.GPIO0,
@@ -147,22 +148,32 @@ impl Esp {
     }
 }
 
-/// Finds the area of the store in the partition table. A program cannot be there.
-fn layout(flash: &mut FlashStorage<'_>) -> Layout {
+/// Finds the area of the store in the partition table, and the end of a partition `spread` right after it.
+fn layout(flash: &mut FlashStorage<'_>) -> (Layout, u32) {
     let mut bytes = [0; partitions::PARTITION_TABLE_MAX_LEN];
-    let table = partitions::read_partition_table(flash, &mut bytes);
-    let area = table
-        .ok()
-        .and_then(|table| table.iter().find(|it| it.label_as_str() == PARTITION));
-    let area =
-        area.expect("the flash has no partition `store`: install the firmware with partitions.csv");
-    Layout {
-        start: area.offset(),
+    let table = partitions::read_partition_table(flash, &mut bytes).ok();
+    let find = |label| {
+        let area = table
+            .as_ref()?
+            .iter()
+            .find(|it| it.label_as_str() == label)?;
+        Some(area.offset()..area.offset() + area.len())
+    };
+    let area = find(PARTITION)
+        .expect("the flash has no partition `store`: install the firmware with partitions.csv");
+    let layout = Layout {
+        start: area.start,
         sector_len: SECTOR_LEN,
-        log_sectors: (area.len() / SECTOR_LEN - 1) / 2 - 1,
+        log_sectors: ((area.end - area.start) / SECTOR_LEN - 1) / 2 - 1,
         snapshot_sectors: 1,
-    }
+    };
+    let spread = find("spread").filter(|it| it.start == area.end);
+    (layout, spread.unwrap_or(area).end)
 }
+
+/// A reset does not clear it.
+#[esp_hal::ram(unstable(rtc_fast, persistent))]
+static mut WORK: [u8; size_of::<Note>()] = Note::EMPTY.0;
 
 /// The lamp, the watchdog, and what is known about the memory.
 pub struct Rest {
@@ -190,6 +201,16 @@ impl Board for Rest {
             Some(SocResetReason::CoreMwdt0) => "watchdog",
             _ => "reset",
         }
+    }
+
+    fn leave_note(note: &Note) {
+        // SAFETY: a board has one node, and only its task uses this memory.
+        unsafe { (&raw mut WORK).write_volatile(note.0) };
+    }
+
+    fn last_note(&self) -> Note {
+        // SAFETY: as above.
+        Note(unsafe { (&raw const WORK).read_volatile() })
     }
 }
 

@@ -181,7 +181,8 @@ impl Dk {
             id,
             seed: Rng::new_blocking(parts.RNG).blocking_next_u64(),
             ports,
-            store: Store::new(flash, board_common::store_layout(0)),
+            store: Store::new(flash, board_common::store_layout(0))
+                .spread_over(board_common::store_ring(0)),
             usb: usb::Driver::new(parts.USBD, Interrupts, vbus),
             pins: free_pins!(parts),
             // The LED is between the pin and the supply.

@@ -178,7 +178,8 @@ impl Nucleo {
             id,
             seed: rng::Rng::new(parts.RNG, Interrupts).next_u64(),
             ports: [link_0, link_1],
-            store: Store::new(flash, board_common::store_layout(FLASH_START)),
+            store: Store::new(flash, board_common::store_layout(FLASH_START))
+                .spread_over(board_common::store_ring(FLASH_START)),
             console,
             pins: free_pins!(parts),
             rest: Rest::new(lamp, false, ChipWatchdog(watchdog), start_reason),

@@ -4,24 +4,26 @@
 
 extern crate alloc;
 
-#[path = "../../../examples/locks/locks.rs"]
-mod locks;
+#[path = "../../../examples/pump/pump.rs"]
+mod pump;
 
+use board_usb::{Said, Typed};
 use embassy_executor::Spawner;
-use embassy_futures::join::join;
+use embassy_futures::join::join4;
 use embassy_rp::gpio::{Level, Output};
-use locks::Locks;
 use pico::Pico;
+use pump::Pump;
 use raftbare_embedded::service::{Config, Service};
 
-static LOCKS: Service<Locks> = Service::new();
+static PUMP: Service<Pump> = Service::new();
 
 #[embassy_executor::main]
 async fn main(_spawner: Spawner) {
     let pico = Pico::take().await;
     let config = Config::new(pico.id, pico.seed).first_nodes(&[1, 2, 3]);
-    let node = LOCKS.run(config, pico.ports, pico.store, pico.rest);
+    let node = PUMP.run(config, pico.ports, pico.store, pico.rest);
     let mut pin = Output::new(pico.pins.gp15, Level::Low);
-    let pump = locks::pump(&LOCKS, pico.id, |is_on| pin.set_level(is_on.into()));
-    join(node, pump).await;
+    let pump = pump::run(&PUMP, pico.id, |is_on| pin.set_level(is_on.into()));
+    let usb = board_usb::serve(pico.usb, pico.id.into());
+    join4(node, pump, usb, PUMP.console(Typed, Said)).await;
 }

@@ -171,7 +171,8 @@ impl Pico {
             store: Store::new(
                 BlockingAsync::new(flash),
                 board_common::store_layout(FLASH_START),
-            ),
+            )
+            .spread_over(board_common::store_ring(FLASH_START)),
             usb: usb::Driver::new(parts.USB, Interrupts),
             pins: free_pins!(parts),
             rest: Rest::new(

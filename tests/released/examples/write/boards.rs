@@ -37,10 +37,16 @@ fn images<const WORD: usize>(to: &Path, name: &str) -> Result<Wires> {
     let (before, steps) = alone.watch(|boards| boards.put(5..6))?;
     let torn_write = torn::<WORD>(before, &steps, steps.len() / 2);
     keep("torn-write", torn_write, 1)?;
-    // After a restart the store goes on in the other bank, and erases the one that is full of entries, from its end.
+    // The store erases the next sector when the present one is half full.
     alone.restart()?;
-    alone.put(6..9)?;
-    let (before, steps) = alone.watch(Boards::tidy)?;
+    let (mut before, mut steps) = (Vec::new(), Vec::new());
+    for number in 6..200 {
+        alone.put(number..number + 1)?;
+        (before, steps) = alone.watch(Boards::tidy)?;
+        if !steps.is_empty() {
+            break;
+        }
+    }
     let torn_erase = torn::<WORD>(before, &steps, steps.len() - 1);
     keep("torn-erase", torn_erase, 1)?;
 
@@ -48,7 +54,7 @@ fn images<const WORD: usize>(to: &Path, name: &str) -> Result<Wires> {
     three.put(0..5)?;
     let wires = std::mem::take(&mut three.wires);
     three.power(3, false);
-    three.put(5..70)?;
+    three.put(5..100)?;
     keep("snapshot", three.image(1), 1)?;
     three.power(3, true);
     three.beat(40)?;
@@ -56,12 +62,12 @@ fn images<const WORD: usize>(to: &Path, name: &str) -> Result<Wires> {
     // Entries that only board 1 has give way to those of the next leader.
     three.power(2, false);
     three.power(3, false);
-    three.put(70..73)?;
+    three.put(100..103)?;
     three.power(1, false);
     three.power(2, true);
     three.power(3, true);
     three.elect()?;
-    three.put(73..75)?;
+    three.put(103..105)?;
     three.power(1, true);
     three.beat(3)?;
     keep("overwritten", three.image(1), 1)?;

@@ -16,7 +16,7 @@ use embassy_sync::pipe::Pipe;
 use embassy_sync::signal::Signal;
 use qemu_small::{Flash, Limits, Machine, Program, Wire, heap_free};
 use raftbare_embedded::node::Board;
-use raftbare_embedded::service::{Config, Service};
+use raftbare_embedded::service::{Config, Error, Service};
 use raftbare_embedded::store::{Layout, Store};
 use semihosting::process;
 use static_cell::StaticCell;
@@ -30,9 +30,9 @@ use locks::{Command, Locks};
 /// About 2 % above what the node takes, so that growth is noticed, and 10 % for the stack, which depends on the
 /// compiler.
 const LIMITS: Limits = Limits {
-    statics: 12_000,
-    heap: 14_300,
-    stack: 11_600,
+    statics: 13_800,
+    heap: 15_700,
+    stack: 12_400,
 };
 
 /// Of these, 8 kB are the reserve below which a node takes no more requests.
@@ -104,5 +104,44 @@ fn main() -> ! {
         POWER_CUT.signal(());
         machine.run(1);
     }
+    fill_the_heap(&mut machine);
     process::exit(0)
+}
+
+/// The node is a cluster of its own now, so that it leads. Its heap is full long before its flash.
+fn fill_the_heap(machine: &mut Machine) {
+    let take = |number| Command::Take {
+        lock: format!("{number:03}"),
+        owner: "me".into(),
+        lease_ms: 1 << 40,
+    };
+    let mut len = 0;
+    for _life in 0..2 {
+        machine
+            .spawner()
+            .spawn(node().expect("it runs once at a time"));
+        for id in [2, 3] {
+            assert_eq!(machine.wait(pin!(LOCKS.remove_node(id))), Ok(()));
+        }
+        for _ in 0..150 {
+            match machine.wait(pin!(LOCKS.write(take(len)))) {
+                Ok(_) => len += 1,
+                Err(error) => assert_eq!(error, Error::StateTooLong),
+            }
+            assert_eq!(machine.wait(pin!(LOCKS.write(take(0)))), Ok(true));
+        }
+        machine.run(2_000);
+        let usage = LOCKS.status().usage;
+        assert!(
+            usage.is_nearly_full() && usage.bytes < usage.max_bytes / 2,
+            "{usage}"
+        );
+        let release = Command::Release {
+            lock: "001".into(),
+            owner: "me".into(),
+        };
+        assert_eq!(machine.wait(pin!(LOCKS.write(release))), Ok(true));
+        POWER_CUT.signal(());
+        machine.run(1);
+    }
 }

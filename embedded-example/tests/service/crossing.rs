@@ -1,34 +1,18 @@
 //! The example with the traffic lights, while wires are cut and boards lose their power: never green for both roads, and the
 //! lights change as long as a majority of the boards is connected.
 
-extern crate alloc;
-
-#[path = "support/boards.rs"]
-mod boards;
-#[path = "../examples/junction/junction.rs"]
-mod junction;
-#[path = "support/nor.rs"]
-mod nor;
-#[path = "support/random.rs"]
-mod random;
-#[path = "support/wire.rs"]
-mod wire;
-
 use std::cell::Cell;
 use std::rc::Rc;
 
-use boards::Boards;
 use embassy_futures::join::join;
-use junction::{Junction, Light};
-use raftbare_embedded::node::Board;
 use raftbare_embedded::service::{Config, Service};
+
+use crate::Bare;
+use crate::boards::Boards;
+use crate::junction::{self, Junction, Light};
 
 /// Two boards stand at road 0, one at road 1, and two more at neither: they only vote.
 const ROADS: [Option<u32>; 5] = [Some(0), Some(1), Some(0), None, None];
-
-struct Bare;
-
-impl Board for Bare {}
 
 struct Crossing {
     boards: Boards,

@@ -1,0 +1,57 @@
+//! [`Note`]: what a node is doing with the state, in case the board panics meanwhile.
+
+/// The most bytes of a command.
+const MAX_COMMAND: usize = 64;
+
+/// The bytes of a command.
+pub(crate) type Command = heapless::Vec<u8, MAX_COMMAND>;
+
+/// A message of a node to its next life: see [`Board::leave_note`](crate::Board::leave_note). Any bytes are a valid note.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(transparent)]
+pub struct Note(pub [u8; 2 + MAX_COMMAND]);
+
+/// The work during which a board has panicked.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Work {
+    /// It made, saved or copied the state of this index.
+    State(u64),
+    /// It tried this command, which is not in the log.
+    Trial(Command),
+}
+
+impl Note {
+    /// The node is doing nothing with the state.
+    pub const EMPTY: Self = Self([0; _]);
+
+    const STATE: u8 = 0x53;
+    const TRIAL: u8 = 0x54;
+
+    fn new(kind: u8, content: &[u8]) -> Self {
+        let (mut note, start) = (Self::EMPTY, [kind, content.len() as u8]);
+        let bytes = start.iter().chain(content);
+        note.0
+            .iter_mut()
+            .zip(bytes)
+            .for_each(|(to, byte)| *to = *byte);
+        note
+    }
+
+    pub(crate) fn state(index: u64) -> Self {
+        Self::new(Self::STATE, &index.to_le_bytes())
+    }
+
+    pub(crate) fn trial(command: &[u8]) -> Self {
+        Self::new(Self::TRIAL, command)
+    }
+
+    pub(crate) fn read(&self) -> Option<Work> {
+        let [kind, len, rest @ ..] = &self.0;
+        let content = rest.get(..usize::from(*len))?;
+        match *kind {
+            Self::STATE => Some(Work::State(u64::from_le_bytes(content.try_into().ok()?))),
+            Self::TRIAL => Command::from_slice(content).ok().map(Work::Trial),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! The console of a service: its status on request, and its problems when they begin.
+
+use core::fmt::Debug;
+
+use embassy_futures::join::join3;
+use embassy_time::{Duration, with_timeout};
+use embedded_io_async::{Read, Write};
+use raftbare_service::StateMachine;
+
+use super::Service;
+use crate::console::{Console, Request};
+
+const HELP: &str = "status | echo on|off | help";
+
+impl<M: StateMachine<Command: Debug>> Service<M> {
+    /// Serves a console forever. It answers `status`, and reports a panic, a state that is nearly full, and why the node
+    /// has stopped or needs another firmware.
+    pub async fn console(&self, reader: impl Read, writer: impl Write) -> ! {
+        let console = Console::new();
+        let answers = async {
+            let mut reported = None;
+            loop {
+                if let Ok(request) =
+                    with_timeout(Duration::from_millis(500), console.request()).await
+                {
+                    self.answer(&console, request.ok().as_ref());
+                }
+                let status = self.status();
+                let problems = Some((
+                    status.panic,
+                    status.usage.is_nearly_full(),
+                    self.stopped(),
+                    self.version_problem(),
+                ));
+                if reported != problems {
+                    reported = problems;
+                    self.report(&console);
+                }
+            }
+        };
+        join3(console.read_from(reader), console.write_to(writer), answers)
+            .await
+            .0
+    }
+
+    fn answer(&self, console: &Console, request: Option<&Request>) {
+        match request {
+            Some(Request::Status) => {
+                self.report(console);
+                console.answer(format_args!("ok {}", self.status()));
+            }
+            Some(Request::Echo(is_on)) => {
+                console.set_echo(*is_on);
+                console.answer(format_args!("ok echo"));
+            }
+            Some(Request::Help) => console.answer(format_args!("ok {HELP}")),
+            _ => console.answer(format_args!("error unknown command: try {HELP}")),
+        }
+    }
+
+    fn report(&self, console: &Console) {
+        let status = self.status();
+        if let Some(panic) = status.panic {
+            match panic.command::<M>() {
+                Some(command) => console.say(format_args!("* {panic}. The command is {command:?}")),
+                None => console.say(format_args!("* {panic}")),
+            }
+        }
+        if status.usage.is_nearly_full() {
+            console.say(format_args!("* {}", status.usage));
+        }
+        if let Some(stop) = self.stopped() {
+            console.say(format_args!("* stopped: {stop}"));
+        }
+        if let Some(problem) = self.version_problem() {
+            console.say(format_args!("* {problem}"));
+        }
+    }
+}

@@ -1,0 +1,62 @@
+//! [`Hearing`]: which members answer the heartbeats of this node, while it leads.
+
+use raftbare::{Node, Term};
+
+use super::config::bit;
+use crate::link::MAX_ADDRESS;
+use crate::options::address;
+
+/// The findings of a leader, with one bit for each node. A member without a bit has not had the time to answer.
+#[derive(Clone, Copy)]
+pub(super) struct Heard {
+    pub(super) present: u16,
+    pub(super) absent: u16,
+}
+
+pub(super) struct Hearing {
+    /// A member that was silent for this long is absent.
+    silence_ms: u64,
+    /// When the last message of each node arrived.
+    heard_ms: [u64; MAX_ADDRESS as usize + 1],
+    /// The last term in which this node has led, and since when.
+    lead: (Term, u64),
+}
+
+impl Hearing {
+    pub(super) fn new(silence_ms: u64) -> Self {
+        Self {
+            silence_ms,
+            heard_ms: [0; _],
+            lead: (Term::ZERO, 0),
+        }
+    }
+
+    pub(super) fn note(&mut self, from: u8, now_ms: u64) {
+        if let Some(heard_ms) = self.heard_ms.get_mut(usize::from(from)) {
+            *heard_ms = now_ms;
+        }
+    }
+
+    /// Call this in each turn. Returns `None` unless the node leads.
+    pub(super) fn findings(&mut self, node: &Node, now_ms: u64) -> Option<Heard> {
+        if !node.role().is_leader() {
+            return None;
+        }
+        if self.lead.0 != node.current_term() {
+            self.lead = (node.current_term(), now_ms);
+        }
+        self.note(address(node.id()), now_ms);
+        let mut heard = Heard {
+            present: 0,
+            absent: u16::MAX,
+        };
+        for id in node.config().unique_nodes().map(address) {
+            let (bit, heard_ms) = (bit(id)?, self.heard_ms[usize::from(id)]);
+            if now_ms < heard_ms.max(self.lead.1) + self.silence_ms {
+                heard.absent &= !bit;
+                heard.present |= if heard_ms >= self.lead.1 { bit } else { 0 };
+            }
+        }
+        Some(heard)
+    }
+}

@@ -1,0 +1,135 @@
+//! [`Limits`]: keeps commands out of the log that would fill the flash or the heap, or that panic.
+
+use alloc::vec::Vec;
+
+use raftbare::replica::Replica;
+use raftbare_service::StateMachine;
+use raftbare_service::driver::ReplicatedState;
+use raftbare_service::engine::{Judge, Replicated, Trial, Veto};
+
+use super::event_loop::{Payload, now_ms};
+use super::panics::noted;
+use super::status::Usage;
+use crate::board::Board;
+use crate::note::{Command, Note};
+
+/// Number of bytes of the heap for frames and requests. With less, a node takes no calls.
+pub(super) const HEAP_RESERVE: usize = 4096;
+
+/// Most bytes of the heap that the payload of an entry takes.
+const ENTRY: usize = 96;
+
+/// A command that has panicked is refused for this long after the restart. With a later state it can be harmless.
+const BAN_MS: u64 = 60_000;
+
+/// The room that a store has.
+#[derive(Clone, Copy)]
+pub(super) struct Room {
+    pub(super) state: usize,
+    pub(super) snapshot: usize,
+}
+
+pub(super) struct Limits<'a, B> {
+    board: &'a B,
+    room: Room,
+    /// Number of entries at which a snapshot empties the log.
+    full_log: usize,
+    /// The command in whose trial the board has panicked, and the end of its ban.
+    pub(super) banned: Option<Command>,
+    ban_end_ms: u64,
+    pub(super) is_watched: bool,
+}
+
+impl<'a, B: Board> Limits<'a, B> {
+    pub(super) fn new(board: &'a B, room: Room, full_log: u64) -> Self {
+        Self {
+            board,
+            room,
+            full_log: full_log as usize,
+            banned: None,
+            ban_end_ms: now_ms() + BAN_MS,
+            is_watched: false,
+        }
+    }
+
+    pub(super) fn is_banned(&self, command: &[u8]) -> bool {
+        self.banned.as_deref() == Some(command) && now_ms() < self.ban_end_ms
+    }
+
+    /// Measures a state. Only a copy can show how much of the heap it takes.
+    pub(super) fn measure<M: StateMachine>(
+        &self,
+        state: &Replicated<M>,
+        replica: &Replica<Payload>,
+    ) -> Usage {
+        let free = self.board.heap_free();
+        let has_room = free > 3 * state.state_len() + HEAP_RESERVE;
+        let heap = match has_room.then(|| state.duplicate()).flatten() {
+            Some(_copy) => free.saturating_sub(self.board.heap_free()),
+            None => state.state_len(),
+        };
+        self.usage(state, replica, free, [heap; 2])
+    }
+
+    /// `free` is the free heap beside a state that takes `present` bytes there. `state` takes `heap` bytes.
+    fn usage<M: StateMachine>(
+        &self,
+        state: &Replicated<M>,
+        replica: &Replica<Payload>,
+        free: usize,
+        [present, heap]: [usize; 2],
+    ) -> Usage {
+        let (bytes, mut head) = (state.state_len(), Vec::new());
+        let _ = state.save_head(false, &mut head);
+        // The state and its view stay. A watcher or a trial makes a copy, in which a growing collection needs half as much
+        // again. A trial can need the bytes of a snapshot while the flash writes another one.
+        let resident = 1 + usize::from(self.is_watched);
+        let heap_bytes = (resident + 1) * heap + heap / 2 + 2 * (head.len() + bytes);
+        let entries = replica.node().log().entries().iter_with_positions();
+        let log: usize = entries
+            .filter_map(|it| replica.payload(it.0))
+            .map(Vec::len)
+            .sum();
+        let unused = free.saturating_add(resident * present + log);
+        Usage {
+            bytes,
+            max_bytes: self
+                .room
+                .state
+                .min(self.room.snapshot.saturating_sub(head.len())),
+            heap_bytes,
+            max_heap_bytes: unused.saturating_sub(self.full_log * ENTRY + HEAP_RESERVE),
+        }
+    }
+
+    /// Returns whether a command makes the state grow beyond a limit. `None`: the state cannot be copied.
+    fn overflows<M: StateMachine>(&self, trial: &Trial<'_, M, Payload>) -> Option<bool> {
+        let free = self.board.heap_free();
+        let taken = || free.saturating_sub(self.board.heap_free());
+        let own = Note::trial(trial.command);
+        let mut copy = noted::<B, _>(&own, || trial.state.duplicate())?;
+        let present = taken();
+        for (index, entry) in trial.pending() {
+            noted::<B, _>(&Note::state(index), || copy.apply(index, entry)).ok()?;
+        }
+        noted::<B, _>(&own, || {
+            let before = copy.state_len();
+            copy.apply(trial.index(), &trial.entry()).ok()?;
+            let usage = self.usage(&copy, trial.replica, free, [present, taken()]);
+            Some(usage.bytes > before && usage.percent() > 100)
+        })
+    }
+}
+
+impl<M: StateMachine, B: Board> Judge<M, Payload> for Limits<'_, B> {
+    #[inline(never)]
+    fn judge(&mut self, trial: &Trial<'_, M, Payload>) -> Result<(), Veto> {
+        if self.is_banned(trial.command) {
+            return Err(Veto::Panics);
+        }
+        match self.overflows(trial) {
+            Some(true) => Err(Veto::Full),
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,147 @@
+//! [`Presence`]: which boards are there, as a part of the replicated state.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+use core::cell::Cell;
+
+use embassy_time::Timer;
+use raftbare_service::{Context, StateMachine};
+use serde::{Deserialize, Serialize};
+
+use super::Service;
+use super::calls::Call;
+use super::config::bit;
+use super::event_loop::now_ms;
+use super::roll_call::nodes;
+
+/// The boards that are there, and since when. Put it into your state, and run [`Service::track_presence`].
+///
+/// The leader finds this out from its heartbeats, and writes a command only when a board comes or goes. So all boards see
+/// the same at each command, and the flash rests.
+///
+/// ```
+/// use raftbare_embedded::service::{Presence, Roll, Service};
+/// use raftbare_embedded::{Context, StateMachine};
+/// use serde::{Deserialize, Serialize};
+///
+/// #[derive(Default, Serialize, Deserialize)]
+/// struct Station {
+///     boards: Presence,
+///     has_alarm: bool,
+/// }
+///
+/// #[derive(Serialize, Deserialize)]
+/// enum Command {
+///     Roll(Roll),
+///     EndAlarm,
+/// }
+///
+/// impl StateMachine for Station {
+///     type Command = Command;
+///     type Answer = ();
+///
+///     fn apply(&mut self, command: Command, context: &Context) {
+///         match command {
+///             Command::Roll(roll) => self.boards.apply(roll, context),
+///             Command::EndAlarm => self.has_alarm = false,
+///         }
+///         self.has_alarm |= self.boards.absent().next().is_some();
+///     }
+/// }
+///
+/// async fn task(station: &Service<Station>) {
+///     station.track_presence(|it| &it.boards, Command::Roll).await
+/// }
+/// ```
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Presence {
+    /// One bit for each board.
+    present: u16,
+    /// Each board that was ever there, with the time of its last change. The oldest change comes first.
+    changes: Vec<(u8, u64)>,
+}
+
+/// The boards that are there now, for [`Presence::apply`]. In tests, collect it from their numbers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Roll(u16);
+
+impl FromIterator<u8> for Roll {
+    fn from_iter<T: IntoIterator<Item = u8>>(ids: T) -> Self {
+        Self(
+            ids.into_iter()
+                .filter_map(bit)
+                .fold(0, |all, bit| all | bit),
+        )
+    }
+}
+
+impl Presence {
+    /// Takes note of the boards that have come or gone.
+    pub fn apply(&mut self, Roll(present): Roll, context: &Context) {
+        for id in nodes(self.present ^ present) {
+            self.changes.retain(|it| it.0 != id);
+            self.changes.push((id, context.time_ms));
+        }
+        self.present = present;
+    }
+
+    /// Returns whether a board is there.
+    #[must_use]
+    pub fn contains(&self, id: u8) -> bool {
+        bit(id).is_some_and(|bit| self.present & bit != 0)
+    }
+
+    /// Returns the boards that are there, each with the [time](Context::time_ms) since when. The oldest comes first.
+    pub fn present(&self) -> impl Iterator<Item = (u8, u64)> {
+        self.changes
+            .iter()
+            .copied()
+            .filter(|it| self.contains(it.0))
+    }
+
+    /// The same for the boards that have gone, or were removed.
+    pub fn absent(&self) -> impl Iterator<Item = (u8, u64)> {
+        self.changes
+            .iter()
+            .copied()
+            .filter(|it| !self.contains(it.0))
+    }
+}
+
+/// A loose wire must not wear out the flash. So after a burst of returns, a board can return only once a minute.
+const RETURN_MS: u64 = 60_000;
+const BURST: u64 = 8;
+
+impl<M: StateMachine> Service<M> {
+    /// Keeps the [`Presence`] in your state up to date, forever. Run this on all boards.
+    ///
+    /// A board is absent when the leader has not heard it for four [election timeouts](super::Config::timing), by default
+    /// two seconds, or when it has no state. Without a majority nothing changes, and no state is current.
+    pub async fn track_presence(
+        &self,
+        presence: fn(&M) -> &Presence,
+        command: fn(Roll) -> M::Command,
+    ) -> ! {
+        let mut paid_ms = 0;
+        loop {
+            Timer::after_millis(250).await;
+            let Some(heard) = self.heard.lock(Cell::get) else {
+                continue;
+            };
+            let peek = Call::Peek(Box::new(move |state| Box::new(presence(state).present)));
+            let Ok(before) = self.part::<u16>(peek).await else {
+                continue;
+            };
+            let (mut after, now_ms) = (before & !heard.absent, now_ms());
+            if paid_ms < now_ms + BURST * RETURN_MS {
+                after |= heard.present;
+            }
+            if after != before
+                && self.write(command(Roll(after))).await.is_ok()
+                && after & !before != 0
+            {
+                paid_ms = paid_ms.max(now_ms) + RETURN_MS;
+            }
+        }
+    }
+}

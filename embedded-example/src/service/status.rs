@@ -1,0 +1,151 @@
+//! [`Status`]: the health of a node, for its tasks and its console.
+
+use core::fmt;
+
+use raftbare_service::StateMachine;
+use raftbare_service::engine::read_command;
+
+use crate::board::Light;
+use crate::note::Command;
+
+/// The health of a node: see [`Service::status`](super::Service::status).
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Status {
+    /// The role of the node, as its lamp shows it.
+    pub light: Light,
+    /// The leader, if this node knows one.
+    pub leader: Option<u8>,
+    /// The index of the last entry in the state.
+    pub applied: u64,
+    /// The size of the state, at most two seconds old.
+    pub usage: Usage,
+    /// How often each sector of the store was erased. A flash is rated for 10,000 or 100,000 times.
+    pub erases: u32,
+    /// The panic of the application that has restarted this board.
+    pub panic: Option<Panic>,
+}
+
+impl Status {
+    pub(super) const STARTING: Self = Self {
+        light: Light::NoStore,
+        leader: None,
+        applied: 0,
+        usage: Usage {
+            bytes: 0,
+            max_bytes: 0,
+            heap_bytes: 0,
+            max_heap_bytes: 0,
+        },
+        erases: 0,
+        panic: None,
+    };
+}
+
+impl fmt::Display for Status {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let role = match self.light {
+            Light::NoStore => {
+                return f.write_str(
+                    "waiting for its cluster: switch on all first nodes, or add this node",
+                );
+            }
+            Light::Stopped => return f.write_str("stopped"),
+            Light::Follower => "follower",
+            Light::Candidate => "candidate",
+            Light::Leader => "leader",
+        };
+        write!(
+            f,
+            "{role} applied {} erases {} {}",
+            self.applied, self.erases, self.usage
+        )
+    }
+}
+
+/// The size of a state, and its two limits. The leader refuses commands that would make it grow beyond either.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Usage {
+    /// Its size in a snapshot.
+    pub bytes: usize,
+    /// The limit of the [`Layout`](crate::store::Layout).
+    pub max_bytes: usize,
+    /// The heap that it needs, with all copies.
+    pub heap_bytes: usize,
+    /// The heap that the node, a full log and your tasks leave for that.
+    pub max_heap_bytes: usize,
+}
+
+impl Usage {
+    /// Returns how much of the nearer limit is used.
+    #[must_use]
+    pub fn percent(&self) -> usize {
+        let percent = |used: usize, max: usize| used.saturating_mul(100).div_ceil(max.max(1));
+        percent(self.bytes, self.max_bytes).max(percent(self.heap_bytes, self.max_heap_bytes))
+    }
+
+    /// Returns whether 80 % or more are used.
+    #[must_use]
+    pub fn is_nearly_full(&self) -> bool {
+        self.percent() >= 80
+    }
+}
+
+impl fmt::Display for Usage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self {
+            bytes,
+            max_bytes,
+            heap_bytes,
+            max_heap_bytes,
+        } = self;
+        write!(
+            f,
+            "state {bytes}/{max_bytes} heap {heap_bytes}/{max_heap_bytes}"
+        )?;
+        match self.is_nearly_full() {
+            true => write!(
+                f,
+                " warning: the state is {} % full: remove data from it",
+                self.percent()
+            ),
+            false => Ok(()),
+        }
+    }
+}
+
+/// The application has panicked, run out of memory, or hung.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Panic {
+    /// The [reason for the start](crate::Board::start_reason), such as `panic:main.rs:31`.
+    pub place: &'static str,
+    /// The index of the entry before which the state waits. `None`: the command has not entered the log.
+    pub index: Option<u64>,
+    pub(super) command: Option<Command>,
+}
+
+impl Panic {
+    /// Returns the command. `None`: the board has panicked at something else, such as `wake` or `upgrade`.
+    #[must_use]
+    pub fn command<M: StateMachine>(&self) -> Option<M::Command> {
+        read_command::<M>(self.command.as_ref()?).ok()
+    }
+}
+
+impl fmt::Display for Panic {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let place = self.place;
+        match self.index {
+            Some(index) => write!(
+                f,
+                "{place} at entry {index}: this node votes, but has no state: install a corrected firmware"
+            ),
+            None => write!(
+                f,
+                "{place} at a command that was therefore refused: correct the firmware"
+            ),
+        }
+    }
+}

@@ -1,0 +1,42 @@
+//! [`Layout`]: the place and the size of a store.
+
+/// The sectors of a store: one, and twice each of the two numbers. Log and snapshots share all of them.
+///
+/// Keep `start` and `sector_len` in later firmware. You can raise the numbers once version 0.1.4 has opened the store.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Layout {
+    /// The address of the first sector, as the flash counts.
+    pub start: u32,
+    /// The size of a sector, the smallest part that can be erased.
+    pub sector_len: u32,
+    /// The sectors that the longest log needs: at least two.
+    pub log_sectors: u32,
+    /// The sectors that the longest state needs: at least one.
+    pub snapshot_sectors: u32,
+}
+
+impl Layout {
+    /// How many sectors there are in all.
+    #[must_use]
+    pub const fn sectors(&self) -> u32 {
+        1 + 2 * self.log_sectors + 2 * self.snapshot_sectors
+    }
+
+    /// How many bytes there are in all.
+    #[must_use]
+    pub const fn len(&self) -> u32 {
+        self.sectors() * self.sector_len
+    }
+
+    /// Whether there is nothing: never.
+    #[must_use]
+    pub const fn is_empty(&self) -> bool {
+        false
+    }
+
+    /// A snapshot of this many bytes always fits. It is the limit for the state of a service.
+    #[must_use]
+    pub const fn max_snapshot(&self) -> u32 {
+        self.snapshot_sectors * self.sector_len
+    }
+}

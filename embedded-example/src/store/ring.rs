@@ -1,0 +1,196 @@
+//! [`Ring`]: appends items, and begins one sector after the other.
+//!
+//! The sectors from the tail to the head hold the store. A new head gets its copies first and its header last, so a power
+//! cut never uses up a free sector without releasing an old one.
+
+use core::ops::Range;
+
+use embassy_futures::yield_now;
+use embedded_storage_async::nor_flash::NorFlash;
+
+use super::area::Area;
+use super::error::StoreError;
+use super::header::{self, Header};
+use super::item::{BUFFER, Item};
+use super::table::Table;
+
+pub(super) struct Ring<F> {
+    pub(super) area: Area<F>,
+    pub(super) table: Table,
+    pub(super) head: Header,
+    /// The end of the last item in the head.
+    pub(super) end: u32,
+    pub(super) phase: Phase,
+    /// Sectors that the ring leaves out, while it copies an earlier format.
+    pub(super) spared: [Range<u32>; 3],
+}
+
+/// The life of a head.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Phase {
+    /// The store has no sector yet, and the head belongs to the store before.
+    Unborn,
+    Writing,
+    /// As `Writing`, and the next sector is erased.
+    Prepared,
+    /// An incomplete item can follow the last one.
+    Closed,
+}
+
+impl<F: NorFlash> Ring<F> {
+    pub(super) fn new(area: Area<F>) -> Self {
+        Self {
+            area,
+            table: Table::default(),
+            head: Header::default(),
+            end: 0,
+            phase: Phase::Unborn,
+            spared: Default::default(),
+        }
+    }
+
+    /// The sector of the head.
+    pub(super) fn sector(&self) -> u32 {
+        self.area.sector_of(self.end - 1)
+    }
+
+    fn room(&self) -> u32 {
+        match self.phase {
+            Phase::Writing | Phase::Prepared => {
+                self.sector() + self.area.layout.sector_len - self.end
+            }
+            Phase::Unborn | Phase::Closed => 0,
+        }
+    }
+
+    /// Stores an item durably.
+    pub(super) async fn append(&mut self, item: &Item<'_>) -> Result<(), StoreError> {
+        let mut failure = StoreError::Full;
+        for _ in 0..self.area.sectors() {
+            if item.len(F::WRITE_SIZE) <= self.room() {
+                match self.write(self.end, item, self.head.sequence).await {
+                    Ok(()) => {
+                        self.note(item);
+                        return Ok(());
+                    }
+                    Err(error) => (self.phase, failure) = (Phase::Closed, error),
+                }
+            }
+            self.advance().await?;
+        }
+        Err(failure)
+    }
+
+    async fn write(
+        &mut self,
+        address: u32,
+        item: &Item<'_>,
+        sequence: u32,
+    ) -> Result<(), StoreError> {
+        let mut buffer = BUFFER;
+        let bytes = item.encode(sequence, F::WRITE_SIZE, &mut buffer);
+        self.area.write(address, bytes).await
+    }
+
+    fn note(&mut self, item: &Item<'_>) {
+        self.table.note(item, self.end);
+        self.end += item.len(F::WRITE_SIZE);
+    }
+
+    /// Takes note of the complete items of a sector that begin before `limit`. The end of the ring is after them.
+    pub(super) async fn replay(&mut self, sequence: u32, limit: u32) -> Result<(), StoreError> {
+        let mut buffer = BUFFER;
+        self.end = self.area.sector_of(limit - 1) + header::LEN;
+        while self.end < limit
+            && let Some(item) = self.area.item(self.end, sequence, &mut buffer).await?
+        {
+            self.note(&item);
+        }
+        Ok(())
+    }
+
+    /// Makes the next free sector that works the head.
+    pub(super) async fn advance(&mut self) -> Result<(), StoreError> {
+        let mut failure = StoreError::Full;
+        for steps in 1..self.area.sectors() {
+            let sector = self.area.after(self.sector(), steps);
+            if sector == self.head.tail && self.phase != Phase::Unborn {
+                break;
+            }
+            if self.spared.iter().any(|it| it.contains(&sector)) {
+                continue;
+            }
+            match self.begin(sector, self.head.sequence + steps).await {
+                Ok(end) => return self.replay(self.head.sequence, end).await,
+                Err(error @ StoreError::Flash(_)) => failure = error,
+                Err(error) => return Err(error),
+            }
+        }
+        Err(failure)
+    }
+
+    /// Writes the beginning of a new head. Returns the end of its copies.
+    async fn begin(&mut self, sector: u32, sequence: u32) -> Result<u32, StoreError> {
+        match self.phase {
+            Phase::Prepared => self.phase = Phase::Closed,
+            _ => self.area.erase(sector).await?,
+        }
+        let (end, tail) = self.copy_oldest(sector, sequence).await?;
+        let head = Header {
+            owner: self.head.owner,
+            sectors: self.area.sectors() as u16,
+            sequence,
+            previous: self.end,
+            tail,
+        };
+        self.area.write(sector, &head.encode()).await?;
+        (self.head, self.phase) = (head, Phase::Writing);
+        Ok(end)
+    }
+
+    /// Copies the items that are in the reserve of a new head, as far as they fit. Returns their end, and the new tail.
+    async fn copy_oldest(&mut self, sector: u32, sequence: u32) -> Result<(u32, u32), StoreError> {
+        let sector_len = self.area.layout.sector_len;
+        // A conversion has no room for copies. The spared sectors become the reserve.
+        let reach = match self.spared[0].is_empty() {
+            true => (1 + self.area.reserve()) * sector_len,
+            false => 0,
+        };
+        let (mut end, mut done, mut buffer) = (sector + header::LEN, 0, BUFFER);
+        while let Some((distance, address)) = self.next_needed(sector, done) {
+            let mut item = self.area.known_item(address, &mut buffer).await?;
+            let next = end + item.len(F::WRITE_SIZE);
+            if distance >= reach || next > sector + sector_len {
+                return Ok((end, self.area.sector_of(address)));
+            }
+            item.is_copy = true;
+            self.write(end, &item, sequence).await?;
+            (end, done) = (next, distance);
+            // The flash of a chip that stops for each write never waits: other tasks have their turn here.
+            yield_now().await;
+        }
+        Ok((end, sector))
+    }
+
+    /// Returns the distance and the address of the first item in the table that is more than `done` bytes after a sector.
+    fn next_needed(&self, sector: u32, done: u32) -> Option<(u32, u32)> {
+        let all = self.table.addresses();
+        all.map(|it| (self.area.distance(sector, it), it))
+            .filter(|it| it.0 > done)
+            .min()
+    }
+
+    /// Erases the next sector when the head is half full. Not earlier: a restart must erase it again.
+    pub(super) async fn erase_ahead(&mut self) -> bool {
+        let next = self.area.after(self.sector(), 1);
+        let is_due = self.phase == Phase::Writing && self.room() < self.area.layout.sector_len / 2;
+        if !is_due || next == self.head.tail {
+            return false;
+        }
+        self.phase = match self.area.erase(next).await {
+            Ok(()) => Phase::Prepared,
+            Err(_) => Phase::Closed,
+        };
+        true
+    }
+}

@@ -1,0 +1,92 @@
+//! [`Table`]: the addresses of the items that are still needed.
+
+use alloc::collections::VecDeque;
+use core::ops::Range;
+
+use super::item::{Item, Kind};
+
+#[derive(Debug, Default)]
+pub(super) struct Table {
+    /// One for each kind but `Cut`.
+    runs: [Run; 4],
+    /// The number of the newest [`Kind::State`].
+    pub(super) state: u64,
+}
+
+impl Table {
+    /// Takes note of the newest item.
+    pub(super) fn note(&mut self, item: &Item<'_>, address: u32) {
+        match item.kind {
+            Kind::Cut => self.keep(Kind::Record, 0..item.number),
+            Kind::State => {
+                self.state = item.number;
+                self.runs[Kind::State as usize].put(0, address);
+                self.keep(Kind::Record, item.number / 2 + 1..u64::MAX);
+            }
+            kind => self.runs[kind as usize].put(item.number, address),
+        }
+    }
+
+    /// Forgets the items of this kind that have other numbers.
+    pub(super) fn keep(&mut self, kind: Kind, numbers: Range<u64>) {
+        let run = &mut self.runs[kind as usize];
+        while run.first < numbers.start && run.addresses.pop_front().is_some() {
+            run.first += 1;
+        }
+        while run.numbers().end > numbers.end && run.addresses.pop_back().is_some() {}
+    }
+
+    pub(super) fn numbers(&self, kind: Kind) -> Range<u64> {
+        self.runs[kind as usize].numbers()
+    }
+
+    pub(super) fn address(&self, kind: Kind, number: u64) -> Option<u32> {
+        let run = &self.runs[kind as usize];
+        let place = usize::try_from(number.checked_sub(run.first)?).ok()?;
+        run.addresses.get(place).copied().filter(|&it| it != GAP)
+    }
+
+    pub(super) fn addresses(&self) -> impl Iterator<Item = u32> {
+        let all = self.runs.iter().flat_map(|it| &it.addresses);
+        all.copied().filter(|&it| it != GAP)
+    }
+
+    /// The slot with the snapshot.
+    pub(super) fn slot(&self) -> Kind {
+        Kind::slot(self.state)
+    }
+
+    pub(super) fn spare_slot(&self) -> Kind {
+        Kind::slot(!self.state)
+    }
+}
+
+/// No item has this address.
+const GAP: u32 = 0;
+
+/// Items with consecutive numbers. There are gaps while the store is opened, because copies come after newer items.
+#[derive(Debug, Default)]
+struct Run {
+    first: u64,
+    addresses: VecDeque<u32>,
+}
+
+impl Run {
+    fn numbers(&self) -> Range<u64> {
+        self.first..self.first + self.addresses.len() as u64
+    }
+
+    fn put(&mut self, number: u64, address: u32) {
+        if self.addresses.is_empty() {
+            self.first = number;
+        }
+        while number < self.first {
+            self.addresses.push_front(GAP);
+            self.first -= 1;
+        }
+        while number >= self.numbers().end {
+            self.addresses.push_back(GAP);
+        }
+        self.addresses[(number - self.first) as usize] = address;
+    }
+}
