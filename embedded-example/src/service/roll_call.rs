@@ -107,7 +107,8 @@ impl RollCall {
     /// Asks the missing nodes, if it is time.
     pub(super) fn ask(&mut self, network: &impl Network) {
         let now = Instant::now();
-        if now < self.next {
+        // The event loop wakes up at whole milliseconds.
+        if now.as_millis() < self.next.as_millis() {
             return;
         }
         self.next = now + PAUSE;
