@@ -7,6 +7,7 @@
 
 mod bus;
 pub mod frame;
+mod heard;
 mod network;
 mod port;
 mod queue;
@@ -16,6 +17,7 @@ mod udp;
 
 pub use bus::{Bus, BusReader, BusWriter};
 pub use frame::{Frame, Kind, MAX_PAYLOAD, Receiver};
+pub(crate) use heard::first_number;
 pub use network::Network;
 pub(crate) use network::payload;
 pub use port::Link;

@@ -19,7 +19,7 @@ use embedded_storage_async::nor_flash::NorFlash;
 use crate::board::Lamp;
 use crate::console::Console;
 use crate::flash::Jobs;
-use crate::link::Link;
+use crate::link::{Link, first_number};
 use crate::store::Store;
 
 pub use crate::board::{Board, Light};
@@ -39,8 +39,7 @@ pub async fn run<const PORTS: usize, R: Read, W: Write>(
     store: Store<impl NorFlash>,
     board: impl Board,
 ) {
-    let first_number = u16::from_le_bytes([config.seed.to_le_bytes()[0], config.address()]);
-    let link = Link::<PORTS>::new(config.address(), first_number);
+    let link = Link::<PORTS>::new(config.address(), first_number(config.seed));
     let lines = Console::new();
     let jobs = Jobs::new();
     let light = Lamp::new(&board);

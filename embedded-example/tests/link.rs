@@ -288,3 +288,29 @@ fn frames_end_when_they_have_no_hops_left_and_restarted_nodes_are_heard() {
     assert!(!forwards(passing(490, 1)));
     assert!(forwards(passing(7, 1)), "the node has started again");
 }
+
+#[test]
+fn a_restarted_node_is_heard_after_100_ms_whatever_its_first_number() {
+    let mut random = Random(5);
+    for first_number in 960..1_100 {
+        for pause in [10, 100].map(Duration::from_millis) {
+            let mut ring = Ring::new(5);
+            for _ in 0..40 {
+                // Node 3 sees only some numbers of the first life.
+                ring.send(1, 2 + random.below(4) as u8, 0);
+                ring.send(2 + random.below(4) as u8, 1, 0);
+                ring.settle();
+            }
+            ring.routers[0] = Router::new(1, first_number);
+            let restart = ring.now;
+            for byte in 0..40 {
+                ring.now += pause;
+                ring.send(1, 3, byte);
+                let (got, _) = ring.settle();
+                if ring.now - restart >= Duration::from_millis(100) {
+                    assert_eq!(got, [(3, byte)], "first number {first_number}");
+                }
+            }
+        }
+    }
+}

@@ -8,6 +8,7 @@
 use embassy_time::{Duration, Instant};
 
 use super::frame::{Frame, Kind, MAX_PAYLOAD};
+use super::heard::Heard;
 use super::queue::SendQueue;
 use super::{MAX_ADDRESS, Receiver};
 
@@ -53,10 +54,7 @@ impl Counters {
 /// The route to a node, and its frames.
 #[derive(Debug, Clone, Copy)]
 struct Peer {
-    /// At which port it was heard last, and when.
-    heard: Option<(u8, Instant)>,
-    /// The highest number seen, and which of the 32 up to it, as bits.
-    seen: Option<(u16, u32)>,
+    heard: Option<Heard>,
     /// Frames to it since the last one that went out by all ports.
     since_flood: u8,
 }
@@ -64,30 +62,8 @@ struct Peer {
 impl Peer {
     const NEW: Self = Self {
         heard: None,
-        seen: None,
         since_flood: 0,
     };
-
-    /// Notes a number; returns whether it is new.
-    ///
-    /// A number far behind the newest is one of a source that has started again.
-    fn note(&mut self, number: u16) -> bool {
-        let Some((newest, bits)) = self.seen else {
-            self.seen = Some((number, 1));
-            return true;
-        };
-        let ahead = number.wrapping_sub(newest).cast_signed();
-        let (is_new, seen) = match ahead {
-            1..=31 => (true, (number, bits << ahead | 1)),
-            -31..=0 => {
-                let bit = 1 << -ahead;
-                (bits & bit == 0, (newest, bits | bit))
-            }
-            _ => (true, (number, 1)),
-        };
-        self.seen = Some(seen);
-        is_new
-    }
 }
 
 /// Routes frames through a node with this number of ports.
@@ -102,8 +78,8 @@ pub struct Router<const PORTS: usize> {
 }
 
 impl<const PORTS: usize> Router<PORTS> {
-    /// Makes the router of the node with this address. The first number should be another one in each life of the
-    /// node, so that its frames are not taken for copies of older ones.
+    /// Makes the router of the node with this address. The first number should differ after each start. Otherwise,
+    /// other nodes can drop its frames as duplicates for up to 100 ms.
     #[must_use]
     pub const fn new(own: u8, first_number: u16) -> Self {
         Self {
@@ -174,7 +150,7 @@ impl<const PORTS: usize> Router<PORTS> {
     /// The port at which a node was heard lately.
     #[must_use]
     pub fn way_to(&self, address: u8, now: Instant) -> Option<usize> {
-        let (port, at) = self.peers.get(usize::from(address))?.heard?;
+        let Heard { port, at, .. } = self.peers.get(usize::from(address))?.heard?;
         (now.saturating_duration_since(at) < ROUTE_LIFE).then_some(usize::from(port))
     }
 
@@ -183,13 +159,13 @@ impl<const PORTS: usize> Router<PORTS> {
         if frame.from == self.own || frame.from > MAX_ADDRESS || frame.to > MAX_ADDRESS {
             return None;
         }
-        let peer = &mut self.peers[usize::from(frame.from)];
-        if !peer.note(frame.number) {
+        let next = Heard::new(frame.number, port, now);
+        let heard = &mut self.peers[usize::from(frame.from)].heard;
+        let Some(both) = heard.map_or(Some(next), |it| it.followed_by(next)) else {
             self.counters.duplicates = self.counters.duplicates.wrapping_add(1);
             return None;
-        }
-        // The first copy came the shortest way.
-        peer.heard = Some((u8::try_from(port).unwrap_or(u8::MAX), now));
+        };
+        *heard = Some(both);
         if frame.to == self.own {
             self.counters.received = self.counters.received.wrapping_add(1);
             return Some(frame);

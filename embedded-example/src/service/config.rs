@@ -3,7 +3,7 @@
 use raftbare_service::engine::Options;
 
 use super::Stop;
-use crate::link::MAX_ADDRESS;
+use crate::link::{MAX_ADDRESS, first_number};
 use crate::options::{MAX_VOTERS, OPTIONS};
 
 /// Each start of a board adds a session to the state, in which its writes are numbered. A board without a session loses one
@@ -94,7 +94,7 @@ impl Config {
 
     /// Returns the number of this node's first frame, which should differ after each start.
     pub(super) fn first_frame(&self) -> u16 {
-        u16::from_le_bytes([self.seed.to_le_bytes()[0], self.id])
+        first_number(self.seed)
     }
 }
 

@@ -1,0 +1,52 @@
+//! [`Heard`]: tells new frames of a node from duplicates.
+
+use embassy_time::{Duration, Instant};
+
+/// The numbers of a node expire this long after its newest frame, because a node that restarts can use them again.
+///
+/// A duplicate that is later than this passes, as [`Network`](super::Network) allows.
+const NUMBER_LIFE: Duration = Duration::from_millis(100);
+
+/// The newest frame of a node, and the numbers before it.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Heard {
+    /// The port of its first copy, which came the shortest way.
+    pub(super) port: u8,
+    pub(super) at: Instant,
+    number: u16,
+    /// Bit `n` is set if `number - n` has arrived.
+    seen: u32,
+}
+
+impl Heard {
+    pub(super) fn new(number: u16, port: usize, at: Instant) -> Self {
+        Self {
+            port: u8::try_from(port).unwrap_or(u8::MAX),
+            at,
+            number,
+            seen: 1,
+        }
+    }
+
+    /// Adds a frame. Returns `None` if the frame is a duplicate.
+    pub(super) fn followed_by(self, next: Self) -> Option<Self> {
+        let has_expired = next.at.saturating_duration_since(self.at) >= NUMBER_LIFE;
+        match next.number.wrapping_sub(self.number).cast_signed() {
+            ahead @ 1..=31 => {
+                let seen = self.seen << ahead | 1;
+                Some(Self { seen, ..next })
+            }
+            ahead @ -31..=0 if !has_expired => {
+                let seen = self.seen | 1 << -ahead;
+                (seen != self.seen).then_some(Self { seen, ..self })
+            }
+            // The node has restarted, or many of its frames have taken another way.
+            _ => Some(next),
+        }
+    }
+}
+
+/// Returns the number of a node's first frame. Similar seeds give distant numbers.
+pub(crate) const fn first_number(seed: u64) -> u16 {
+    (seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 48) as u16
+}
