@@ -2,6 +2,7 @@
 
 use core::cell::Cell;
 
+use embassy_sync::blocking_mutex::CriticalSectionMutex;
 use embassy_time::{Duration, Instant, Timer};
 use embedded_io_async::{ErrorType, Read, Write};
 
@@ -36,31 +37,70 @@ const SLOT: Duration = Duration::from_millis(1);
 /// Most slots that a board waits.
 const SLOTS: u64 = 8;
 
+/// Most frames in one turn. A leader sends about half of all frames, and would fall behind with one.
+const FRAMES_PER_TURN: u8 = 8;
+
+/// A turn ends after a longer pause between two frames, since another board can begin soon.
+const MAX_GAP: Duration = Duration::from_micros(300);
+
+/// Microseconds of a byte at 115,200 baud, the lowest speed of a bus.
+const BYTE_US: u32 = 87;
+
+/// Most bytes that are still in the chip when `flush` returns. A Pico has a FIFO of 32 bytes, and a shift register.
+const MAX_UNSENT: u32 = 33;
+
+/// See [`Bus::on_use`].
+static PREPARE: CriticalSectionMutex<Cell<fn()>> = CriticalSectionMutex::new(Cell::new(|| {}));
+
 impl Bus {
     /// Makes the view that a board has of the wires. Each board needs another seed.
     #[must_use]
     pub const fn new(seed: u64) -> Self {
         Self {
-            // Not 0, from which there is no way.
-            random: Cell::new(seed | 1),
+            // Never 0, which xorshift cannot leave. Seeds 2 and 3 must stay different.
+            random: Cell::new(seed << 1 | 1),
             busy: Cell::new(Instant::MIN),
         }
+    }
+
+    /// Returns the number of received bytes after which a `read` of the UART must return, at this speed.
+    ///
+    /// Until then, a board does not know that the wires are busy. Most drivers wait longer by default; the packages of
+    /// the boards set this threshold.
+    #[must_use]
+    pub const fn read_threshold(baud: u32) -> u16 {
+        // 0.35 ms.
+        baud.div_ceil(28_800) as u16
+    }
+
+    /// Sets the function that each later [`port`](Self::port) calls.
+    ///
+    /// This is for the package of a board. A low threshold costs processor time, which a program without a bus can save.
+    pub fn on_use(prepare: fn()) {
+        PREPARE.lock(|it| it.set(prepare));
     }
 
     /// Returns the port for a UART.
     ///
     /// `set_sending` switches the transceiver to sending before each frame, and back after it. If the UART does that
-    /// itself, pass `|_| {}`. The `flush` of the UART must wait until the last byte is on the wire.
+    /// itself, pass `|_| {}`.
+    ///
+    /// The UART should run at 115,200 baud or more, with the [`read_threshold`](Self::read_threshold). Its `flush` can then
+    /// return while up to 33 bytes are still in the chip: the port waits for them.
     pub fn port<R: Read, W: Write, D: FnMut(bool)>(
         &self,
         (reader, writer): (R, W),
         set_sending: D,
     ) -> (BusReader<'_, R>, BusWriter<'_, W, D>) {
+        PREPARE.lock(Cell::get)();
         let reader = BusReader { bus: self, reader };
         let writer = BusWriter {
             bus: self,
             writer,
             set_sending,
+            byte_us: BYTE_US,
+            end: Instant::MIN,
+            frames_left: 0,
         };
         (reader, writer)
     }
@@ -114,12 +154,34 @@ impl<R: Read> Read for BusReader<'_, R> {
     }
 }
 
-/// The output of a [`Bus`]. Each write has a turn of its own.
+/// The output of a [`Bus`]. Each write is a frame.
 #[derive(Debug)]
 pub struct BusWriter<'a, W, D> {
     bus: &'a Bus,
     writer: W,
     set_sending: D,
+    /// An upper bound for the microseconds of a byte.
+    byte_us: u32,
+    /// When the last frame has left the chip.
+    end: Instant,
+    /// Number of frames that can follow in the same turn.
+    frames_left: u8,
+}
+
+impl<W, D> BusWriter<'_, W, D> {
+    /// Returns when the last of `len` bytes has left the chip. Call this when `flush` returns.
+    fn end_of_frame(&mut self, start: Instant, len: usize) -> Instant {
+        let len = u32::try_from(len).unwrap_or(u32::MAX);
+        // At least these bytes have left by now, which reveals a faster UART.
+        if let sent @ 1.. = len.saturating_sub(MAX_UNSENT) {
+            // The clock counts whole ticks.
+            let elapsed = start.elapsed() + Duration::from_ticks(1);
+            let elapsed_us = u32::try_from(elapsed.as_micros()).unwrap_or(u32::MAX);
+            self.byte_us = self.byte_us.min(elapsed_us.div_ceil(sent));
+        }
+        // The driver needs a moment to begin.
+        start + Duration::from_micros((u64::from(len) + 2) * u64::from(self.byte_us))
+    }
 }
 
 impl<W: ErrorType, D> ErrorType for BusWriter<'_, W, D> {
@@ -128,13 +190,22 @@ impl<W: ErrorType, D> ErrorType for BusWriter<'_, W, D> {
 
 impl<W: Write, D: FnMut(bool)> Write for BusWriter<'_, W, D> {
     async fn write(&mut self, bytes: &[u8]) -> Result<usize, W::Error> {
-        self.bus.turn().await;
+        if self.frames_left == 0 || Instant::now() > self.end + MAX_GAP {
+            self.bus.turn().await;
+            self.frames_left = FRAMES_PER_TURN;
+        }
+        self.frames_left -= 1;
         (self.set_sending)(true);
+        let start = Instant::now();
         let written = self.writer.write_all(bytes).await;
-        let flushed = self.writer.flush().await;
+        let flushed = written.and(self.writer.flush().await);
+        if flushed.is_ok() {
+            self.end = self.end_of_frame(start, bytes.len());
+            Timer::at(self.end).await;
+        }
         (self.set_sending)(false);
         self.bus.note_bytes();
-        written.and(flushed).map(|()| bytes.len())
+        flushed.map(|()| bytes.len())
     }
 
     async fn flush(&mut self) -> Result<(), W::Error> {

@@ -122,6 +122,7 @@ impl<const PORTS: usize> Link<PORTS> {
     #[inline(never)]
     fn take(&self, port: usize, bytes: &[u8]) {
         let now = Instant::now();
+        let forwarded = self.counters().forwarded;
         for &byte in bytes {
             let frame = self.router.borrow_mut().receive(port, byte, now);
             if let Some(frame) = frame {
@@ -130,8 +131,9 @@ impl<const PORTS: usize> Link<PORTS> {
                 self.arrived.signal(());
             }
         }
-        // There may be frames to hand on.
-        self.wake_all();
+        if self.counters().forwarded != forwarded {
+            self.wake_all();
+        }
     }
 
     fn wake_all(&self) {

@@ -28,6 +28,7 @@ use esp_hal::timer::timg::{MwdtStage, TimerGroup, Wdt};
 use esp_hal::uart::{self, Uart, UartRx, UartTx};
 use esp_storage::FlashStorage;
 use raftbare_embedded::Note;
+use raftbare_embedded::link::Bus;
 use raftbare_embedded::node::Board;
 use raftbare_embedded::store::{Layout, Store};
 
@@ -105,7 +106,8 @@ impl Esp {
         let id = 1 + bits.fold(0, |id, strap| id << 1 | u8::from(strap.is_low()));
         // They keep their pull-ups: a pin that is left open takes power.
         core::mem::forget(straps);
-        let speed = uart::Config::default().with_baudrate(BAUD);
+        let input = uart::RxConfig::default().with_fifo_full_threshold(Bus::read_threshold(BAUD));
+        let speed = uart::Config::default().with_baudrate(BAUD).with_rx(input);
         // The inputs keep their pull-ups, too: on a wire that was pulled out, noise would be heard.
         let link_0 = Uart::new(parts.UART0, speed).map(|port| {
             port.with_tx(parts.GPIO4)

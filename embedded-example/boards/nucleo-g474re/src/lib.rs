@@ -20,6 +20,7 @@ use embassy_stm32::usart::{self, BufferedUart, BufferedUartRx, BufferedUartTx};
 use embassy_stm32::wdg::IndependentWatchdog;
 use embassy_stm32::{bind_interrupts, pac, rng};
 use embassy_time::Timer;
+use raftbare_embedded::link::Bus;
 use raftbare_embedded::store::Store;
 use static_cell::StaticCell;
 
@@ -137,7 +138,8 @@ impl Nucleo {
             config.rx_pull = Pull::Up;
             config
         };
-        let links = speed(board_common::BAUD);
+        let mut links = speed(board_common::BAUD);
+        links.eager_reads = Some(Bus::read_threshold(board_common::BAUD).into());
         let ports = [
             BufferedUart::new(
                 parts.USART1,

@@ -20,6 +20,7 @@ use embassy_rp::uart::{
 };
 use embassy_rp::{bind_interrupts, pac, usb, watchdog};
 use embassy_time::{Duration, Timer};
+use raftbare_embedded::link::Bus;
 use raftbare_embedded::store::Store;
 use static_cell::StaticCell;
 
@@ -155,6 +156,7 @@ impl Pico {
         for pin in LINK_INPUTS {
             pac::PADS_BANK0.gpio(pin).modify(|pad| pad.set_pue(true));
         }
+        Bus::on_use(lower_read_thresholds);
         let ports = [link_0, link_1].map(|link| {
             let (writer, reader) = link.split();
             (reader, writer)
@@ -182,5 +184,14 @@ impl Pico {
                 start_reason,
             ),
         }
+    }
+}
+
+/// Lets the UARTs report received bytes early enough for a [`Bus`]. The driver waits for 28 bytes.
+fn lower_read_thresholds() {
+    // The levels are 4, 8, 16, 24 and 28 bytes.
+    let level = (Bus::read_threshold(board_common::BAUD) / 8).min(4) as u8;
+    for uart in [pac::UART0, pac::UART1] {
+        uart.uartifls().modify(|it| it.set_rxiflsel(level));
     }
 }
