@@ -13,9 +13,9 @@ mod versions;
 
 use crate::workspace::cargo_all;
 use anyhow::Result;
-use compiler::Compiler;
+pub(crate) use compiler::Compiler;
 pub(crate) use firmware::test as boards;
-use libraries::Libraries;
+pub(crate) use libraries::Libraries;
 pub(crate) use package::test as npm;
 
 /// Runs the released programs for this machine, and clusters of released and current servers.

@@ -2,8 +2,10 @@
 
 use super::{boards::find, build};
 use crate::{
+    long::LONG,
     process::{JSON, compile_and_read, root},
     readme::blocks,
+    released::{Compiler, Libraries},
 };
 use anyhow::{Context, Result};
 use std::{
@@ -18,6 +20,8 @@ const BOARD: &str = "pico";
 const MODEL: &str = "pico-pump";
 /// Applications in this repository: `boards/pico-pump` and so on.
 const EXAMPLES: [&str; 2] = ["pump", "junction"];
+/// Only a long run links this example. Other runs check its source.
+const LONG_EXAMPLE: &str = "tank";
 
 /// The name of an example in the table of boards.
 fn board_name(example: &str) -> String {
@@ -41,7 +45,12 @@ pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
         modules: Vec::new(),
     };
     let mut programs = vec![("lights", own)];
-    for name in EXAMPLES {
+    let mut examples = EXAMPLES.to_vec();
+    match env::var_os(LONG) {
+        Some(_) => examples.push(LONG_EXAMPLE),
+        None => check(LONG_EXAMPLE)?,
+    }
+    for name in examples {
         let folder = boards().join(board_name(name));
         programs.push((name, example(&folder.join("src"))?));
     }
@@ -49,6 +58,14 @@ pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
     programs
         .map(|(name, program)| Ok((name, image(name, &program, manifest)?)))
         .collect()
+}
+
+/// Checks an example against the libraries of the board. `cargo check` would first check all of these again.
+fn check(example: &str) -> Result<()> {
+    let (mut build, target) = build::board_build(BOARD)?;
+    let libraries = Libraries::of(&mut build, Some(target))?;
+    let source = boards().join(board_name(example)).join("src/main.rs");
+    Compiler::for_board(BOARD, target, libraries)?.lint(&source)
 }
 
 /// Takes a program out of this repository. Modules that it borrows from other folders go with it.
@@ -96,8 +113,8 @@ fn image(name: &str, program: &Program, manifest: &str) -> Result<PathBuf> {
             .arg(package.join("Cargo.toml")),
     )?;
     let built = programs.join(name);
-    if EXAMPLES.contains(&name) {
-        build::check_sizes(find(&board_name(name))?, &built)?;
+    if let Ok(board) = find(&board_name(name)) {
+        build::check_sizes(board, &built)?;
     }
     build::convert(BOARD, &built)
 }

@@ -49,7 +49,7 @@ const PICO_2: Board = Board {
 const WIRELESS: &[&str] = &["wireless"];
 
 /// Neighbours with the same chip and features are built together.
-static BOARDS: [Board; 10] = [
+static BOARDS: [Board; 11] = [
     Board {
         name: "qemu-mps2",
         package: "qemu-mps2",
@@ -73,6 +73,13 @@ static BOARDS: [Board; 10] = [
         package: "pico-junction",
         is_example: true,
         most: Sizes::new(210_000, 64_800),
+        ..PICO
+    },
+    Board {
+        name: "pico-tank",
+        package: "pico-tank",
+        is_example: true,
+        most: Sizes::new(212_200, 64_800),
         ..PICO
     },
     Board {

@@ -5,7 +5,7 @@
 use super::{libraries::Libraries, sources::code, versions::Release};
 use crate::{
     checksums::sha256,
-    process::{compile, program},
+    process::{compile, program, target_dir},
     toolchain::{Toolchain, linker},
 };
 use anyhow::{Context, Result};
@@ -14,6 +14,7 @@ use std::{
     env::{self, consts::EXE_SUFFIX},
     fs,
     path::{Path, PathBuf},
+    process::Command,
 };
 
 /// Cargo builds these where the toolchain lacks a target.
@@ -32,7 +33,7 @@ pub(super) enum Output {
 }
 
 #[derive(Debug, Clone)]
-pub(super) struct Compiler {
+pub(crate) struct Compiler {
     rustc: PathBuf,
     pub(super) libraries: Libraries,
     pub(super) flags: Vec<String>,
@@ -50,7 +51,7 @@ impl Compiler {
         }
     }
 
-    pub(super) fn for_board(
+    pub(crate) fn for_board(
         name: &'static str,
         target: &str,
         libraries: Libraries,
@@ -94,26 +95,18 @@ impl Compiler {
         let folder = release.folder().join(self.variant);
         fs::create_dir_all(&folder)?;
         let (stamp, file) = (folder.join(format!("{file}.done")), folder.join(file));
-        let mut rustc = program(&self.rustc);
+        let code = code(source)?;
+        let mut rustc = self.command(&code);
         // Warnings are allowed: released programs can use deprecated names.
         rustc
             .arg(source)
-            .args(["--edition=2024", "--cap-lints=allow", "-Cmetadata=released"])
+            .args(["--cap-lints=allow", "-Cmetadata=released"])
             .args(["--crate-name", &name.replace('-', "_"), flag, "-o"])
             .arg(&file)
-            .args(&self.flags)
-            .args(self.libraries.search.iter().map(|path| format!("-L{path}")))
             .env("CARGO_PKG_NAME", name)
             .env("CARGO_PKG_VERSION", release.version);
-        let code = code(source)?;
         let mut times = Vec::new();
-        for (name, library) in self.libraries_of(&code) {
-            let mut option = "";
-            if STANDARD.contains(&name.as_str()) {
-                rustc.env("RUSTC_BOOTSTRAP", "1");
-                option = "noprelude:";
-            }
-            rustc.arg(format!("--extern={option}{name}={}", library.display()));
+        for (_, library) in self.libraries_of(&code) {
             times.push(fs::metadata(library)?.modified()?);
         }
         let inputs = sha256(format!("{rustc:?}{times:?}{code}").as_bytes());
@@ -124,6 +117,31 @@ impl Compiler {
             fs::write(stamp, inputs)?;
         }
         Ok(file)
+    }
+
+    /// Checks a source of today without generating code. Warnings are errors.
+    pub(crate) fn lint(&self, source: &Path) -> Result<()> {
+        let mut rustc = self.command(&code(source)?);
+        rustc.arg(source).args(["-Dwarnings", "--emit=metadata"]);
+        compile(rustc.arg("--out-dir").arg(target_dir().join("tmp")))
+    }
+
+    /// The compiler with its flags, and the libraries that some code uses.
+    fn command(&self, code: &str) -> Command {
+        let mut rustc = program(&self.rustc);
+        rustc
+            .arg("--edition=2024")
+            .args(&self.flags)
+            .args(self.libraries.search.iter().map(|path| format!("-L{path}")));
+        for (name, library) in self.libraries_of(code) {
+            let mut option = "";
+            if STANDARD.contains(&name.as_str()) {
+                rustc.env("RUSTC_BOOTSTRAP", "1");
+                option = "noprelude:";
+            }
+            rustc.arg(format!("--extern={option}{name}={}", library.display()));
+        }
+        rustc
     }
 
     /// The libraries that some code uses. Cargo builds these again whenever one of their dependencies changes.

@@ -10,7 +10,7 @@ use std::{
 };
 
 #[derive(Debug, Default, Clone)]
-pub(super) struct Libraries {
+pub(crate) struct Libraries {
     /// The file of each library, by the name that programs use.
     pub(super) files: BTreeMap<String, PathBuf>,
     /// The values of `-L`: folders with indirect dependencies, native libraries and linker scripts.
@@ -21,7 +21,7 @@ pub(super) struct Libraries {
 
 impl Libraries {
     /// Runs a build. With a `target`, libraries for this machine are left out.
-    pub(super) fn of(build: &mut Command, target: Option<&str>) -> Result<Self> {
+    pub(crate) fn of(build: &mut Command, target: Option<&str>) -> Result<Self> {
         let messages = compile_and_read(build.arg("--message-format=json-render-diagnostics"))?;
         Self::parse(&messages, target)
     }

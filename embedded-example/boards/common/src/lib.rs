@@ -68,6 +68,25 @@ pub fn node_id(are_low: [bool; 3]) -> u8 {
     1 + bits.fold(0, |id, is_low| id << 1 | u8::from(is_low))
 }
 
+/// Declares `FreePeripherals`, and `free_peripherals!`, which takes these out of all peripherals of a chip.
+#[macro_export]
+macro_rules! peripherals {
+    ($hal:ident: $($(#[$when:meta])? $name:ident,)*) => {
+        /// The peripherals that are free for your application, under the names that the HAL gives them.
+        #[allow(non_snake_case)]
+        #[non_exhaustive]
+        pub struct FreePeripherals {
+            $($(#[$when])? pub $name: $hal::Peri<'static, $hal::peripherals::$name>,)*
+        }
+
+        macro_rules! free_peripherals {
+            ($parts:ident) => {
+                FreePeripherals { $($(#[$when])? $name: $parts.$name,)* }
+            };
+        }
+    };
+}
+
 /// Declares `Pins`, with names for the pins that are free for an application, and `free_pins!`, which takes these out of all
 /// peripherals of a chip.
 #[macro_export]

@@ -11,6 +11,9 @@
 //! | GPIO2, GPIO8, GPIO9 | free, but strapping pins: pulled low during a reset, they can keep the firmware from starting |
 #![no_std]
 
+#[macro_use]
+mod free;
+
 use core::cell::RefCell;
 use core::panic::PanicInfo;
 
@@ -31,6 +34,8 @@ use raftbare_embedded::Note;
 use raftbare_embedded::link::Bus;
 use raftbare_embedded::node::Board;
 use raftbare_embedded::store::{Layout, Store};
+
+pub use free::FreePeripherals;
 
 /// How many bytes the heap has.
 const HEAP_LEN: usize = 48 * 1024;
@@ -86,8 +91,13 @@ impl Esp {
     ///
     /// When it is called again, and when the flash has no partition for the store.
     pub async fn take() -> Self {
+        Self::take_all().await.0
+    }
+
+    /// Like [`take`](Self::take), but also returns the free peripherals, such as ADC, I2C and SPI. Call only one of the two.
+    pub async fn take_all() -> (Self, FreePeripherals) {
         esp_alloc::heap_allocator!(size: HEAP_LEN);
-        let parts = esp_hal::init(esp_hal::Config::default());
+        let mut parts = esp_hal::init(esp_hal::Config::default());
         let TimerGroup {
             timer0, mut wdt, ..
         } = TimerGroup::new(parts.TIMG0);
@@ -119,13 +129,14 @@ impl Esp {
         });
         let ports =
             [link_0, link_1].map(|port| port.expect("the speed is possible").into_async().split());
-        let _noise = TrngSource::new(parts.RNG, parts.ADC1);
+        let source = TrngSource::new(parts.RNG.reborrow(), parts.ADC1.reborrow());
         let noise = Trng::try_new().expect("its source is on");
         let seed = u64::from(noise.random()) << 32 | u64::from(noise.random());
         drop(noise);
+        drop(source);
         let mut flash = FlashStorage::new(parts.FLASH);
         let (layout, end) = layout(&mut flash);
-        Self {
+        let board = Self {
             id,
             seed,
             ports,
@@ -146,7 +157,8 @@ impl Esp {
                 )),
                 watchdog: RefCell::new(wdt),
             },
-        }
+        };
+        (board, free_peripherals!(parts))
     }
 }
 

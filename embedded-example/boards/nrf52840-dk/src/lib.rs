@@ -10,6 +10,9 @@
 //! | LEDs 2 to 4, and the pins of the Arduino header | free: see [`Pins`] |
 #![no_std]
 
+#[macro_use]
+mod free;
+
 use embassy_embedded_hal::adapter::BlockingAsync;
 use embassy_nrf::buffered_uarte::{self, BufferedUarte, BufferedUarteRx, BufferedUarteTx};
 use embassy_nrf::config::HfclkSource;
@@ -23,6 +26,8 @@ use embassy_nrf::{bind_interrupts, pac, uarte, usb};
 use embassy_time::Timer;
 use raftbare_embedded::store::Store;
 use static_cell::StaticCell;
+
+pub use free::FreePeripherals;
 
 /// The pins of port 1 by which the links come in.
 const LINK_INPUTS: [usize; 2] = [1, 3];
@@ -107,6 +112,11 @@ impl Dk {
     ///
     /// When it is called again.
     pub async fn take() -> Self {
+        Self::take_all().await.0
+    }
+
+    /// Like [`take`](Self::take), but also returns the free peripherals, such as ADC, I2C and SPI. Call only one of the two.
+    pub async fn take_all() -> (Self, FreePeripherals) {
         let panic = board_common::start();
         let mut clocks = embassy_nrf::config::Config::default();
         // USB does nothing without the crystal, and the links' speed is exact with it.
@@ -177,7 +187,7 @@ impl Dk {
         let ports = [link_0, link_1].map(BufferedUarte::split);
         let flash = BlockingAsync::new(Nvmc::new(parts.NVMC));
         let lamp = Output::new(parts.P0_13, Level::High, OutputDrive::Standard);
-        Self {
+        let board = Self {
             id,
             seed: Rng::new_blocking(parts.RNG).blocking_next_u64(),
             ports,
@@ -187,6 +197,7 @@ impl Dk {
             pins: free_pins!(parts),
             // The LED is between the pin and the supply.
             rest: Rest::new(lamp, true, ChipWatchdog(watchdog), start_reason),
-        }
+        };
+        (board, free_peripherals!(parts))
     }
 }

@@ -10,6 +10,9 @@
 //! | the others of the Arduino header | free: see [`Pins`] |
 #![no_std]
 
+#[macro_use]
+mod free;
+
 use embassy_embedded_hal::adapter::BlockingAsync;
 use embassy_stm32::flash::{Blocking, Flash};
 use embassy_stm32::gpio::{Input, Level, Output, Pull, Speed};
@@ -23,6 +26,8 @@ use embassy_time::Timer;
 use raftbare_embedded::link::Bus;
 use raftbare_embedded::store::Store;
 use static_cell::StaticCell;
+
+pub use free::FreePeripherals;
 
 /// The address of the flash.
 const FLASH_START: usize = 0x0800_0000;
@@ -99,6 +104,11 @@ impl Nucleo {
     ///
     /// When it is called again.
     pub async fn take() -> Self {
+        Self::take_all().await.0
+    }
+
+    /// Like [`take`](Self::take), but also returns the free peripherals, such as ADC, I2C and SPI. Call only one of the two.
+    pub async fn take_all() -> (Self, FreePeripherals) {
         let panic = board_common::start();
         let mut config = embassy_stm32::Config::default();
         config.rcc.hse = Some(Hse {
@@ -109,6 +119,9 @@ impl Nucleo {
         // For the source of noise.
         config.rcc.hsi48 = Some(rcc::Hsi48Config::default());
         config.rcc.mux.clk48sel = rcc::mux::Clk48sel::HSI48;
+        // By default the ADCs have no clock, and their driver panics.
+        config.rcc.mux.adc12sel = rcc::mux::Adcsel::SYS;
+        config.rcc.mux.adc345sel = rcc::mux::Adcsel::SYS;
         let parts = embassy_stm32::init(config);
         let has_hung = pac::RCC.csr().read().iwdgrstf();
         // The reasons add up until they are cleared.
@@ -176,7 +189,7 @@ impl Nucleo {
         });
         let flash = BlockingAsync::new(Flash::new_blocking(parts.FLASH));
         let lamp = Output::new(parts.PA5, Level::Low, Speed::Low);
-        Self {
+        let board = Self {
             id,
             seed: rng::Rng::new(parts.RNG, Interrupts).next_u64(),
             ports: [link_0, link_1],
@@ -185,6 +198,7 @@ impl Nucleo {
             console,
             pins: free_pins!(parts),
             rest: Rest::new(lamp, false, ChipWatchdog(watchdog), start_reason),
-        }
+        };
+        (board, free_peripherals!(parts))
     }
 }

@@ -10,6 +10,9 @@
 //! | the others | free: see [`Pins`] |
 #![no_std]
 
+#[macro_use]
+mod free;
+
 use embassy_embedded_hal::adapter::BlockingAsync;
 use embassy_rp::clocks::RoscRng;
 use embassy_rp::flash::{Blocking, Flash};
@@ -28,6 +31,8 @@ use static_cell::StaticCell;
 const FLASH_LEN: usize = 2 * 1024 * 1024;
 #[cfg(feature = "pico2")]
 const FLASH_LEN: usize = 4 * 1024 * 1024;
+
+pub use free::FreePeripherals;
 
 /// The address of the flash.
 const FLASH_START: usize = 0x1000_0000;
@@ -110,6 +115,11 @@ impl Pico {
     ///
     /// When it is called again.
     pub async fn take() -> Self {
+        Self::take_all().await.0
+    }
+
+    /// Like [`take`](Self::take), but also returns the free peripherals, such as ADC, I2C and SPI. Call only one of the two.
+    pub async fn take_all() -> (Self, FreePeripherals) {
         let panic = board_common::start();
         let parts = embassy_rp::init(embassy_rp::config::Config::default());
         let mut watchdog = watchdog::Watchdog::new(parts.WATCHDOG);
@@ -166,7 +176,7 @@ impl Pico {
         let lamp = parts.PIN_25;
         #[cfg(feature = "wireless")]
         let lamp = parts.PIN_22;
-        Self {
+        let board = Self {
             id,
             seed: RoscRng.next_u64(),
             ports,
@@ -183,7 +193,8 @@ impl Pico {
                 ChipWatchdog(watchdog),
                 start_reason,
             ),
-        }
+        };
+        (board, free_peripherals!(parts))
     }
 }
 
