@@ -1,0 +1,33 @@
+// The example with a sensor. Only a long run builds its image.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Cluster } from "../src/cluster.js";
+import { SUPPLY } from "../src/pins.js";
+import { image } from "./image.js";
+
+const [SENSOR, ALARM] = [26, 15];
+const skip = process.env["RAFTBARE_LONG"] === undefined && "only in `cargo xtask test --long`";
+
+test("a low tank raises the alarm at all boards; small and quick changes are not written", { skip }, () => {
+  const cluster = new Cluster(image("RAFTBARE_TANK_UF2"), 3, 44);
+  const fill = (id: number, percent: number): void => cluster.board(id).pins.drive(SENSOR, (SUPPLY * percent) / 100);
+  const alarms = (): number => cluster.boards.filter((board) => board.isHigh(ALARM)).length;
+
+  for (const { id } of cluster.boards) fill(id, 21);
+  cluster.until("alarms before the first reports", () => alarms() === 3);
+  cluster.until("the first reports", () => alarms() === 0);
+
+  fill(2, 18);
+  cluster.run(12_000);
+  assert.equal(alarms(), 0, "the change is below the threshold");
+
+  fill(2, 15);
+  cluster.run(1500);
+  assert.equal(alarms(), 3);
+
+  fill(2, 90);
+  cluster.run(8000);
+  assert.equal(alarms(), 3, "the board pauses after a write");
+  cluster.run(3000);
+  assert.equal(alarms(), 0);
+});
