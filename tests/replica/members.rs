@@ -148,6 +148,10 @@ fn a_new_member_that_never_answers_is_taken_out_again() {
     cluster.said(1);
     cluster.beat(1);
     assert_eq!(cluster.said(1), ["config 1/103 {1,2,3} for its client"]);
+    // A second attempt before the next heartbeat gets as much time.
+    add(&mut cluster, 4);
+    cluster.beat(99);
+    assert_eq!(cluster.replica(1).node().config().non_voters.len(), 1);
 }
 
 /// Each command is as long as a call, and the new member gets one call in 90 heartbeats.

@@ -38,6 +38,8 @@ impl<P: Payload> Replica<P> {
         if let Some(ticket) = self.join_change(Kind::Add, id)? {
             return Ok(ticket);
         }
+        // The silence of an earlier attempt must not count.
+        self.contacts.keep_followers(&self.node);
         let mut config = self.node.config().clone();
         self.check_size(&config.to_joint_consensus(&[id], &[]))?;
         // A voter is proposed as it is: when that entry is committed, the change is known to be made.

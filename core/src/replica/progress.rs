@@ -155,8 +155,7 @@ impl Contacts {
         has_sent: bool,
         snapshot_progress: impl Fn(NodeId) -> Option<u64>,
     ) {
-        // Forgets all rows if this node does not lead.
-        self.rows.retain(|row| node.match_index(row.id).is_some());
+        self.keep_followers(node);
         if !node.role().is_leader() {
             return;
         }
@@ -175,6 +174,11 @@ impl Contacts {
                 row.note_timeout(node.last_answer(id), progress, last_index, has_sent);
             }
         }
+    }
+
+    /// Forgets former members, or all if this node does not lead.
+    pub(crate) fn keep_followers(&mut self, node: &Node) {
+        self.rows.retain(|row| node.match_index(row.id).is_some());
     }
 
     /// Notes a sign of life other than an answer.
