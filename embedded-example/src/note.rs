@@ -14,8 +14,10 @@ pub struct Note(pub [u8; 2 + MAX_COMMAND]);
 /// The work during which a board has panicked.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Work {
-    /// It made, saved or copied the state of this index.
+    /// It made, saved or showed the state of this index.
     State(u64),
+    /// It copied a state with this many bytes, to measure it or for a trial.
+    Copy(usize),
     /// It tried this command, which is not in the log.
     Trial(Command),
 }
@@ -24,6 +26,7 @@ impl Note {
     /// The node is doing nothing with the state.
     pub const EMPTY: Self = Self([0; _]);
 
+    const COPY: u8 = 0x43;
     const STATE: u8 = 0x53;
     const TRIAL: u8 = 0x54;
 
@@ -41,6 +44,10 @@ impl Note {
         Self::new(Self::STATE, &index.to_le_bytes())
     }
 
+    pub(crate) fn copy(len: usize) -> Self {
+        Self::new(Self::COPY, &len.to_le_bytes())
+    }
+
     pub(crate) fn trial(command: &[u8]) -> Self {
         Self::new(Self::TRIAL, command)
     }
@@ -50,6 +57,7 @@ impl Note {
         let content = rest.get(..usize::from(*len))?;
         match *kind {
             Self::STATE => Some(Work::State(u64::from_le_bytes(content.try_into().ok()?))),
+            Self::COPY => Some(Work::Copy(usize::from_le_bytes(content.try_into().ok()?))),
             Self::TRIAL => Command::from_slice(content).ok().map(Work::Trial),
             _ => None,
         }

@@ -3,13 +3,14 @@
 use crate::{
     firmware,
     javascript::require_node,
+    long::LONG,
     npm::{copy, install_packages},
     once::make_once,
     process::{program, root, run, target_dir},
 };
 use anyhow::{Context, Result, ensure};
 use std::{
-    fs,
+    env, fs,
     path::{Path, PathBuf},
 };
 
@@ -75,7 +76,7 @@ fn compiled(folder: &Path) -> Result<Vec<String>> {
     let mut tests = Vec::new();
     for entry in fs::read_dir(folder.join("dist/test"))? {
         let name = entry?.file_name().to_string_lossy().into_owned();
-        if name.ends_with(".test.js") {
+        if name.ends_with(".test.js") && (name != "long.test.js" || env::var_os(LONG).is_some()) {
             tests.push(format!("dist/test/{name}"));
         }
     }

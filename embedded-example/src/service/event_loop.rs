@@ -207,7 +207,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             Done::Saved(_, Err(error)) => return Err(error.into()),
             Done::Loaded(snapshot, bytes) => {
                 let index = snapshot.position().index.get();
-                let done = match self.engine.avoids(index) {
+                let done = match self.limits.avoided == Some(index) {
                     true => engine::Done::Decoded(snapshot, Err(Fault::Panicked)),
                     false => engine::Done::Loaded(snapshot, bytes?),
                 };

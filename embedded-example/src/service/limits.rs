@@ -13,8 +13,11 @@ use super::status::Usage;
 use crate::board::Board;
 use crate::note::{Command, Note};
 
-/// Number of bytes of the heap for frames and requests. With less, a node takes no calls.
+/// With fewer free bytes in the heap, a node takes no calls.
 pub(super) const HEAP_RESERVE: usize = 4096;
+
+/// Number of bytes of the heap for frames and requests that wait.
+const FRAMES: usize = 2048;
 
 /// Most bytes of the heap that the payload of an entry takes.
 const ENTRY: usize = 96;
@@ -34,9 +37,14 @@ pub(super) struct Limits<'a, B> {
     room: Room,
     /// Number of entries at which a snapshot empties the log.
     full_log: usize,
+    /// The index of the entry or snapshot at which the board has panicked. Until the state is past it, nothing is copied
+    /// or tried: another panic would replace that note.
+    pub(super) avoided: Option<u64>,
     /// The command in whose trial the board has panicked, and the end of its ban.
     pub(super) banned: Option<Command>,
     ban_end_ms: u64,
+    /// A longer state is not copied, because that has failed. Then commands pass untried, so that one can shorten it.
+    pub(super) max_copy: usize,
     pub(super) is_watched: bool,
 }
 
@@ -46,14 +54,22 @@ impl<'a, B: Board> Limits<'a, B> {
             board,
             room,
             full_log: full_log as usize,
+            avoided: None,
             banned: None,
             ban_end_ms: now_ms() + BAN_MS,
+            max_copy: usize::MAX,
             is_watched: false,
         }
     }
 
     pub(super) fn is_banned(&self, command: &[u8]) -> bool {
         self.banned.as_deref() == Some(command) && now_ms() < self.ban_end_ms
+    }
+
+    fn copy<M: StateMachine>(&self, state: &Replicated<M>) -> Option<Replicated<M>> {
+        let len = self.avoided.is_none().then(|| state.state_len());
+        let len = len.filter(|&len| len <= self.max_copy)?;
+        noted::<B, _>(&Note::copy(len), || state.duplicate())
     }
 
     /// Measures a state. Only a copy can show how much of the heap it takes.
@@ -63,28 +79,33 @@ impl<'a, B: Board> Limits<'a, B> {
         replica: &Replica<Payload>,
     ) -> Usage {
         let free = self.board.heap_free();
-        let has_room = free > 3 * state.state_len() + HEAP_RESERVE;
-        let heap = match has_room.then(|| state.duplicate()).flatten() {
-            Some(_copy) => free.saturating_sub(self.board.heap_free()),
-            None => state.state_len(),
+        let Some(_copy) = self.copy(state) else {
+            let mut usage = self.usage(state, replica, free, [0; 2]);
+            if usage.bytes > self.max_copy {
+                usage.max_heap_bytes = usage.heap_bytes;
+            }
+            return usage;
         };
+        let heap = free.saturating_sub(self.board.heap_free());
+        // In the worst case, it is one `Vec`, which doubles.
         self.usage(state, replica, free, [heap; 2])
     }
 
-    /// `free` is the free heap beside a state that takes `present` bytes there. `state` takes `heap` bytes.
+    /// `free` is the free heap beside a state that takes `present` bytes there. A command adds `growth`.
     fn usage<M: StateMachine>(
         &self,
         state: &Replicated<M>,
         replica: &Replica<Payload>,
         free: usize,
-        [present, heap]: [usize; 2],
+        [present, growth]: [usize; 2],
     ) -> Usage {
         let (bytes, mut head) = (state.state_len(), Vec::new());
         let _ = state.save_head(false, &mut head);
-        // The state and its view stay. A watcher or a trial makes a copy, in which a growing collection needs half as much
-        // again. A trial can need the bytes of a snapshot while the flash writes another one.
-        let resident = 1 + usize::from(self.is_watched);
-        let heap_bytes = (resident + 1) * heap + heap / 2 + 2 * (head.len() + bytes);
+        // The state and its view stay. The flash can be writing a snapshot while a trial makes its copy from another one.
+        // Then a collection in the copy grows, and has its old and its new memory for a moment.
+        let (resident, snapshot) = (1 + usize::from(self.is_watched), head.len() + bytes);
+        let passing = snapshot + present + snapshot.max(2 * growth);
+        let heap_bytes = resident * present + growth + passing.max(HEAP_RESERVE - FRAMES);
         let entries = replica.node().log().entries().iter_with_positions();
         let log: usize = entries
             .filter_map(|it| replica.payload(it.0))
@@ -98,16 +119,16 @@ impl<'a, B: Board> Limits<'a, B> {
                 .state
                 .min(self.room.snapshot.saturating_sub(head.len())),
             heap_bytes,
-            max_heap_bytes: unused.saturating_sub(self.full_log * ENTRY + HEAP_RESERVE),
+            max_heap_bytes: unused.saturating_sub(self.full_log * ENTRY + FRAMES),
         }
     }
 
-    /// Returns whether a command makes the state grow beyond a limit. `None`: the state cannot be copied.
+    /// Returns whether a command makes the state grow beyond a limit. `None`: it cannot be tried.
     fn overflows<M: StateMachine>(&self, trial: &Trial<'_, M, Payload>) -> Option<bool> {
         let free = self.board.heap_free();
         let taken = || free.saturating_sub(self.board.heap_free());
         let own = Note::trial(trial.command);
-        let mut copy = noted::<B, _>(&own, || trial.state.duplicate())?;
+        let mut copy = noted::<B, _>(&own, || self.copy(trial.state))?;
         let present = taken();
         for (index, entry) in trial.pending() {
             noted::<B, _>(&Note::state(index), || copy.apply(index, entry)).ok()?;
@@ -115,7 +136,12 @@ impl<'a, B: Board> Limits<'a, B> {
         noted::<B, _>(&own, || {
             let before = copy.state_len();
             copy.apply(trial.index(), &trial.entry()).ok()?;
-            let usage = self.usage(&copy, trial.replica, free, [present, taken()]);
+            let usage = self.usage(
+                &copy,
+                trial.replica,
+                free,
+                [present, taken().saturating_sub(present)],
+            );
             Some(usage.bytes > before && usage.percent() > 100)
         })
     }

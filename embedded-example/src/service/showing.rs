@@ -30,6 +30,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         let (is_current, heard) = (self.freshness.is_current(now_ms), self.heard(now_ms));
         let (engine, service) = (&self.engine, self.parts.service);
         let applied = engine.applied();
+        self.limits.avoided.take_if(|index| applied >= *index);
         let is_due = applied != self.measured.0 && now_ms >= self.measured.1;
         let usage = noted::<B, _>(&Note::state(applied), || {
             service.shown.show(engine.machine(), applied, is_current);

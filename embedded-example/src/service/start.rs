@@ -45,8 +45,9 @@ pub(super) async fn live<M: StateMachine, N: Network, B: Board>(
     };
     let mut limits = Limits::new(parts.board, room, full_log);
     match fatal_work(parts.board) {
-        Some(Work::State(index)) => engine.avoid(index),
+        Some(Work::State(index)) => limits.avoided = Some(engine.avoid(index)),
         Some(Work::Trial(command)) => limits.banned = Some(command),
+        Some(Work::Copy(len)) => limits.max_copy = len / 2,
         None => {}
     }
     let hearing = Hearing::new(config.silence_ms());

@@ -71,7 +71,7 @@ pub struct Usage {
     pub bytes: usize,
     /// The limit of the [`Layout`](crate::store::Layout).
     pub max_bytes: usize,
-    /// The heap that it needs, with all copies.
+    /// The heap that it needs with all copies, if it is a `Vec` that doubles. A map needs less, and can exceed the limit.
     pub heap_bytes: usize,
     /// The heap that the node, a full log and your tasks leave for that.
     pub max_heap_bytes: usize,
@@ -108,7 +108,7 @@ impl fmt::Display for Usage {
             true => write!(
                 f,
                 " warning: the state is {} % full: remove data from it",
-                self.percent()
+                self.percent().min(100)
             ),
             false => Ok(()),
         }

@@ -252,8 +252,13 @@ fn boards_that_panic_at_stored_data_rest_until_a_new_firmware_heals_them() {
         (0..writes).for_each(|_| assert_eq!(shelves.add(1, 0), Ok(13)));
         shelves.install_all(bug);
         let images = [1, 2, 3].map(|id| shelves.cluster.boards.image(id));
+        // The leader can meet the bug in a trial first.
+        assert!(
+            (3..=4).contains(&std::mem::take(&mut shelves.panics)),
+            "{bug:?}"
+        );
         shelves.run(60_000);
-        assert_eq!(shelves.panics, 3, "{bug:?}");
+        assert_eq!(shelves.panics, 0, "{bug:?}");
         assert!(images == [1, 2, 3].map(|id| shelves.cluster.boards.image(id)));
         assert_eq!(shelves.add(2, 1), Err(Error::Panicked));
         let said = shelves.console(2, "");
@@ -273,6 +278,19 @@ fn boards_that_panic_at_stored_data_rest_until_a_new_firmware_heals_them() {
             (Ok(15), None)
         );
     }
+}
+
+#[test]
+fn a_state_that_cannot_be_copied_is_full_and_can_be_shortened() {
+    let mut shelves = Shelves::new(Bug::Load);
+    assert_eq!(shelves.add(1, 100), Ok(100));
+    shelves.run(10_000);
+    assert_eq!(shelves.board(2).status().usage.percent(), 100);
+    assert_eq!(shelves.add(2, -100), Ok(0));
+    assert_eq!(
+        (shelves.add(2, 5_000), shelves.panics),
+        (Err(Error::StateTooLong), 3)
+    );
 }
 
 #[test]

@@ -3,7 +3,7 @@ import { Clock } from "./clock.js";
 import { Flash } from "./flash.js";
 import { complain, guard } from "./limits.js";
 import type { Random } from "./random.js";
-import { flashCache, regulator, RingOscillator } from "./registers.js";
+import { addDormantWake, flashCache, regulator, RingOscillator } from "./registers.js";
 import { Rom } from "./rom.js";
 import { Uart } from "./uart.js";
 
@@ -66,6 +66,7 @@ export class Chip {
     rp.peripherals[XIP_CTRL] = flashCache(rp);
     rp.peripherals[VREG] = regulator(rp);
     rp.peripherals[ROSC] = new RingOscillator(rp, random);
+    addDormantWake(rp);
     guard(rp);
     this.connectResets(restart);
     if (scratch !== undefined) this.watchdog.scratchData.set(scratch);

@@ -54,3 +54,13 @@ export class RingOscillator extends Registers {
     return super.readUint32(offset);
   }
 }
+
+/** Adds the registers that let pins end the dormant mode. Drivers clear them when they release a pin. */
+export function addDormantWake(chip: RP2040): void {
+  const [bank, added] = [chip.peripherals[0x40014], new Registers(chip, "IO_BANK0")];
+  if (bank === undefined) return;
+  const isAdded = (offset: number): boolean => offset >= 0x160 && offset < 0x170;
+  const [read, write] = [bank.readUint32.bind(bank), bank.writeUint32.bind(bank)];
+  bank.readUint32 = (offset) => (isAdded(offset) ? added.readUint32(offset) : read(offset));
+  bank.writeUint32 = (offset, value) => (isAdded(offset) ? added.writeUint32(offset, value) : write(offset, value));
+}

@@ -60,7 +60,7 @@ test("a flash that is torn in an erase recovers", () => {
     const victim = any(cluster);
     cluster.powerOff(victim);
     cluster.put("missed", `${round}`);
-    // The first write after a start begins a bank, which is erased before.
+    // The first write after a start begins a sector, which is erased before.
     cluster.powerOn(victim);
     cluster.tear(victim, "erase");
     cluster.put("after", `${round}`);
@@ -87,17 +87,14 @@ test("all flashes are torn at once, and every answer holds", () => {
   }
 });
 
-test("a power failure while the store is formatted leaves none", () => {
+test("a power failure while the store is formatted leaves the old one whole", () => {
   const cluster = founded(3, 14);
   const victim = cluster.followers()[0] ?? cluster.leader();
   victim.type("format yes");
   cluster.tear(victim, "erase");
   cluster.put("k", "v");
   cluster.powerOn(victim);
-  cluster.expect("has no store", [victim]);
-  // It must not vote, as it may have forgotten a vote.
-  cluster.run(2000);
-  assert.equal(cluster.count(victim, "out"), 0);
+  cluster.catchUp(victim);
   assert.equal(cluster.get("k"), "v");
 });
 

@@ -20,8 +20,11 @@ const BOARD: &str = "pico";
 const MODEL: &str = "pico-pump";
 /// Applications in this repository: `boards/pico-pump` and so on.
 const EXAMPLES: [&str; 2] = ["pump", "junction"];
-/// Only a long run links this example. Other runs check its source.
-const LONG_EXAMPLE: &str = "tank";
+/// Only a long run links these programs. Other runs check their sources.
+const LONG_PROGRAMS: [(&str, &str); 2] = [
+    ("tank", "embedded-example/boards/pico-tank/src/main.rs"),
+    ("faulty", "tests/pico/firmware/faulty.rs"),
+];
 
 /// The name of an example in the table of boards.
 fn board_name(example: &str) -> String {
@@ -45,14 +48,15 @@ pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
         modules: Vec::new(),
     };
     let mut programs = vec![("lights", own)];
-    let mut examples = EXAMPLES.to_vec();
-    match env::var_os(LONG) {
-        Some(_) => examples.push(LONG_EXAMPLE),
-        None => check(LONG_EXAMPLE)?,
+    for name in EXAMPLES {
+        let source = boards().join(board_name(name)).join("src/main.rs");
+        programs.push((name, example(&source)?));
     }
-    for name in examples {
-        let folder = boards().join(board_name(name));
-        programs.push((name, example(&folder.join("src"))?));
+    for (name, source) in LONG_PROGRAMS {
+        match env::var_os(LONG) {
+            Some(_) => programs.push((name, example(&root().join(source))?)),
+            None => check(&root().join(source))?,
+        }
     }
     let programs = programs.into_iter();
     programs
@@ -60,20 +64,19 @@ pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
         .collect()
 }
 
-/// Checks an example against the libraries of the board. `cargo check` would first check all of these again.
-fn check(example: &str) -> Result<()> {
+/// Checks a program against the libraries of the board. `cargo check` would first check all of these again.
+fn check(source: &Path) -> Result<()> {
     let (mut build, target) = build::board_build(BOARD)?;
     let libraries = Libraries::of(&mut build, Some(target))?;
-    let source = boards().join(board_name(example)).join("src/main.rs");
-    Compiler::for_board(BOARD, target, libraries)?.lint(&source)
+    Compiler::for_board(BOARD, target, libraries)?.lint(source)
 }
 
 /// Takes a program out of this repository. Modules that it borrows from other folders go with it.
-fn example(folder: &Path) -> Result<Program> {
-    let main = fs::read_to_string(folder.join("main.rs"))?;
+fn example(source: &Path) -> Result<Program> {
+    let main = fs::read_to_string(source)?;
     let path = |line: &str| {
         let path = line.strip_prefix("#[path = \"")?.strip_suffix("\"]")?;
-        Some(folder.join(path))
+        Some(source.parent()?.join(path))
     };
     Ok(Program {
         modules: main.lines().filter_map(path).collect(),

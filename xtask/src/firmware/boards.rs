@@ -32,7 +32,7 @@ const PICO: Board = Board {
     target: "thumbv6m-none-eabi",
     chip: Some("RP2040"),
     form: Some(Form::Uf2(Family::Rp2040)),
-    most: Sizes::new(197_000, 72_800),
+    most: Sizes::new(201_000, 72_800),
 };
 
 const PICO_2: Board = Board {
@@ -41,7 +41,7 @@ const PICO_2: Board = Board {
     target: "thumbv8m.main-none-eabihf",
     chip: Some("RP235x"),
     form: Some(Form::Uf2(Family::Rp2350)),
-    most: Sizes::new(193_900, 72_800),
+    most: Sizes::new(198_500, 72_800),
     ..PICO
 };
 
@@ -58,28 +58,28 @@ static BOARDS: [Board; 11] = [
         target: "thumbv7m-none-eabi",
         chip: None,
         form: None,
-        most: Sizes::new(177_000, 74_500),
+        most: Sizes::new(181_000, 74_500),
     },
     PICO,
     Board {
         name: "pico-pump",
         package: "pico-pump",
         is_example: true,
-        most: Sizes::new(220_000, 64_800),
+        most: Sizes::new(270_000, 74_600),
         ..PICO
     },
     Board {
         name: "pico-junction",
         package: "pico-junction",
         is_example: true,
-        most: Sizes::new(210_000, 64_800),
+        most: Sizes::new(227_000, 66_700),
         ..PICO
     },
     Board {
         name: "pico-tank",
         package: "pico-tank",
         is_example: true,
-        most: Sizes::new(212_200, 64_800),
+        most: Sizes::new(226_000, 66_800),
         ..PICO
     },
     Board {
@@ -101,7 +101,7 @@ static BOARDS: [Board; 11] = [
         target: "riscv32imc-unknown-none-elf",
         chip: Some("esp32c3"),
         form: Some(Form::Elf),
-        most: Sizes::new(223_000, 69_500),
+        most: Sizes::new(228_000, 69_500),
     },
     Board {
         name: "nrf52840-dk",
@@ -111,7 +111,7 @@ static BOARDS: [Board; 11] = [
         target: "thumbv7em-none-eabihf",
         chip: Some("nRF52840_xxAA"),
         form: Some(Form::Hex),
-        most: Sizes::new(193_400, 72_900),
+        most: Sizes::new(198_000, 72_900),
     },
     Board {
         name: "nucleo-g474re",
@@ -121,7 +121,7 @@ static BOARDS: [Board; 11] = [
         target: "thumbv7em-none-eabihf",
         chip: Some("STM32G474RETx"),
         form: Some(Form::Hex),
-        most: Sizes::new(186_300, 70_800),
+        most: Sizes::new(191_000, 70_800),
     },
 ];
 

@@ -52,10 +52,6 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         self.state.suspects.push(Stall { index, fault });
     }
 
-    pub(crate) fn suspects(&self, index: u64) -> bool {
-        self.state.suspects.iter().any(|it| it.index == index)
-    }
-
     /// Promises that [`rebuild`](Self::rebuild) is called in each turn.
     pub(crate) fn allow_rebuilds(&mut self) {
         self.state.can_rebuild = true;

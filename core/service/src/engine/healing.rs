@@ -153,21 +153,20 @@ impl Case {
 impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Lets the state stall before it reaches this index, by a command or by the stored snapshot. Call this at the start,
     /// in a runtime without [`Healing`] whose last run has ended there. A later snapshot of the leader ends the stall.
-    pub fn avoid(&mut self, index: u64) {
+    ///
+    /// Returns the index of that command or snapshot.
+    pub fn avoid(&mut self, index: u64) -> u64 {
         let start = self.replica().node().log().snapshot_position().index.get();
         // Other entries do not change the state.
         let command = (start..=index).rfind(|it| command_at(self.replica(), *it).is_some());
         let last = self.replica().node().log().last_position().index.get();
-        self.driver.suspect(if index > last {
+        let index = if index > last {
             index
         } else {
             command.unwrap_or(start)
-        });
-    }
-
-    /// Returns whether the state must not reach this index: see [`avoid`](Self::avoid).
-    pub fn avoids(&self, index: u64) -> bool {
-        self.driver.suspects(index)
+        };
+        self.driver.suspect(index);
+        index
     }
 
     fn entry_at(&self, index: u64) -> Option<(Term, Entry<'_>)> {

@@ -1,14 +1,14 @@
-// The example with a sensor. Only a long run builds its image.
+// The applications that only `cargo xtask test --long` builds.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "../src/cluster.js";
+import { emulate } from "../src/emulate/command.js";
 import { SUPPLY } from "../src/pins.js";
-import { image } from "./image.js";
+import { image, imageFile } from "./image.js";
 
 const [SENSOR, ALARM] = [26, 15];
-const skip = process.env["RAFTBARE_LONG"] === undefined && "only in `cargo xtask test --long`";
 
-test("a low tank raises the alarm at all boards; small and quick changes are not written", { skip }, () => {
+test("a low tank raises the alarm at all boards; small and quick changes are not written", () => {
   const cluster = new Cluster(image("RAFTBARE_TANK_UF2"), 3, 44);
   const fill = (id: number, percent: number): void => cluster.board(id).pins.drive(SENSOR, (SUPPLY * percent) / 100);
   const alarms = (): number => cluster.boards.filter((board) => board.isHigh(ALARM)).length;
@@ -30,4 +30,9 @@ test("a low tank raises the alarm at all boards; small and quick changes are not
   assert.equal(alarms(), 3, "the board pauses after a write");
   cluster.run(3000);
   assert.equal(alarms(), 0);
+});
+
+test("a full flash, a full heap and panics make no board restart in a circle", () => {
+  const options = { program: imageFile("RAFTBARE_FAULTY_UF2"), script: "scripts/faulty.txt", boards: 3, seed: 1 };
+  assert.equal(emulate(options, console), 0);
 });
