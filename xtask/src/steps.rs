@@ -113,7 +113,7 @@ pub(crate) const STEPS: &[Step] = &[
     Step::new("worlds", "simulations, searches and fuzz targets", host::worlds)
         .after(&["build"]).reads(&[Searches, Service, Simulator]),
     Step::new("embedded", "the library for microcontrollers", host::embedded)
-        .after(&["build"]).reads(&[Embedded, Service, Simulator]),
+        .after(&["build"]).reads(&[Boards, Embedded, Released, Service, Simulator]),
     Step::new("pico", "Pico firmware, on emulated chips", pico::tests)
         .after(&["images"]).with(&[Cross, Node]).reads(&[Boards, Embedded, Service]),
     Step::new("package", "programs with the packaged crates", package::run)

@@ -42,7 +42,12 @@ const SERVICES: &[&str] = &["0.1.1/service/alone", "0.1.4/service/alone", VERSIO
 const VERSIONED: &str = "0.1.4/service/versioned";
 
 /// Flash images of applications on boards.
-const APPLICATIONS: &[&str] = &["0.1.2/applications/plain", "0.1.2/applications/snapshot"];
+const APPLICATIONS: &[&str] = &[
+    "0.1.2/applications/plain",
+    "0.1.2/applications/snapshot",
+    "0.1.4/applications/plain",
+    "0.1.4/applications/snapshot",
+];
 
 /// Flash images of the firmware, each with the number of its node and the bytes of a word.
 const BOARDS: &[(&str, u64, u8)] = &[
