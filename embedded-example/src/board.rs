@@ -127,3 +127,8 @@ impl<'a, B: Board> Lamp<'a, B> {
         }
     }
 }
+
+/// Milliseconds since the start of the board.
+pub(crate) fn now_ms() -> u64 {
+    Instant::now().as_millis()
+}

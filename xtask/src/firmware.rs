@@ -14,9 +14,10 @@ mod sizes;
 mod uf2;
 
 use anyhow::{Context, Result, ensure};
-pub(crate) use applications::images as applications;
-pub(crate) use build::{board_build, cargo_like_boards, convert, images, other_chips};
+pub(crate) use applications::{LONG_PROGRAMS, images as applications};
+pub(crate) use build::{board_build, cargo_like_boards, convert, image, images, other_chips};
 use clap::{Args, Subcommand, builder::PossibleValuesParser};
+pub(crate) use picos::emulator as pico_emulator;
 use std::{
     fs::{self, File},
     io,
@@ -73,11 +74,6 @@ enum Task {
         #[arg(value_parser = PossibleValuesParser::new(boards::names()))]
         board: String,
     },
-}
-
-/// Builds the firmware of a board; returns the file that its boot loader takes.
-pub(crate) fn image(board: &str) -> Result<PathBuf> {
-    Ok(build::board(board)?.with_extension("uf2"))
 }
 
 /// Builds, flashes, or runs a cluster in emulators.

@@ -2,31 +2,21 @@
 
 use crate::{
     firmware,
-    javascript::require_node,
     long::LONG,
-    npm::{copy, install_packages},
-    once::make_once,
-    process::{program, root, run, target_dir},
+    process::{program, root, run},
+    released::{Compiler, Libraries},
 };
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use std::{
     env, fs,
     path::{Path, PathBuf},
 };
 
-/// The folders with the tests. Everything else beside them belongs to npm.
-const SOURCES: [&str; 3] = ["scripts", "src", "test"];
-const MANIFESTS: [&str; 4] = [
-    ".npmrc",
-    "package.json",
-    "package-lock.json",
-    "tsconfig.json",
-];
-
 pub(crate) fn tests() -> Result<()> {
     let image = firmware::image("pico")?;
     let applications = firmware::applications()?.into_iter();
-    let folder = emulator()?;
+    check_long_programs()?;
+    let folder = firmware::pico_emulator()?;
     run(program("node")
         .current_dir(&folder)
         .args(["--test", "--test-concurrency=2", "--test-reporter=spec"])
@@ -35,40 +25,17 @@ pub(crate) fn tests() -> Result<()> {
         .envs(applications.map(variable)))
 }
 
-/// Builds the emulator. Returns its folder.
-pub(crate) fn emulator() -> Result<PathBuf> {
-    require_node()?;
-    let folder = target_dir().join("pico");
-    make_once("emulator of the Pico", || {
-        bring(&folder)?;
-        run(program("node")
-            .current_dir(&folder)
-            .arg("node_modules/typescript/bin/tsc"))
-    })?;
-    Ok(folder)
+/// Checks them against the libraries of the board. `cargo check` would first check all of these again.
+fn check_long_programs() -> Result<()> {
+    let (mut build, target) = firmware::board_build("pico")?;
+    let compiler = Compiler::for_board("pico", target, Libraries::of(&mut build, Some(target))?)?;
+    let mut programs = firmware::LONG_PROGRAMS.iter();
+    programs.try_for_each(|(_, source)| compiler.lint(&root().join(source)))
 }
 
 /// The variable by which the tests find the image of an application.
 fn variable((name, image): (&str, PathBuf)) -> (String, PathBuf) {
     (format!("RAFTBARE_{}_UF2", name.to_uppercase()), image)
-}
-
-/// Brings the sources to a folder outside of the tree, with the packages that the lock file names.
-fn bring(folder: &Path) -> Result<()> {
-    let from = root().join("tests/pico");
-    for stale in SOURCES.into_iter().chain(["dist"]) {
-        if folder.join(stale).exists() {
-            fs::remove_dir_all(folder.join(stale))?;
-        }
-    }
-    for name in SOURCES {
-        copy(&from.join(name), &folder.join(name))?;
-    }
-    for name in MANIFESTS {
-        fs::copy(from.join(name), folder.join(name))
-            .with_context(|| format!("cannot copy {name}"))?;
-    }
-    install_packages(folder)
 }
 
 /// The compiled tests by name. Node.js would find them automatically, but not in every version.

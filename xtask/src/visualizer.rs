@@ -5,7 +5,6 @@
 use crate::{
     firmware, javascript, npm,
     once::make_once,
-    pico,
     process::{program, root, run as run_command, target_dir},
     say, workspace,
 };
@@ -90,7 +89,7 @@ pub(crate) fn test_live() -> Result<()> {
                 workspace::example("raftbare-server", "poll")?,
             )
             .env("RAFTBARE_UF2", firmware::image("pico")?)
-            .env("RAFTBARE_PICO", pico::emulator()?),
+            .env("RAFTBARE_PICO", firmware::pico_emulator()?),
     )
 }
 

@@ -14,7 +14,7 @@ use super::config::Config;
 use super::events::EventHandler;
 use super::waiting::Waiting;
 use crate::app::{Payload, Settings};
-use crate::board::{Board, Feeder, Lamp, Light};
+use crate::board::{Board, Feeder, Lamp, Light, now_ms};
 use crate::console::{Console, MAX_VOTERS, Request, Usage};
 use crate::flash::{Done, Job, Jobs};
 use crate::link::{Frame, Kind, Link};
@@ -248,8 +248,4 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             (Role::Follower, term, None) => console.say(format_args!("* follower in term {term}")),
         }
     }
-}
-
-fn now_ms() -> u64 {
-    Instant::now().as_millis()
 }

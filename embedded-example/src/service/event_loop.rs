@@ -14,20 +14,17 @@ use raftbare_service::engine::{self, Engine, Fault, Output, RequestId};
 use super::calls::{Answer, Call, CallId, MAX_CALLS, Read};
 use super::freshness::Freshness;
 use super::hearing::Hearing;
-use super::limits::{HEAP_RESERVE, Limits};
+use super::limits::{HEAP_RESERVE, Limits, Payload};
 use super::panics::noted;
 use super::roll_call::{RollCall, Standing, nodes};
 use super::{Error, Service, Stop};
-use crate::board::{Board, Feeder, Lamp};
+use crate::board::{Board, Feeder, Lamp, now_ms};
 use crate::exclusion::is_excluded;
 use crate::flash::{Done, Job, Jobs};
 use crate::link::{Kind, Network, payload};
 use crate::note::Note;
 use crate::options::address;
 use crate::store::StoreError;
-
-/// An entry of the log.
-pub(super) type Payload = Vec<u8>;
 
 /// The watchdog is fed at least this often.
 const TURN_MS: u64 = 1_000;
@@ -294,8 +291,4 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         };
         self.parts.service.calls.end(call, answer);
     }
-}
-
-pub(super) fn now_ms() -> u64 {
-    Instant::now().as_millis()
 }

@@ -7,10 +7,10 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::Standing as Membership;
 
 use super::config::bit;
-use super::event_loop::{EventLoop, now_ms};
+use super::event_loop::EventLoop;
 use super::roll_call::{Card, Standing, nodes};
 use super::{STALE_MS, Stop};
-use crate::board::Board;
+use crate::board::{Board, now_ms};
 use crate::link::Network;
 
 impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {

@@ -7,11 +7,13 @@ use raftbare_service::StateMachine;
 use raftbare_service::driver::ReplicatedState;
 use raftbare_service::engine::{Judge, Replicated, Trial, Veto};
 
-use super::event_loop::{Payload, now_ms};
 use super::panics::noted;
 use super::status::Usage;
-use crate::board::Board;
+use crate::board::{Board, now_ms};
 use crate::note::{Command, Note};
+
+/// An entry of the log.
+pub(super) type Payload = Vec<u8>;
 
 /// With fewer free bytes in the heap, a node takes no calls.
 pub(super) const HEAP_RESERVE: usize = 4096;

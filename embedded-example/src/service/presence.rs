@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 use super::Service;
 use super::calls::Call;
 use super::config::bit;
-use super::event_loop::now_ms;
 use super::roll_call::nodes;
+use crate::board::now_ms;
 
 /// The boards that are there, and since when. Put it into your state, and run [`Service::track_presence`].
 ///

@@ -9,13 +9,13 @@ use raftbare::replica::{ReplicaOptions, Stored};
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Engine;
 
-use super::event_loop::{EventLoop, MAX_REQUESTS, Parts, Payload, now_ms};
+use super::event_loop::{EventLoop, MAX_REQUESTS, Parts};
 use super::hearing::Hearing;
-use super::limits::{Limits, Room};
+use super::limits::{Limits, Payload, Room};
 use super::panics::{fatal_work, guard};
 use super::roll_call::{Card, RollCall, Standing};
 use super::{Config, Stop};
-use crate::board::Board;
+use crate::board::{Board, now_ms};
 use crate::flash::{Done, Job};
 use crate::link::Network;
 use crate::note::Work;

@@ -143,10 +143,10 @@ impl Bank {
     fn note(&mut self, item: &[u8], after: u64) -> Option<()> {
         match (self.generation, item) {
             (0, [Self::BEGIN, rest @ ..]) => {
-                self.generation = u32::from_le_bytes(rest.try_into().ok()?)
+                self.generation = u32::from_le_bytes(rest.try_into().ok()?);
             }
             (1.., [Self::STATE, slot, value @ ..]) => {
-                (self.slot, self.state) = (u32::from(slot & 1), Some(value.to_vec()))
+                (self.slot, self.state) = (u32::from(slot & 1), Some(value.to_vec()));
             }
             (1.., [tag @ (Self::RECORD | Self::CUT), rest @ ..]) => {
                 let (index, value) = rest.split_first_chunk()?;

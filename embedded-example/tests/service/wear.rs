@@ -91,7 +91,7 @@ fn the_pump_lasts_ten_years_after_a_month_with_power_failures() {
         for (id, pins) in victims.map(|id| (id, pins.clone())) {
             site.start(id, |it| {
                 Box::pin(pump::run(it, id as u8, move |is_on| {
-                    pins[id - 1].set(is_on)
+                    pins[id - 1].set(is_on);
                 }))
             });
         }

@@ -5,7 +5,6 @@ use crate::{
     long::LONG,
     process::{JSON, compile_and_read, root},
     readme::blocks,
-    released::{Compiler, Libraries},
 };
 use anyhow::{Context, Result};
 use std::{
@@ -21,7 +20,7 @@ const MODEL: &str = "pico-pump";
 /// Applications in this repository: `boards/pico-pump` and so on.
 const EXAMPLES: [&str; 2] = ["pump", "junction"];
 /// Only a long run links these programs. Other runs check their sources.
-const LONG_PROGRAMS: [(&str, &str); 2] = [
+pub(crate) const LONG_PROGRAMS: [(&str, &str); 2] = [
     ("tank", "embedded-example/boards/pico-tank/src/main.rs"),
     ("faulty", "tests/pico/firmware/faulty.rs"),
 ];
@@ -52,23 +51,15 @@ pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
         let source = boards().join(board_name(name)).join("src/main.rs");
         programs.push((name, example(&source)?));
     }
-    for (name, source) in LONG_PROGRAMS {
-        match env::var_os(LONG) {
-            Some(_) => programs.push((name, example(&root().join(source))?)),
-            None => check(&root().join(source))?,
+    if env::var_os(LONG).is_some() {
+        for (name, source) in LONG_PROGRAMS {
+            programs.push((name, example(&root().join(source))?));
         }
     }
     let programs = programs.into_iter();
     programs
         .map(|(name, program)| Ok((name, image(name, &program, manifest)?)))
         .collect()
-}
-
-/// Checks a program against the libraries of the board. `cargo check` would first check all of these again.
-fn check(source: &Path) -> Result<()> {
-    let (mut build, target) = build::board_build(BOARD)?;
-    let libraries = Libraries::of(&mut build, Some(target))?;
-    Compiler::for_board(BOARD, target, libraries)?.lint(source)
 }
 
 /// Takes a program out of this repository. Modules that it borrows from other folders go with it.

@@ -74,6 +74,11 @@ pub(crate) fn board(name: &str) -> Result<PathBuf> {
     once(name, build).map(PathBuf::from)
 }
 
+/// Builds the firmware of a board; returns the file that its boot loader takes.
+pub(crate) fn image(name: &str) -> Result<PathBuf> {
+    Ok(board(name)?.with_extension("uf2"))
+}
+
 /// As [`board`], with links at 1,000,000 baud.
 pub(crate) fn fast_board(name: &str) -> Result<PathBuf> {
     board_with(name, &["fast-links"])

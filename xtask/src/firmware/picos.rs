@@ -1,17 +1,32 @@
 //! `cargo xtask firmware emulate`: runs a user's program in the emulator of `tests/pico`.
 
-use super::{boards, image};
-use crate::{pico, process::program, say};
+use super::{boards, build::image};
+use crate::{
+    javascript::require_node,
+    npm::{copy, install_packages},
+    once::make_once,
+    process::{program, root, run as run_command, target_dir},
+    say,
+};
 use anyhow::{Context, Result, anyhow};
 use clap::{Args, value_parser};
 use std::{
-    env,
+    env, fs,
     path::{Path, PathBuf},
     process,
 };
 
 /// The exit code for a wrong argument, as in clap and in the emulator.
 const BAD_INPUT: i32 = 2;
+
+/// The folders with the tests. Everything else beside them belongs to npm.
+const SOURCES: [&str; 3] = ["scripts", "src", "test"];
+const MANIFESTS: [&str; 4] = [
+    ".npmrc",
+    "package.json",
+    "package-lock.json",
+    "tsconfig.json",
+];
 
 const HELP: &str = "\
 A script has one command on each line; embedded-example/EMULATOR.md lists them all:
@@ -45,7 +60,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let file = file(&options.program)?;
     let status = program("node")
         .current_dir(env::current_dir()?)
-        .arg(pico::emulator()?.join("dist/src/emulate/main.js"))
+        .arg(emulator()?.join("dist/src/emulate/main.js"))
         .arg(file)
         .args([options.boards.to_string(), options.seed.to_string()])
         .args(&options.script)
@@ -72,4 +87,37 @@ fn file(program: &Path) -> Result<PathBuf> {
         "{shown} is not a file: name a .uf2 or ELF file for the RP2040, or one of {names}"
     ));
     process::exit(BAD_INPUT)
+}
+
+/// Builds the emulator. Returns its folder.
+pub(crate) fn emulator() -> Result<PathBuf> {
+    require_node()?;
+    let folder = target_dir().join("pico");
+    make_once("emulator of the Pico", || {
+        bring(&folder)?;
+        run_command(
+            program("node")
+                .current_dir(&folder)
+                .arg("node_modules/typescript/bin/tsc"),
+        )
+    })?;
+    Ok(folder)
+}
+
+/// Brings the sources to a folder outside of the tree, with the packages that the lock file names.
+fn bring(folder: &Path) -> Result<()> {
+    let from = root().join("tests/pico");
+    for stale in SOURCES.into_iter().chain(["dist"]) {
+        if folder.join(stale).exists() {
+            fs::remove_dir_all(folder.join(stale))?;
+        }
+    }
+    for name in SOURCES {
+        copy(&from.join(name), &folder.join(name))?;
+    }
+    for name in MANIFESTS {
+        fs::copy(from.join(name), folder.join(name))
+            .with_context(|| format!("cannot copy {name}"))?;
+    }
+    install_packages(folder)
 }

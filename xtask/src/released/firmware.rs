@@ -7,8 +7,7 @@ use super::{
     versions::{RELEASES, Release},
 };
 use crate::{
-    firmware::{board_build, convert},
-    pico,
+    firmware::{board_build, convert, pico_emulator},
     process::{program, root, run},
     readme, say,
     tools::Tool,
@@ -78,7 +77,7 @@ pub(crate) fn test() -> Result<()> {
     }
     run(program("node")
         .args(["--test-reporter=spec", "tests/released/firmware/pico.mjs"])
-        .arg(pico::emulator()?)
+        .arg(pico_emulator()?)
         .args(images))
 }
 
