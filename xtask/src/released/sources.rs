@@ -113,6 +113,6 @@ mod tests {
     #[test]
     fn code_has_modules_from_other_folders() {
         let code = |path| code(&root().join("embedded-example").join(path)).unwrap();
-        assert!(code("boards/pico-pump/src/main.rs").contains(&code("examples/locks/locks.rs")));
+        assert!(code("boards/pico-pump/src/main.rs").contains(&code("examples/pump/pump.rs")));
     }
 }
