@@ -67,7 +67,10 @@ const LAYERS: &[&[&str]] = &[
         "node::storage",
         "node::term",
         "node::transfer",
+        "node::witness",
     ],
+    &["witness::leading", "witness::voter"],
+    &["witness"],
     // At the side: forms of the values for links and people. No rule knows of them.
     &["notation", "codec::layout"],
     &["codec::error"],
@@ -98,6 +101,7 @@ const LAYERS: &[&[&str]] = &[
         "replica::read",
         "replica::start",
         "replica::store",
+        "replica::witnesses",
     ],
     &["defmt"],
     // Text only.

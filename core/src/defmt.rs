@@ -334,6 +334,10 @@ impl Format for Problem {
             Self::CommandNotSkipped { index } => write!(f, "command {} was not skipped", index),
             Self::MemberStalled { node } => write!(f, "node {} applies no commands", node),
             Self::StatesDiffer { node, at, .. } => write!(f, "node {} differs at {}", node, at),
+            Self::WitnessInUse { witness } => write!(f, "witness {} stands in", witness),
+            Self::WitnessAhead { node } => write!(f, "only node {} has all writes", node),
+            Self::WitnessForeign { witness } => write!(f, "witness {} is another one", witness),
+            Self::WitnessWaits { node } => write!(f, "the witness waits for node {}", node),
         }
     }
 }

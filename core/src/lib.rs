@@ -141,6 +141,7 @@ mod node;
 pub mod codec;
 pub mod guide;
 pub mod replica;
+pub mod witness;
 
 #[cfg(feature = "defmt")]
 mod defmt;

@@ -68,6 +68,7 @@ mod lost_data;
 mod members;
 mod recovery;
 mod term;
+mod witness;
 
 mod queries;
 

@@ -150,6 +150,7 @@
 //! | storing, then sending, applying and answering | `store.rs` | `batch.rs`, `outputs.rs`, `flow.rs` |
 //! | snapshots | `compaction.rs` | `snapshot.rs`, `chunks.rs`, `send_snapshot.rs` |
 //! | adding and removing members | `members.rs` | `progress.rs` |
+//! | voters without the data | `witnesses.rs` | [`witness`](crate::witness) |
 //! | getters and problems | `queries.rs` | `problem.rs` |
 
 use alloc::vec::Vec;
@@ -171,6 +172,8 @@ mod read;
 mod compaction;
 
 mod members;
+
+mod witnesses;
 
 mod queries;
 

@@ -48,6 +48,8 @@ mod random;
 mod raw;
 mod replicated;
 mod roster;
+#[doc(hidden)]
+pub mod witness;
 
 pub use check::{Difference, check};
 pub use format::{FormatError, decode};

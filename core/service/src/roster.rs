@@ -24,6 +24,17 @@ pub struct Member {
     pub standing: Standing,
 }
 
+impl Member {
+    /// The address of a witness begins with this. Its `HOST:PORT` follows, unless it is on serial lines.
+    pub const WITNESS: &str = "witness@";
+
+    /// Returns the rest of the address, if this is a witness.
+    #[must_use]
+    pub fn witness_address(&self) -> Option<&str> {
+        self.address.strip_prefix(Self::WITNESS)
+    }
+}
+
 /// How far a node is in its life as a member. It never goes back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Standing {

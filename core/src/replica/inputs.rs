@@ -30,6 +30,10 @@ impl<P: Payload> Replica<P> {
     /// ```
     pub fn receive(&mut self, envelope: &[u8]) -> Result<(), DecodeError> {
         match Received::decode(envelope, &self.output.options.envelope_limits())? {
+            Received::Message(reply, _) if self.is_witness(reply.from()) => {
+                self.output.witnesses.handle_reply(&mut self.node, reply);
+                self.follow_log(|_| None);
+            }
             Received::Message(message, payloads) => self.receive_message(message, payloads),
             Received::Chunk(chunk) => self.receive_chunk(&chunk),
             Received::ChunkReply(reply) if reply.term != self.node.current_term() => {}
@@ -148,6 +152,7 @@ impl<P: Payload> Replica<P> {
             self.stall.note_timeout(self.batches);
         }
         self.node.handle_election_timeout();
+        self.output.witnesses.note_timeout(&self.node);
         self.follow_log(|_| None);
         match self.node.role().is_leader() {
             true => {
@@ -197,8 +202,9 @@ impl<P: Payload> Replica<P> {
     pub(super) fn notify_excluded(&mut self) {
         let is_next =
             |&id: &NodeId| Some(id) > self.exclusion.notified && self.node.has_lost_tail(id);
-        self.exclusion.notified = self.node.peers().find(is_next);
-        if let Some(to) = self.exclusion.notified {
+        let next = self.servers().find(is_next);
+        self.exclusion.notified = next;
+        if let Some(to) = next {
             self.notify(to, Notice::EXCLUDED);
         }
     }

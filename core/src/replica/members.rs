@@ -12,7 +12,8 @@ impl<P: Payload> Replica<P> {
     /// Adds a voter (§6). Writes continue meanwhile, even if the new node never answers.
     ///
     /// Start the new node with an empty store, and with a number that no node of this cluster has ever had. It first
-    /// gets the log without a vote, and becomes a voter once it has caught up.
+    /// gets the log without a vote, and becomes a voter once it has caught up. A [witness](Self::set_witnesses) becomes one
+    /// as soon as it answers.
     ///
     /// When the final configuration is committed, you get
     /// [`Output::ConfigCommitted`](super::Output::ConfigCommitted) with the ticket. Its `config` says whether
@@ -79,7 +80,7 @@ impl<P: Payload> Replica<P> {
             true => present.to_joint_consensus(&[], &[id]),
             false => without_non_voter(present, id),
         };
-        if is_voter && !config.is_joint_consensus() {
+        if is_voter && config.new_voters.iter().all(|&it| self.is_witness(it)) {
             return Err(Refusal::Config);
         }
         self.check_majority(&config)?;
@@ -113,7 +114,9 @@ impl<P: Payload> Replica<P> {
         let max_silence = self.output.options.transfer_timeouts.max(1);
         if self.contacts.silent_timeouts(member) >= max_silence {
             self.give_up_adding(member);
-        } else if self.node.match_index(member) >= Some(goal) {
+        } else if self.node.match_index(member) >= Some(goal)
+            || (self.is_witness(member) && self.is_present(member))
+        {
             self.make_voter(member);
         }
     }
@@ -194,7 +197,7 @@ impl<P: Payload> Replica<P> {
     /// thesis §3.10: hands leadership over to the voter that has most of the log, because this leader must go.
     fn leave(&mut self, config: &ClusterConfig) -> Refusal {
         let others = config.new_voters.iter().copied();
-        let present = others.filter(|&id| self.is_present(id));
+        let present = others.filter(|&id| self.is_present(id) && !self.is_witness(id));
         let Some(target) = present.max_by_key(|&id| self.node.match_index(id)) else {
             return Refusal::NoMajority;
         };

@@ -12,6 +12,7 @@ use super::progress::MemberChange;
 use super::send_snapshot::Sending;
 use super::snapshot::Snapshot;
 use super::tickets::{Proposals, ReadTicket, Reads, Ticket};
+use crate::witness::Witnesses;
 use crate::{
     ClusterConfig, LogEntry, LogIndex, LogPosition, Message, Node, NodeId, ReadStatus, Role, Term,
 };
@@ -207,6 +208,7 @@ pub(crate) struct OutputState {
     /// The last follower that the broadcast in the outbox was sent to.
     pub(crate) broadcast_to: Option<NodeId>,
     pub(crate) flows: Flows,
+    pub(crate) witnesses: Witnesses,
     /// The newest snapshot that is stored.
     pub(crate) snapshot: Option<Snapshot>,
     pub(crate) sending: Sending,
@@ -231,6 +233,7 @@ impl OutputState {
         };
         !self.outbox.is_empty()
             || self.sending.is_due(&self.options)
+            || self.witnesses.has_call(node)
             || self.loads_snapshot
             || !self.answers.is_empty()
             || self.applied < node.commit_index().min(node.durable_index())
@@ -264,6 +267,9 @@ impl OutputState {
         let Some(entries) = message.entries() else {
             return Some(message.clone());
         };
+        if self.witnesses.contains(to) {
+            return None;
+        }
         let fitting = fitting_entries(message, payloads, &self.options)?;
         let window = self.options.max_calls_in_flight;
         let seqno = message.seqno();
@@ -286,6 +292,9 @@ impl OutputState {
         let Some(entries) = message.entries() else {
             return Some(message);
         };
+        if self.witnesses.contains(to) {
+            return entries.is_empty().then_some(message);
+        }
         let len = fitting_entries(&message, payloads, &self.options)?;
         let is_sent = self.flows.note_repair(to, message.seqno(), entries, len);
         is_sent.then(|| cut(message, len))

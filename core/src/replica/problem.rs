@@ -95,6 +95,27 @@ pub enum Problem {
         /// The first index at which they are known to differ.
         at: u64,
     },
+    /// A [witness](crate::witness) stands in for a server, so no other node can take over from this leader.
+    WitnessInUse {
+        /// The witness.
+        witness: NodeId,
+    },
+    /// This node cannot be elected, because a witness knows of writes that it lacks. Reported by runtimes, as are the
+    /// following ones.
+    WitnessAhead {
+        /// A server that can have the writes.
+        node: NodeId,
+    },
+    /// The witness that answers belongs to another cluster, or has another number.
+    WitnessForeign {
+        /// The witness that was expected.
+        witness: NodeId,
+    },
+    /// The cluster cannot add a witness, because a server may not support it.
+    WitnessWaits {
+        /// A server that runs an older version, or does not answer.
+        node: NodeId,
+    },
 }
 
 impl fmt::Display for Problem {
@@ -171,6 +192,24 @@ impl fmt::Display for Problem {
                 f,
                 "node {node} has another state, since a command between {after} and {at}: make `apply` deterministic \
                  (`check` helps; use no HashMap), then replace the node that differs from the others"
+            ),
+            Self::WitnessInUse { witness } => write!(
+                f,
+                "witness {witness} stands in for a server, so new writes lack a copy: start or add that server, and keep \
+                 this node running until it has caught up"
+            ),
+            Self::WitnessAhead { node } => write!(
+                f,
+                "this node lacks writes that node {node} has made with the witness: start node {node}. If it is lost, \
+                 `recover` gives them up"
+            ),
+            Self::WitnessForeign { witness } => write!(
+                f,
+                "another witness answers in place of witness {witness}: check the device or address, or erase that witness"
+            ),
+            Self::WitnessWaits { node } => write!(
+                f,
+                "the witness is not added until node {node} runs raftbare 0.1.4 or newer: upgrade it, or start it"
             ),
             Self::NotJoined => f.write_str(
                 "this node is not a member of a cluster yet: start it with `join` and the address of a member",

@@ -214,7 +214,7 @@ impl<P: Payload> Replica<P> {
     /// ```
     pub fn transfer_leadership(&mut self, target: NodeId) -> Result<(), Refusal> {
         self.check_leader()?;
-        let begins = self.node.transfer_leadership(target);
+        let begins = !self.is_witness(target) && self.node.transfer_leadership(target);
         self.follow_log(|_| None);
         match begins {
             true => Ok(()),

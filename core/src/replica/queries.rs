@@ -99,10 +99,11 @@ impl<P: Payload> Replica<P> {
             .chain(members)
     }
 
-    /// Returns the reason why this node cannot follow a leader.
+    /// Returns the reason why this node cannot follow a leader, or cannot be replaced as the leader.
     fn problem_with_leader(&self) -> Option<Problem> {
         if self.node.role().is_leader() {
-            None
+            let witness = self.output.witnesses.in_use(&self.node);
+            witness.map(|witness| Problem::WitnessInUse { witness })
         } else if self.node.leader_id().is_none() {
             Some(Problem::NoLeader)
         } else if self.is_excluded() {
@@ -123,6 +124,8 @@ impl<P: Payload> Replica<P> {
             Some(Problem::MemberLostData(id))
         } else if self.contacts.silent_timeouts(id) >= options.silent_timeouts() {
             Some(Problem::MemberSilent(id))
+        } else if self.is_witness(id) {
+            None
         } else if self.output.sending.was_damaged(id) {
             Some(Problem::MemberRejectsSnapshot(id))
         } else if self.contacts.idle_timeouts(id) >= options.transfer_timeouts.max(1) {

@@ -14,6 +14,7 @@ use super::send_snapshot::Sending;
 use super::snapshot::{OwnSnapshot, Snapshot};
 use super::stored::{Stored, StoredError};
 use super::tickets::{Proposals, Reads};
+use crate::witness::Witnesses;
 use crate::{Node, NodeId};
 
 impl<P: Payload> Replica<P> {
@@ -69,6 +70,7 @@ impl<P: Payload> Replica<P> {
                 outbox: Outbox::default(),
                 broadcast_to: None,
                 flows: Flows::default(),
+                witnesses: Witnesses::default(),
                 snapshot,
                 sending: Sending::default(),
                 loads_snapshot: false,

@@ -208,6 +208,9 @@ impl<P: Payload> Replica<P> {
             core::mem::swap(&mut outbox.sends, &mut actions.send_messages);
             outbox.snapshots_to = core::mem::take(&mut actions.install_snapshots);
         }
+        while let Some((to, call)) = self.output.witnesses.next_call(&mut self.node) {
+            outbox.sends.insert(to, call);
+        }
         outbox
     }
 

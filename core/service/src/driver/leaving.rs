@@ -36,7 +36,7 @@ impl Leaving {
             return false;
         }
         // The node with the longest log can take over at once. One that does not answer costs some heartbeats.
-        let others = node.peers().filter(|id| !self.asked.contains(id));
+        let others = replica.servers().filter(|id| !self.asked.contains(id));
         let Some(next) = others.max_by_key(|id| node.match_index(*id)) else {
             return true;
         };

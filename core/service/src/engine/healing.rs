@@ -134,7 +134,7 @@ impl Case {
     fn may_skip<M: RawMachine, P: Payload>(&self, engine: &Engine<M, P>, stall: Stall) -> bool {
         let (own, node) = (engine.report(), engine.replica().node());
         let reports = || engine.reports.iter().map(|it| it.1).chain([&own]);
-        let has_all = node.peers().all(|id| engine.reports.of(id).is_some());
+        let has_all = engine.has_all_reports();
         if reports().any(|it| it.order == stall.index) {
             return (has_all || engine.reports.has_waited())
                 && reports().all(|it| it.applied < stall.index);

@@ -57,12 +57,7 @@ impl Tidying {
         for (session, open_from) in excess.into_iter().take(Self::RECEIPTS) {
             engine.drop_answers(session, open_from, now_ms);
         }
-        let has_all = engine
-            .replica()
-            .node()
-            .peers()
-            .all(|id| engine.reports.of(id).is_some());
-        if engine.reports.is_wanted && has_all {
+        if engine.reports.is_wanted && engine.has_all_reports() {
             Entry::Expire { time_ms, before_ms }.propose(engine.replica_mut());
         }
     }

@@ -49,7 +49,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     fn not_upgraded(&self) -> impl Iterator<Item = NodeId> {
         let own = self.own_version();
         let waits = own > self.agreed_version() && self.driver.is_current();
-        self.replica().node().peers().filter(move |id| {
+        self.replica().servers().filter(move |id| {
             let report = self.reports.of(*id);
             waits && report.map_or(self.reports.has_waited(), |it| it.version < own)
         })
@@ -110,8 +110,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Lets the leader raise the version to the highest that all members run.
     fn agree(&mut self, now_ms: u64) {
         let node = self.replica().node();
-        let versions = node
-            .peers()
+        let versions = self
+            .replica()
+            .servers()
             .map(|id| self.reports.of(id).map_or(0, |it| it.version));
         let version = versions.fold(self.own_version(), u32::min);
         let (term, time_ms) = (node.current_term(), self.time_ms(now_ms));
@@ -140,8 +141,14 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
     }
 
+    /// Returns whether each other member with a state has reported lately.
+    pub(super) fn has_all_reports(&self) -> bool {
+        let mut servers = self.replica().servers();
+        servers.all(|id| self.reports.of(id).is_some())
+    }
+
     pub(super) fn report_to_all(&mut self, asks: bool) {
-        let peers: Vec<_> = self.replica().node().peers().collect();
+        let peers: Vec<_> = self.replica().servers().collect();
         peers.into_iter().for_each(|id| self.report_to(id, asks));
     }
 

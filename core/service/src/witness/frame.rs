@@ -1,0 +1,98 @@
+//! [`Frame`]: what a server and a witness send each other.
+//!
+//! On the line, a frame stands between zeros, in COBS: its postcard encoding, then a CRC-32. For all frames that make or
+//! carry a promise, the CRC also covers a key that is not sent, as that of TCP covers the addresses. So a line needs no
+//! connection: after a cable is moved, the other end drops the frames that are not meant for it.
+
+use alloc::vec::Vec;
+
+use crc::{CRC_32_ISO_HDLC, Crc, NoTable};
+use serde::{Deserialize, Serialize};
+
+use super::record::{Record, Seat};
+use crate::format;
+
+const CRC: Crc<u32, NoTable> = Crc::<u32, NoTable>::new(&CRC_32_ISO_HDLC);
+
+/// The first four frames go to the witness, the others come from it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Frame {
+    /// Asks for the card. `store` is the one that this server expects, or 0.
+    Ping {
+        server: u64,
+        store: u64,
+    },
+    /// Offers a seat to a witness that has no seat. The card follows.
+    Offer(Seat),
+    /// Makes the witness give up its seat. The card follows.
+    Leave,
+    /// A message of Raft.
+    Call(Vec<u8>),
+    Card(Card),
+    /// A message of Raft.
+    Reply(Vec<u8>),
+}
+
+/// The description that a witness gives of itself.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Card {
+    pub record: Option<Record>,
+    /// Number of records that its flash can still take. `None`: it has no flash.
+    pub writes_left: Option<u64>,
+}
+
+impl Frame {
+    /// Returns the bytes for the line between this store of a witness and this server.
+    #[must_use]
+    pub fn encode(&self, store: u64, server: u64) -> Vec<u8> {
+        let sealed = postcard::to_allocvec_cobs(&(self, self.checksum(store, server)));
+        // The first zero ends what noise may have left in the reader.
+        [&[0], sealed.unwrap_or_default().as_slice()].concat()
+    }
+
+    fn checksum(&self, store: u64, server: u64) -> [u8; 4] {
+        let key = match self {
+            Self::Ping { .. } | Self::Offer(_) | Self::Card(_) => (0, 0),
+            Self::Leave | Self::Call(_) => (store, 0),
+            Self::Reply(_) => (store, server),
+        };
+        let mut bytes = Vec::new();
+        // Numbers and bytes can always be written.
+        let _ = format::write(&(key, self), &mut bytes);
+        CRC.checksum(&bytes).to_le_bytes()
+    }
+}
+
+/// A frame that has arrived, and is not checked yet.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+pub struct Sealed(Frame, [u8; 4]);
+
+impl Sealed {
+    /// Returns the frame, unless it is damaged, or meant for another store or server.
+    #[must_use]
+    pub fn open(self, store: u64, server: u64) -> Option<Frame> {
+        (self.0.checksum(store, server) == self.1).then_some(self.0)
+    }
+}
+
+/// Finds the frames in the bytes of one line. After noise, it is back with the next frame.
+#[derive(Debug, Default)]
+pub struct Reader(Vec<u8>);
+
+impl Reader {
+    /// The most bytes of a frame, without its zeros.
+    pub const MAX_LEN: usize = 128;
+
+    /// Takes the next byte. Returns the frame that ends with it.
+    pub fn push(&mut self, byte: u8) -> Option<Sealed> {
+        if byte != 0 {
+            if self.0.len() < Self::MAX_LEN {
+                self.0.push(byte);
+            }
+            return None;
+        }
+        let sealed = postcard::from_bytes_cobs(&mut self.0).ok();
+        self.0.clear();
+        sealed
+    }
+}

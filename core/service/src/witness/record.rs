@@ -1,0 +1,85 @@
+//! [`Record`]: everything that a witness stores.
+
+use alloc::vec::Vec;
+
+use raftbare::{LogIndex, LogPosition, NodeId, Term, witness};
+use serde::{Deserialize, Serialize};
+
+use crate::format::{self, FormatError};
+
+/// The place of a witness in a cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Seat {
+    /// The identity of the cluster.
+    pub cluster: u64,
+    /// The number of the witness.
+    pub id: u64,
+    /// The identity of its store, drawn by chance. It is lost with the record, so an erased witness is another one.
+    pub store: u64,
+}
+
+/// The seat and the promises of a witness. One that was never used has no record.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Record {
+    pub seat: Seat,
+    /// It has given up the seat for good, and can take another one.
+    pub has_left: bool,
+    pub term: u64,
+    pub vote: Option<u64>,
+    /// The term and the index of its position.
+    pub last: (u64, u64),
+}
+
+impl Record {
+    /// The most bytes of a record. Usually it has 30 to 35.
+    pub const MAX_LEN: usize = 73;
+    /// The first byte. This format began with version 0.1.4.
+    const FORMAT: u8 = 1;
+
+    /// The record of a witness that has just taken a seat.
+    #[must_use]
+    pub fn new(seat: Seat) -> Self {
+        Self::of(seat, witness::Record::NEW)
+    }
+
+    /// Returns the bytes. The store must add a checksum.
+    #[must_use]
+    pub fn encode(&self) -> Vec<u8> {
+        let mut bytes = Vec::with_capacity(Self::MAX_LEN);
+        // Numbers can always be written.
+        let _ = format::write(&(Self::FORMAT, self), &mut bytes);
+        bytes
+    }
+
+    /// Reads a record from all of `bytes`.
+    pub fn decode(bytes: &[u8]) -> Result<Self, FormatError> {
+        format::read(bytes.strip_prefix(&[Self::FORMAT]).ok_or(FormatError)?)
+    }
+
+    #[must_use]
+    pub fn last_position(&self) -> LogPosition {
+        LogPosition {
+            term: Term::new(self.last.0),
+            index: LogIndex::new(self.last.1),
+        }
+    }
+
+    pub(super) fn of(seat: Seat, promises: witness::Record) -> Self {
+        let LogPosition { term, index } = promises.last_position;
+        Self {
+            seat,
+            has_left: false,
+            term: promises.current_term.get(),
+            vote: promises.voted_for.map(NodeId::get),
+            last: (term.get(), index.get()),
+        }
+    }
+
+    pub(super) fn promises(&self) -> witness::Record {
+        witness::Record {
+            current_term: Term::new(self.term),
+            voted_for: self.vote.map(NodeId::new),
+            last_position: self.last_position(),
+        }
+    }
+}

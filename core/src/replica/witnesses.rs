@@ -1,0 +1,42 @@
+//! The [witnesses](crate::witness) among the members of a replica's cluster.
+
+use super::Replica;
+use super::payloads::Payload;
+use crate::NodeId;
+
+impl<P: Payload> Replica<P> {
+    /// Sets the nodes that are [witnesses](crate::witness). Call this at each server after each start, and before you add a
+    /// witness with [`add_member`](Self::add_member).
+    ///
+    /// A witness gets no commands and no snapshots, and never becomes the leader. The envelopes for it and from it are
+    /// plain messages: see [`decode_message`](crate::codec::decode_message).
+    ///
+    /// ```
+    /// # use raftbare::replica::{Replica, ReplicaOptions};
+    /// # use raftbare::NodeId;
+    /// let [one, two, three] = [1, 2, 3].map(NodeId::new);
+    /// let mut replica = Replica::<Vec<u8>>::start(one, ReplicaOptions::default());
+    /// replica.set_witnesses([three]);
+    /// replica.create_cluster(&[one, two, three]);
+    /// assert!(replica.servers().eq([two]));
+    /// ```
+    pub fn set_witnesses(&mut self, ids: impl IntoIterator<Item = NodeId>) {
+        let (own, output) = (self.node.id(), &mut self.output);
+        output
+            .witnesses
+            .set(ids.into_iter().filter(|&id| id != own));
+        output.flows.retain(|id| !output.witnesses.contains(id));
+        output.sending.retain(|id| !output.witnesses.contains(id));
+    }
+
+    /// Returns whether this node was [set](Self::set_witnesses) as a witness.
+    #[must_use]
+    pub fn is_witness(&self, id: NodeId) -> bool {
+        self.output.witnesses.contains(id)
+    }
+
+    /// The other members that are not witnesses.
+    pub fn servers(&self) -> impl Iterator<Item = NodeId> {
+        self.node.peers().filter(|&id| !self.is_witness(id))
+    }
+}

@@ -1,0 +1,62 @@
+//! Witnesses: voters without the data, so that two servers survive the loss of either one.
+//!
+//! A [`Witness`] keeps its term, its vote and the position of one log entry. It never leads. A leader decides with
+//! [`Witnesses`] what its witnesses learn. [`Replica::set_witnesses`](crate::replica::Replica::set_witnesses) does that for
+//! you.
+//!
+//! ```
+//! use raftbare::witness::{Record, Witness, Witnesses};
+//! use raftbare::{Action, Node, NodeId};
+//!
+//! let [one, two, three] = [1, 2, 3].map(NodeId::new);
+//! let (mut node, mut witnesses) = (Node::start(one), Witnesses::default());
+//! let mut witness = Witness::restart(three, Record::NEW);
+//! witnesses.set([three]);
+//! node.create_cluster(&[one, two, three]); // node 2 is down
+//!
+//! while node.commit_index().get() == 0 {
+//!     let mut calls = Vec::new();
+//!     for action in node.actions_mut() {
+//!         match action {
+//!             Action::BroadcastMessage(call) if Witnesses::is_passed_on(&call) => calls.push(call),
+//!             _ => { /* store, send to node 2, set the timer */ }
+//!         }
+//!     }
+//!     calls.extend(witnesses.next_call(&mut node).map(|(_to, call)| call));
+//!     for call in calls {
+//!         let answer = witness.handle_message(call);
+//!         // ... store `answer.record`, and only then reply ...
+//!         witnesses.handle_reply(&mut node, answer.reply.expect("a vote or an acknowledgement"));
+//!     }
+//!     node.handle_election_timeout();
+//!     witnesses.note_timeout(&node);
+//! }
+//! assert_eq!(witness.record().last_position, node.log().last_position());
+//! ```
+//!
+//! # Why it is safe
+//!
+//! A witness is a follower of the paper that has forgotten all of its log but the last position. It accepts only a position
+//! in the leader's own term. A follower that was sent the leader's whole log up to there would end at the same position,
+//! whatever it had before (§5.3), and a vote depends on nothing else of the log (§5.4.1). Entries of earlier terms are
+//! committed only with one of the leader's term (§5.4.2), so the witness never needs their positions.
+//!
+//! # What it costs
+//!
+//! While a server is down, a committed command is on fewer disks than a majority: with two servers, on one. If that disk is
+//! lost, so is the command. If that server only stops, the witness refuses to vote for the other one, and the cluster waits.
+//!
+//! # Rules that keep a witness out of the way
+//!
+//! | Rule | Otherwise |
+//! |---|---|
+//! | It learns no position while a majority of servers keeps up | it could be ahead of the server that must take over |
+//! | It learns only positions that are on the leader's disk | after a power failure, it could be ahead of the leader, too |
+//! | One call is in flight, with the newest position | a slow line would build a queue |
+//! | It gets every heartbeat | it would help a server that is cut off to replace the leader |
+
+mod leading;
+mod voter;
+
+pub use leading::Witnesses;
+pub use voter::{Answer, Record, Witness};

@@ -1,0 +1,227 @@
+//! [`Witnesses`]: what a leader sends to its witnesses, and when.
+
+use alloc::vec::Vec;
+
+use crate::quorum::is_majority;
+use crate::{LogEntries, LogIndex, LogPosition, Message, MessageSeqNo, Node, NodeId, Term};
+
+/// The witnesses of a cluster, as one server sees them. Keep it beside the server's [`Node`]:
+///
+/// | When | do this |
+/// |---|---|
+/// | the node has a message for a witness | send it only if it [`is_passed_on`](Self::is_passed_on) |
+/// | a message of a witness arrives | give it to [`handle_reply`](Self::handle_reply), not to the node |
+/// | the node has handled a timeout | call [`note_timeout`](Self::note_timeout) |
+/// | you have executed the node's actions, or reported a write | send each [`next_call`](Self::next_call) |
+///
+/// Nothing here needs storing. Mistakes can cost availability, but never safety.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Witnesses {
+    rows: Vec<Row>,
+    patience: u8,
+    /// The term of leadership to which the rows and the other fields belong.
+    term: Option<Term>,
+    /// A server keeps up if it has reached this mark. `None`: the term is too young to say.
+    due: Option<Mark>,
+    /// The next mark, and the number of timeouts until it is due.
+    next: (Mark, u8),
+    /// The numbers of the newest call to a witness, and of the newest other call before it.
+    newest: (MessageSeqNo, MessageSeqNo),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+struct Row {
+    id: NodeId,
+    /// The number of the newest call.
+    sent: MessageSeqNo,
+    /// The index in that call, or 0.
+    index: LogIndex,
+    needs_heartbeat: bool,
+}
+
+/// How far the leader was at one of its timeouts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+struct Mark {
+    seqno: MessageSeqNo,
+    index: LogIndex,
+}
+
+impl Default for Witnesses {
+    /// No witnesses yet, and a patience of 6, which suits heartbeats of 50 ms.
+    fn default() -> Self {
+        Self::with_patience(6)
+    }
+}
+
+impl Witnesses {
+    /// A new leader waits this number of heartbeats at most. The election has shown who is there, and clients have waited.
+    const FIRST_PATIENCE: u8 = 2;
+
+    /// Creates an empty list. The witnesses step in for a server that is behind or silent for one to two times `heartbeats`.
+    #[must_use]
+    pub fn with_patience(heartbeats: u8) -> Self {
+        let (seqno, index) = (MessageSeqNo::ZERO, LogIndex::ZERO);
+        Self {
+            rows: Vec::new(),
+            patience: heartbeats,
+            term: None,
+            due: None,
+            next: (Mark { seqno, index }, 0),
+            newest: (seqno, seqno),
+        }
+    }
+
+    /// Sets the nodes that are witnesses. They need not be members yet.
+    pub fn set(&mut self, ids: impl IntoIterator<Item = NodeId>) {
+        self.rows = ids.into_iter().map(Row::new).collect();
+    }
+
+    /// Returns whether this node is a witness.
+    #[must_use]
+    pub fn contains(&self, id: NodeId) -> bool {
+        self.rows.iter().any(|row| row.id == id)
+    }
+
+    /// Returns whether a witness gets this message of the node. Only vote requests are sent as they are.
+    #[must_use]
+    pub fn is_passed_on(message: &Message) -> bool {
+        matches!(message, Message::RequestVoteCall { .. })
+    }
+
+    /// §5.2, §5.3: counts the vote or the acknowledgement of a witness. Its log is never repaired, and its calls are dropped.
+    pub fn handle_reply(&self, node: &mut Node, reply: Message) {
+        if self.contains(reply.from()) {
+            node.handle_reply_without_repair(reply);
+        }
+    }
+
+    /// Call this after [`Node::handle_election_timeout`].
+    pub fn note_timeout(&mut self, node: &Node) {
+        if !self.follow(node) {
+            return;
+        }
+        self.rows
+            .iter_mut()
+            .for_each(|row| row.needs_heartbeat = true);
+        let (mark, timeouts) = self.next;
+        self.next.1 = timeouts.saturating_sub(1);
+        if self.next.1 == 0 {
+            self.due = Some(mark);
+            self.next = (Mark::of(node), self.patience);
+        }
+    }
+
+    /// Returns the next call to a witness: a heartbeat without entries, at the position that it must store, or at zero.
+    ///
+    /// Without asynchronous storage, send it only when the appends that you have taken from the node are stored.
+    pub fn next_call(&mut self, node: &mut Node) -> Option<(NodeId, Message)> {
+        self.follow(node).then_some(())?;
+        let (place, position) = (self.place_of_next(node)?, self.position(node));
+        let other = self.newest_other_call(node);
+        let header = node.header_of_next_call();
+        self.newest = (header.seqno, other);
+        let row = self.rows.get_mut(place)?;
+        (row.sent, row.index, row.needs_heartbeat) = (header.seqno, position.index, false);
+        let call = Message::AppendEntriesCall {
+            header,
+            commit_index: node.commit_index().min(position.index),
+            entries: LogEntries::new(position),
+        };
+        Some((row.id, call))
+    }
+
+    /// Returns a witness that stands in for a server, or that has a newer position than the servers, if this node leads.
+    /// Until that ends, the cluster cannot elect another leader.
+    #[must_use]
+    pub fn in_use(&self, node: &Node) -> Option<NodeId> {
+        let mut voters = self.rows.iter().map(|row| row.id);
+        voters.find(|&id| {
+            let index = node.match_index(id).filter(|_| node.config().is_voter(id));
+            index.is_some_and(|index| !self.do_servers_keep_up(node, index))
+        })
+    }
+
+    /// Returns whether [`next_call`](Self::next_call) has something to send.
+    pub(crate) fn has_call(&self, node: &Node) -> bool {
+        self.place_of_next(node).is_some()
+    }
+
+    /// Begins anew in each term. Returns whether the node leads a cluster with witnesses.
+    fn follow(&mut self, node: &Node) -> bool {
+        let (leads, term) = (node.role().is_leader(), Some(node.current_term()));
+        if !leads || self.rows.is_empty() {
+            self.term = None;
+        } else if core::mem::replace(&mut self.term, term) != term {
+            self.rows.iter_mut().for_each(|it| *it = Row::new(it.id));
+            self.due = None;
+            self.next = (Mark::of(node), self.patience.min(Self::FIRST_PATIENCE));
+        }
+        self.term.is_some()
+    }
+
+    /// Returns whether the servers alone are a majority that has reached the mark and `index`. A server that answers
+    /// heartbeats but takes no entries does not count, and neither does one that is far behind.
+    fn do_servers_keep_up(&self, node: &Node, index: LogIndex) -> bool {
+        let due = self.due.filter(|_| self.term == Some(node.current_term()));
+        let keeps_up = |id| {
+            let has = |index| node.match_index(id) >= Some(index);
+            let has_reached = |it: Mark| node.last_answer(id) >= Some(it.seqno) && has(it.index);
+            !self.contains(id) && has(index) && due.is_none_or(has_reached)
+        };
+        is_majority(node.config(), &|id| id == node.id() || keeps_up(id))
+    }
+
+    /// §5.4.2: the position that the witnesses must store, or zero. It is on the leader's disk, has its term, and waits for a
+    /// commit that the servers cannot make alone.
+    fn position(&self, node: &Node) -> LogPosition {
+        let durable = node.log().entries().position_at(node.durable_index());
+        let waits = |it: &LogPosition| {
+            it.term == node.current_term()
+                && it.index > node.commit_index()
+                && !self.do_servers_keep_up(node, LogIndex::ZERO)
+        };
+        durable.filter(waits).unwrap_or(LogPosition::ZERO)
+    }
+
+    /// Returns the row of a witness that needs a call now.
+    fn place_of_next(&self, node: &Node) -> Option<usize> {
+        let has_news = |row: &Row| {
+            // §8: a read waits for a call after its own. If the disk is at work, the call with its result will do.
+            let may_read = self.newest_other_call(node) > row.sent
+                && node.durable_index() == node.log().last_position().index;
+            node.last_answer(row.id) >= Some(row.sent)
+                && !self.do_servers_keep_up(node, LogIndex::ZERO)
+                && (may_read || self.position(node).index > row.index)
+        };
+        self.rows.iter().position(|row| {
+            node.match_index(row.id).is_some() && (row.needs_heartbeat || has_news(row))
+        })
+    }
+
+    /// The number of the node's newest call that was not for a witness.
+    fn newest_other_call(&self, node: &Node) -> MessageSeqNo {
+        let (own, other) = self.newest;
+        Some(node.seqno()).filter(|it| *it != own).unwrap_or(other)
+    }
+}
+
+impl Row {
+    fn new(id: NodeId) -> Self {
+        Self {
+            id,
+            sent: MessageSeqNo::ZERO,
+            index: LogIndex::ZERO,
+            needs_heartbeat: true,
+        }
+    }
+}
+
+impl Mark {
+    /// The servers have at least one heartbeat to answer the newest call, or a later one.
+    fn of(node: &Node) -> Self {
+        Self {
+            seqno: node.seqno(),
+            index: node.durable_index(),
+        }
+    }
+}
