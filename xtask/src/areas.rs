@@ -44,7 +44,7 @@ const AREAS: &[(Area, &[&str])] = &[
             "tests/src",
         ],
     ),
-    (Area::Server, &["core/server"]),
+    (Area::Server, &["core/server", "core/witness"]),
     (Area::Service, &["core/service"]),
     (
         Area::Simulator,

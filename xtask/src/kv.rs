@@ -4,7 +4,7 @@ use crate::workspace;
 use anyhow::Result;
 
 /// The packages with servers.
-pub(crate) const PACKAGES: [&str; 2] = ["raftbare-kv", "raftbare-server"];
+pub(crate) const PACKAGES: [&str; 3] = ["raftbare-kv", "raftbare-server", "raftbare-witness"];
 
 pub(crate) fn run() -> Result<()> {
     workspace::run_alone(&workspace::tests(&PACKAGES)?)

@@ -16,10 +16,12 @@ use crate::format::{Find, find, find_nothing};
 use crate::greeting::check_address;
 use crate::internal::room::Room;
 use crate::internal::tls::Tls;
+use crate::lines::Place;
 use crate::network::Addresses;
 use crate::opening::{Open, STORE, later, open};
 use crate::protocol::MAX_FRAME;
 use crate::readers::Readers;
+use crate::recovery::Recovery;
 use crate::start::{Plan, start};
 use crate::watching::Watching;
 #[cfg(feature = "web")]
@@ -32,6 +34,7 @@ pub struct Builder<M> {
     id: u64,
     folder: PathBuf,
     first_nodes: Vec<(u64, String)>,
+    witnesses: Vec<(u64, String)>,
     address: Option<String>,
     join: Option<String>,
     listen: Option<String>,
@@ -61,6 +64,7 @@ impl<M: StateMachine + Send> Builder<M> {
             id,
             folder,
             first_nodes: Vec::new(),
+            witnesses: Vec::new(),
             address: None,
             join: None,
             listen: None,
@@ -85,6 +89,18 @@ impl<M: StateMachine + Send> Builder<M> {
     ) -> Self {
         let nodes = nodes.into_iter().map(|(id, address)| (id, address.into()));
         self.first_nodes = nodes.collect();
+        self
+    }
+
+    /// Names a witness: a third voter without the data, so that two servers survive the loss of either one.
+    ///
+    /// `place` is the serial port of a board with the witness firmware, such as `/dev/ttyACM0` or `COM3`, or the `HOST:PORT`
+    /// of a [`Witness`](crate::Witness). Name it at both servers, with a number that no other node has ever had, and not in
+    /// `first_nodes`. The cluster adds it as soon as it answers and all servers are up.
+    ///
+    /// **While one server is down, new writes are on one disk.** The other server cannot take over until it has them.
+    pub fn witness(mut self, id: u64, place: impl Into<String>) -> Self {
+        self.witnesses.push((id, place.into()));
         self
     }
 
@@ -248,6 +264,19 @@ impl<M: StateMachine + Send> Builder<M> {
         start(self.plan(later(open))?).await
     }
 
+    /// As [`recover`](crate::recover), for a cluster with a witness. Call it in place of [`start`](Self::start).
+    ///
+    /// The witness must answer, and first stores that it has left the cluster. So the other server cannot go on with it, even
+    /// if it is only cut off. Afterwards, the witness can be added again, under a new number.
+    pub async fn recover(self, others: &[u64]) -> Result<(), Stop> {
+        let places = self.places(&self.nodes()?)?;
+        let recovery = Recovery::prepare(self.id, &self.folder, others)?;
+        recovery
+            .dismiss_witnesses(&places, self.tls.as_ref())
+            .await?;
+        recovery.finish()
+    }
+
     /// Checks the settings. The node gets its store from `open`.
     pub(crate) fn plan(self, open: Open) -> Result<Plan<M>, Stop> {
         let mut options = Options::new(RandomState::new().hash_one(()));
@@ -267,6 +296,7 @@ impl<M: StateMachine + Send> Builder<M> {
         options.driver.replica.node.stable_leadership = Some(StableLeadership { silent_timeouts });
         let max_frame = options.driver.replica.max_envelope_bytes().max(MAX_FRAME);
         let nodes = self.nodes()?;
+        let witnesses = self.places(&nodes)?;
         let own = self.address.or_else(|| nodes.get(&self.id).cloned());
         if self.join.is_some() && (own.is_none() || !nodes.is_empty()) {
             let text = "`join` needs `address`, and replaces `first_nodes`";
@@ -284,6 +314,7 @@ impl<M: StateMachine + Send> Builder<M> {
             own: own.unwrap_or_default(),
             nodes,
             routes: BTreeMap::new(),
+            witnesses,
             join: self.join,
             listen: self.listen,
             max_frame: max_frame.min(u32::MAX as usize),
@@ -302,6 +333,25 @@ impl<M: StateMachine + Send> Builder<M> {
             watching: Watching::default(),
             folder: self.folder.join(STORE),
         })
+    }
+
+    fn places(&self, nodes: &BTreeMap<u64, String>) -> Result<BTreeMap<u64, Place>, Stop> {
+        let mut places = BTreeMap::new();
+        for (id, text) in &self.witnesses {
+            let place = Place::parse(text).map_err(Stop::usage)?;
+            let is_twice = places.values().any(|it| *it == place);
+            if is_twice
+                || *id == self.id
+                || nodes.contains_key(id)
+                || places.insert(*id, place).is_some()
+            {
+                return Err(Stop::usage(format!(
+                    "witness {id} shares its number or place with another node: give it its own, and leave it out of \
+                     `first_nodes`"
+                )));
+            }
+        }
+        Ok(places)
     }
 
     fn nodes(&self) -> Result<BTreeMap<u64, String>, Stop> {

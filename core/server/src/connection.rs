@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use raftbare::NodeId;
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Change, Error};
+use raftbare_service::engine::{Change, Error, Member};
 use tokio::io::{AsyncReadExt as _, BufReader};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
@@ -17,22 +17,22 @@ use tracing::info;
 
 use crate::arriving::Arriving;
 use crate::format::Format;
-use crate::greeting::{Card, Details, Hello, Refusal, Welcome, decode, encode};
+use crate::greeting::{Card, Details, Hello, Refusal, Welcome, decode, encode, read_greeting};
 use crate::identity::Identity;
 use crate::input::{Call, Input, Then, export};
 use crate::internal::accept::{Clients, Place};
-use crate::internal::frames::{buffered, read_frame, read_value, write_long, write_value};
+use crate::internal::frames::{read_frame, read_value, write_long, write_value};
 use crate::internal::gather::Gather;
 use crate::internal::links::MAX_GREETING;
 use crate::internal::room::Room;
-use crate::internal::stream::{PATIENCE, Stream};
+use crate::internal::stream::Stream;
 use crate::internal::tls::Tls;
 use crate::joining::{Joined, until_gone};
 use crate::peers::Peers;
 use crate::protocol::{Members, Question};
 use crate::readers::Readers;
 use crate::refusals::Refusals;
-use crate::{Status, transfer};
+use crate::{Problem, Status, transfer};
 
 /// A connection without a frame for this time is closed. A node that is still there connects again.
 pub(crate) const IDLE: Duration = Duration::from_secs(60);
@@ -52,7 +52,7 @@ pub(crate) struct Connections<M> {
     pub(crate) queries: Room,
     pub(crate) readers: Arc<Readers<M>>,
     pub(crate) max_frame: usize,
-    tls: Option<Tls>,
+    pub(crate) tls: Option<Tls>,
     pub(crate) refusals: Refusals,
     pub(crate) clients: Clients,
 }
@@ -144,7 +144,7 @@ impl<M: StateMachine + Send> Connections<M> {
             (Ok(_), Hello::Node { card, .. }) => self.take_frames(stream, card).await,
             (Ok(_), Hello::Join(card)) => self.add(stream, card, is_old).await,
             (Ok(_), Hello::Client) => self.take_questions(stream, is_old).await,
-            (Ok(_), Hello::Reserved) => Ok(()),
+            (Ok(_), Hello::Reserved | Hello::Witness) => Ok(()),
             (Err(refusal), _) => {
                 self.refusals.log(from, &refusal);
                 Ok(())
@@ -157,14 +157,7 @@ impl<M: StateMachine + Send> Connections<M> {
         &self,
         stream: TcpStream,
     ) -> io::Result<(BufReader<Stream>, Vec<u8>)> {
-        stream.set_nodelay(true)?;
-        let stream = match &self.tls {
-            Some(tls) => tls.accept(stream).await?,
-            None => Box::new(stream),
-        };
-        let mut stream = buffered(stream);
-        let hello = timeout(PATIENCE, read_frame(&mut stream, MAX_GREETING)).await??;
-        Ok((stream, hello))
+        read_greeting(stream, self.tls.as_ref()).await
     }
 
     fn welcome(&self, hello: &Hello, details: Option<&Details>) -> Welcome {
@@ -178,7 +171,7 @@ impl<M: StateMachine + Send> Connections<M> {
             }
             Hello::Join(_) if own.address.is_empty() => return Err(Refusal::NoAddress(own.id)),
             Hello::Node { card, .. } | Hello::Join(card) => self.identity.check(card)?,
-            Hello::Client | Hello::Reserved => {}
+            Hello::Client | Hello::Reserved | Hello::Witness => {}
         }
         Ok(own)
     }
@@ -222,12 +215,44 @@ impl<M: StateMachine + Send> Connections<M> {
         }
     }
 
+    /// Passes on the reply of a witness.
+    pub(crate) async fn pass_on(&self, from: u64, reply: Vec<u8>) {
+        let place = self.room.take(reply.len()).await;
+        let _ = self
+            .inbox
+            .send(Input::Frame(NodeId::new(from), reply, place));
+    }
+
+    /// Returns a member that may not support witnesses, as an error. Its greeting has details if it does.
+    pub(crate) async fn check_servers(&self) -> Result<(), u64> {
+        let members = self.status.borrow().members.clone();
+        for member in members {
+            if member.is_witness || member.id == self.identity.id() {
+                continue;
+            }
+            let greeted = self.peers.visit(member.id, &member.address).await;
+            if !matches!(greeted, Ok((Ok(_), Some(_)))) {
+                return Err(member.id);
+            }
+        }
+        Ok(())
+    }
+
     /// Lets the cluster add a node, and sends it the result.
     async fn add(&self, mut stream: BufReader<Stream>, card: Card, is_old: bool) -> io::Result<()> {
         let Card {
             id, address, store, ..
         } = card;
         info!(id, address, "a node wants to join");
+        let is_member = self.status.borrow().members.iter().any(|it| it.id == id);
+        if address.starts_with(Member::WITNESS)
+            && !is_member
+            && let Err(node) = self.check_servers().await
+        {
+            let node = NodeId::new(node);
+            let refused = Joined::Err(Problem::WitnessWaits { node }.to_string());
+            return write_value(&mut stream, &refused, MAX_GREETING).await;
+        }
         let change = Change::Add { id, address, store };
         let gone = async {
             match is_old {

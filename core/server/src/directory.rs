@@ -20,6 +20,10 @@ impl Directory {
         Self { roster, from }
     }
 
+    pub(crate) fn roster(&self) -> &Roster {
+        &self.roster
+    }
+
     /// Passes on what has changed. Returns whether something has.
     pub(crate) fn update<M: StateMachine, P: Payload>(
         &mut self,
@@ -35,7 +39,8 @@ impl Directory {
         }
         for member in roster.members() {
             let is_new = self.roster.get(member.id) != Some(member);
-            if is_new && member.standing != Standing::Removed {
+            if is_new && member.standing != Standing::Removed && member.witness_address().is_none()
+            {
                 peers.suggest(member.id, member.address.clone());
             }
         }

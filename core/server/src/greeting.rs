@@ -5,9 +5,13 @@ use std::{fmt, io};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use tokio::io::BufReader;
+use tokio::net::TcpStream;
+use tokio::time::timeout;
 
-use crate::internal::links::connect;
-use crate::internal::stream::Stream;
+use crate::internal::frames::{buffered, read_frame};
+use crate::internal::links::{MAX_GREETING, connect};
+use crate::internal::stream::{PATIENCE, Stream};
 use crate::internal::tls::Tls;
 
 /// The card of a node, which it shows when it connects.
@@ -47,6 +51,9 @@ pub(crate) enum Hello {
     Node { to: u64, card: Card },
     /// A node that wants to become a member. The other end answers when it is one.
     Join(Card),
+    /// A server that looks for a witness, which answers with [`Refusal::Witness`], or a witness that asks for the card of a
+    /// server. Since version 0.1.4.
+    Witness,
 }
 
 pub(crate) type Welcome = Result<Card, Refusal>;
@@ -74,6 +81,7 @@ pub(crate) enum Refusal {
     NoAddress(u64),
     Full(u64),
     OtherService { expected: String, found: String },
+    Witness,
 }
 
 impl Refusal {
@@ -116,6 +124,9 @@ impl fmt::Display for Refusal {
                 f,
                 "this is a node of the service {found:?}, not of {expected:?}: correct the addresses"
             ),
+            Self::Witness => f.write_str(
+                "this is a witness, which has no data: servers name it with `witness`, and clients connect to servers",
+            ),
             Self::Full(id) => write!(
                 f,
                 "node {id} has no room for more clients: close some, or let its process open more files (`ulimit -n`)"
@@ -138,6 +149,21 @@ pub(crate) async fn greet(
     let (stream, answer) = connect(address, &encode(&(hello, details)), tls).await?;
     let (welcome, details) = decode(&answer)?;
     Ok((stream, welcome, details))
+}
+
+/// Reads the first frame of a connection that has come in.
+pub(crate) async fn read_greeting(
+    stream: TcpStream,
+    tls: Option<&Tls>,
+) -> io::Result<(BufReader<Stream>, Vec<u8>)> {
+    stream.set_nodelay(true)?;
+    let stream = match tls {
+        Some(tls) => tls.accept(stream).await?,
+        None => Box::new(stream),
+    };
+    let mut stream = buffered(stream);
+    let hello = timeout(PATIENCE, read_frame(&mut stream, MAX_GREETING)).await??;
+    Ok((stream, hello))
 }
 
 /// Refuses an address without a port.

@@ -101,15 +101,19 @@ impl Identity {
         }
     }
 
-    /// Returns the addresses in the roster, without the nodes that were removed.
+    /// Returns the addresses in the roster, without witnesses and the nodes that were removed.
     pub(crate) fn listed(&self) -> BTreeMap<u64, String> {
         let known = self.known();
         let present = known
             .roster
             .members()
             .iter()
-            .filter(|it| it.standing != Standing::Removed);
+            .filter(|it| it.standing != Standing::Removed && it.witness_address().is_none());
         present.map(|it| (it.id, it.address.clone())).collect()
+    }
+
+    pub(crate) fn with_roster<T>(&self, read: impl FnOnce(&Roster) -> T) -> T {
+        read(&self.known().roster)
     }
 
     pub(crate) fn is_removed(&self, id: u64) -> bool {

@@ -13,6 +13,7 @@ use crate::greeting::Refusal;
 use crate::internal::disk::{Payload, Report, StoreTimes};
 use crate::internal::room::Place;
 use crate::internal::spool::Spool;
+use crate::lines::Seen;
 use crate::{Stop, scout};
 
 /// Everything that a node waits for.
@@ -28,6 +29,8 @@ pub(crate) enum Input<M> {
     Done(Box<Report<Replicated<M>>>),
     /// The scout has greeted the other nodes.
     Scouted(scout::Report),
+    /// The line to this witness has news.
+    Witnessed(u64, Seen),
     /// The node that has asked for this change is gone.
     Withdraw(Change),
     /// The cluster refuses this node for good.

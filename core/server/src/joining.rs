@@ -22,7 +22,7 @@ use crate::{Status, Stop};
 const PAUSE: Duration = Duration::from_millis(100);
 const PULSE: Duration = Duration::from_secs(1);
 /// The other end is gone after this time without a frame.
-const SILENCE: Duration = Duration::from_secs(3);
+pub(crate) const SILENCE: Duration = Duration::from_secs(3);
 
 /// The empty file in a store whose node a cluster has begun to add.
 const MARK: &str = "joined";
@@ -110,15 +110,27 @@ async fn ask(
     for (id, address) in details.into_iter().flat_map(|it| it.nodes) {
         peers.suggest(id, address);
     }
-    loop {
-        let frame = timeout(silence, read_frame(&mut stream, MAX_GREETING)).await;
-        if matches!(frame, Ok(Ok(_))) || status.borrow().leader.is_some() {
+    let note = |has_frame| {
+        if has_frame || status.borrow().leader.is_some() {
             *heard = Instant::now();
         }
+    };
+    read_result(&mut stream, silence, note).await
+}
+
+/// Waits for the end of a request. After each wait for a frame, `note` learns whether one has arrived.
+pub(crate) async fn read_result(
+    stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
+    silence: Duration,
+    mut note: impl FnMut(bool),
+) -> io::Result<Joined> {
+    loop {
+        let frame = timeout(silence, read_frame(stream, MAX_GREETING)).await;
+        note(matches!(frame, Ok(Ok(_))));
         let frame = frame.map_err(|_| io::Error::other("the member has gone silent"))??;
         if !frame.is_empty() {
             return postcard::from_bytes(&frame).map_err(io::Error::other);
         }
-        write_frame(&mut stream, &[], 0).await?;
+        write_frame(stream, &[], 0).await?;
     }
 }

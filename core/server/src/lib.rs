@@ -64,6 +64,8 @@ mod input;
 #[doc(hidden)]
 pub mod internal;
 mod joining;
+mod line;
+mod lines;
 mod lock;
 mod metrics;
 mod naming;
@@ -91,6 +93,7 @@ mod upkeep;
 mod watching;
 #[cfg(feature = "web")]
 mod web;
+mod witness;
 
 pub use builder::Builder;
 pub use client::{Client, Watch, WatchQuery};
@@ -100,7 +103,8 @@ pub use internal::tls::Tls;
 pub use raftbare::Role;
 pub use raftbare::replica::Problem;
 pub use raftbare_service::{Context, Difference, Queries, StateMachine, check, decode};
-pub use recovery::{last_entry, recover};
+pub use recovery::{last_entry, recover, recover_without_witness};
 pub use restoring::restore;
 pub use service::{Changes, Service};
 pub use status::{Member, Status};
+pub use witness::{Witness, WitnessBuilder};

@@ -20,6 +20,7 @@ use crate::internal::accept::accept;
 use crate::internal::links::{LinkOptions, Links};
 use crate::internal::listen::{Settings, listen};
 use crate::internal::tls::Tls;
+use crate::lines::Place;
 use crate::peers::Peers;
 use crate::readers::Readers;
 use crate::scout::Scout;
@@ -41,6 +42,8 @@ pub(crate) struct Addresses {
     pub(crate) nodes: BTreeMap<u64, String>,
     /// See [`Peers::routes`].
     pub(crate) routes: BTreeMap<u64, String>,
+    /// The witnesses in the settings.
+    pub(crate) witnesses: BTreeMap<u64, Place>,
     /// A member that this node asks to add it, if it is new.
     pub(crate) join: Option<String>,
     pub(crate) listen: Option<String>,

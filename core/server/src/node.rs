@@ -18,6 +18,7 @@ use crate::greeting::Card;
 use crate::input::{Export, Input, Inside, LastStep, Then};
 use crate::internal::disk::{Disk, Payload};
 use crate::internal::frames::Frame;
+use crate::lines::Lines;
 use crate::metrics::{Kind, Requests, Work, metrics_of};
 use crate::network::Network;
 use crate::opening::failure;
@@ -51,6 +52,7 @@ pub(crate) struct Node<M> {
     pub(crate) disk: Disk,
     pub(crate) copy: SecondCopy<M>,
     pub(crate) upkeep: Upkeep<M>,
+    pub(crate) lines: Lines,
     pub(crate) network: Network,
     pub(crate) directory: Directory,
     pub(crate) status: watch::Sender<Status>,
@@ -143,6 +145,7 @@ impl<M: StateMachine + Send> Node<M> {
                 self.scouted = report.problems;
                 self.publish(true);
             }
+            Input::Witnessed(id, seen) => self.lines.note(id, seen),
             Input::Withdraw(change) => self.engine.withdraw(&change),
             Input::Refused(refusal) => return Err(Stop::store(refusal.to_string())),
             Input::Export(export) => self.exports.push(export),
@@ -201,7 +204,11 @@ impl<M: StateMachine + Send> Node<M> {
     /// Lets the engine do all that is due, and starts the jobs that follow.
     fn turn(&mut self, now_ms: u64) -> Result<(), Stop> {
         self.upkeep.step(&mut self.engine, &mut self.copy, now_ms);
-        let links = &self.network.links;
+        let send = |to: NodeId, frame: Frame| {
+            if !self.lines.send(to.get(), frame.content()) {
+                self.network.links.send(to.get(), frame);
+            }
+        };
         let (mut answers, mut held) = (Vec::new(), Vec::new());
         let is_timeout = self.engine.is_timer_due(now_ms);
         let outputs = self.engine.outputs(now_ms, |output| match output {
@@ -211,7 +218,7 @@ impl<M: StateMachine + Send> Node<M> {
                 });
                 // In a recording, a message must leave before it arrives.
                 match self.watching.recorders.is_empty() {
-                    true => links.send(to.get(), frame),
+                    true => send(to, frame),
                     false => held.push((to, frame)),
                 }
             }
@@ -222,8 +229,7 @@ impl<M: StateMachine + Send> Node<M> {
         self.watching
             .note(|it| it.note_turn(node, is_timeout, &held));
         if !self.watching.is_cut() {
-            held.into_iter()
-                .for_each(|(to, frame)| links.send(to.get(), frame));
+            held.into_iter().for_each(|(to, frame)| send(to, frame));
         }
         self.begin_jobs()?;
         self.begin_exports();
@@ -235,11 +241,16 @@ impl<M: StateMachine + Send> Node<M> {
     }
 
     pub(crate) fn publish(&mut self, is_scouted: bool) {
-        let (engine, links) = (&self.engine, &self.network.links);
-        let has_new_addresses = self.directory.update(engine, &self.network.peers) || is_scouted;
+        let has_new_roster = self.directory.update(&self.engine, &self.network.peers);
+        if has_new_roster {
+            self.follow_roster();
+        }
+        let (engine, links) = (&self.engine, (&self.network.links, &self.lines));
+        let has_new_addresses = has_new_roster || is_scouted;
         let comparing = &self.upkeep.comparing;
         let mut problems = problems::of(engine.replica(), self.is_founder, &self.scouted);
         problems.extend(engine.problems().chain(comparing.problems()));
+        self.lines.add_problems(engine.replica(), &mut problems);
         self.status.send_if_modified(|status| {
             let (before, version) = ((status.role, status.term), status.version);
             let is_changed = status.update(engine, comparing, links, has_new_addresses, problems);
@@ -255,6 +266,12 @@ impl<M: StateMachine + Send> Node<M> {
             }
             is_changed
         });
+    }
+
+    /// Lets the lines and the replica know the witnesses in the roster.
+    pub(crate) fn follow_roster(&mut self) {
+        let roster = self.directory.roster();
+        self.lines.follow(roster, self.engine.replica_mut());
     }
 
     fn now_ms(&self) -> u64 {

@@ -1,5 +1,6 @@
 //! [`recover`]: goes on with one node of a cluster that has lost its majority.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
@@ -10,6 +11,8 @@ use raftbare_service::engine::{Member, Standing, entry_of, roster_in_log};
 use crate::Stop;
 use crate::internal::store::Payload;
 use crate::internal::store::{LogStore, Store as _, StoreError};
+use crate::internal::tls::Tls;
+use crate::lines::Place;
 use crate::opening::{MAX_ROSTER, STORE, open};
 
 /// Makes node `id` the only member of its cluster, because a majority of the nodes is lost forever.
@@ -23,7 +26,8 @@ use crate::opening::{MAX_ROSTER, STORE, open};
 ///    stopped. If one is missing or too many, nothing changes, and the error names it.
 /// 4. Start the node, and add new ones with [`Builder::join`](crate::Builder::join).
 ///
-/// The other members can never come back: when one of them reaches the cluster, it is refused, and stops.
+/// The other members can never come back: when one of them reaches the cluster, it is refused, and stops. For a cluster with
+/// a witness, use [`Builder::recover`](crate::Builder::recover).
 ///
 /// ```no_run
 /// # use raftbare_server::{Context, Service, StateMachine, Stop, recover};
@@ -44,25 +48,99 @@ use crate::opening::{MAX_ROSTER, STORE, open};
 /// # }
 /// ```
 pub fn recover(id: u64, folder: impl AsRef<Path>, others: &[u64]) -> Result<(), Stop> {
-    let (mut store, stored) = open_existing(id, folder.as_ref())?;
-    let cannot = |error: &dyn std::fmt::Display| {
-        Stop::store(format!("node {id} cannot be recovered: {error}"))
-    };
-    let len = stored.snapshot.as_ref().map_or(0, Snapshot::len);
-    let len = usize::try_from(len).unwrap_or(usize::MAX).min(MAX_ROSTER);
-    let snapshot = store.snapshot().and_then(|mut it| it.read(0, len));
-    let snapshot = snapshot.map_err(|it| cannot(&it))?;
-    let numbers: Vec<_> = others.iter().copied().map(NodeId::new).collect();
-    let replica = Replica::recover(NodeId::new(id), options(), stored, &numbers);
-    let replica = replica.map_err(|error| cannot(&error))?;
-    let roster = roster_in_log(&replica, &snapshot);
-    let removed = others.iter().map(|&id| Member {
-        id,
-        address: String::new(),
-        store: roster.get(id).map_or(0, |it| it.store),
-        standing: Standing::Removed,
-    });
-    lead_alone(replica, removed, &mut store).map_err(|error| cannot(&error))
+    let recovery = Recovery::prepare(id, folder.as_ref(), others)?;
+    match recovery.witnesses.first() {
+        None => recovery.finish(),
+        Some(witness) => Err(Stop::usage(format!(
+            "another server could go on with witness {}: call `Builder::recover`, which makes the witness leave first",
+            witness.id
+        ))),
+    }
+}
+
+/// As [`recover`], for a cluster whose witness is lost, too.
+///
+/// **Make sure that the other servers and the witness stay off.** If they are only cut off from this node, they go on, and
+/// there are two clusters. If the witness answers, use [`Builder::recover`](crate::Builder::recover).
+pub fn recover_without_witness(
+    id: u64,
+    folder: impl AsRef<Path>,
+    others: &[u64],
+) -> Result<(), Stop> {
+    Recovery::prepare(id, folder.as_ref(), others)?.finish()
+}
+
+/// A recovery that is checked, and has changed nothing yet.
+pub(crate) struct Recovery {
+    store: LogStore,
+    replica: Replica<Payload>,
+    removed: Vec<Member>,
+    witnesses: Vec<Member>,
+}
+
+impl Recovery {
+    pub(crate) fn prepare(id: u64, folder: &Path, others: &[u64]) -> Result<Self, Stop> {
+        let (store, stored) = open_existing(id, folder)?;
+        let len = stored.snapshot.as_ref().map_or(0, Snapshot::len);
+        let len = usize::try_from(len).unwrap_or(usize::MAX).min(MAX_ROSTER);
+        let snapshot = store.snapshot().and_then(|mut it| it.read(0, len));
+        let snapshot = snapshot.map_err(|it| cannot(id, &it))?;
+        let numbers: Vec<_> = others.iter().copied().map(NodeId::new).collect();
+        let replica = Replica::recover(NodeId::new(id), options(), stored, &numbers);
+        let replica = replica.map_err(|error| cannot(id, &error))?;
+        let roster = roster_in_log(&replica, &snapshot);
+        // A server that was down can lack the configuration with a witness that it has in its roster.
+        let witnesses = roster
+            .members()
+            .iter()
+            .filter(|it| it.witness_address().is_some());
+        let witnesses: Vec<_> = witnesses.cloned().collect();
+        let ids = others
+            .iter()
+            .copied()
+            .chain(witnesses.iter().map(|it| it.id));
+        let removed = BTreeSet::from_iter(ids).into_iter().map(|id| Member {
+            id,
+            address: String::new(),
+            store: roster.get(id).map_or(0, |it| it.store),
+            standing: Standing::Removed,
+        });
+        Ok(Self {
+            removed: removed.collect(),
+            store,
+            replica,
+            witnesses,
+        })
+    }
+
+    /// Makes each witness store that it has left. `places` count more than the addresses in the roster.
+    pub(crate) async fn dismiss_witnesses(
+        &self,
+        places: &BTreeMap<u64, Place>,
+        tls: Option<&Tls>,
+    ) -> Result<(), Stop> {
+        for witness in &self.witnesses {
+            let id = witness.id;
+            let listed = Place::of_roster(witness.witness_address().unwrap_or_default());
+            let place = places.get(&id).unwrap_or(&listed);
+            place.dismiss(witness.store, tls).await.map_err(|error| {
+                Stop::failed(format!(
+                    "witness {id} has not left the cluster, so nothing is recovered: {error}. If the witness and the \
+                     other servers stay off forever, call `recover_without_witness`"
+                ))
+            })?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn finish(mut self) -> Result<(), Stop> {
+        let id = self.replica.node().id().get();
+        lead_alone(self.replica, self.removed, &mut self.store).map_err(|error| cannot(id, &error))
+    }
+}
+
+fn cannot(id: u64, error: &dyn std::fmt::Display) -> Stop {
+    Stop::store(format!("node {id} cannot be recovered: {error}"))
 }
 
 /// Returns the term and the index of the last entry in the log of a stopped node.

@@ -130,6 +130,7 @@ impl Scout {
                 .borrow()
                 .members
                 .iter()
+                .filter(|it| !it.is_witness)
                 .map(|it| it.id)
                 .collect(),
         };

@@ -24,6 +24,8 @@ use crate::input::Input;
 use crate::internal::disk::Disk;
 use crate::internal::record::{Did, Recorder};
 use crate::joining::{self, join};
+use crate::line;
+use crate::lines::Lines;
 use crate::metrics::{Requests, Work};
 use crate::network::{Addresses, Network};
 use crate::node::Node;
@@ -66,6 +68,7 @@ pub(crate) async fn launch<M: StateMachine + Send>(
             Err(error) => return drop(started.send(Err(error))),
         };
         let service = Service::new(inbox, timeout, status_receiver, stop_receiver);
+        node.follow_roster();
         node.publish(false);
         // If nobody waits for the service, this drops it, and the node ends.
         drop(started.send(Ok((service, connections))));
@@ -187,6 +190,7 @@ fn begin<M: StateMachine + Send>(
     let mut identity = Identity::new(card, M::SERVICE_NAME, roster.clone(), first_nodes, refuse);
     identity.dialect = dialect;
 
+    let witnesses = addresses.witnesses.clone();
     let (network, connections) = Network::start(
         addresses,
         Arc::new(identity),
@@ -210,6 +214,7 @@ fn begin<M: StateMachine + Send>(
         disk: disk.map_err(|error| cannot_start(&error))?,
         copy: copy.map_err(|error| cannot_start(&error))?,
         upkeep,
+        lines: Lines::new(witnesses, line::spawner(connections.clone())),
         network,
         directory: Directory::new(roster, last),
         status,

@@ -6,6 +6,7 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{Comparing, Engine};
 
 use crate::internal::links::Links;
+use crate::lines::Lines;
 
 /// A node and its cluster, as this node sees them.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,12 +38,16 @@ pub struct Status {
 pub struct Member {
     /// The number of the node.
     pub id: u64,
-    /// The address at which this node looks for it. Empty if that is not known.
+    /// The address at which this node looks for it, or the device of a witness. Empty if that is not known.
     pub address: String,
-    /// Number of log entries that the member lacks, as far as the leader knows. `None` at other nodes.
+    /// Number of log entries that the member lacks, as far as the leader knows. `None` at other nodes, and for a witness.
     pub lag: Option<u64>,
     /// The last index at which its state had the same checksum as that of this node. 0 until then, and for this node.
     pub equal_at: u64,
+    /// Whether it is a [witness](crate::Builder::witness): it votes, and stores no commands.
+    pub is_witness: bool,
+    /// Number of records that the flash of a witness on a board can still take. `None` for other members.
+    pub writes_left: Option<u64>,
 }
 
 impl Status {
@@ -64,7 +69,7 @@ impl Status {
         &mut self,
         engine: &Engine<M, P>,
         comparing: &Comparing,
-        links: &Links,
+        (links, lines): (&Links, &Lines),
         has_new_addresses: bool,
         problems: Vec<Problem>,
     ) -> bool {
@@ -81,7 +86,10 @@ impl Status {
         let old = (self.role, self.leader, self.term, self.applied);
         (self.role, self.leader, self.term, self.applied) = new;
         let last = node.log().last_position().index.get();
+        let is_witness = |id| engine.replica().is_witness(id);
+        let writes_left = |id| lines.get(id).and_then(|it| it.1.writes_left);
         let lag = |id| match id == node.id() {
+            false if is_witness(id) => None,
             true => node.role().is_leader().then_some(0),
             false => Some(last.saturating_sub(node.match_index(id)?.get())),
         };
@@ -95,13 +103,20 @@ impl Status {
             let lag = lag(NodeId::new(member.id));
             member.equal_at = comparing.equal_at(NodeId::new(member.id));
             is_same &= std::mem::replace(&mut member.lag, lag) == lag;
+            let left = writes_left(member.id);
+            is_same &= std::mem::replace(&mut member.writes_left, left) == left;
         }
         if has_new_members {
             let member = |id: NodeId| Member {
                 id: id.get(),
-                address: links.address(id.get()).unwrap_or_default(),
+                address: match lines.get(id.get()) {
+                    Some((place, _)) => place.to_string(),
+                    None => links.address(id.get()).unwrap_or_default(),
+                },
                 lag: lag(id),
                 equal_at: comparing.equal_at(id),
+                is_witness: is_witness(id),
+                writes_left: writes_left(id.get()),
             };
             self.members = ids().map(member).collect();
         }

@@ -113,7 +113,7 @@ pub enum Problem {
     },
     /// The cluster cannot add a witness, because a server may not support it.
     WitnessWaits {
-        /// A server that runs an older version, or does not answer.
+        /// A server that runs an older version or does not answer, or a leader without this witness.
         node: NodeId,
     },
 }
@@ -209,7 +209,7 @@ impl fmt::Display for Problem {
             ),
             Self::WitnessWaits { node } => write!(
                 f,
-                "the witness is not added until node {node} runs raftbare 0.1.4 or newer: upgrade it, or start it"
+                "the witness waits for node {node}: start that node with raftbare 0.1.4 or newer, and with the same witness"
             ),
             Self::NotJoined => f.write_str(
                 "this node is not a member of a cluster yet: start it with `join` and the address of a member",

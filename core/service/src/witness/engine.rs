@@ -2,9 +2,9 @@
 
 use alloc::vec::Vec;
 
-use raftbare::NodeId;
 use raftbare::codec::{Limits, decode_message, encode_message};
 use raftbare::witness::Witness;
+use raftbare::{Node, NodeId};
 
 use super::frame::{Card, Frame, Sealed};
 use super::record::{Record, Seat};
@@ -57,6 +57,12 @@ impl Engine {
     #[must_use]
     pub fn record(&self) -> Option<Record> {
         self.record
+    }
+
+    /// The node that votes, if the witness has a seat.
+    #[must_use]
+    pub fn node(&self) -> Option<&Node> {
+        self.witness.as_ref().map(Witness::node)
     }
 
     /// The servers of its cluster that were heard lately.

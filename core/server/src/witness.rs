@@ -1,0 +1,187 @@
+//! [`Witness`]: the third voter of two servers, as a part of a program.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+use std::{io, thread};
+
+use tokio::sync::{oneshot, watch};
+use tokio::task::JoinSet;
+use tracing::info;
+
+use crate::Stop;
+use crate::greeting::check_address;
+use crate::internal::accept::accept;
+use crate::internal::listen::{Settings, listen};
+use crate::internal::tls::Tls;
+
+mod files;
+mod joining;
+mod voter;
+
+use joining::Joining;
+use voter::Voter;
+
+/// A running witness: a voter that stores no commands, for a cluster of two servers. It fits every service.
+///
+/// The servers name it with [`Builder::witness`](crate::Builder::witness), or it [joins](WitnessBuilder::join) them. It stops
+/// when you drop it.
+///
+/// ```no_run
+/// # async fn run() -> Result<(), raftbare_server::Stop> {
+/// let witness = raftbare_server::Witness::builder("gamma:7100", "witness-data").start().await?;
+/// Err(witness.stopped().await)
+/// # }
+/// ```
+#[derive(Debug)]
+pub struct Witness {
+    stop: watch::Receiver<Option<Stop>>,
+    end: oneshot::Sender<()>,
+}
+
+/// The settings of a witness. [`Witness::builder`] makes it.
+#[derive(Debug)]
+#[must_use = "nothing happens until you call `start`"]
+pub struct WitnessBuilder {
+    address: String,
+    folder: PathBuf,
+    listen: Option<String>,
+    join: Option<(u64, String)>,
+    timeout: Duration,
+    tls: Option<Tls>,
+}
+
+impl Witness {
+    /// Returns the settings of a witness, with the `HOST:PORT` at which the servers reach it, and the folder of its record.
+    ///
+    /// **Never start it with an older copy of the folder:** it would vote twice. With an empty folder, the servers refuse it.
+    pub fn builder(address: impl Into<String>, folder: impl Into<PathBuf>) -> WitnessBuilder {
+        WitnessBuilder {
+            address: address.into(),
+            folder: folder.into(),
+            listen: None,
+            join: None,
+            timeout: Duration::from_secs(10),
+            tls: None,
+        }
+    }
+
+    /// Waits until the witness cannot go on, and returns the reason.
+    pub async fn stopped(&self) -> Stop {
+        stop_of(self.stop.clone()).await
+    }
+
+    /// Stops the witness, and waits until its port and its folder are free.
+    pub async fn shutdown(self) {
+        drop(self.end);
+        stop_of(self.stop).await;
+    }
+}
+
+async fn stop_of(mut stop: watch::Receiver<Option<Stop>>) -> Stop {
+    let stop = stop.wait_for(Option::is_some).await;
+    let stop = stop.ok().and_then(|it| it.clone());
+    stop.unwrap_or_else(|| Stop::failed("the witness has panicked: this is a bug"))
+}
+
+impl WitnessBuilder {
+    /// Adds the witness to a running cluster, under a number that was never used. `member` is the address of any server.
+    ///
+    /// The servers need no new settings. At the first start, [`start`](Self::start) returns when the witness is a member. At
+    /// later ones it votes at once, and sends the servers its address as soon as `member` is up.
+    pub fn join(mut self, id: u64, member: impl Into<String>) -> Self {
+        self.join = Some((id, member.into()));
+        self
+    }
+
+    /// See [`Builder::listen`](crate::Builder::listen).
+    pub fn listen(mut self, address: impl Into<String>) -> Self {
+        self.listen = Some(address.into());
+        self
+    }
+
+    /// Sets how long the first start waits for the server in [`join`](Self::join). Default: 10 seconds.
+    pub fn timeout(mut self, timeout: Duration) -> Self {
+        self.timeout = timeout;
+        self
+    }
+
+    /// See [`Builder::tls`](crate::Builder::tls). Use it if the servers do.
+    #[cfg(feature = "tls")]
+    pub fn tls(mut self, tls: Tls) -> Self {
+        self.tls = Some(tls);
+        self
+    }
+
+    /// Starts the witness on a thread of its own. It continues from the record in its folder, if there is one.
+    pub async fn start(self) -> Result<Witness, Stop> {
+        let member = self.join.iter().map(|it| &it.1);
+        for address in member.chain([&self.address]) {
+            check_address(address).map_err(Stop::usage)?;
+        }
+        if let Some(tls) = &self.tls {
+            tls.check().map_err(Stop::usage)?;
+        }
+        let cannot = |error: io::Error| Stop::failed(format!("cannot start the witness: {error}"));
+        let ((started, is_started), (end, ended)) = (oneshot::channel(), oneshot::channel());
+        let (stopped, stop) = watch::channel(None);
+        let run = move || {
+            let runtime = tokio::runtime::Builder::new_current_thread()
+                .enable_all()
+                .build();
+            let reason = runtime.map_or_else(cannot, |runtime| {
+                let reason = runtime.block_on(async {
+                    tokio::select! {
+                        Err(reason) = self.run(started) => reason,
+                        _ = ended => Stop::shut_down(),
+                    }
+                });
+                // Threads that still wait for a name server must not delay the end.
+                runtime.shutdown_background();
+                reason
+            });
+            stopped.send_replace(Some(reason));
+        };
+        let thread = thread::Builder::new().name("raft-witness".into());
+        thread.spawn(run).map_err(cannot)?;
+        match is_started.await {
+            Ok(()) => Ok(Witness { stop, end }),
+            Err(_) => Err(stop_of(stop).await),
+        }
+    }
+
+    /// Serves the servers until the witness must stop.
+    async fn run(self, started: oneshot::Sender<()>) -> Result<(), Stop> {
+        let voter = Arc::new(Voter::open(&self.folder, self.tls.clone())?);
+        let settings = Settings {
+            id: "the address of this witness",
+            listen: "`listen`",
+            has_tls: self.tls.is_some(),
+        };
+        let mut tasks = JoinSet::new();
+        for listener in listen(&self.address, self.listen.as_deref(), settings).await? {
+            if let Ok(address) = listener.local_addr() {
+                info!(%address, "the witness listens");
+            }
+            let voter = voter.clone();
+            tasks.spawn(accept(listener, move |stream, place| {
+                voter.clone().serve(stream, place)
+            }));
+        }
+        let join = async {
+            let Some((id, member)) = &self.join else {
+                let _ = started.send(());
+                return Ok(());
+            };
+            let joining = Joining {
+                voter: &voter,
+                id: *id,
+                address: &self.address,
+                member,
+                tls: self.tls.as_ref(),
+            };
+            joining.run(self.timeout, started).await
+        };
+        tokio::try_join!(join, voter.watch()).map(drop)
+    }
+}

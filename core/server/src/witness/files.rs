@@ -1,0 +1,158 @@
+//! [`Files`]: the record of a witness, in two files.
+//!
+//! Each file has the length of the record, the record, zeros, and the CRC-32 of all that. The first file is always written
+//! first, so it is the newer one if it can be read.
+
+use std::fs::{File, TryLockError};
+use std::io::{self, Read as _, Seek as _, Write as _};
+use std::path::Path;
+
+use raftbare_service::witness::Record;
+
+use crate::internal::checksum::checksum;
+use crate::internal::folder;
+
+const NAMES: [&str; 2] = ["witness-1", "witness-2"];
+/// The bytes before the checksum. The length of a file never changes, so a sync writes one sector.
+const BODY: usize = 124;
+
+#[derive(Debug)]
+pub(super) struct Files([File; 2]);
+
+impl Files {
+    /// Opens the files in this folder, or makes them. The record is in both when this returns.
+    pub(super) fn open(path: &Path) -> io::Result<(Self, Option<Record>)> {
+        folder::make(path)?;
+        let open = |name| {
+            folder::private_file()
+                .read(true)
+                .create(true)
+                .open(path.join(name))
+        };
+        let mut files = [open(NAMES[0])?, open(NAMES[1])?];
+        files[0].try_lock().map_err(|error| match error {
+            TryLockError::WouldBlock => io::Error::other("another process has it open"),
+            TryLockError::Error(error) => error,
+        })?;
+        folder::sync(path)?;
+        let mut found = None;
+        for (place, file) in files.iter_mut().enumerate().rev() {
+            found = read(file)?.map(|it| (place, it)).or(found);
+        }
+        match found {
+            // The good copy is synced, too: an earlier process can have ended before its sync.
+            Some((place, record)) => {
+                files[place].sync_data()?;
+                write(&mut files[1 - place], &record)?;
+            }
+            // Otherwise the first record was never complete, so the witness has never answered.
+            None if files[1].metadata()?.len() > 0 => {
+                return Err(io::Error::other(
+                    "both copies of the record are damaged, so the witness has forgotten its votes: remove it from \
+                     its cluster, then start it with an empty folder and a number that was never used",
+                ));
+            }
+            None => {}
+        }
+        Ok((Self(files), found.map(|it| it.1)))
+    }
+
+    /// Writes a record durably. A power failure can damage only the copy that is being written.
+    pub(super) fn save(&mut self, record: &Record) -> io::Result<()> {
+        self.0.iter_mut().try_for_each(|file| write(file, record))
+    }
+}
+
+fn write(file: &mut File, record: &Record) -> io::Result<()> {
+    let mut bytes = record.encode();
+    bytes.insert(0, u8::try_from(bytes.len()).map_err(io::Error::other)?);
+    bytes.resize(BODY, 0);
+    bytes.extend(checksum(&bytes).to_le_bytes());
+    file.rewind()?;
+    file.write_all(&bytes)?;
+    file.sync_data()
+}
+
+/// Returns the record in a file, unless it is missing or damaged.
+fn read(file: &mut File) -> io::Result<Option<Record>> {
+    let (mut body, mut sum) = ([0; BODY], [0; 4]);
+    let is_read = file
+        .read_exact(&mut body)
+        .and_then(|()| file.read_exact(&mut sum));
+    if is_read.is_err() || checksum(&body).to_le_bytes() != sum {
+        return Ok(None);
+    }
+    let record = body
+        .get(1..=usize::from(body[0]))
+        .and_then(|it| Record::decode(it).ok());
+    let newer = || io::Error::other("a newer version has written the record: start that version");
+    record.map(Some).ok_or_else(newer)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use raftbare_service::witness::Seat;
+
+    use super::*;
+
+    fn record(term: u64) -> Record {
+        let (cluster, id, store) = (u64::MAX, 3, u64::MAX);
+        Record {
+            term,
+            ..Record::new(Seat { cluster, id, store })
+        }
+    }
+
+    /// Returns the content of a file with this record.
+    fn image(term: u64) -> Vec<u8> {
+        let folder = tempfile::tempdir().unwrap();
+        Files::open(folder.path())
+            .unwrap()
+            .0
+            .save(&record(term))
+            .unwrap();
+        let [first, second] = NAMES.map(|it| fs::read(folder.path().join(it)).unwrap());
+        assert_eq!(first, second);
+        first
+    }
+
+    /// Opens two files, and returns the term. Checks that both have it afterwards.
+    fn open(contents: [&[u8]; 2]) -> io::Result<Option<u64>> {
+        let folder = tempfile::tempdir().unwrap();
+        let paths = NAMES.map(|it| folder.path().join(it));
+        for (path, content) in paths.iter().zip(contents) {
+            fs::write(path, content).unwrap();
+        }
+        let term = Files::open(folder.path())?.1.map(|it| it.term);
+        if let Some(term) = term {
+            assert_eq!(
+                paths.map(|it| fs::read(it).unwrap()),
+                [image(term), image(term)]
+            );
+        }
+        Ok(term)
+    }
+
+    #[test]
+    fn one_damaged_copy_loses_nothing_that_was_answered() {
+        let (old, new) = (image(1), image(2));
+        let torn = [&new[..60], &old[60..]].concat();
+        assert_eq!(open([&torn, &old]).unwrap(), Some(1));
+        assert_eq!(open([&new, &old]).unwrap(), Some(2));
+        assert_eq!(open([&new, &torn]).unwrap(), Some(2));
+        assert_eq!(open([&[], &new]).unwrap(), Some(2));
+        assert_eq!(open([&new[..60], &[]]).unwrap(), None);
+        let text = open([&torn, &torn]).unwrap_err().to_string();
+        assert!(text.contains("has forgotten its votes"), "{text}");
+    }
+
+    #[test]
+    fn one_process_has_the_folder() {
+        let folder = tempfile::tempdir().unwrap();
+        let _first = Files::open(folder.path()).unwrap();
+        let text = Files::open(folder.path()).unwrap_err().to_string();
+        assert_eq!(text, "another process has it open");
+    }
+}

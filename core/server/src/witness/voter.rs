@@ -1,0 +1,218 @@
+//! [`Voter`]: answers the lines of all servers, each time after it has stored its record.
+
+use std::io;
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use raftbare::NodeId;
+use raftbare::codec::{Limits, decode_message};
+use raftbare_service::witness::{Engine, Frame, Reader, Record, Sealed};
+use tokio::net::TcpStream;
+use tokio::time::{sleep, timeout};
+use tracing::{info, warn};
+
+use super::files::Files;
+use crate::Stop;
+use crate::greeting::{Details, Hello, Refusal, Welcome, decode, read_greeting};
+use crate::internal::accept::{Clients, Place};
+use crate::internal::frames::write_value;
+use crate::internal::links::MAX_GREETING;
+use crate::internal::record::Did;
+use crate::internal::tls::Tls;
+use crate::lines::Wire;
+use crate::lock::lock;
+use crate::refusals::Refusals;
+use crate::watching::Watching;
+
+/// A server sends a ping twice a second.
+const IDLE: Duration = Duration::from_secs(10);
+
+#[derive(Debug)]
+pub(super) struct Voter {
+    /// An error: the store has failed, so nothing more must be answered.
+    state: Mutex<Result<State, Stop>>,
+    started: Instant,
+    tls: Option<Tls>,
+    lines: Clients,
+    refusals: Refusals,
+}
+
+#[derive(Debug)]
+struct State {
+    engine: Engine,
+    files: Files,
+    watching: Watching,
+}
+
+impl Voter {
+    pub(super) fn open(folder: &Path, tls: Option<Tls>) -> Result<Self, Stop> {
+        let (files, record) = Files::open(folder).map_err(|error| {
+            Stop::store(format!(
+                "the folder {} cannot be used: {error}",
+                folder.display()
+            ))
+        })?;
+        let mut state = State {
+            engine: Engine::restart(record),
+            files,
+            watching: Watching::default(),
+        };
+        state.watching.find_watcher()?;
+        state.note_start();
+        Ok(Self {
+            state: Mutex::new(Ok(state)),
+            started: Instant::now(),
+            tls,
+            lines: Clients::new(),
+            refusals: Refusals::default(),
+        })
+    }
+
+    pub(super) fn record(&self) -> Result<Option<Record>, Stop> {
+        self.with(|state| Ok(state.engine.record()))
+    }
+
+    /// Stores another record, and continues from it.
+    pub(super) fn replace(&self, record: Record) -> Result<(), Stop> {
+        self.with(|state| {
+            state.files.save(&record)?;
+            state.engine = Engine::restart(Some(record));
+            state.note_start();
+            Ok(())
+        })
+    }
+
+    /// Serves a connection until it ends.
+    pub(super) async fn serve(
+        self: Arc<Self>,
+        stream: TcpStream,
+        greeting: Place,
+    ) -> io::Result<()> {
+        let from = stream.peer_addr()?.ip();
+        let greeted = read_greeting(stream, self.tls.as_ref()).await;
+        let greeted =
+            greeted.and_then(|(stream, hello)| Ok((stream, decode::<_, Details>(&hello)?.0)));
+        let (mut stream, hello) = greeted.inspect_err(|error| {
+            if error.kind() == io::ErrorKind::InvalidData {
+                self.refusals.log(from, error);
+            }
+        })?;
+        let place = self.lines.take();
+        drop(greeting);
+        write_value(&mut stream, &Welcome::Err(Refusal::Witness), MAX_GREETING).await?;
+        if !matches!((hello, &place), (Hello::Witness, Some(_))) {
+            self.refusals.log(from, &Refusal::Witness);
+            return Ok(());
+        }
+        let mut wire = Wire::new(stream);
+        loop {
+            let frame = timeout(IDLE, wire.receive()).await??;
+            let reply = self.with(|state| state.answer(frame, self.now_ms()));
+            wire.send(&reply.map_err(io::Error::other)?).await?;
+        }
+    }
+
+    /// Logs who is there, until the store fails.
+    pub(super) async fn watch(&self) -> Result<(), Stop> {
+        let mut logged = None;
+        loop {
+            sleep(Duration::from_millis(Engine::PING_MS * 2)).await;
+            let (record, mut servers) = self.with(|State { engine, .. }| {
+                Ok((
+                    engine.record(),
+                    Vec::from_iter(engine.servers(self.now_ms())),
+                ))
+            })?;
+            servers.sort_unstable();
+            let now = (
+                record.filter(|it| !it.has_left).map(|it| it.seat.id),
+                servers,
+            );
+            match (&now, now.1.len()) {
+                _ if logged.as_ref() == Some(&now) => {}
+                ((None, _), _) => {
+                    info!("the witness waits for a cluster: name it to the servers, or let it join")
+                }
+                ((Some(id), _), 0) => warn!(
+                    id,
+                    "no server is there: start them, or end this witness if it was removed"
+                ),
+                ((Some(id), servers), 1) => warn!(
+                    id,
+                    ?servers,
+                    "only one server is there: start the other one"
+                ),
+                ((Some(id), servers), _) => info!(id, ?servers, "the servers are there"),
+            }
+            logged = Some(now);
+        }
+    }
+
+    fn with<T>(&self, work: impl FnOnce(&mut State) -> io::Result<T>) -> Result<T, Stop> {
+        let mut state = lock(&self.state);
+        work(state.as_mut().map_err(|it| it.clone())?).map_err(|error| {
+            let stop = Stop::store(format!(
+                "cannot store the record: {error}. Check the disk, then restart the machine and the witness"
+            ));
+            *state = Err(stop.clone());
+            stop
+        })
+    }
+
+    fn now_ms(&self) -> u64 {
+        u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX)
+    }
+}
+
+impl State {
+    /// Returns the bytes of the reply, when the record on which it depends is stored.
+    fn answer(&mut self, frame: Sealed, now_ms: u64) -> io::Result<Vec<u8>> {
+        if self.watching.is_cut() {
+            return Ok(Vec::new());
+        }
+        let had_seat = self.engine.node().is_some();
+        let watched = (!self.watching.recorders.is_empty()).then(|| frame.clone());
+        let step = self.engine.receive(frame, now_ms);
+        if let Some(record) = &step.record {
+            self.files.save(record)?;
+        }
+        if !had_seat {
+            self.note_start();
+        }
+        if let Some(frame) = watched {
+            self.note_exchange(frame, &step.reply);
+        }
+        Ok(step.reply)
+    }
+
+    fn note_start(&mut self) {
+        if let Some(node) = self.engine.node() {
+            self.watching.note(|it| {
+                it.note(node, Did::Start, None);
+                it.flush();
+            });
+        }
+    }
+
+    /// Records a call and its reply.
+    fn note_exchange(&mut self, call: Sealed, reply: &[u8]) -> Option<()> {
+        let (node, store) = (self.engine.node()?, self.engine.record()?.seat.store);
+        let Frame::Call(call) = call.open(store, 0)? else {
+            return None;
+        };
+        let server: NodeId = decode_message(&call, &Limits::default()).ok()?.from();
+        let mut reader = Reader::default();
+        let reply = reply
+            .iter()
+            .find_map(|&byte| reader.push(byte)?.open(store, server.get()));
+        self.watching.note(|it| {
+            it.note_receive(node, &call);
+            if let Some(Frame::Reply(reply)) = &reply {
+                it.note_send(server, reply);
+            }
+            it.flush();
+        });
+        Some(())
+    }
+}
