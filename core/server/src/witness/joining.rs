@@ -108,8 +108,11 @@ impl Joining<'_> {
             ))
         })?;
         let card = welcome.map_err(|it| io::Error::other(it.to_string()))?;
-        let unknown =
-            || io::Error::other("the server has no working cluster: start the other servers");
+        let unknown = || {
+            io::Error::other(
+                "the server has no working cluster: start the other servers, or read its log",
+            )
+        };
         card.cluster.ok_or_else(unknown)
     }
 
