@@ -7,18 +7,20 @@ use std::sync::Arc;
 
 use raftbare::replica::Stored;
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Change, ClientWrite, Error};
+use raftbare_service::engine::{Change, ClientWrite, Error, Member};
+use raftbare_service::witness::{Frame, Record};
 use tokio::io::BufReader;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
 use crate::connection::Connections;
-use crate::greeting::{Card, Details, Hello, decode};
+use crate::greeting::{Card, Details, Hello, Refusal, Welcome, decode};
 use crate::input::{self, Call};
 use crate::internal::accept::{Place, accept};
 use crate::internal::record::Recorder;
 use crate::internal::store::{Payload, Store};
 use crate::internal::stream::Stream;
+use crate::lines;
 use crate::start::launch;
 use crate::{Builder, Service, Status, Stop};
 
@@ -52,6 +54,34 @@ impl Custom {
         plan.watching.recorders.extend(self.recorder);
         let (service, connections) = launch(plan).await?;
         Ok((service, Access(connections)))
+    }
+}
+
+/// Checks the place of a witness, as [`Builder::witness`] takes it.
+pub fn check_place(text: &str) -> Result<(), String> {
+    lines::Place::parse(text).map(drop)
+}
+
+/// Returns whether this answer to a greeting comes from a witness.
+#[must_use]
+pub fn is_from_witness(answer: &[u8]) -> bool {
+    matches!(
+        decode::<Welcome, Details>(answer),
+        Ok((Err(Refusal::Witness), _))
+    )
+}
+
+/// Returns the record of the witness at this address, if it has one. You must set a timeout.
+pub async fn record_of_witness(address: &str) -> io::Result<Option<Record>> {
+    let mut wire = lines::Place::Address(address.to_owned()).open(None).await?;
+    // No cluster has the store 0, so the witness does not count this as a server.
+    let (server, store) = (0, 0);
+    wire.send(&Frame::Ping { server, store }.encode(store, server))
+        .await?;
+    loop {
+        if let Some(Frame::Card(card)) = wire.receive().await?.open(store, server) {
+            return Ok(card.record);
+        }
     }
 }
 
@@ -102,6 +132,21 @@ impl<M: StateMachine + Send> Access<M> {
         matches!(decode::<_, Details>(hello), Ok((Hello::Client, Some(it))) if it.service == M::SERVICE_NAME)
     }
 
+    /// Returns whether this greeting is that of a [`Witness`](crate::Witness) that joins.
+    #[must_use]
+    pub fn is_witness(hello: &[u8]) -> bool {
+        match decode::<_, Details>(hello) {
+            Ok((Hello::Join(card), _)) => card.address.starts_with(Member::WITNESS),
+            other => matches!(other, Ok((Hello::Witness, _))),
+        }
+    }
+
+    /// Returns whether this greeting asks for a change of the members.
+    #[must_use]
+    pub fn is_joining(hello: &[u8]) -> bool {
+        matches!(decode::<_, Details>(hello), Ok((Hello::Join(_), _)))
+    }
+
     /// Serves a connection as every service does.
     pub async fn serve(&self, incoming: Incoming, hello: &[u8]) -> io::Result<()> {
         self.0
@@ -139,6 +184,15 @@ impl<M: StateMachine + Send> Access<M> {
     #[must_use]
     pub fn has_roster(&self) -> bool {
         !self.0.identity.listed().is_empty()
+    }
+
+    /// Returns whether the roster lists this node as a witness.
+    #[must_use]
+    pub fn has_witness(&self, id: u64) -> bool {
+        let is_witness = |it: &Member| it.witness_address().is_some();
+        self.0
+            .identity
+            .with_roster(|it| it.get(id).is_some_and(is_witness))
     }
 
     #[must_use]

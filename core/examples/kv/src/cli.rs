@@ -33,7 +33,7 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     /// Start three nodes on this machine and show a table of them
     Cluster {
-        /// The folder for their stores and logs [default: raftbare-kv in the system's temporary folder]
+        /// The folder for their stores and logs [default: raftbare-kv, or raftbare-kv-witness, in the system's temporary folder]
         #[arg(long)]
         dir: Option<PathBuf>,
         /// The port of node 1; the other nodes take the next ones. 0: any free ports
@@ -52,6 +52,9 @@ pub(crate) enum Command {
         /// visualizer, which needs Node.js and some minutes
         #[arg(long, conflicts_with = "record")]
         watch: bool,
+        /// Make node 3 a witness: it votes, and stores no commands
+        #[arg(long, conflicts_with = "record")]
+        witness: bool,
     },
     /// Run one node
     Serve {
@@ -66,6 +69,10 @@ pub(crate) enum Command {
         /// Create a new cluster with these nodes. Use it on one node only; ignored if the store is not empty
         #[arg(long, alias = "found", value_parser = lists::ids, value_name = "ID,ID,...")]
         create_cluster: Vec<List<u64>>,
+        /// A third voter for two servers: the serial device of a board, or the HOST:PORT of `witness`. Name it at both
+        /// servers, and not in `--create-cluster`
+        #[arg(long, value_parser = lists::witness, value_name = "ID=PLACE")]
+        witness: Option<Peer>,
         /// Listen at this address, whatever the one in `--peers` is
         #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
         listen: Option<String>,
@@ -90,6 +97,27 @@ pub(crate) enum Command {
         /// Write the recording to standard output
         #[arg(long, hide = true, conflicts_with = "record")]
         show: bool,
+    },
+    /// Run a witness: the third voter of two servers, which stores no commands
+    Witness {
+        /// The address at which the servers reach this witness
+        #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
+        address: String,
+        /// The folder for its record. Never use an older copy of it
+        #[arg(long, default_value = "raftbare-witness-data")]
+        dir: PathBuf,
+        /// Ask this server to add the witness. The servers then need no `--witness`
+        #[arg(long, value_parser = lists::address, value_name = "HOST:PORT", requires = "id")]
+        join: Option<String>,
+        /// The number under which it joins. No node of the cluster must ever have had it
+        #[arg(long, requires = "join")]
+        id: Option<u64>,
+        /// Listen at this address, whatever `--address` is
+        #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
+        listen: Option<String>,
+        /// Exit when standard input closes, so that the witness stops with its parent process
+        #[arg(long)]
+        stop_with_stdin: bool,
     },
     /// Start your own service as a cluster on this machine, and show it in the browser
     Watch {

@@ -13,6 +13,8 @@ use crate::failure::Failure;
 use crate::pairs::{Outcome, Write};
 use crate::protocol::{About, Answer, Hello, Request, Status};
 use crate::transport::{connect, read_frame, write_value};
+use crate::witness;
+use crate::witnesses::Witnesses;
 
 /// Time for one answer, before another node is asked.
 const ANSWER: Duration = Duration::from_secs(2);
@@ -151,6 +153,14 @@ impl Client {
                 Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
                     return Err(Failure::failed(error.to_string()));
                 }
+                // The answers of the servers say more, so this client does not ask the witness again.
+                Err(error)
+                    if witness::has_answered(&error)
+                        && self.peers.len() > 1
+                        && self.forget_target() =>
+                {
+                    continue;
+                }
                 Err(error) => {
                     let address = self.target.as_ref().map(|(_, address)| address.clone());
                     self.turn_to_next();
@@ -178,12 +188,22 @@ impl Client {
             _ => buffered(connect(address, &Hello::Client).await?),
         };
         self.sent += 1;
-        let (answer, _) = talk(&mut stream, request).await?;
+        let (answer, ..) = talk(&mut stream, request).await?;
         if matches!(answer, Answer::NotLeader(_) | Answer::TryAgain(_)) {
             self.sent -= 1;
         }
         self.stream = Some((stream, Instant::now()));
         Ok(answer)
+    }
+
+    /// Turns to the next node for good. Returns whether the last one was among the peers.
+    fn forget_target(&mut self) -> bool {
+        let id = self.target.as_ref().map(|it| it.0);
+        let was_peer = id.and_then(|id| self.peers.remove(&id)).is_some();
+        if was_peer {
+            self.turn_to_next();
+        }
+        was_peer
     }
 
     /// Takes the node after the one that was asked last.
@@ -200,14 +220,16 @@ impl Client {
 async fn talk(
     stream: &mut BufReader<Stream>,
     request: &Request,
-) -> io::Result<(Answer, Option<About>)> {
+) -> io::Result<(Answer, Option<About>, Witnesses)> {
     let talk = async {
         write_value(stream, request).await?;
         let frame = read_frame(stream).await?;
         let invalid =
             |_| io::Error::new(io::ErrorKind::InvalidData, "a frame holds something else");
         let (answer, rest) = postcard::take_from_bytes(&frame).map_err(invalid)?;
-        Ok((answer, postcard::from_bytes(rest).ok()))
+        let (about, rest) = postcard::take_from_bytes(rest).ok().unzip();
+        let witnesses = rest.and_then(|it| postcard::from_bytes(it).ok());
+        Ok((answer, about, witnesses.unwrap_or_default()))
     };
     let late = |_| io::Error::new(io::ErrorKind::TimedOut, "no answer in time");
     timeout(ANSWER, talk).await.map_err(late)?
@@ -220,10 +242,21 @@ pub async fn status(address: &str) -> io::Result<Status> {
 
 /// As [`status`], with the node's identities if its version has them.
 pub(crate) async fn inspect(address: &str) -> io::Result<(Status, Option<About>)> {
+    let (status, about, _) = ask_status(address).await?;
+    Ok((status, about))
+}
+
+/// As [`status`], with the node's report about witnesses.
+pub async fn report(address: &str) -> io::Result<(Status, Witnesses)> {
+    let (status, _, witnesses) = ask_status(address).await?;
+    Ok((status, witnesses))
+}
+
+async fn ask_status(address: &str) -> io::Result<(Status, Option<About>, Witnesses)> {
     let mut stream = buffered(connect(address, &Hello::Client).await?);
     match talk(&mut stream, &Request::Status).await? {
-        (Answer::Status(status), about) => Ok((*status, about)),
-        (other, _) => Err(io::Error::other(format!("unexpected: {other:?}"))),
+        (Answer::Status(status), about, witnesses) => Ok((*status, about, witnesses)),
+        (other, ..) => Err(io::Error::other(format!("unexpected: {other:?}"))),
     }
 }
 

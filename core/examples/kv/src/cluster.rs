@@ -17,6 +17,7 @@ use crate::pairs::Write;
 use crate::processes::Processes;
 use crate::protocol::Status;
 use crate::signals::StopSignals;
+use crate::table::Table;
 use crate::watch::{self, Act, Feed, Verb};
 use crate::wires::{Wire, Wires};
 
@@ -33,6 +34,8 @@ pub struct Options {
     pub records: bool,
     /// Show the nodes in the browser, too.
     pub watches: bool,
+    /// Node 3 is a witness.
+    pub has_witness: bool,
 }
 
 /// Time for which a killed node stays down, so that you can see the others go on.
@@ -42,8 +45,13 @@ pub async fn run(options: Options) -> Result<(), Failure> {
     let mut signals = StopSignals::new()?;
     let (processes, page) = start(&options).await?;
     let dir = options.dir.display();
+    let nodes = if options.has_witness {
+        "Two servers and a witness"
+    } else {
+        "Three nodes"
+    };
     print_line(format_args!(
-        "Three nodes on this machine; their stores and logs are in {dir}."
+        "{nodes} on this machine; their stores and logs are in {dir}."
     ))?;
     if folder::is_in_memory(&options.dir) {
         print_line(
@@ -92,15 +100,18 @@ pub async fn run(options: Options) -> Result<(), Failure> {
 }
 
 async fn start(options: &Options) -> Result<(Processes, Option<Page>), Failure> {
-    let (dir, port) = (&options.dir, options.port);
+    let record = options.records.then(|| "--record".to_owned());
+    let mut processes =
+        Processes::prepare(&options.dir, options.port, 3, record.into_iter().collect())?;
+    processes.choose_witness(options.has_witness)?;
     if !options.watches {
-        let record = options.records.then(|| "--record".to_owned());
-        let processes = Processes::start(dir, port, 3, record.into_iter().collect())?;
+        processes.start_all()?;
         return Ok((processes, None));
     }
     let feed = Arc::new(Feed::default());
     let (address, pressed) = watch::serve(feed.clone()).await?;
-    let (processes, wires) = Processes::start_watched(dir, port, 3, feed.clone()).await?;
+    let wires = processes.watch(feed.clone()).await?;
+    processes.start_all()?;
     let page = Page {
         address,
         pressed,
@@ -196,20 +207,15 @@ impl Show {
                 Some(act) = Page::next_act(&mut self.page) => self.act(act).await,
             }
             self.look_after()?;
-            let statuses = self.processes.statuses().await;
-            self.kill_leader(&statuses).await;
+            let table = Table::ask(&self.processes).await;
+            self.kill_leader(&table.statuses).await;
             let mut text = String::new();
             if is_terminal && self.lines > 0 {
                 // Up to the first line of the last table, and over it.
                 text += &format!("\x1b[{}A\x1b[J", self.lines);
             }
             let elapsed = self.begun.elapsed().as_secs();
-            let table = table(
-                &statuses,
-                |id| self.processes.process_id(id),
-                elapsed,
-                &self.news,
-            );
+            let table = table.text(|id| self.processes.process_id(id), elapsed, &self.news);
             self.lines = table.lines().count();
             text += &table;
             print(text)?;
@@ -239,7 +245,7 @@ impl Show {
 
     /// Does what a button in the browser says.
     async fn act(&mut self, Act { act, node }: Act) {
-        if !self.processes.peers.contains_key(&node) {
+        if !self.processes.has(node) {
             return;
         }
         match act {
@@ -287,40 +293,6 @@ fn has_failed(code: Option<i32>, is_killed: bool) -> bool {
     !is_killed && code.is_some_and(|code| code != 0)
 }
 
-/// The table, as text.
-fn table(
-    statuses: &BTreeMap<u64, Option<Status>>,
-    process_id: impl Fn(u64) -> Option<u32>,
-    elapsed: u64,
-    news: &str,
-) -> String {
-    let newest = statuses.values().flatten().map(|it| it.commit).max();
-    let mut text = format!(
-        "\n{elapsed:>4} s  node  process  role       term    commit   lag  snapshot  {news}"
-    );
-    text.truncate(text.trim_end().len());
-    for (&id, status) in statuses {
-        let process = process_id(id).map_or_else(|| "-".to_owned(), |it| it.to_string());
-        text += &format!("\n{id:>12}  {process:>7}  ");
-        let Some(status) = status else {
-            text += "does not answer";
-            continue;
-        };
-        text += &format!(
-            "{:<9}  {:>4}  {:>8}  {:>4}  {:>8}",
-            status.role,
-            status.term,
-            status.commit,
-            newest.unwrap_or_default() - status.commit,
-            status.snapshot
-        );
-        if let Some((here, all)) = status.receiving {
-            text += &format!("  takes a snapshot: {} %", 100 * here / all.max(1));
-        }
-    }
-    text + "\n"
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -362,29 +334,5 @@ mod tests {
         show.down.insert(1, Some(Instant::now()));
         show.look_after().unwrap();
         assert_eq!(show.news, "node 1 is back");
-    }
-
-    #[test]
-    fn the_table_tells_role_term_commit_and_lag() {
-        let status = |id, role: &str, commit| Status {
-            id,
-            role: role.into(),
-            term: 7,
-            commit,
-            ..Status::default()
-        };
-        let statuses = [
-            (1, Some(status(1, "leader", 40))),
-            (2, Some(status(2, "follower", 38))),
-            (3, None),
-        ];
-        let text = table(&statuses.into(), |id| (id < 3).then_some(70), 5, "");
-        let rows: Vec<Vec<&str>> = text
-            .lines()
-            .map(|it| it.split_whitespace().collect())
-            .collect();
-        assert_eq!(rows[2], ["1", "70", "leader", "7", "40", "0", "0"]);
-        assert_eq!(rows[3], ["2", "70", "follower", "7", "38", "2", "0"]);
-        assert_eq!(rows[4], ["3", "-", "does", "not", "answer"]);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use raftbare_server::Stop;
+use raftbare_server::{Problem, Stop};
 
 /// Why, for people, and as an exit code for scripts.
 #[derive(Debug)]
@@ -55,3 +55,12 @@ impl fmt::Display for Failure {
 }
 
 impl std::error::Error for Failure {}
+
+/// Returns the text of a problem, with the remedy that this program has.
+pub(crate) fn explain(problem: Problem) -> String {
+    match problem {
+        Problem::NotJoined => "this node is not a member of a cluster: it waits for `add-node`, or for a node with --create-cluster".into(),
+        Problem::WitnessAhead { node } => format!("this node lacks writes that node {node} has made with the witness, so the cluster waits: start node {node}"),
+        other => other.to_string(),
+    }
+}

@@ -77,7 +77,7 @@ pub(crate) async fn list_members<M: StateMachine + Send>(
                     rounds += 1;
                     if rounds > 25 && reason != logged {
                         warn!(
-                            "the cluster keeps the format of version 0.1.3, and cannot recognise a wrong store: {reason}"
+                            "the cluster keeps the format of version 0.1.3, and cannot recognise a wrong store or add a witness: {reason}"
                         );
                         logged = reason;
                     }

@@ -14,7 +14,8 @@ use crate::leading::not_leader;
 use crate::protocol::{About, Answer, Hello, Request, Welcome, encode};
 use crate::transport::{self, VERSION, read_hello, read_value, refuse, write_value};
 use crate::v1::Machine;
-use crate::{requests, v1};
+use crate::witnesses::{NEEDS_NEW_FORMAT, Witnesses};
+use crate::{failure, requests, v1};
 
 /// A connection without a request for this time is closed. A client that is still there connects again.
 const IDLE: Duration = Duration::from_secs(60);
@@ -43,10 +44,7 @@ impl Dialect for Caller {
     }
 
     fn explain(&self, problem: Problem) -> String {
-        match problem {
-            Problem::NotJoined => "this node is not a member of a cluster: it waits for `add-node`, or for a node with --create-cluster".into(),
-            other => other.to_string(),
-        }
+        failure::explain(problem)
     }
 }
 
@@ -56,10 +54,17 @@ pub(crate) struct Front {
     pub(crate) about: About,
     caller: Arc<Caller>,
     has_new_format: AtomicBool,
+    /// The value of `--witness`.
+    witness: Option<(u64, String)>,
 }
 
 impl Front {
-    pub(crate) fn new(node: Access<Machine>, caller: Arc<Caller>, keeps_old_format: bool) -> Self {
+    pub(crate) fn new(
+        node: Access<Machine>,
+        caller: Arc<Caller>,
+        keeps_old_format: bool,
+        witness: Option<(u64, String)>,
+    ) -> Self {
         let (store, run) = node.identities();
         let about = About {
             store,
@@ -72,6 +77,7 @@ impl Front {
             about,
             caller,
             has_new_format: false.into(),
+            witness,
         }
     }
 
@@ -81,6 +87,9 @@ impl Front {
         incoming: Incoming,
         hello: Vec<u8>,
     ) -> io::Result<()> {
+        if Access::<Machine>::is_witness(&hello) {
+            return self.serve_witness(incoming, &hello).await;
+        }
         let Hello::Node { from, to } = read_hello(&hello)?.0 else {
             return match Access::<Machine>::is_client(&hello) {
                 true if self.has_new_format().await => {
@@ -118,6 +127,18 @@ impl Front {
         })
     }
 
+    /// Serves a witness that joins. Its row in the roster would end the old format, so it must wait for the new one.
+    async fn serve_witness(&self, incoming: Incoming, hello: &[u8]) -> io::Result<()> {
+        if !self.has_new_format().await {
+            self.node.log_refusal(&incoming, NEEDS_NEW_FORMAT);
+            // Its first greeting is harmless, and the answer tells it that the cluster is not ready.
+            if Access::<Machine>::is_joining(hello) {
+                return Ok(());
+            }
+        }
+        Box::pin(self.node.serve(incoming, hello)).await
+    }
+
     async fn serve_client(&self, incoming: Incoming) -> io::Result<()> {
         let Some(_place) = self.node.place() else {
             let id = self.caller.id;
@@ -140,7 +161,12 @@ impl Front {
                     cluster: self.cluster().await,
                     ..self.about
                 };
-                write_value(&mut stream, &(answer, about)).await?;
+                let witnesses = Witnesses::of(
+                    &self.node.status().borrow(),
+                    self.witness.as_ref(),
+                    about.cluster.is_some(),
+                );
+                write_value(&mut stream, &(answer, about, witnesses)).await?;
             } else {
                 write_value(&mut stream, &answer).await?;
             }

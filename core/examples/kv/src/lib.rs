@@ -10,8 +10,9 @@
 //! | `protocol.rs`, `transport.rs`, `client.rs` | the messages of clients, their frames, and a client |
 //! | `front.rs`, `requests.rs`, `leading.rs` | these messages, turned into calls of the service |
 //! | `founding.rs`, `members.rs` | `--create-cluster`, `add-node`, `remove-node`, `transfer` |
+//! | `witness.rs`, `witnesses.rs` | the process of a witness, and the report of a server about its witnesses |
 //! | `v1/` | the log, the files and the nodes of versions up to 0.1.3 |
-//! | `processes.rs`, `cluster.rs` | three processes, and a table of them |
+//! | `processes.rs`, `cluster.rs`, `table.rs` | three processes, and a table of them |
 //! | `watch.rs`, `watch/`, `wires.rs` | the same in the browser: what the nodes do, and how to kill them and cut them off |
 //! | `watched.rs` | that page for any other service |
 //! | `bench.rs`, `growth.rs` | commits per second and latency, and how they change as the data grow |
@@ -35,11 +36,14 @@ pub mod protocol;
 mod requests;
 pub mod server;
 pub mod signals;
+mod table;
 pub mod transport;
 pub mod v1;
 pub mod watch;
 pub mod watched;
 pub mod wires;
+pub mod witness;
+pub mod witnesses;
 
 pub use raftbare_server::internal::{folder, record};
 pub use v1::{state, store};

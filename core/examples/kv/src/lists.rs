@@ -3,6 +3,7 @@
 use std::ffi::{OsStr, OsString};
 use std::net::{Ipv6Addr, SocketAddrV6};
 
+use raftbare_server::custom::check_place;
 use tracing::warn;
 
 /// The number of a node, and where it is found: `1=127.0.0.1:7001`.
@@ -40,6 +41,17 @@ pub fn peer(text: &str) -> Result<Peer, String> {
         .split_once('=')
         .ok_or_else(|| format!("`{text}` is not ID=HOST:PORT"))?;
     Ok((id(number.trim())?, address(at)?))
+}
+
+/// Reads `ID=PLACE`, where the place is a device or `HOST:PORT`.
+pub fn witness(text: &str) -> Result<Peer, String> {
+    let text = clean(text);
+    let (number, place) = text.split_once('=').ok_or_else(|| {
+        format!("`{text}` is not ID=PLACE, such as 3=/dev/ttyACM0 or 3=10.0.0.3:7001")
+    })?;
+    let place = address(place).unwrap_or_else(|_| clean(place));
+    check_place(&place)?;
+    Ok((id(number.trim())?, place))
 }
 
 fn id(text: &str) -> Result<u64, String> {

@@ -10,11 +10,11 @@ use std::process::ExitCode;
 
 use clap::Parser as _;
 use cli::{Cli, Command, Peers};
-use raftbare_kv::client::status;
+use raftbare_kv::client::report;
 use raftbare_kv::failure::Failure;
 use raftbare_kv::output::print_line;
 use raftbare_kv::pairs::{Outcome, Write};
-use raftbare_kv::{bench, cluster, growth, lists, server, watched};
+use raftbare_kv::{bench, cluster, growth, lists, server, watched, witness};
 
 fn main() -> ExitCode {
     let cli = Cli::parse_from(lists::join_cut(std::env::args_os()));
@@ -58,8 +58,14 @@ async fn run(command: Command) -> Result<(), Failure> {
             kill_every,
             record,
             watch,
+            witness,
         } => {
-            let dir = dir.unwrap_or_else(|| std::env::temp_dir().join("raftbare-kv"));
+            let name = if witness {
+                "raftbare-kv-witness"
+            } else {
+                "raftbare-kv"
+            };
+            let dir = dir.unwrap_or_else(|| std::env::temp_dir().join(name));
             let options = cluster::Options {
                 dir,
                 port,
@@ -67,6 +73,7 @@ async fn run(command: Command) -> Result<(), Failure> {
                 kill_every,
                 records: record,
                 watches: watch,
+                has_witness: witness,
             };
             cluster::run(options).await
         }
@@ -75,6 +82,7 @@ async fn run(command: Command) -> Result<(), Failure> {
             peers,
             dir,
             create_cluster,
+            witness,
             listen,
             snapshot_after,
             store,
@@ -89,6 +97,7 @@ async fn run(command: Command) -> Result<(), Failure> {
                 peers: peers.by_id()?,
                 dir,
                 found: create_cluster.into_iter().flat_map(|list| list.0).collect(),
+                witness: witness.map(|(id, place)| (id, lists::with_brackets(place))),
                 snapshot_after,
                 form: store,
                 syncs: !no_sync,
@@ -97,6 +106,23 @@ async fn run(command: Command) -> Result<(), Failure> {
                 stops_with_stdin: stop_with_stdin,
             };
             server::serve_with(options, listen.as_deref(), keep_old_format).await
+        }
+        Command::Witness {
+            address,
+            dir,
+            join,
+            id,
+            listen,
+            stop_with_stdin,
+        } => {
+            let options = witness::Options {
+                address: lists::with_brackets(address),
+                dir,
+                join: id.zip(join.map(lists::with_brackets)),
+                listen,
+                stops_with_stdin: stop_with_stdin,
+            };
+            witness::serve(options).await
         }
         Command::Watch { nodes, program } => watched::run(nodes, program).await,
         Command::Get { key, peers } => match peers.client()?.get(&key).await? {
@@ -163,20 +189,25 @@ async fn do_write(peers: &Peers, write: Write) -> Result<(), Failure> {
 }
 
 async fn show_status(peers: &BTreeMap<u64, String>) -> Result<(), Failure> {
-    let mut answers = 0;
+    let (mut answers, mut nobody) = (0, "no node answers");
     for (id, address) in peers {
-        match status(address).await {
+        match report(address).await {
+            Err(error) if witness::has_answered(&error) => {
+                nobody = "no server answers";
+                let state = witness::describe(address).await;
+                print_line(format_args!("node {id} at {address}: {state}"))?;
+            }
             Err(error) => print_line(format_args!(
                 "node {id} at {address} does not answer: {error}"
             ))?,
-            Ok(status) => {
+            Ok((status, witnesses)) => {
                 answers += 1;
-                print_line(format_args!("node {id} at {address}: {status}"))?;
+                print_line(format_args!("node {id} at {address}: {status}{witnesses}"))?;
             }
         }
     }
     match answers {
-        0 => Err(Failure::failed("no node answers")),
+        0 => Err(Failure::failed(nobody)),
         _ => Ok(()),
     }
 }

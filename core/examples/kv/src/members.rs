@@ -10,6 +10,7 @@ use tokio::time::sleep;
 use crate::client::inspect;
 use crate::leading::{CHANGE, committed, is_settled, not_ready, refused, repeat, visit};
 use crate::protocol::{About, Answer, Status};
+use crate::witness;
 
 /// A running node that the operator wants to add.
 #[derive(Debug)]
@@ -25,10 +26,13 @@ impl Candidate {
         id: u64,
         address: &str,
     ) -> Result<Self, Answer> {
-        let silent = |error| {
-            Answer::TryAgain(format!(
+        let silent = |error| match witness::has_answered(&error) {
+            true => Answer::Refused(format!(
+                "{address} is the address of a witness: start it with --join, or the servers with --witness"
+            )),
+            false => Answer::TryAgain(format!(
                 "node {id} has not answered yet: is it running at {address}? ({error})"
-            ))
+            )),
         };
         let (status, about) = inspect(address).await.map_err(silent)?;
         if status.id != id {
@@ -124,11 +128,18 @@ pub(crate) fn lacks<P: Payload>(replica: &Replica<P>, id: NodeId) -> Answer {
     })
 }
 
-/// Removes a node. It can be added again as long as it has its store.
+/// Removes a node. A server can be added again as long as it has its store.
 pub(crate) async fn remove<M: StateMachine + Send>(node: &Access<M>, id: NodeId) -> Answer {
     // A leader that is cut off could know old members.
     if node.read(|_| ()).await != Some(Ok(())) {
         return Answer::Unknown;
+    }
+    // The servers keep their lines to a witness until the roster retires its number.
+    if node.has_witness(id.get()) {
+        return match node.change(Change::Remove(id.get()), sleep(CHANGE)).await {
+            Some(Ok(())) => Answer::Changed,
+            _ => not_committed(),
+        };
     }
     let removed = repeat(node, move |inside| {
         let replica = inside.engine.replica_mut();
@@ -136,14 +147,19 @@ pub(crate) async fn remove<M: StateMachine + Send>(node: &Access<M>, id: NodeId)
             return Answer::Changed;
         }
         match replica.remove_member(id) {
-            Ok(_) => Answer::TryAgain(
-                "the change is not committed yet; is a majority of the nodes running?".into(),
-            ),
+            Ok(_) => not_committed(),
+            Err(Refusal::Config) if replica.node().config().voters.len() > 1 => {
+                Answer::Refused("the last server cannot be removed: a witness has no data".into())
+            }
             Err(Refusal::Config) => Answer::Refused("the last voter cannot be removed".into()),
             Err(refusal) => refused(refusal),
         }
     });
     removed.await
+}
+
+fn not_committed() -> Answer {
+    Answer::TryAgain("the change is not committed yet; is a majority of the nodes running?".into())
 }
 
 /// Begins to hand over (thesis §3.10). The client gets [`Answer::TryAgain`], and finds the new leader when it asks again.
@@ -152,6 +168,11 @@ pub(crate) async fn transfer<M: StateMachine + Send>(node: &Access<M>, to: NodeI
         let replica = inside.engine.replica_mut();
         if replica.node().role().is_leader() && replica.node().id() == to {
             return Answer::Changed;
+        }
+        if replica.is_witness(to) {
+            return Answer::Refused(format!(
+                "node {to} is a witness, which has no data and cannot lead"
+            ));
         }
         match replica.transfer_leadership(to) {
             Ok(()) => Answer::TryAgain(format!("node {to} has not taken over yet: is it running?")),

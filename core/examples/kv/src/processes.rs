@@ -16,6 +16,7 @@ use crate::folder;
 use crate::protocol::Status;
 use crate::watch::Feed;
 use crate::wires::Wires;
+use raftbare_server::custom::WATCH_PORT;
 use raftbare_server::internal::disk::SNAPSHOT_LOADED;
 
 /// Number of commands after which a node that is watched takes a snapshot, so that people see some.
@@ -24,13 +25,18 @@ const SNAPSHOT_AFTER: &str = "500";
 /// The processes of a cluster. They end with it, even if this process is killed: each holds the end of a pipe to it.
 #[derive(Debug)]
 pub struct Processes {
+    /// The servers.
     pub peers: BTreeMap<u64, String>,
+    /// The number and the address of the witness.
+    pub witness: Option<(u64, String)>,
     dir: PathBuf,
     arguments: Vec<String>,
     children: BTreeMap<u64, Child>,
     /// The near ends of the wires between nodes, if there are some.
     ways: BTreeMap<(u64, u64), String>,
     feed: Option<Arc<Feed>>,
+    /// The port at which the feed takes the recording of the witness.
+    watch_port: Option<u16>,
 }
 
 impl Processes {
@@ -46,22 +52,31 @@ impl Processes {
         Ok(processes)
     }
 
-    /// As [`start`](Self::start), with wires between the nodes that can be cut. The feed gets the events of the nodes.
-    pub async fn start_watched(
+    /// Lays wires between the nodes that can be cut, before they start. The feed gets the events of the nodes.
+    pub(crate) async fn watch(&mut self, feed: Arc<Feed>) -> Result<Wires, Failure> {
+        if let Some((id, _)) = self.witness {
+            let listener = tokio::net::TcpListener::bind(("127.0.0.1", 0))
+                .await
+                .map_err(cannot_listen)?;
+            self.watch_port = Some(listener.local_addr().map_err(cannot_listen)?.port());
+            let feed = feed.clone();
+            tokio::spawn(async move {
+                while let Ok((recording, _)) = listener.accept().await {
+                    feed.clone().follow(id, recording).await;
+                }
+            });
+        }
+        self.feed = Some(feed);
+        self.lay_wires().await
+    }
+
+    /// As [`start`](Self::start), but starts no process yet.
+    pub(crate) fn prepare(
         dir: &Path,
         port: u16,
         count: u8,
-        feed: Arc<Feed>,
-    ) -> Result<(Self, Wires), Failure> {
-        let arguments = ["--show", "--snapshot-after", SNAPSHOT_AFTER].map(str::to_owned);
-        let mut processes = Self::prepare(dir, port, count, arguments.into())?;
-        processes.feed = Some(feed);
-        let wires = processes.lay_wires().await?;
-        processes.start_all()?;
-        Ok((processes, wires))
-    }
-
-    fn prepare(dir: &Path, port: u16, count: u8, arguments: Vec<String>) -> Result<Self, Failure> {
+        arguments: Vec<String>,
+    ) -> Result<Self, Failure> {
         let ports = match port {
             0 => free_ports(usize::from(count))?,
             first => (first..=u16::MAX).take(usize::from(count)).collect(),
@@ -78,24 +93,58 @@ impl Processes {
             children: BTreeMap::new(),
             ways: BTreeMap::new(),
             feed: None,
+            witness: None,
+            watch_port: None,
         })
     }
 
-    fn start_all(&mut self) -> Result<(), Failure> {
-        let ids: Vec<_> = self.peers.keys().copied().collect();
+    /// Makes the last node a witness, or leaves it a server. Refuses a folder in which it is the other kind.
+    pub(crate) fn choose_witness(&mut self, has_witness: bool) -> Result<(), Failure> {
+        let last = self.peers.len();
+        let (other, kind, remedy) = match has_witness {
+            true => ("store", "server", "remove"),
+            false => ("witness", "witness", "add"),
+        };
+        if self.dir.join(format!("node-{last}.{other}")).exists() {
+            let dir = self.dir.display();
+            return Err(Failure::usage(format!(
+                "node {last} is a {kind} in {dir}: {remedy} --witness, or choose another --dir"
+            )));
+        }
+        if has_witness {
+            self.witness = self.peers.pop_last();
+        }
+        Ok(())
+    }
+
+    /// Returns the numbers and addresses of the servers and the witness.
+    fn nodes(&self) -> impl Iterator<Item = (u64, &String)> {
+        let witness = self.witness.iter().map(|(id, address)| (id, address));
+        self.peers
+            .iter()
+            .chain(witness)
+            .map(|(id, address)| (*id, address))
+    }
+
+    pub(crate) fn has(&self, id: u64) -> bool {
+        self.nodes().any(|it| it.0 == id)
+    }
+
+    pub(crate) fn start_all(&mut self) -> Result<(), Failure> {
+        let ids: Vec<_> = self.nodes().map(|it| it.0).collect();
         ids.into_iter().try_for_each(|id| self.start_one(id))
     }
 
     async fn lay_wires(&mut self) -> Result<Wires, Failure> {
-        let ids = || self.peers.keys().copied();
-        let ends = ids().flat_map(|from| ids().map(move |to| (from, to)));
-        let ends: Vec<_> = ends.filter(|(from, to)| from != to).collect();
+        let ends = self
+            .peers
+            .keys()
+            .flat_map(|&from| self.nodes().map(move |(to, at)| ((from, to), at.clone())));
+        let ends: Vec<_> = ends.filter(|((from, to), _)| from != to).collect();
         let mut wires = Wires::default();
-        for (ends, port) in ends.iter().zip(free_ports(ends.len())?) {
-            let target = self.peers.get(&ends.1).cloned().unwrap_or_default();
-            let laid = wires.lay(*ends, port, target).await;
-            laid.map_err(|error| Failure::failed(format!("cannot listen: {error}")))?;
-            self.ways.insert(*ends, format!("127.0.0.1:{port}"));
+        for (port, (ends, target)) in free_ports(ends.len())?.into_iter().zip(ends) {
+            wires.lay(ends, port, target).await.map_err(cannot_listen)?;
+            self.ways.insert(ends, format!("127.0.0.1:{port}"));
         }
         Ok(wires)
     }
@@ -122,33 +171,56 @@ impl Processes {
         let log = self.dir.join(format!("node-{id}.log"));
         let log = std::fs::File::options().create(true).append(true).open(log);
         let mut command = Command::new(std::env::current_exe().map_err(cannot)?);
+        command.stdout(Stdio::null());
+        match &self.witness {
+            Some((witness, address)) if *witness == id => {
+                self.as_witness(&mut command, id, address)
+            }
+            _ => self.as_server(&mut command, id),
+        }
         command
-            .args(["serve", "--id", &id.to_string()])
-            .args(["--peers", &self.peers_of(id)])
-            .arg("--dir")
-            .arg(&self.dir)
-            .args(&self.arguments)
             .arg("--stop-with-stdin")
             .stdin(Stdio::piped())
-            .stdout(match self.feed {
-                Some(_) => Stdio::piped(),
-                None => Stdio::null(),
-            })
             .stderr(log.map_err(cannot)?)
             .kill_on_drop(true);
         // Ctrl-c is for this process alone: it stops the others.
         #[cfg(unix)]
         command.process_group(0);
-        if id == 1 {
-            let voters: Vec<_> = self.peers.keys().map(u64::to_string).collect();
-            command.args(["--create-cluster", &voters.join(",")]);
-        }
         let mut child = command.spawn().map_err(cannot)?;
         if let (Some(feed), Some(output)) = (&self.feed, child.stdout.take()) {
             tokio::spawn(feed.clone().follow(id, output));
         }
         self.children.insert(id, child);
         Ok(())
+    }
+
+    fn as_server(&self, command: &mut Command, id: u64) {
+        command
+            .args(["serve", "--id", &id.to_string()])
+            .args(["--peers", &self.peers_of(id)])
+            .arg("--dir")
+            .arg(&self.dir)
+            .args(&self.arguments);
+        if id == 1 {
+            let voters: Vec<_> = self.peers.keys().map(u64::to_string).collect();
+            command.args(["--create-cluster", &voters.join(",")]);
+        }
+        if let Some((witness, address)) = &self.witness {
+            let way = self.ways.get(&(id, *witness)).unwrap_or(address);
+            command.args(["--witness", &format!("{witness}={way}")]);
+        }
+        if self.feed.is_some() {
+            command
+                .args(["--show", "--snapshot-after", SNAPSHOT_AFTER])
+                .stdout(Stdio::piped());
+        }
+    }
+
+    fn as_witness(&self, command: &mut Command, id: u64, address: &str) {
+        command
+            .args(["witness", "--address", address, "--dir"])
+            .arg(self.dir.join(format!("node-{id}.witness")))
+            .envs(self.watch_port.map(|it| (WATCH_PORT, it.to_string())));
     }
 
     /// Kills a node: no goodbye, no last write.
@@ -211,6 +283,10 @@ impl Processes {
         }
         statuses
     }
+}
+
+fn cannot_listen(error: impl std::fmt::Display) -> Failure {
+    Failure::failed(format!("cannot listen: {error}"))
 }
 
 /// Ports that are free now, below those that systems give to outgoing connections.

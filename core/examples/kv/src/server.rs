@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use std::{io, thread};
 
 use raftbare::replica::Stored;
 use raftbare::{LogIndex, NodeId};
@@ -38,6 +37,8 @@ pub struct Options {
     pub dir: PathBuf,
     /// The voters of a cluster to found, if the store is empty.
     pub found: Vec<u64>,
+    /// The number of a witness, and its device or address.
+    pub witness: Option<(u64, String)>,
     pub snapshot_after: u64,
     pub form: Form,
     pub syncs: bool,
@@ -79,6 +80,7 @@ pub async fn serve_with(
             format!("--create-cluster names node {voter}, but --peers has no address for it");
         return Err(Failure::usage(message));
     }
+    check_witness(&options, keeps_old_format)?;
     raise_file_limit();
     let listeners = listen::listen(address, listen).await?;
     let store = open(&options)?;
@@ -103,7 +105,7 @@ pub async fn serve_with(
         Ok(())
     };
     let interrupt = async {
-        told_to_stop(&mut signals, options.stops_with_stdin).await;
+        signals.next_or_end_of_stdin(options.stops_with_stdin).await;
         info!("a signal stops this node");
         let _ = stop.send(());
         signals.next().await;
@@ -112,6 +114,23 @@ pub async fn serve_with(
         result = run => result,
         () = interrupt => Err(Failure::failed("stopped before the node had ended; no acknowledged write is lost")),
     }
+}
+
+fn check_witness(options: &Options, keeps_old_format: bool) -> Result<(), Failure> {
+    let Some((id, _)) = &options.witness else {
+        return Ok(());
+    };
+    if *id == options.id || options.found.contains(id) {
+        return Err(Failure::usage(format!(
+            "witness {id} has the number of a server: give it its own, and leave it out of --create-cluster"
+        )));
+    }
+    if keeps_old_format || options.form == Form::Redb {
+        return Err(Failure::usage(
+            "a witness needs the format of version 0.1.4: remove --keep-old-format and --store redb, or --witness",
+        ));
+    }
+    Ok(())
 }
 
 type Opened = (Box<dyn Store>, Stored<Payload>);
@@ -134,9 +153,12 @@ async fn start(
         recorder: recorder(options)?,
         snapshot_after: options.snapshot_after,
     };
-    let builder = Service::builder(id, &options.dir)
+    let mut builder = Service::builder(id, &options.dir)
         .timeout(TIMEOUT)
         .max_command(MAX_CALL);
+    if let Some((id, place)) = &options.witness {
+        builder = builder.witness(*id, place);
+    }
     let (service, node) = custom.start(builder).await?;
     if keeps_old_format && node.has_roster() {
         warn!(
@@ -146,7 +168,12 @@ async fn start(
     let (founder, voters) = (caller.clone(), options.found.clone());
     node.visit(move |mut it| founder.founders.begin(&mut it, &voters))
         .await;
-    let front = Arc::new(Front::new(node, caller, keeps_old_format));
+    let front = Arc::new(Front::new(
+        node,
+        caller,
+        keeps_old_format,
+        options.witness.clone(),
+    ));
     for listener in listeners {
         let shared = front.clone();
         let accepted = front.node.accept(listener, move |incoming, hello| {
@@ -200,21 +227,4 @@ fn recorder(options: &Options) -> Result<Option<Recorder>, Failure> {
     Recorder::open(&path, options.peers.len())
         .map(Some)
         .map_err(cannot)
-}
-
-async fn told_to_stop(signals: &mut StopSignals, also_by_stdin: bool) {
-    tokio::select! {
-        () = signals.next() => {}
-        () = end_of_stdin(), if also_by_stdin => {}
-    }
-}
-
-async fn end_of_stdin() {
-    let (ended, end) = oneshot::channel();
-    // A thread of its own: reading standard input cannot be given up.
-    thread::spawn(move || {
-        let _ = io::copy(&mut io::stdin(), &mut io::sink());
-        let _ = ended.send(());
-    });
-    let _ = end.await;
 }

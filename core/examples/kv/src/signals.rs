@@ -1,5 +1,9 @@
 //! Signals that ask the process to stop.
 
+use std::{io, thread};
+
+use tokio::sync::oneshot;
+
 use crate::failure::Failure;
 
 /// Receives Ctrl-C and the signal that `kill` and service managers send, from the moment it is made. Until then they
@@ -29,7 +33,7 @@ impl StopSignals {
             let interrupt = tokio::signal::windows::ctrl_c()?;
             Ok(Self { interrupt })
         };
-        let cannot = |error: std::io::Error| format!("cannot receive signals: {error}");
+        let cannot = |error: io::Error| format!("cannot receive signals: {error}");
         signals().map_err(|error| Failure::failed(cannot(error)))
     }
 
@@ -43,4 +47,22 @@ impl StopSignals {
         #[cfg(windows)]
         let _ = self.interrupt.recv().await;
     }
+
+    /// Waits for the next signal, or with `also_by_stdin` for the end of standard input.
+    pub(crate) async fn next_or_end_of_stdin(&mut self, also_by_stdin: bool) {
+        tokio::select! {
+            () = self.next() => {}
+            () = end_of_stdin(), if also_by_stdin => {}
+        }
+    }
+}
+
+async fn end_of_stdin() {
+    let (ended, end) = oneshot::channel();
+    // A thread of its own: reading standard input cannot be given up.
+    thread::spawn(move || {
+        let _ = io::copy(&mut io::stdin(), &mut io::sink());
+        let _ = ended.send(());
+    });
+    let _ = end.await;
 }

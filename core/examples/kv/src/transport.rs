@@ -1,9 +1,9 @@
 //! The frames of [`raftbare_server::internal`], with the limit of this server.
 
-use std::io;
+use std::{fmt, io};
 
 use raftbare_server::StateMachine;
-use raftbare_server::custom::{Access, Incoming};
+use raftbare_server::custom::{Access, Incoming, is_from_witness};
 use raftbare_server::internal::stream::Stream;
 use raftbare_server::internal::{frames, links};
 use serde::Serialize;
@@ -41,9 +41,24 @@ pub async fn read_value<T: DeserializeOwned>(from: &mut (impl AsyncRead + Unpin)
     frames::read_value(from, MAX_FRAME).await
 }
 
+/// The error of [`connect`] at the address of a witness.
+#[derive(Debug)]
+pub(crate) struct IsWitness;
+
+impl fmt::Display for IsWitness {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("this is a witness, which has no data: name the servers in --peers")
+    }
+}
+
+impl std::error::Error for IsWitness {}
+
 /// Connects, and says who is there.
 pub async fn connect(address: &str, hello: &Hello) -> io::Result<Stream> {
     let (stream, answer) = links::connect(address, &encode(hello), None).await?;
+    if is_from_witness(&answer) {
+        return Err(io::Error::other(IsWitness));
+    }
     check(&answer).map_err(io::Error::other)?;
     Ok(stream)
 }

@@ -1,0 +1,167 @@
+//! [`Table`]: the nodes of `cluster`, one in each row.
+
+use std::collections::BTreeMap;
+
+use crate::client::report;
+use crate::processes::Processes;
+use crate::protocol::Status;
+use crate::witness::{self, Stored};
+use crate::witnesses::State;
+
+#[derive(Debug, Default)]
+pub(crate) struct Table {
+    /// The servers. `None`: no answer.
+    pub(crate) statuses: BTreeMap<u64, Option<Status>>,
+    /// The number of the witness, and its answer.
+    witness: Option<(u64, Option<Stored>)>,
+    /// The state of the witness, from the server that knows most.
+    state: Option<State>,
+}
+
+impl Table {
+    /// Asks all nodes.
+    pub(crate) async fn ask(processes: &Processes) -> Self {
+        let mut table = Self::default();
+        for (&id, address) in &processes.peers {
+            let (status, witnesses) = report(address).await.ok().unzip();
+            let leads = status.as_ref().is_some_and(|it| it.role == "leader");
+            if leads || table.state.is_none_or(|it| it == State::Votes) {
+                table.state = witnesses
+                    .and_then(|it| Some(it.all.first()?.state))
+                    .or(table.state);
+            }
+            table.statuses.insert(id, status);
+        }
+        if let Some((id, address)) = &processes.witness {
+            table.witness = Some((*id, witness::stored(address).await));
+        }
+        table
+    }
+
+    pub(crate) fn text(
+        &self,
+        process_id: impl Fn(u64) -> Option<u32>,
+        elapsed: u64,
+        news: &str,
+    ) -> String {
+        let newest = self.statuses.values().flatten().map(|it| it.commit).max();
+        let mut text = format!(
+            "\n{elapsed:>4} s  node  process  role       term    commit   lag  snapshot  {news}"
+        );
+        text.truncate(text.trim_end().len());
+        let servers = self.statuses.iter().map(|(id, status)| {
+            (
+                *id,
+                status
+                    .as_ref()
+                    .map(|it| server_row(it, newest.unwrap_or_default())),
+            )
+        });
+        let witness = self
+            .witness
+            .map(|(id, stored)| (id, stored.map(|it| self.witness_row(it))));
+        for (id, row) in servers.chain(witness) {
+            let process = process_id(id).map_or_else(|| "-".to_owned(), |it| it.to_string());
+            let row = row.as_deref().unwrap_or("does not answer");
+            text += &format!("\n{id:>12}  {process:>7}  {row}");
+        }
+        // These lines must not wrap: the next table is written over them.
+        match self.state {
+            Some(State::StandsIn) => {
+                text +=
+                    "\n        New writes are on one disk, so the other server cannot take over."
+            }
+            Some(State::WaitsFor(id)) => {
+                text += &format!(
+                    "\n        Only node {id} has the newest writes: the cluster waits for it."
+                )
+            }
+            _ => {}
+        }
+        text + "\n"
+    }
+
+    fn witness_row(&self, stored: Stored) -> String {
+        match stored {
+            Stored::Position { term, .. } => {
+                let state = self.state.unwrap_or(State::Votes);
+                format!("witness    {term:>4}  no commands; {state}")
+            }
+            Stored::Nothing => format!("witness       -  no commands; {}", State::NotAdded),
+        }
+    }
+}
+
+fn server_row(status: &Status, newest: u64) -> String {
+    let mut row = format!(
+        "{:<9}  {:>4}  {:>8}  {:>4}  {:>8}",
+        status.role,
+        status.term,
+        status.commit,
+        newest - status.commit,
+        status.snapshot
+    );
+    if let Some((here, all)) = status.receiving {
+        row += &format!("  takes a snapshot: {} %", 100 * here / all.max(1));
+    }
+    row
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn status(id: u64, role: &str, commit: u64) -> (u64, Option<Status>) {
+        let status = Status {
+            id,
+            role: role.into(),
+            term: 7,
+            commit,
+            ..Status::default()
+        };
+        (id, Some(status))
+    }
+
+    /// Returns the lines after the head, with single spaces.
+    fn rows(table: &Table) -> Vec<String> {
+        let text = table.text(|id| (id < 3).then_some(70), 5, "");
+        assert!(text.lines().all(|it| it.len() < 80), "{text}");
+        let words = |line: &str| line.split_whitespace().collect::<Vec<_>>().join(" ");
+        text.lines().skip(2).map(words).collect()
+    }
+
+    #[test]
+    fn the_table_tells_role_term_commit_and_lag() {
+        let table = Table {
+            statuses: [
+                status(1, "leader", 40),
+                status(2, "follower", 38),
+                (3, None),
+            ]
+            .into(),
+            ..Table::default()
+        };
+        assert_eq!(
+            rows(&table),
+            [
+                "1 70 leader 7 40 0 0",
+                "2 70 follower 7 38 2 0",
+                "3 - does not answer"
+            ]
+        );
+    }
+
+    #[test]
+    fn the_table_tells_when_the_cluster_depends_on_one_server() {
+        let rows = |state| {
+            rows(&Table {
+                statuses: BTreeMap::new(),
+                witness: Some((3, Some(Stored::Position { term: 7, index: 9 }))),
+                state: Some(state),
+            })
+        };
+        assert_eq!(rows(State::Rests), ["3 - witness 7 no commands; rests"]);
+        assert!(rows(State::StandsIn)[1].starts_with("New writes are on one disk"));
+        assert!(rows(State::WaitsFor(2))[1].starts_with("Only node 2 has the newest writes"));
+    }
+}
