@@ -3,7 +3,8 @@
 //! - [`link`]: frames over serial lines, routed by destination, so that boards with two UARTs form a ring; or over UDP;
 //! - [`store`]: the data of a replica in NOR flash, which survives any power cut;
 //! - [`service`]: runs an application of your own;
-//! - [`node`]: runs a table of settings, which is in [`app`], with a [`console`].
+//! - [`node`]: runs a table of settings, which is in [`app`], with a [`console`];
+//! - [`witness`]: makes a board the third voter of two servers.
 //!
 //! A board provides readers and writers of bytes, a flash, a clock and a lamp, and calls [`node::run`] or
 //! [`Service::run`](service::Service::run).
@@ -23,6 +24,7 @@ mod note;
 mod options;
 pub mod service;
 pub mod store;
+pub mod witness;
 
 pub use board::{Board, Light};
 pub use note::Note;

@@ -20,6 +20,7 @@ mod ring;
 mod save;
 mod table;
 mod wear;
+pub(crate) mod witness;
 
 use core::ops::Range;
 

@@ -25,7 +25,7 @@ use std::{
 };
 
 use crate::{
-    process::{cargo, root, run as run_command},
+    process::{cargo, root, run as run_command, target_dir},
     say,
 };
 
@@ -74,6 +74,12 @@ enum Task {
         #[arg(value_parser = PossibleValuesParser::new(boards::names()))]
         board: String,
     },
+    /// Run a witness on an emulated board, and print its serial devices for two servers
+    Witness {
+        /// Folder for its flash [default: target/witness]
+        #[arg(long, value_name = "FOLDER")]
+        dir: Option<PathBuf>,
+    },
 }
 
 /// Builds, flashes, or runs a cluster in emulators.
@@ -91,6 +97,10 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         Some(Task::Check) => checks::all(),
         Some(Task::Emulate(options)) => picos::run(options),
         Some(Task::Flash { board }) => build::flash(board),
+        Some(Task::Witness { dir }) => {
+            let folder = dir.clone().unwrap_or_else(|| target_dir().join("witness"));
+            run_command(&mut emulator::witness(&folder)?)
+        }
         None => emulate(options),
     }
 }

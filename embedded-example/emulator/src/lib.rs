@@ -3,7 +3,7 @@
 //!
 //! `cluster` starts a `machine` for each node and connects them with `wires`. `play` reads commands from a script or
 //! the keyboard, and `act` executes them. On a terminal, `view` collects everything that has happened, and `screen`
-//! draws it.
+//! draws it. [`witness`] runs one board for two servers on this machine.
 #![cfg(unix)]
 
 mod act;
@@ -16,6 +16,7 @@ mod tear;
 mod terminal;
 mod view;
 mod wires;
+pub mod witness;
 
 use anyhow::Result;
 use clap::Parser;
@@ -36,6 +37,9 @@ struct Options {
     /// Write the traffic on the wires to this file, for the example `decode` of raftbare-embedded
     #[arg(long, value_name = "FILE")]
     wires: Option<PathBuf>,
+    /// Run one witness in place of a cluster, with its flash in this folder
+    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["nodes", "scripts", "wires"])]
+    witness: Option<PathBuf>,
 }
 
 /// Runs the program. Exit codes: 0 success, 1 a script or the cluster failed, 2 wrong usage.
@@ -57,6 +61,9 @@ fn run(options: &Options) -> Result<()> {
     let Options {
         firmware, scripts, ..
     } = options;
+    if let Some(folder) = &options.witness {
+        return witness::run(firmware, folder);
+    }
     let wires = options.wires.as_deref();
     if scripts.is_empty() {
         return play::interactive(firmware, usize::from(options.nodes), wires);

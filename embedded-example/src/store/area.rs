@@ -11,13 +11,13 @@ use super::item::{Buffer, Item, PIECE};
 use super::layout::Layout;
 
 /// The flash has not stored what it was given.
-const WORN: StoreError = StoreError::Flash(NorFlashErrorKind::Other);
+pub(super) const WORN: StoreError = StoreError::Flash(NorFlashErrorKind::Other);
 
 /// The part of a flash that belongs to a store.
 pub(super) struct Area<F> {
     pub(super) flash: F,
     pub(super) layout: Layout,
-    addresses: Range<u32>,
+    pub(super) addresses: Range<u32>,
 }
 
 impl<F: NorFlash> Area<F> {

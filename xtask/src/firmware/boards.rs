@@ -12,6 +12,8 @@ pub(crate) struct Board {
     pub(crate) name: &'static str,
     /// The package in `embedded-example/boards`, and its program.
     pub(crate) package: &'static str,
+    /// The program of a witness, which is the second one of its package.
+    pub(crate) witness: Option<&'static str>,
     /// Whether it is an application, which the tests build outside of this repository.
     pub(crate) is_example: bool,
     pub(crate) features: &'static [&'static str],
@@ -24,9 +26,26 @@ pub(crate) struct Board {
     pub(crate) most: Sizes,
 }
 
+impl Board {
+    /// The witness for the same board.
+    const fn witness(self, name: &'static str, most: Sizes) -> Self {
+        Self {
+            name,
+            witness: Some(name),
+            most,
+            ..self
+        }
+    }
+
+    pub(crate) fn program(&self) -> &'static str {
+        self.witness.unwrap_or(self.package)
+    }
+}
+
 const PICO: Board = Board {
     name: "pico",
     package: "pico",
+    witness: None,
     is_example: false,
     features: &[],
     target: "thumbv6m-none-eabi",
@@ -45,22 +64,66 @@ const PICO_2: Board = Board {
     ..PICO
 };
 
+const QEMU: Board = Board {
+    name: "qemu-mps2",
+    package: "qemu-mps2",
+    witness: None,
+    is_example: false,
+    features: &[],
+    target: "thumbv7m-none-eabi",
+    chip: None,
+    form: None,
+    most: Sizes::new(181_000, 74_500),
+};
+
+const ESP: Board = Board {
+    name: "esp32-c3",
+    package: "esp32-c3",
+    witness: None,
+    is_example: false,
+    features: &[],
+    target: "riscv32imc-unknown-none-elf",
+    chip: Some("esp32c3"),
+    form: Some(Form::Elf),
+    most: Sizes::new(228_000, 69_500),
+};
+
+const NRF: Board = Board {
+    name: "nrf52840-dk",
+    package: "nrf52840-dk",
+    witness: None,
+    is_example: false,
+    features: &[],
+    target: "thumbv7em-none-eabihf",
+    chip: Some("nRF52840_xxAA"),
+    form: Some(Form::Hex),
+    most: Sizes::new(198_000, 72_900),
+};
+
+const NUCLEO: Board = Board {
+    name: "nucleo-g474re",
+    package: "nucleo-g474re",
+    witness: None,
+    is_example: false,
+    features: &[],
+    target: "thumbv7em-none-eabihf",
+    chip: Some("STM32G474RETx"),
+    form: Some(Form::Hex),
+    most: Sizes::new(191_000, 70_800),
+};
+
+const PICO_WITNESS: Board = PICO.witness("pico-witness", Sizes::new(300_000, 80_000));
+const PICO_2_WITNESS: Board = PICO_2.witness("pico2-witness", Sizes::new(300_000, 80_000));
+
 /// The feature for boards with a wireless chip.
 const WIRELESS: &[&str] = &["wireless"];
 
 /// Neighbours with the same chip and features are built together.
-static BOARDS: [Board; 11] = [
-    Board {
-        name: "qemu-mps2",
-        package: "qemu-mps2",
-        is_example: false,
-        features: &[],
-        target: "thumbv7m-none-eabi",
-        chip: None,
-        form: None,
-        most: Sizes::new(181_000, 74_500),
-    },
+static BOARDS: [Board; 19] = [
+    QEMU,
+    QEMU.witness("qemu-witness", Sizes::new(93_000, 67_200)),
     PICO,
+    PICO_WITNESS,
     Board {
         name: "pico-pump",
         package: "pico-pump",
@@ -87,42 +150,29 @@ static BOARDS: [Board; 11] = [
         features: WIRELESS,
         ..PICO
     },
+    Board {
+        name: "pico-w-witness",
+        features: WIRELESS,
+        ..PICO_WITNESS
+    },
     PICO_2,
+    PICO_2_WITNESS,
     Board {
         name: "pico2-w",
         features: WIRELESS,
         ..PICO_2
     },
     Board {
-        name: "esp32-c3",
-        package: "esp32-c3",
-        is_example: false,
-        features: &[],
-        target: "riscv32imc-unknown-none-elf",
-        chip: Some("esp32c3"),
-        form: Some(Form::Elf),
-        most: Sizes::new(228_000, 69_500),
+        name: "pico2-w-witness",
+        features: WIRELESS,
+        ..PICO_2_WITNESS
     },
-    Board {
-        name: "nrf52840-dk",
-        package: "nrf52840-dk",
-        is_example: false,
-        features: &[],
-        target: "thumbv7em-none-eabihf",
-        chip: Some("nRF52840_xxAA"),
-        form: Some(Form::Hex),
-        most: Sizes::new(198_000, 72_900),
-    },
-    Board {
-        name: "nucleo-g474re",
-        package: "nucleo-g474re",
-        is_example: false,
-        features: &[],
-        target: "thumbv7em-none-eabihf",
-        chip: Some("STM32G474RETx"),
-        form: Some(Form::Hex),
-        most: Sizes::new(191_000, 70_800),
-    },
+    ESP,
+    ESP.witness("esp32-c3-witness", Sizes::new(300_000, 80_000)),
+    NRF,
+    NRF.witness("nrf52840-dk-witness", Sizes::new(300_000, 80_000)),
+    NUCLEO,
+    NUCLEO.witness("nucleo-g474re-witness", Sizes::new(300_000, 80_000)),
 ];
 
 #[derive(Debug, Clone, Copy)]

@@ -24,7 +24,7 @@ const MANIFEST: &str = "embedded-example/boards/Cargo.toml";
 const OTHERS: [&str; 4] = ["board-common", "board-usb", "qemu-checks", "qemu-small"];
 
 /// The boards whose firmware runs in the tests.
-pub(crate) const EMULATED: [&str; 2] = ["qemu-mps2", "pico"];
+pub(crate) const EMULATED: [&str; 4] = ["qemu-mps2", "qemu-witness", "pico", "pico-witness"];
 
 /// Checks the formatting of all boards, and builds one firmware for each chip that has no emulator.
 pub(crate) fn other_chips() -> Result<()> {
@@ -109,7 +109,7 @@ pub(crate) fn flash(name: &str) -> Result<()> {
             is_installed("espflash"),
             "espflash is missing: run `cargo install espflash`"
         );
-        let folder = Path::new(MANIFEST).with_file_name(name);
+        let folder = Path::new(MANIFEST).with_file_name(find(name)?.package);
         return run(program("espflash")
             .args(["flash", "--partition-table"])
             .args([&folder.join("partitions.csv"), &firmware]));
@@ -141,7 +141,8 @@ pub(crate) fn packages(names: &[&str], target: &str, features: &[&str]) -> Resul
 /// The command with which [`board`] builds a board, and the target of the board.
 pub(crate) fn board_build(name: &str) -> Result<(Command, &'static str)> {
     let board = find(name)?;
-    let (cargo, _) = package_build(&[board.package], board.target, board.features)?;
+    let (mut cargo, _) = package_build(&[board.package], board.target, board.features)?;
+    cargo.args(["--bin", board.program()]);
     Ok((cargo, board.target))
 }
 
@@ -193,7 +194,11 @@ fn board_with(name: &str, features: &[&str]) -> Result<PathBuf> {
 fn compile(boards: &[&Board], features: &[&str]) -> Result<PathBuf> {
     let first = boards.first().context("there is no board")?;
     let names: Vec<_> = boards.iter().map(|board| board.package).collect();
-    packages(&names, first.target, &[first.features, features].concat())
+    let (mut cargo, programs) =
+        package_build(&names, first.target, &[first.features, features].concat())?;
+    cargo.args(boards.iter().flat_map(|board| ["--bin", board.program()]));
+    compile_and_read(cargo.arg(JSON))?;
+    Ok(programs)
 }
 
 /// The files of a firmware.
@@ -206,7 +211,7 @@ struct Files {
 /// Copies the firmware of a board from the folder of the programs, makes the image for users, and checks the sizes.
 fn finish(board: &Board, programs: &Path, image_name: &str) -> Result<Files> {
     let name = board.name;
-    let built = programs.join(board.package);
+    let built = programs.join(board.program());
     let firmware = target_dir().join("firmware").join(format!("{name}.elf"));
     fs::create_dir_all(firmware.parent().context("it is in a folder")?)?;
     fs::copy(&built, &firmware).with_context(|| format!("cannot copy {}", built.display()))?;

@@ -1,19 +1,33 @@
 //! The emulator of the microcontrollers.
 
 use anyhow::{Result, ensure};
-use std::process::{Command, Stdio};
+use std::{
+    path::Path,
+    process::{Command, Stdio},
+};
 
 use super::build;
 use crate::{process::program, tools::Tool, workspace};
 
 /// The program that runs a cluster, with its firmware: `embedded-example/emulator`.
 pub(crate) fn cluster() -> Result<Command> {
+    with_firmware("qemu-mps2")
+}
+
+/// The same program for a witness, whose flash is in this folder.
+pub(crate) fn witness(folder: &Path) -> Result<Command> {
+    let mut witness = with_firmware("qemu-witness")?;
+    witness.arg("--witness").arg(folder);
+    Ok(witness)
+}
+
+fn with_firmware(board: &str) -> Result<Command> {
     ensure!(
         cfg!(unix),
         "the wires between the emulators are Unix sockets: run this on Linux or macOS"
     );
     Tool::Qemu.require()?;
-    let firmware = build::board("qemu-mps2")?;
+    let firmware = build::board(board)?;
     let mut cluster = program(workspace::program("raftbare-emulator")?);
     cluster
         .arg(firmware)

@@ -62,12 +62,25 @@ const SERIAL_NUMBERS: [&str; 8] = [
 ///
 /// When it is called again.
 pub async fn serve<D: Driver<'static>>(driver: D, node: u64) {
+    let place = usize::try_from(node).unwrap_or(0).wrapping_sub(1);
+    serve_as(driver, "node console", SERIAL_NUMBERS.get(place).copied()).await;
+}
+
+/// Like [`serve`], for a witness. Call only one of the two.
+pub async fn serve_witness<D: Driver<'static>>(driver: D) {
+    serve_as(driver, "witness", None).await;
+}
+
+async fn serve_as<D: Driver<'static>>(
+    driver: D,
+    product: &'static str,
+    serial_number: Option<&'static str>,
+) {
     // Of the pid.codes range for tests and private use.
     let mut config = Config::new(0x1209, 0x0001);
     config.manufacturer = Some("raftbare");
-    config.product = Some("node console");
-    let place = usize::try_from(node).unwrap_or(0).wrapping_sub(1);
-    config.serial_number = SERIAL_NUMBERS.get(place).copied();
+    config.product = Some(product);
+    config.serial_number = serial_number;
     static BUFFERS: StaticCell<([u8; 256], [u8; 64], [u8; 64])> = StaticCell::new();
     let (descriptors, bos, control) = BUFFERS.init(([0; 256], [0; 64], [0; 64]));
     static STATE: StaticCell<State<'static>> = StaticCell::new();

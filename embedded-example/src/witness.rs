@@ -1,0 +1,54 @@
+//! A board as the third voter of two servers. It stores its term, its vote and one position, but no data.
+//!
+//! The servers give it its number, so it has no configuration. They name it with `.witness(3, "/dev/ttyACM0")`.
+//!
+//! | Lamp | Meaning |
+//! |---|---|
+//! | on, with a short gap each second | two servers are there |
+//! | fast blinking | one server is there |
+//! | one short flash a second | no server is there |
+//! | two short flashes a second | it has no seat in a cluster |
+//! | slow blinking | the store cannot be used: `status` says why |
+
+mod console;
+mod port;
+mod voter;
+
+use core::pin::pin;
+
+use embassy_futures::join::{join_array, join5};
+use embassy_time::Timer;
+use embedded_io_async::{Read, Write};
+use embedded_storage_async::nor_flash::NorFlash;
+
+use crate::board::{Board, Feeder, Lamp};
+use voter::Shared;
+
+pub use crate::store::witness::{WitnessError, WitnessStore};
+
+/// Runs a witness forever. Each port serves a server. So does the console, which also answers `status` and `format yes`.
+///
+/// A port that is unplugged, blocked or full of noise does not delay the others.
+pub async fn run<const PORTS: usize, R: Read, W: Write>(
+    ports: [(R, W); PORTS],
+    console: (impl Read, impl Write),
+    store: WitnessStore<impl NorFlash>,
+    board: impl Board,
+) {
+    let shared = Shared::new(store);
+    shared.lock().await.open().await;
+    let lamp = Lamp::new(&board);
+    let watching = pin!(async {
+        let mut feeder = Feeder::default();
+        loop {
+            // A flash that hangs keeps the lock, and the watchdog restarts the board.
+            lamp.set(shared.lock().await.light());
+            feeder.feed(&board);
+            Timer::after_millis(100).await;
+        }
+    });
+    let ports = pin!(join_array(ports.map(|it| port::serve(&shared, it))));
+    let console = pin!(console::serve(&shared, console, &board));
+    let (tidying, shining) = (pin!(shared.tidy()), pin!(lamp.shine()));
+    join5(ports, console, tidying, watching, shining).await;
+}

@@ -1,0 +1,36 @@
+//! The line to a server.
+
+use embassy_futures::yield_now;
+use embassy_time::Timer;
+use embedded_io_async::{Read, Write};
+use embedded_storage_async::nor_flash::NorFlash;
+use raftbare_service::witness::Reader;
+
+use super::voter::Shared;
+
+/// Answers the frames of a port, forever.
+pub(super) async fn serve(
+    shared: &Shared<impl NorFlash>,
+    (mut reader, mut writer): (impl Read, impl Write),
+) {
+    let (mut frames, mut buffer) = (Reader::default(), [0; 64]);
+    loop {
+        for &byte in read(&mut reader, &mut buffer).await {
+            if let Some(frame) = frames.push(byte) {
+                // A reply that cannot be written is lost, as on the wire.
+                let _ = writer.write_all(&shared.answer(frame).await).await;
+            }
+        }
+    }
+}
+
+/// Waits for bytes. The other ports have their turn first, even if this one always has bytes or errors.
+pub(super) async fn read<'a>(reader: &mut impl Read, buffer: &'a mut [u8]) -> &'a [u8] {
+    yield_now().await;
+    // The checksum rejects a frame from which an overrun has taken bytes.
+    let len = reader.read(buffer).await.unwrap_or(0);
+    if len == 0 {
+        Timer::after_millis(1).await;
+    }
+    buffer.get(..len).unwrap_or_default()
+}

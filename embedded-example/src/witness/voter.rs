@@ -1,0 +1,152 @@
+//! [`Voter`]: the engine of a witness with its store. All ports share it.
+
+use alloc::vec::Vec;
+use core::fmt;
+
+use embassy_sync::blocking_mutex::raw::NoopRawMutex;
+use embassy_sync::mutex::{Mutex, MutexGuard};
+use embassy_sync::signal::Signal;
+use embassy_time::Timer;
+use embedded_storage_async::nor_flash::NorFlash;
+use raftbare_service::witness::{Card, Engine, Frame, Sealed};
+
+use super::{WitnessError, WitnessStore};
+use crate::board::{Light, now_ms};
+use crate::store::StoreError;
+
+/// Time for a reply to leave, before an erase stops the chip.
+const REPLY_MS: u64 = 2;
+
+/// The voter behind a lock. No port holds the lock while it reads or writes.
+pub(super) struct Shared<F> {
+    voter: Mutex<NoopRawMutex, Voter<F>>,
+    is_nearly_full: Signal<NoopRawMutex, ()>,
+}
+
+impl<F: NorFlash> Shared<F> {
+    pub(super) fn new(store: WitnessStore<F>) -> Self {
+        let engine = Err(StoreError::NotOpen.into());
+        Self {
+            voter: Mutex::new(Voter { store, engine }),
+            is_nearly_full: Signal::new(),
+        }
+    }
+
+    pub(super) async fn lock(&self) -> MutexGuard<'_, NoopRawMutex, Voter<F>> {
+        self.voter.lock().await
+    }
+
+    /// Handles a frame, and returns the bytes of the reply when its promise is stored.
+    pub(super) async fn answer(&self, frame: Sealed) -> Vec<u8> {
+        let mut voter = self.lock().await;
+        let reply = voter.answer(frame).await;
+        if voter.store.is_nearly_full() {
+            self.is_nearly_full.signal(());
+        }
+        reply
+    }
+
+    /// Makes room in the store between replies, forever.
+    pub(super) async fn tidy(&self) {
+        loop {
+            self.is_nearly_full.wait().await;
+            Timer::after_millis(REPLY_MS).await;
+            let mut voter = self.lock().await;
+            if let Err(error) = voter.store.tidy().await {
+                voter.engine = Err(error.into());
+            }
+        }
+    }
+}
+
+pub(super) struct Voter<F> {
+    store: WitnessStore<F>,
+    engine: Result<Engine, WitnessError>,
+}
+
+impl<F: NorFlash> Voter<F> {
+    pub(super) async fn open(&mut self) {
+        self.engine = self.store.open().await.map(Engine::restart);
+    }
+
+    pub(super) async fn format(&mut self, progress: impl FnMut()) {
+        match self.store.format(progress).await {
+            Ok(()) => self.open().await,
+            Err(error) => self.engine = Err(error.into()),
+        }
+    }
+
+    pub(super) fn error(&self) -> Option<WitnessError> {
+        self.engine.as_ref().err().copied()
+    }
+
+    async fn answer(&mut self, frame: Sealed) -> Vec<u8> {
+        let engine = match &mut self.engine {
+            Ok(engine) => engine,
+            // A restart may bring the record back, so no server must hear that there is none.
+            Err(WitnessError::Store(_)) => return Vec::new(),
+            Err(_) => return answer_without_store(frame),
+        };
+        engine.writes_left = Some(self.store.writes_left());
+        let step = engine.receive(frame, now_ms());
+        if let Some(record) = step.record
+            && let Err(error) = self.store.save(record).await
+        {
+            self.engine = Err(error.into());
+            return Vec::new();
+        }
+        step.reply
+    }
+
+    /// The blinking of a node that stands for the state of this witness.
+    pub(super) fn light(&self) -> Light {
+        let Ok(engine) = &self.engine else {
+            return Light::Stopped;
+        };
+        match engine.servers(now_ms()).count() {
+            _ if engine.record().is_none_or(|it| it.has_left) => Light::NoStore,
+            0 => Light::Follower,
+            1 => Light::Candidate,
+            _ => Light::Leader,
+        }
+    }
+}
+
+/// Tells a server that asks that there is no record, and no room for one.
+fn answer_without_store(frame: Sealed) -> Vec<u8> {
+    let card = Frame::Card(Card {
+        record: None,
+        writes_left: Some(0),
+    });
+    match frame.open(0, 0) {
+        Some(Frame::Ping { .. } | Frame::Offer(_)) => card.encode(0, 0),
+        _ => Vec::new(),
+    }
+}
+
+/// The answer to `status`.
+impl<F: NorFlash> fmt::Display for Voter<F> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.engine.as_ref().map(|it| (it, it.record())) {
+            Err(_) => f.write_str("witness stopped")?,
+            Ok((engine, Some(record))) if !record.has_left => {
+                let (seat, (term, index)) = (record.seat, record.last);
+                write!(f, "witness {} cluster {:016x}", seat.id, seat.cluster)?;
+                write!(f, " term {} vote ", record.term)?;
+                match record.vote {
+                    Some(server) => write!(f, "{server}")?,
+                    None => f.write_str("none")?,
+                }
+                write!(f, " last {term}/{index} servers {{")?;
+                for (place, server) in engine.servers(now_ms()).enumerate() {
+                    write!(f, "{}{server}", if place == 0 { "" } else { "," })?;
+                }
+                f.write_str("}")?;
+            }
+            Ok(_) => f.write_str("witness free")?,
+        }
+        let store = &self.store;
+        write!(f, " records {} erases {}", store.records(), store.erases())?;
+        write!(f, " writes-left {}", store.writes_left())
+    }
+}
