@@ -31,6 +31,8 @@ pub(crate) fn check() -> Result<()> {
                 "raftbare-server",
                 "-p",
                 "raftbare-kv",
+                "-p",
+                "raftbare-witness",
                 "--target-dir",
             ])
             .arg(target_dir()),

@@ -1,32 +1,23 @@
 //! [`Builder`]: the settings of a node, and its start.
 
-use std::collections::BTreeMap;
 use std::fmt;
-use std::hash::{BuildHasher, RandomState};
 use std::num::NonZero;
 use std::path::PathBuf;
 use std::thread::available_parallelism;
 use std::time::Duration;
 
-use raftbare::StableLeadership;
-use raftbare_service::engine::Options;
 use raftbare_service::{Queries, StateMachine};
 
 use crate::format::{Find, find, find_nothing};
-use crate::greeting::check_address;
-use crate::internal::room::Room;
 use crate::internal::tls::Tls;
-use crate::lines::Place;
-use crate::network::Addresses;
-use crate::opening::{Open, STORE, later, open};
-use crate::protocol::MAX_FRAME;
-use crate::readers::Readers;
+use crate::opening::{STORE, later, open};
 use crate::recovery::Recovery;
-use crate::start::{Plan, start};
-use crate::watching::Watching;
+use crate::start::start;
 #[cfg(feature = "web")]
 use crate::web::Web;
 use crate::{Service, Stop, naming};
+
+mod plan;
 
 /// The settings of a node. [`Service::builder`] makes it.
 #[must_use = "nothing happens until you call `start`"]
@@ -275,103 +266,6 @@ impl<M: StateMachine + Send> Builder<M> {
             .dismiss_witnesses(&places, self.tls.as_ref())
             .await?;
         recovery.finish()
-    }
-
-    /// Checks the settings. The node gets its store from `open`.
-    pub(crate) fn plan(self, open: Open) -> Result<Plan<M>, Stop> {
-        let mut options = Options::new(RandomState::new().hash_one(()));
-        options.set_max_command(self.max_command);
-        // The caller gives up first. So a call that has found no room until then was surely not sent.
-        let timeout = self.timeout.saturating_add(Duration::from_secs(1));
-        options.timeout_ms = u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX);
-        // Those of this process, and those of clients, each with their queries.
-        options.max_requests = 4 * Room::PLACES;
-        options.driver.election_ms = 400;
-        // Usually, a snapshot is due earlier, because of the bytes in the log.
-        options.driver.replica.snapshot_after = 1_000_000;
-        // The log since the snapshot is in memory, too.
-        options.driver.replica.keep_bytes = 8 << 20;
-        // A disk that takes up to a second for an fsync keeps its leader.
-        let silent_timeouts = 60;
-        options.driver.replica.node.stable_leadership = Some(StableLeadership { silent_timeouts });
-        let max_frame = options.driver.replica.max_envelope_bytes().max(MAX_FRAME);
-        let nodes = self.nodes()?;
-        let witnesses = self.places(&nodes)?;
-        let own = self.address.or_else(|| nodes.get(&self.id).cloned());
-        if self.join.is_some() && (own.is_none() || !nodes.is_empty()) {
-            let text = "`join` needs `address`, and replaces `first_nodes`";
-            return Err(Stop::usage(text));
-        }
-        let others = nodes.iter().filter(|it| *it.0 != self.id).map(|it| it.1);
-        for address in others.chain(&self.join) {
-            check_address(address).map_err(Stop::usage)?;
-        }
-        if let Some(tls) = &self.tls {
-            tls.check().map_err(Stop::usage)?;
-        }
-        let addresses = Addresses {
-            id: self.id,
-            own: own.unwrap_or_default(),
-            nodes,
-            routes: BTreeMap::new(),
-            witnesses,
-            join: self.join,
-            listen: self.listen,
-            max_frame: max_frame.min(u32::MAX as usize),
-            tls: self.tls,
-            #[cfg(feature = "web")]
-            web: self.web,
-        };
-        Ok(Plan {
-            readers: Readers::new(self.find, self.read_share),
-            addresses,
-            timeout: self.timeout,
-            options,
-            open,
-            dialect: None,
-            record: self.record,
-            watching: Watching::default(),
-            folder: self.folder.join(STORE),
-        })
-    }
-
-    fn places(&self, nodes: &BTreeMap<u64, String>) -> Result<BTreeMap<u64, Place>, Stop> {
-        let mut places = BTreeMap::new();
-        for (id, text) in &self.witnesses {
-            let place = Place::parse(text).map_err(Stop::usage)?;
-            let is_twice = places.values().any(|it| *it == place);
-            if is_twice
-                || *id == self.id
-                || nodes.contains_key(id)
-                || places.insert(*id, place).is_some()
-            {
-                return Err(Stop::usage(format!(
-                    "witness {id} shares its number or place with another node: give it its own, and leave it out of \
-                     `first_nodes`"
-                )));
-            }
-        }
-        Ok(places)
-    }
-
-    fn nodes(&self) -> Result<BTreeMap<u64, String>, Stop> {
-        let id = self.id;
-        let mut nodes = BTreeMap::new();
-        for (id, address) in &self.first_nodes {
-            if nodes.insert(*id, address.clone()).is_some() {
-                let text = format!(
-                    "`first_nodes` contains node {id} twice: give each node its own number"
-                );
-                return Err(Stop::usage(text));
-            }
-        }
-        if !nodes.is_empty() && !nodes.contains_key(&id) {
-            let text = format!(
-                "`first_nodes` does not contain node {id}, which is this one: add its address"
-            );
-            return Err(Stop::usage(text));
-        }
-        Ok(nodes)
     }
 }
 

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use raftbare::NodeId;
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Change, Error, Member};
-use tokio::io::{AsyncReadExt as _, BufReader};
+use raftbare_service::engine::Member;
+use tokio::io::BufReader;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -27,12 +27,13 @@ use crate::internal::links::MAX_GREETING;
 use crate::internal::room::Room;
 use crate::internal::stream::Stream;
 use crate::internal::tls::Tls;
-use crate::joining::{Joined, until_gone};
 use crate::peers::Peers;
 use crate::protocol::{Members, Question};
 use crate::readers::Readers;
 use crate::refusals::Refusals;
-use crate::{Problem, Status, transfer};
+use crate::{Status, transfer};
+
+mod members;
 
 /// A connection without a frame for this time is closed. A node that is still there connects again.
 pub(crate) const IDLE: Duration = Duration::from_secs(60);
@@ -226,67 +227,6 @@ impl<M: StateMachine + Send> Connections<M> {
         let _ = self
             .inbox
             .send(Input::Frame(NodeId::new(from), reply, place));
-    }
-
-    /// Returns a member that may not support witnesses, as an error. Its greeting has details if it does.
-    pub(crate) async fn check_servers(&self) -> Result<(), u64> {
-        let members = self.status.borrow().members.clone();
-        for member in members {
-            if member.is_witness || member.id == self.identity.id() {
-                continue;
-            }
-            let greeted = self.peers.visit(member.id, &member.address).await;
-            if !matches!(greeted, Ok((Ok(_), Some(_)))) {
-                return Err(member.id);
-            }
-        }
-        Ok(())
-    }
-
-    /// Lets the cluster add a node, and sends it the result.
-    async fn add(&self, mut stream: BufReader<Stream>, card: Card, is_old: bool) -> io::Result<()> {
-        let Card {
-            id, address, store, ..
-        } = card;
-        info!(id, address, "a node wants to join");
-        let is_member = self.status.borrow().members.iter().any(|it| it.id == id);
-        if address.starts_with(Member::WITNESS)
-            && !is_member
-            && let Err(node) = self.check_servers().await
-        {
-            let node = NodeId::new(node);
-            let refused = Joined::Err(Problem::WitnessWaits { node }.to_string());
-            return write_value(&mut stream, &refused, MAX_GREETING).await;
-        }
-        let change = Change::Add { id, address, store };
-        let gone = async {
-            match is_old {
-                true => stream.read_u8().await.map(drop),
-                false => until_gone(&mut stream).await,
-            }
-        };
-        // Its next process can have another address, against which this request must not work. And if this node has stopped,
-        // the new one can ask another.
-        let Some(end) = self.change(change, gone).await else {
-            return Ok(());
-        };
-        let joined: Joined = end.map_err(|error| error.to_string());
-        write_value(&mut stream, &joined, MAX_GREETING).await
-    }
-
-    /// Changes the members. `None`: this node has stopped, or `end` has come first and withdrawn the request.
-    pub(crate) async fn change(
-        &self,
-        change: Change,
-        end: impl Future,
-    ) -> Option<Result<(), Error>> {
-        tokio::select! {
-            result = self.call(Call::Change(change.clone()), |_| ()) => result,
-            _ = end => {
-                let _ = self.inbox.send(Input::Withdraw(change));
-                None
-            }
-        }
     }
 
     /// Answers the questions of a client.

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use crate::input::{Call, End, Input};
 use crate::internal::room::Room;
 use crate::problems::exclusion;
-use crate::{Error, Status, Stop};
+use crate::{Error, Problem, Status, Stop};
 
 mod operations;
 mod queries;
@@ -148,7 +148,9 @@ impl<M: StateMachine + Send> Service<M> {
     }
 
     fn timed_out(&self) -> Error {
-        let problem = exclusion(&self.status.borrow());
+        let status = self.status.borrow();
+        let waits = |it: &Problem| matches!(it, Problem::WitnessAhead { .. });
+        let problem = exclusion(&status).or_else(|| status.problems.iter().copied().find(waits));
         problem.map_or(Error::TimedOut, |it| Error::Excluded(it.to_string()))
     }
 

@@ -44,6 +44,8 @@ pub struct Member {
     pub lag: Option<u64>,
     /// The last index at which its state had the same checksum as that of this node. 0 until then, and for this node.
     pub equal_at: u64,
+    /// Whether it has its vote. A new member gets it when it has caught up.
+    pub is_voter: bool,
     /// Whether it is a [witness](crate::Builder::witness): it votes, and stores no commands.
     pub is_witness: bool,
     /// Number of records that the flash of a witness on a board can still take. `None` for other members.
@@ -87,6 +89,7 @@ impl Status {
         (self.role, self.leader, self.term, self.applied) = new;
         let last = node.log().last_position().index.get();
         let is_witness = |id| engine.replica().is_witness(id);
+        let is_voter = |id| node.config().voters.contains(&NodeId::new(id));
         let writes_left = |id| lines.get(id).and_then(|it| it.1.writes_left);
         let lag = |id| match id == node.id() {
             false if is_witness(id) => None,
@@ -103,8 +106,9 @@ impl Status {
             let lag = lag(NodeId::new(member.id));
             member.equal_at = comparing.equal_at(NodeId::new(member.id));
             is_same &= std::mem::replace(&mut member.lag, lag) == lag;
-            let left = writes_left(member.id);
-            is_same &= std::mem::replace(&mut member.writes_left, left) == left;
+            let (votes, left) = (is_voter(member.id), writes_left(member.id));
+            is_same &= (member.is_voter, member.writes_left) == (votes, left);
+            (member.is_voter, member.writes_left) = (votes, left);
         }
         if has_new_members {
             let member = |id: NodeId| Member {
@@ -115,6 +119,7 @@ impl Status {
                 },
                 lag: lag(id),
                 equal_at: comparing.equal_at(id),
+                is_voter: is_voter(id.get()),
                 is_witness: is_witness(id),
                 writes_left: writes_left(id.get()),
             };

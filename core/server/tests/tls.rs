@@ -11,8 +11,9 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
-use raftbare_server::{Builder, Client, Context, Error, Service, StateMachine, Tls};
+use raftbare_server::{Builder, Client, Context, Error, Service, StateMachine, Tls, Witness};
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 use tokio::io::AsyncReadExt as _;
@@ -108,6 +109,25 @@ async fn nodes_and_clients_work_together() {
     assert_eq!(client.write(vec![0; 1_000_000]).await, Ok(1_000_002));
     assert_eq!(client.read(|it| it.0.len()).await, Ok(1_000_002));
     assert_eq!(client.watch().next().await.unwrap().0.len(), 1_000_002);
+}
+
+#[tokio::test]
+async fn a_witness_needs_a_certificate_too() {
+    let cluster = Cluster::new(2);
+    let first = cluster.builder(1).address(&cluster.nodes[&1]);
+    let service = first.tls(cluster.certify(1)).start().await.unwrap();
+    let witness = || {
+        Witness::builder(&cluster.nodes[&2], cluster.folder.path().join("witness"))
+            .join(2, &cluster.nodes[&1])
+    };
+    let refused = witness().timeout(Duration::ZERO).start().await.unwrap_err();
+    assert!(
+        refused.to_string().contains("the other end uses TLS"),
+        "{refused}"
+    );
+    let _witness = witness().tls(cluster.certify(2)).start().await.unwrap();
+    assert_eq!(service.write(vec![0]).await, Ok(1));
+    assert!(service.status().members[1].is_voter);
 }
 
 #[tokio::test]

@@ -149,6 +149,15 @@ mod tests {
     }
 
     #[test]
+    fn the_files_of_version_0_1_4_are_read() {
+        let most = b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01";
+        let mut file = [&[27, 1][..], most, &[3], most, &[0, 2]].concat();
+        file.resize(124, 0);
+        file.extend(0xbd33_4105_u32.to_le_bytes());
+        assert_eq!(open([&file, &file]).unwrap(), Some(2));
+    }
+
+    #[test]
     fn one_process_has_the_folder() {
         let folder = tempfile::tempdir().unwrap();
         let _first = Files::open(folder.path()).unwrap();

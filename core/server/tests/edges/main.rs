@@ -1,5 +1,5 @@
-//! The edges of a service: clients during a restore, new addresses, interrupted joins, upgrades, queries, panics, and
-//! programs that are mixed up.
+//! The edges of a service: clients during a restore, new addresses, interrupted joins, upgrades, queries, panics,
+//! witnesses, and programs that are mixed up.
 
 mod addresses;
 mod clients;
@@ -15,7 +15,10 @@ mod problems;
 mod queries;
 #[path = "../../examples/jobs/queue.rs"]
 mod queue;
+#[cfg(unix)]
+mod serial;
 mod strangers;
 mod upgrades;
 mod users;
 mod wire;
+mod witnesses;

@@ -1,6 +1,8 @@
 //! Nodes and clients of the released `raftbare-server` beside today's.
 
-use crate::nodes::block_on;
+use std::time::Duration;
+
+use crate::nodes::{PATIENCE, block_on};
 use crate::sum::Cluster;
 use crate::sum::Version::{self, Released, Today};
 
@@ -96,5 +98,28 @@ fn a_cluster_is_founded_by_both_versions_and_upgraded() {
             cluster.expect_progress(&mut nodes).await;
             cluster.expect_watched(&mut client).await;
         }
+    });
+}
+
+#[test]
+fn a_witness_waits_until_all_nodes_are_upgraded() {
+    block_on(async {
+        let mut cluster = Cluster::new();
+        let mut nodes = [(1, Today), (2, Released)].map(|(id, it)| cluster.found(it, id, 2));
+        cluster.expect_progress(&mut nodes).await;
+        for (member, text) in [(1, "waits for node 2"), (2, "0.1.4 or newer")] {
+            let refused = cluster
+                .witness(member, Duration::from_secs(1))
+                .await
+                .unwrap_err();
+            assert!(refused.to_string().contains(text), "{refused}");
+        }
+        nodes[1].kill().await;
+        nodes[1] = cluster.found(Today, 2, 2);
+        let _witness = cluster.witness(2, PATIENCE).await.unwrap();
+        let mut client = cluster.client(Released, 2);
+        cluster.expect_progress([&mut client]).await;
+        nodes[0].kill().await;
+        cluster.expect_progress([&mut client]).await;
     });
 }

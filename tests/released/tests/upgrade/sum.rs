@@ -1,8 +1,10 @@
 //! Processes of `examples/sum.rs`.
 
 use std::process::Stdio;
+use std::time::Duration;
 
 use raftbare_kv::processes::free_ports;
+use raftbare_server::{Stop, Witness};
 use tempfile::TempDir;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
@@ -47,6 +49,17 @@ impl Cluster {
     /// Starts a new cluster from the last backup.
     pub(crate) fn restore(&self, version: Version, id: usize) -> Process {
         self.start(version, &format!("restore {id}"), [id])
+    }
+
+    /// Lets a new witness ask a node to add it as node 3.
+    pub(crate) async fn witness(&self, member: usize, timeout: Duration) -> Result<Witness, Stop> {
+        let folder = tempfile::tempdir_in(&self.folder).unwrap().keep();
+        let witness = Witness::builder(&self.addresses[2], folder);
+        witness
+            .join(3, &self.addresses[member - 1])
+            .timeout(timeout)
+            .start()
+            .await
     }
 
     /// Starts a client that is given the address of one node.

@@ -1,0 +1,79 @@
+//! A witness behind serial ports, with noise on its lines. Pseudo-terminals stand in for the ports.
+
+use std::fs::File;
+use std::io::{Read as _, Write as _};
+use std::sync::{Arc, Mutex};
+use std::thread;
+use std::time::Instant;
+
+use raftbare::NodeId;
+use raftbare_server::Problem;
+use raftbare_service::witness::{Engine, Reader};
+use rustix::fs::{Mode, OFlags, open};
+use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
+
+use crate::cluster::{Cluster, push, until};
+use crate::log::logged;
+use crate::witnesses::await_problem;
+
+/// The device for a server. Its far end is served while this is open.
+struct Port {
+    path: String,
+    file: File,
+}
+
+/// Opens a port. Every fifth reply has a wrong bit, and text comes in between.
+fn port(board: Arc<Mutex<Engine>>, started: Instant) -> Port {
+    let mut far = File::from(openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap());
+    grantpt(&far).and_then(|()| unlockpt(&far)).unwrap();
+    let path = ptsname(&far, []).unwrap().into_string().unwrap();
+    let file = open(&path, OFlags::RDWR | OFlags::NOCTTY, Mode::empty())
+        .unwrap()
+        .into();
+    thread::spawn(move || {
+        let (mut reader, mut byte, mut count) = (Reader::default(), [0], 0);
+        while far.read_exact(&mut byte).is_ok() {
+            let Some(frame) = reader.push(byte[0]) else {
+                continue;
+            };
+            let now_ms = started.elapsed().as_millis() as u64;
+            let mut reply = board.lock().unwrap().receive(frame, now_ms).reply;
+            count += 1;
+            if let (0, Some(place)) = (count % 5, usize::checked_rem(count, reply.len())) {
+                reply[place] ^= 4;
+                reply.extend(b"a board says hello\r\n");
+            }
+            let _ = far.write_all(&reply);
+        }
+    });
+    Port { path, file }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_board_votes_through_noise_and_waits_for_a_port_that_is_in_use() {
+    let mut board = Engine::restart(None);
+    board.writes_left = Some(7);
+    let (board, started) = (Arc::new(Mutex::new(board)), Instant::now());
+    let ports = [(); 2].map(|()| port(board.clone(), started));
+    let mut cluster = Cluster::empty().await;
+    ports[0].file.lock().unwrap();
+    for (id, port) in [1, 2].into_iter().zip(&ports) {
+        let builder = cluster.of_pair(id).witness(3, &port.path);
+        cluster.run(id, id as usize, builder).await.unwrap();
+    }
+    logged("another program uses the port").await;
+    let node = NodeId::new(3);
+    await_problem(&cluster.nodes[&1], Problem::Unreachable { node }).await;
+    ports[0].file.unlock().unwrap();
+    cluster.await_witness(3).await;
+    let witness = || cluster.nodes[&2].status().members.remove(2);
+    until("the wear is known", || witness().writes_left == Some(7)).await;
+    assert_eq!(witness().address, ports[1].path);
+
+    cluster.kill(1).await;
+    cluster.nodes[&2].write(push(1)).await.unwrap();
+    let builder = cluster.of_pair(1);
+    cluster.run(1, 1, builder).await.unwrap();
+    logged("start this node with `witness` and the name of its device").await;
+    assert_eq!(cluster.numbers(1).await, [1]);
+}

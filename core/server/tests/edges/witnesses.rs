@@ -1,0 +1,296 @@
+//! Two servers and a witness: the loss of each, changes of the members, recovery, and witnesses that are mixed up.
+
+use std::fs;
+
+use raftbare::NodeId;
+use raftbare_server::{
+    Builder, Problem, Service, Witness, WitnessBuilder, recover, recover_without_witness,
+};
+
+use crate::cluster::{Cluster, FOREVER, Numbers, assert_invalid, push, until};
+use crate::log::logged;
+
+/// The wire of the witness.
+const PLACE: usize = 7;
+
+impl Cluster {
+    fn witness(&self, folder: &str) -> WitnessBuilder {
+        let wire = &self.wires[PLACE];
+        Witness::builder(&wire.front, self.path(folder))
+            .listen(&wire.back)
+            .timeout(FOREVER)
+    }
+
+    /// The settings of one of two first servers.
+    pub(crate) fn of_pair(&self, id: u64) -> Builder<Numbers> {
+        let first = [1, 2].map(|id| (id as u64, &self.wires[id].front));
+        self.at(id, id as usize).first_nodes(first)
+    }
+
+    async fn start_with_witness(&mut self, id: u64) {
+        let builder = self.of_pair(id).witness(3, &self.wires[PLACE].front);
+        self.run(id, id as usize, builder).await.unwrap();
+    }
+
+    /// Starts two servers and a witness.
+    async fn with_witness() -> (Self, Witness) {
+        let mut this = Self::empty().await;
+        let witness = this.witness("witness").start().await.unwrap();
+        this.start_with_witness(1).await;
+        this.start_with_witness(2).await;
+        this.await_witness(3).await;
+        (this, witness)
+    }
+
+    /// Waits until the witness is a voter at all nodes, and all are healthy.
+    pub(crate) async fn await_witness(&self, id: u64) {
+        for node in self.nodes.values() {
+            let has_it = || {
+                node.status()
+                    .members
+                    .iter()
+                    .any(|it| it.id == id && it.is_witness && it.is_voter)
+            };
+            until("the witness is a member", has_it).await;
+        }
+        self.await_health().await;
+    }
+
+    async fn await_health(&self) {
+        for node in self.nodes.values() {
+            node.read(|_| ()).await.unwrap();
+            until("no problem is left", || node.status().problems.is_empty()).await;
+        }
+    }
+
+    /// Returns the numbers in the state, without the zeros.
+    pub(crate) async fn numbers(&self, id: u64) -> Vec<u64> {
+        let read = |it: &Numbers| it.0.iter().copied().filter(|it| *it != 0).collect();
+        self.nodes[&id].read(read).await.unwrap()
+    }
+}
+
+pub(crate) async fn await_problem(node: &Service<Numbers>, problem: Problem) {
+    until(&problem.to_string(), || {
+        node.status().problems.contains(&problem)
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_servers_and_a_witness_survive_the_loss_of_any_one() {
+    let (mut cluster, witness) = Cluster::with_witness().await;
+    let client = cluster.client([PLACE, 1]).await;
+    for (lost, left) in [(1, 2), (2, 1)] {
+        cluster.nodes[&left].write(push(0)).await.unwrap();
+        cluster.kill(lost).await;
+        client.write(push(lost)).await.unwrap();
+        let witness = NodeId::new(3);
+        await_problem(&cluster.nodes[&left], Problem::WitnessInUse { witness }).await;
+        cluster.start_with_witness(lost).await;
+        cluster.await_health().await;
+    }
+    witness.shutdown().await;
+    client.write(push(3)).await.unwrap();
+    assert_eq!(cluster.numbers(1).await, [1, 2, 3]);
+    let members = cluster.nodes[&1].status().members;
+    assert_eq!(members[2].address, cluster.wires[PLACE].front);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_server_that_lacks_writes_waits_and_names_the_other_one() {
+    let (mut cluster, witness) = Cluster::with_witness().await;
+    cluster.kill(2).await;
+    cluster.nodes[&1].write(push(1)).await.unwrap();
+    cluster.kill(1).await;
+    witness.shutdown().await;
+    let _witness = cluster.witness("witness").start().await.unwrap();
+    cluster.start_with_witness(2).await;
+    let node = NodeId::new(1);
+    await_problem(&cluster.nodes[&2], Problem::WitnessAhead { node }).await;
+    await_problem(&cluster.nodes[&2], Problem::Unreachable { node }).await;
+    assert_eq!(cluster.nodes[&2].status().leader, None);
+    cluster.start_with_witness(1).await;
+    assert_eq!(cluster.numbers(2).await, [1]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_witness_replaces_the_third_server_and_back() {
+    let mut cluster = Cluster::new(3).await;
+    let member = cluster.wires[1].front.clone();
+    let used = cluster.witness("witness").join(3, &member).start().await;
+    assert_eq!(used.unwrap_err().exit_code(), 3);
+    let witness = cluster
+        .witness("witness")
+        .join(4, &member)
+        .start()
+        .await
+        .unwrap();
+    cluster.nodes[&1].remove_node(3).await.unwrap();
+    cluster.kill(3).await;
+    cluster.await_witness(4).await;
+    let leader = cluster.nodes[&1].status().leader.unwrap();
+    assert_invalid(
+        cluster.nodes[&leader].transfer_leadership(4).await,
+        "node 4",
+    );
+
+    cluster.kill(1).await;
+    cluster.nodes[&2].write(push(1)).await.unwrap();
+    // The roster has the address of the witness, also after a restart.
+    cluster.kill(2).await;
+    cluster.start(2, 2).await;
+    cluster.nodes[&2].write(push(2)).await.unwrap();
+    cluster.start(1, 1).await;
+
+    cluster.join(5, 5).await;
+    cluster.nodes[&5].remove_node(4).await.unwrap();
+    cluster.agree().await;
+    assert_eq!(cluster.numbers(5).await, [1, 2]);
+    witness.shutdown().await;
+    let again = cluster
+        .witness("witness")
+        .join(4, &member)
+        .start()
+        .await
+        .unwrap();
+    assert!(
+        again
+            .stopped()
+            .await
+            .to_string()
+            .contains("node 4 was removed")
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_recovery_makes_the_witness_leave_first() {
+    let (mut cluster, witness) = Cluster::with_witness().await;
+    cluster.nodes[&1].write(push(1)).await.unwrap();
+    cluster.await_health().await;
+    cluster.kill(2).await;
+    cluster.nodes[&1].write(push(2)).await.unwrap();
+
+    let refused = recover(2, cluster.path(2), &[1, 3])
+        .unwrap_err()
+        .to_string();
+    assert!(refused.contains("call `Builder::recover`"), "{refused}");
+    witness.shutdown().await;
+    let refused = cluster
+        .of_pair(2)
+        .recover(&[1, 3])
+        .await
+        .unwrap_err()
+        .to_string();
+    assert!(refused.contains("witness 3 has not left"), "{refused}");
+    let _witness = cluster.witness("witness").start().await.unwrap();
+    cluster.of_pair(2).recover(&[1, 3]).await.unwrap();
+    // Node 1 was only cut off, and must not go on.
+    await_problem(&cluster.nodes[&1], Problem::NoLeader).await;
+    logged("the witness has left, because another server was recovered").await;
+    cluster.kill(1).await;
+
+    let builder = cluster.at(2, 2).witness(4, &cluster.wires[PLACE].front);
+    cluster.run(2, 2, builder).await.unwrap();
+    cluster.join(5, 5).await;
+    cluster.await_witness(4).await;
+    assert_eq!(cluster.numbers(5).await, [1]);
+
+    cluster.kill_all().await;
+    recover_without_witness(5, cluster.path(5), &[2, 4]).unwrap();
+    cluster.start(5, 5).await;
+    assert_eq!(cluster.agree().await.iter().sum::<u64>(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_erased_witness_and_that_of_another_cluster_do_not_vote() {
+    let ((mut cluster, witness), (other, stranger)) =
+        tokio::join!(Cluster::with_witness(), Cluster::with_witness());
+    witness.shutdown().await;
+    stranger.shutdown().await;
+    fs::rename(other.path("witness"), cluster.path("stranger")).unwrap();
+    let before = fs::read(cluster.path("stranger/witness-1")).unwrap();
+    let witness = NodeId::new(3);
+    for (folder, problem) in [
+        ("erased", Problem::MemberLostData(witness)),
+        ("stranger", Problem::WitnessForeign { witness }),
+    ] {
+        let witness = cluster.witness(folder).start().await.unwrap();
+        await_problem(&cluster.nodes[&1], problem).await;
+        cluster.nodes[&1].write(push(1)).await.unwrap();
+        cluster.kill(2).await;
+        await_problem(
+            &cluster.nodes[&1],
+            Problem::Unreachable {
+                node: NodeId::new(2),
+            },
+        )
+        .await;
+        assert_eq!(cluster.nodes[&1].status().leader, None);
+        cluster.start_with_witness(2).await;
+        witness.shutdown().await;
+    }
+    assert_eq!(
+        fs::read(cluster.path("stranger/witness-1")).unwrap(),
+        before
+    );
+    assert_eq!(
+        fs::read(cluster.path("erased/witness-1")).unwrap(),
+        [0_u8; 0]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_removed_witness_returns_under_a_new_number() {
+    let (mut cluster, _witness) = Cluster::with_witness().await;
+    cluster.nodes[&1].remove_node(3).await.unwrap();
+    logged("node 3 was removed: take witness 3 out of the settings").await;
+    for id in [1, 2] {
+        cluster.kill(id).await;
+        let builder = cluster.of_pair(id).witness(4, &cluster.wires[PLACE].front);
+        cluster.run(id, id as usize, builder).await.unwrap();
+    }
+    cluster.await_witness(4).await;
+    cluster.kill(1).await;
+    cluster.nodes[&2].write(push(1)).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn wrong_settings_get_a_sentence() {
+    let mut cluster = Cluster::empty().await;
+    let server = cluster.wires[2].front.clone();
+    for (id, place, text) in [
+        (2, &*server, "leave it out of `first_nodes`"),
+        (3, "ttyACM0", "give a device"),
+    ] {
+        let stop = cluster
+            .of_pair(1)
+            .witness(id, place)
+            .start()
+            .await
+            .unwrap_err();
+        assert_eq!(stop.exit_code(), 2);
+        assert!(stop.to_string().contains(text), "{stop}");
+    }
+    let file = cluster.path("file");
+    fs::write(&file, "not a port").unwrap();
+    let builder = cluster
+        .of_pair(1)
+        .witness(3, server)
+        .witness(4, file.to_str().unwrap())
+        .witness(5, cluster.path("unplugged").to_str().unwrap());
+    cluster.run(1, 1, builder).await.unwrap();
+    cluster.run(2, 2, cluster.of_pair(2)).await.unwrap();
+    for text in [
+        "a server answers at this address",
+        "check that it is a serial port",
+        "plug the board in",
+    ] {
+        logged(text).await;
+    }
+    let node = NodeId::new(5);
+    await_problem(&cluster.nodes[&1], Problem::Unreachable { node }).await;
+    cluster.nodes[&1].write(push(1)).await.unwrap();
+    assert_eq!(cluster.agree().await, [1]);
+    assert_eq!(fs::read(file).unwrap(), b"not a port");
+}
