@@ -15,6 +15,10 @@ use std::{
 /// Address at which the firmware reads the number of its node, followed by a seed.
 const STRAPS: u32 = 0x2010_0000;
 
+/// The numbers in the file names of a witness.
+pub(crate) const WITNESS: usize = 3;
+pub(crate) const SERVERS: [usize; 2] = [1, 2];
+
 /// A line that a console has said: of which node, and in which of its lives.
 #[derive(Debug)]
 pub(crate) struct Said {
@@ -41,13 +45,36 @@ impl Machine {
         said: Sender<Said>,
     ) -> Result<Self> {
         let peers: Vec<usize> = (1..=nodes).filter(|&peer| peer != node).collect();
-        for &peer in &peers {
+        let command = command(folder, firmware, node, &peers, life, "");
+        Self::run(command, folder, node, &peers, life, said)
+    }
+
+    /// Starts a witness, whose links have a FIFO. Without it, each byte waits twice for the scheduler of the host.
+    pub(crate) fn start_witness(
+        folder: &Path,
+        firmware: &Path,
+        said: Sender<Said>,
+    ) -> Result<Self> {
+        let mut command = command(folder, firmware, WITNESS, &SERVERS, 0, ",mux=on");
+        // The FIFO is that of QEMU's multiplexer. No byte is its escape character.
+        command.args(["-echr", "256"]);
+        Self::run(command, folder, WITNESS, &SERVERS, 0, said)
+    }
+
+    fn run(
+        mut command: Command,
+        folder: &Path,
+        node: usize,
+        peers: &[usize],
+        life: u32,
+        said: Sender<Said>,
+    ) -> Result<Self> {
+        for &peer in peers {
             remove(&link(folder, node, peer))?;
         }
         let path = folder.join(format!("{node}.console"));
         remove(&path)?;
         let errors = File::create(folder.join(format!("{node}.errors")))?;
-        let mut command = command(folder, firmware, node, &peers, life);
         let mut process = command
             .stdout(Stdio::null())
             .stderr(errors)
@@ -134,7 +161,14 @@ fn remove(path: &Path) -> Result<()> {
     }
 }
 
-fn command(folder: &Path, firmware: &Path, node: usize, peers: &[usize], life: u32) -> Command {
+fn command(
+    folder: &Path,
+    firmware: &Path,
+    node: usize,
+    peers: &[usize],
+    life: u32,
+    link_options: &str,
+) -> Command {
     let mut command = Command::new("qemu-system-arm");
     command.stdin(Stdio::null());
     let memory = flash(folder, node);
@@ -148,7 +182,7 @@ fn command(folder: &Path, firmware: &Path, node: usize, peers: &[usize], life: u
     for &peer in peers {
         let path = link(folder, node, peer);
         command.arg("-chardev").arg(format!(
-            "socket,id=l{peer},path={},server=on,wait=off",
+            "socket,id=l{peer},path={},server=on,wait=off{link_options}",
             path.display()
         ));
     }

@@ -11,13 +11,10 @@ use std::{
     time::Duration,
 };
 
-use crate::machine::{self, Machine, Said};
+use crate::machine::{self, Machine, SERVERS, Said, WITNESS};
 use line::Line;
 
 pub(crate) use desk::run;
-
-/// The machine has the links of the third of three nodes.
-const NODE: usize = 3;
 
 /// The host may be busy.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -77,13 +74,13 @@ impl Witness {
             return Ok(());
         }
         let (said, heard) = mpsc::channel();
-        let machine = Machine::start(&self.folder, &self.firmware, NODE, NODE, 0, said)?;
+        let machine = Machine::start_witness(&self.folder, &self.firmware, said)?;
         self.board = Some((machine, heard));
         self.ask("echo off")?;
-        for (server, line) in (1..).zip(&self.lines) {
+        for (server, line) in SERVERS.into_iter().zip(&self.lines) {
             line.plug(machine::connect(&machine::link(
                 &self.folder,
-                NODE,
+                WITNESS,
                 server,
             ))?)?;
         }
@@ -93,7 +90,8 @@ impl Witness {
     /// Restarts the board with a flash from the factory.
     pub fn erase_flash(&mut self) -> Result<()> {
         self.power_off();
-        fs::remove_file(machine::flash(&self.folder, NODE)).context("cannot remove the flash")?;
+        fs::remove_file(machine::flash(&self.folder, WITNESS))
+            .context("cannot remove the flash")?;
         self.power_on()
     }
 
