@@ -174,7 +174,7 @@ impl Processes {
         command.stdout(Stdio::null());
         match &self.witness {
             Some((witness, address)) if *witness == id => {
-                self.as_witness(&mut command, id, address)
+                self.as_witness(&mut command, id, address);
             }
             _ => self.as_server(&mut command, id),
         }

@@ -69,12 +69,12 @@ impl Table {
         match self.state {
             Some(State::StandsIn) => {
                 text +=
-                    "\n        New writes are on one disk, so the other server cannot take over."
+                    "\n        New writes are on one disk, so the other server cannot take over.";
             }
             Some(State::WaitsFor(id)) => {
                 text += &format!(
                     "\n        Only node {id} has the newest writes: the cluster waits for it."
-                )
+                );
             }
             _ => {}
         }

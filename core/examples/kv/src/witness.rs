@@ -48,7 +48,7 @@ pub async fn serve(options: Options) -> Result<(), Failure> {
 /// Returns whether a connection has failed because a witness answers at its address.
 #[must_use]
 pub fn has_answered(error: &io::Error) -> bool {
-    error.get_ref().is_some_and(|it| it.is::<IsWitness>())
+    matches!(error.get_ref(), Some(it) if it.is::<IsWitness>())
 }
 
 /// The record of a witness, for people.

@@ -1,10 +1,13 @@
 //! [`Client`]: a client of either program.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use raftbare_kv::pairs::{Outcome, Pairs, Write};
+use tokio::sync::watch;
 
-use crate::nodes::Addresses;
+/// The addresses at which the nodes listen, as they change.
+pub(crate) type Addresses = watch::Receiver<BTreeMap<u64, String>>;
 
 /// It connects at its first call. `None` as a result: no answer has come.
 pub(crate) struct Client {

@@ -12,8 +12,7 @@ use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
 use crate::checker::{Kind, Operation, Value, is_linearizable};
-use crate::client::Client;
-use crate::nodes::Addresses;
+use crate::client::{Addresses, Client};
 use crate::random::Random;
 
 const SHARING: usize = 5;

@@ -11,6 +11,8 @@ mod nodes;
 mod program;
 mod random;
 mod service;
+mod witness;
+mod witnessed;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -54,9 +56,21 @@ async fn the_key_value_server_survives() {
     run(kv::Kv::default()).await;
 }
 
+#[tokio::test]
+async fn a_cluster_with_a_witness_survives() {
+    let seed = number("RAFTBARE_CHAOS_SEED", 1);
+    let length = Duration::from_secs(number("RAFTBARE_CHAOS_SECONDS", 0));
+    tokio::join!(
+        witness::run(witness::Fault::Kill, seed, length),
+        witness::run(witness::Fault::Pause, seed.wrapping_add(1), length)
+    );
+}
+
+fn number(variable: &str, default: u64) -> u64 {
+    std::env::var(variable).map_or(default, |it| it.parse().expect("a number"))
+}
+
 async fn run<P: Program>(program: P) {
-    let number =
-        |name, default| std::env::var(name).map_or(default, |it| it.parse().expect("a number"));
     let (seed, seconds) = (
         number("RAFTBARE_CHAOS_SEED", 1),
         number("RAFTBARE_CHAOS_SECONDS", 45),

@@ -16,8 +16,7 @@ use tokio::process::{Child, Command};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-/// The addresses at which the nodes listen, as they change.
-pub(crate) type Addresses = watch::Receiver<BTreeMap<u64, String>>;
+use crate::client::Addresses;
 
 /// Stands for all clients, whose wires are never cut.
 const CLIENTS: u64 = 0;

@@ -5,6 +5,8 @@ mod clients;
 mod nodes;
 #[cfg(unix)]
 mod strangers;
+#[cfg(unix)]
+mod witness;
 
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
