@@ -159,3 +159,8 @@ pub(crate) fn tests() -> Result<()> {
     }
     run_command(&mut cluster)
 }
+
+/// Builds the witness for QEMU, and returns its file.
+pub(crate) fn emulated_witness() -> Result<PathBuf> {
+    build::board("qemu-witness")
+}

@@ -15,7 +15,7 @@ pub(crate) const GROUPS: [(&str, &[&str]); 5] = [
         "Search for rare bugs as long as you like",
         &["simulate", "explore", "chaos", "faults", "fuzz"],
     ),
-    ("Measure", &["bench", "counts"]),
+    ("Measure", &["bench", "counts", "failover"]),
     ("Build", &["npm", "release"]),
 ];
 

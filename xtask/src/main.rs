@@ -13,6 +13,7 @@ mod coverage;
 mod deadline;
 mod debian;
 mod examples;
+mod failover;
 mod faults;
 mod firmware;
 mod fuzz;
@@ -141,6 +142,13 @@ enum Task {
     Bench(bench::Options),
     /// Test the servers with killed processes, cut connections and power failures
     Kv,
+    /// Kill two key-value servers in turns, with a witness on an emulated board
+    KvBoard,
+    /// Measure the pauses and the speed of two servers with a witness on an emulated board
+    ///
+    /// Fails if an acknowledged write is lost, if a history is not linearizable, or if a figure misses its goal. It builds
+    /// the optimised server, and then takes about 8 minutes, in which the machine should do nothing else. It needs QEMU.
+    Failover(failover::Options),
     /// Build all files that users install: the server, the npm package and the firmware
     ///
     /// They are in target/release-files, with their checksums. On two cores this takes about 15 minutes when nothing is
@@ -215,6 +223,8 @@ fn main() -> ExitCode {
         Task::Limits => bench::check_limits(),
         Task::Bench(options) => bench::run_with(&options),
         Task::Kv => kv::run(),
+        Task::KvBoard => failover::test(),
+        Task::Failover(options) => failover::run(&options),
         Task::Release => release::run(),
         Task::Released => released::run(),
         Task::ReleasedBoards => released::boards(),

@@ -2,7 +2,8 @@
 
 use crate::{
     areas::Area::{self, *},
-    bench, compat, examples, firmware, host, kv, npm, package, panics, pico, released, targets,
+    bench, compat, examples, failover, firmware, host, kv, npm, package, panics, pico, released,
+    targets,
     tools::Tool::{self, *},
     visualizer, windows, workspace,
 };
@@ -89,6 +90,9 @@ pub(crate) const STEPS: &[Step] = &[
         .live().after(&["build"]).reads(&[Kv, Server, ServerTests, Service, Simulator]),
     Step::new("firmware-test", "firmware, in QEMU", firmware::tests)
         .live().after(&["build", "images"]).with(&[Cross, Qemu]).reads(&[Boards, Embedded, Service, Simulator]),
+    Step::new("kv-board", "two servers and a witness in QEMU", failover::test)
+        .live().after(&["build", "images"]).with(&[Cross, Qemu])
+        .reads(&[Boards, Embedded, Kv, Server, ServerTests, Service]),
     Step::new("npm", "npm package, in Node.js and Chromium", npm::run_all)
         .live().after(&["pack"]).with(&[Cross, Node, Browser]).reads(&[Npm, Released, Server, Service, Simulator]),
     Step::new("e2e", "the visualizer, in a browser", visualizer::test)

@@ -252,6 +252,11 @@ pub async fn report(address: &str) -> io::Result<(Status, Witnesses)> {
     Ok((status, witnesses))
 }
 
+/// Returns whether the node at this address answers, and its cluster has the format of version 0.1.4.
+pub async fn has_new_format(address: &str) -> bool {
+    matches!(inspect(address).await, Ok((_, Some(about))) if about.cluster.is_some())
+}
+
 async fn ask_status(address: &str) -> io::Result<(Status, Option<About>, Witnesses)> {
     let mut stream = buffered(connect(address, &Hello::Client).await?);
     match talk(&mut stream, &Request::Status).await? {

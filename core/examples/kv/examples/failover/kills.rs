@@ -1,0 +1,165 @@
+//! Kills the leader and the follower in turns, under writes.
+
+use std::time::{Duration, Instant};
+
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use crate::board::Board;
+use crate::client::Client;
+use crate::random::Random;
+use crate::servers::Servers;
+use crate::witnessed::{must_wait, until_calm};
+use crate::writers::{Load, Writers};
+use crate::{Options, PATIENCE, Result, clients, median};
+
+/// The goals for the pause, in seconds.
+const MEDIAN: f64 = 1.0;
+const LONGEST: f64 = 3.0;
+
+/// One kill, with the time after it until the next one.
+struct Round {
+    kills_leader: bool,
+    /// Whether the other server went on alone.
+    has_gone_on: bool,
+    /// The longest time without an acknowledgement, in seconds. It includes the return of the killed server.
+    pause: f64,
+    /// The time at the end, in which both servers had caught up, and the records that the board stored in it.
+    calm: Duration,
+    calm_records: u64,
+}
+
+struct Cluster {
+    board: Board,
+    servers: Servers,
+    writers: Writers,
+    random: Random,
+}
+
+/// Returns whether the pauses meet their goals.
+pub(crate) async fn run(options: &Options) -> Result<bool> {
+    let board = Board::start(options).await?;
+    let servers = Servers::start(options, Some(&board))?;
+    println!(
+        "Two servers and an emulated board; the stores and logs are in {}.",
+        servers.dir.display()
+    );
+    until_calm(&servers.peers).await;
+    let (_sender, addresses) = watch::channel(servers.peers.clone());
+    let mut random = Random::new(1);
+    let clients = clients::start(true, &addresses, &mut random);
+    let writers = Writers::start(&servers, 4, Load::Chain);
+    let mut cluster = Cluster {
+        board,
+        servers,
+        writers,
+        random,
+    };
+    cluster.until_written(None).await?;
+    let (begun, mut rounds) = (Instant::now(), Vec::new());
+    for number in 1..=options.kills {
+        print!("kill {number} of {}: ", options.kills);
+        rounds.push(cluster.round(number % 2 == 1).await?);
+    }
+    let Cluster {
+        mut board,
+        servers,
+        writers,
+        ..
+    } = cluster;
+    let (writes, seconds) = (writers.writes(), begun.elapsed().as_secs());
+    writers.end().await;
+    let mut client = Client::new(true, addresses, PATIENCE);
+    let seen = clients.end(&mut client).await;
+    println!(
+        "{} kills in {seconds} s: {writes} acknowledged writes, none lost. Other clients: {seen}.",
+        rounds.len()
+    );
+    let are_short = print_pauses(&rounds);
+    println!(
+        "The board stored {} records in all, and {} in the {:.0} s in which both servers were up and had caught up.",
+        board.records().await?,
+        rounds.iter().map(|it| it.calm_records).sum::<u64>(),
+        rounds.iter().map(|it| it.calm.as_secs_f64()).sum::<f64>(),
+    );
+    // On a busy machine, the follower can fall behind just before a kill, but not each time.
+    if !rounds.iter().any(|it| it.kills_leader && it.has_gone_on) {
+        return Err("the follower has never taken over".into());
+    }
+    servers.remove().await?;
+    board.stop().await?;
+    Ok(are_short)
+}
+
+impl Cluster {
+    async fn round(&mut self, kills_leader: bool) -> Result<Round> {
+        let (leader, follower) = until_calm(&self.servers.peers).await;
+        let (victim, other, role) = match kills_leader {
+            true => (leader, follower, "leader"),
+            false => (follower, leader, "follower"),
+        };
+        self.servers.kill(victim).await?;
+        let has_gone_on = self.until_written(Some(other)).await?;
+        self.wait().await;
+        self.servers.start_one(victim)?;
+        until_calm(&self.servers.peers).await;
+        let (records, calm) = (self.board.records().await?, Instant::now());
+        self.wait().await;
+        self.until_written(None).await?;
+        let round = Round {
+            kills_leader,
+            has_gone_on,
+            calm_records: self.board.records().await? - records,
+            calm: calm.elapsed(),
+            pause: self.writers.take_longest_gap().as_secs_f64(),
+        };
+        let note = if has_gone_on {
+            ""
+        } else {
+            "; the other server had to wait for it"
+        };
+        println!(
+            "server {victim}, the {role}; pause {:.2} s{note}",
+            round.pause
+        );
+        Ok(round)
+    }
+
+    /// Waits until a new write is acknowledged. Returns `false` if the lone server still must wait when its time is over.
+    async fn until_written(&mut self, lone: Option<u64>) -> Result<bool> {
+        let begun = Instant::now();
+        while !self.writers.have_written_since(begun)? {
+            if let Some(id) = lone
+                && begun.elapsed().as_secs_f64() > LONGEST
+                && must_wait(&self.servers.peers[&id]).await
+            {
+                return Ok(false);
+            }
+            sleep(Duration::from_millis(10)).await;
+        }
+        Ok(true)
+    }
+
+    /// The time varies, so that kills and restarts meet the timers in every phase.
+    async fn wait(&mut self) {
+        sleep(Duration::from_millis(100 + self.random.below(400))).await;
+    }
+}
+
+fn print_pauses(rounds: &[Round]) -> bool {
+    let of = |is_meant: fn(&Round) -> bool| {
+        let pauses = || rounds.iter().filter(|it| is_meant(it)).map(|it| it.pause);
+        (median(pauses()), pauses().fold(0.0, f64::max))
+    };
+    let all = of(|_| true);
+    println!("| pause after the kill of | median | longest |\n|---|---:|---:|");
+    for (who, (median, longest)) in [
+        ("the leader", of(|it| it.kills_leader)),
+        ("the follower", of(|it| !it.kills_leader)),
+        ("either server", all),
+    ] {
+        println!("| {who} | {median:.2} s | {longest:.2} s |");
+    }
+    println!("| goal | below {MEDIAN} s | at most {LONGEST} s |");
+    all.0 < MEDIAN && all.1 <= LONGEST
+}

@@ -1,0 +1,92 @@
+//! Two key-value servers and a witness on an emulated board: `cargo xtask failover` builds the parts and runs this.
+//!
+//! It uses the clients and the checker of the chaos test. A lost write or a history that is not linearizable is a panic.
+
+mod board;
+#[path = "../../tests/chaos/checker.rs"]
+mod checker;
+#[path = "../../tests/chaos/client.rs"]
+mod client;
+#[path = "../../tests/chaos/clients.rs"]
+mod clients;
+mod kills;
+#[path = "../../tests/chaos/random.rs"]
+mod random;
+mod servers;
+mod speed;
+#[path = "../../tests/chaos/witnessed.rs"]
+mod witnessed;
+mod writers;
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use clap::Parser;
+use raftbare_kv::folder;
+
+type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
+
+/// The machine may be busy.
+const PATIENCE: Duration = Duration::from_secs(120);
+
+/// Kill the servers beside a witness on an emulated board, and measure pauses and speed
+#[derive(Debug, Parser)]
+struct Options {
+    /// The program `raftbare-kv`
+    #[arg(long, value_name = "FILE")]
+    server: PathBuf,
+    /// The program `raftbare-emulator`
+    #[arg(long, value_name = "FILE")]
+    emulator: PathBuf,
+    /// The firmware `qemu-witness`
+    #[arg(long, value_name = "FILE")]
+    firmware: PathBuf,
+    /// A folder on the disk to measure
+    #[arg(long, default_value_os_t = std::env::temp_dir())]
+    dir: PathBuf,
+    /// Number of kills; 0 leaves them out
+    #[arg(long, default_value_t = 200)]
+    kills: usize,
+    /// Number of rounds of the comparison with three servers; 0 leaves it out
+    #[arg(long, default_value_t = 5)]
+    rounds: usize,
+    /// Accept any pause and any speed, as on a busy machine
+    #[arg(long)]
+    any_time: bool,
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> ExitCode {
+    match run(&Options::parse()).await {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("error: {error}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+async fn run(options: &Options) -> Result<()> {
+    if folder::is_in_memory(&options.dir) {
+        let dir = options.dir.display();
+        println!(
+            "{dir} is in memory (tmpfs), where syncs cost nothing: name a folder on a disk with --dir."
+        );
+    }
+    let are_pauses_short = options.kills == 0 || kills::run(options).await?;
+    let is_fast = options.rounds == 0 || speed::run(options).await?;
+    match options.any_time || (are_pauses_short && is_fast) {
+        true => Ok(()),
+        false => {
+            Err("a figure above misses its goal. If the machine is busy, try again later".into())
+        }
+    }
+}
+
+/// Returns the median; of an even number of values, the upper one. 0 if there are none.
+fn median(values: impl Iterator<Item = f64>) -> f64 {
+    let mut values: Vec<_> = values.collect();
+    values.sort_by(f64::total_cmp);
+    values.get(values.len() / 2).copied().unwrap_or_default()
+}
