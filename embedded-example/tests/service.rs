@@ -32,6 +32,12 @@ mod versions;
 mod wear;
 #[path = "support/wire.rs"]
 mod wire;
+#[path = "witness/answers.rs"]
+mod witness_answers;
+#[path = "witness/bench.rs"]
+mod witness_bench;
+#[path = "witness/wear.rs"]
+mod witness_wear;
 
 use std::future::Future;
 use std::pin::pin;

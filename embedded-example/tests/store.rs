@@ -8,6 +8,8 @@ mod nor;
 mod power;
 #[path = "support/random.rs"]
 mod random;
+#[path = "store/witness.rs"]
+mod witness;
 
 use embassy_futures::block_on;
 use nor::Nor;

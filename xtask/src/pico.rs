@@ -22,6 +22,7 @@ pub(crate) fn tests() -> Result<()> {
         .args(["--test", "--test-concurrency=2", "--test-reporter=spec"])
         .args(compiled(&folder)?)
         .env("RAFTBARE_UF2", image)
+        .env("RAFTBARE_WITNESS_UF2", firmware::image("pico-witness")?)
         .envs(applications.map(variable)))
 }
 

@@ -83,7 +83,7 @@ impl<F: NorFlash> Voter<F> {
     async fn answer(&mut self, frame: Sealed) -> Vec<u8> {
         let engine = match &mut self.engine {
             Ok(engine) => engine,
-            // A restart may bring the record back, so no server must hear that there is none.
+            // A restart may bring the record back, so a card without a record would be wrong.
             Err(WitnessError::Store(_)) => return Vec::new(),
             Err(_) => return answer_without_store(frame),
         };
@@ -112,7 +112,7 @@ impl<F: NorFlash> Voter<F> {
     }
 }
 
-/// Tells a server that asks that there is no record, and no room for one.
+/// Answers with a card that has no record, and no room for a record.
 fn answer_without_store(frame: Sealed) -> Vec<u8> {
     let card = Frame::Card(Card {
         record: None,

@@ -32,7 +32,7 @@ static CLOCK: Mutex<()> = Mutex::new(());
 type Flash = Nor<4, 4096>;
 
 /// Works as long as a real one.
-pub(crate) struct Slow(Flash);
+pub(crate) struct Slow(pub(crate) Flash);
 
 impl ErrorType for Slow {
     type Error = Misuse;

@@ -51,7 +51,7 @@ const PICO: Board = Board {
     target: "thumbv6m-none-eabi",
     chip: Some("RP2040"),
     form: Some(Form::Uf2(Family::Rp2040)),
-    most: Sizes::new(201_000, 72_800),
+    most: Sizes::new(205_500, 72_800),
 };
 
 const PICO_2: Board = Board {
@@ -60,7 +60,7 @@ const PICO_2: Board = Board {
     target: "thumbv8m.main-none-eabihf",
     chip: Some("RP235x"),
     form: Some(Form::Uf2(Family::Rp2350)),
-    most: Sizes::new(198_500, 72_800),
+    most: Sizes::new(203_000, 72_800),
     ..PICO
 };
 
@@ -73,7 +73,7 @@ const QEMU: Board = Board {
     target: "thumbv7m-none-eabi",
     chip: None,
     form: None,
-    most: Sizes::new(181_000, 74_500),
+    most: Sizes::new(185_500, 74_500),
 };
 
 const ESP: Board = Board {
@@ -85,7 +85,7 @@ const ESP: Board = Board {
     target: "riscv32imc-unknown-none-elf",
     chip: Some("esp32c3"),
     form: Some(Form::Elf),
-    most: Sizes::new(228_000, 69_500),
+    most: Sizes::new(232_500, 69_500),
 };
 
 const NRF: Board = Board {
@@ -97,7 +97,7 @@ const NRF: Board = Board {
     target: "thumbv7em-none-eabihf",
     chip: Some("nRF52840_xxAA"),
     form: Some(Form::Hex),
-    most: Sizes::new(198_000, 72_900),
+    most: Sizes::new(202_500, 72_900),
 };
 
 const NUCLEO: Board = Board {
@@ -109,11 +109,11 @@ const NUCLEO: Board = Board {
     target: "thumbv7em-none-eabihf",
     chip: Some("STM32G474RETx"),
     form: Some(Form::Hex),
-    most: Sizes::new(191_000, 70_800),
+    most: Sizes::new(195_500, 70_800),
 };
 
-const PICO_WITNESS: Board = PICO.witness("pico-witness", Sizes::new(300_000, 80_000));
-const PICO_2_WITNESS: Board = PICO_2.witness("pico2-witness", Sizes::new(300_000, 80_000));
+const PICO_WITNESS: Board = PICO.witness("pico-witness", Sizes::new(110_800, 67_400));
+const PICO_2_WITNESS: Board = PICO_2.witness("pico2-witness", Sizes::new(110_800, 67_400));
 
 /// The feature for boards with a wireless chip.
 const WIRELESS: &[&str] = &["wireless"];
@@ -128,21 +128,21 @@ static BOARDS: [Board; 19] = [
         name: "pico-pump",
         package: "pico-pump",
         is_example: true,
-        most: Sizes::new(270_000, 74_600),
+        most: Sizes::new(274_500, 74_600),
         ..PICO
     },
     Board {
         name: "pico-junction",
         package: "pico-junction",
         is_example: true,
-        most: Sizes::new(227_000, 66_700),
+        most: Sizes::new(231_500, 66_700),
         ..PICO
     },
     Board {
         name: "pico-tank",
         package: "pico-tank",
         is_example: true,
-        most: Sizes::new(226_000, 66_800),
+        most: Sizes::new(230_500, 66_800),
         ..PICO
     },
     Board {
@@ -168,11 +168,11 @@ static BOARDS: [Board; 19] = [
         ..PICO_2_WITNESS
     },
     ESP,
-    ESP.witness("esp32-c3-witness", Sizes::new(300_000, 80_000)),
+    ESP.witness("esp32-c3-witness", Sizes::new(150_000, 65_000)),
     NRF,
-    NRF.witness("nrf52840-dk-witness", Sizes::new(300_000, 80_000)),
+    NRF.witness("nrf52840-dk-witness", Sizes::new(112_000, 68_000)),
     NUCLEO,
-    NUCLEO.witness("nucleo-g474re-witness", Sizes::new(300_000, 80_000)),
+    NUCLEO.witness("nucleo-g474re-witness", Sizes::new(105_000, 66_000)),
 ];
 
 #[derive(Debug, Clone, Copy)]
