@@ -6,6 +6,7 @@
 //! | [`service`] | a store of `raftbare-server` |
 //! | [`boards`] | a flash image of the firmware with the table of settings |
 //! | [`applications`] | a flash image of an application on a board |
+//! | [`witness_board`] | a flash image of a witness |
 //! | [`cluster`] | restarts a replica together with the other voters of its cluster |
 //! | [`text`] | describes a replica as text |
 //! | [`files`] | finds and unpacks the files |
@@ -20,3 +21,4 @@ pub mod files;
 pub mod server;
 pub mod service;
 pub mod text;
+pub mod witness_board;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use raftbare_kv::store::Form;
 use raftbare_released::files::{folder, read, released, unpack, unpack_folder, unpack_store};
-use raftbare_released::{applications, boards, server, service};
+use raftbare_released::{applications, boards, server, service, witness_board};
 use raftbare_sim::notation::{parse_message, parse_node};
 use raftbare_sim::script::Script;
 
@@ -48,6 +48,9 @@ const APPLICATIONS: &[&str] = &[
     "0.1.4/applications/plain",
     "0.1.4/applications/snapshot",
 ];
+
+/// Flash images of witnesses.
+const WITNESS_BOARDS: &[&str] = &["0.1.4/witness-board/moved"];
 
 /// Flash images of the firmware, each with the number of its node and the bytes of a word.
 const BOARDS: &[(&str, u64, u8)] = &[
@@ -169,6 +172,16 @@ fn the_flashes_of_applications_are_read_and_go_on() {
 }
 
 #[test]
+fn the_flashes_of_witnesses_are_read_and_go_on() {
+    for name in WITNESS_BOARDS {
+        let image = unpack(&folder().join(format!("{name}.bin.gz"))).expect("it is there");
+        let found = witness_board::describe(image);
+        let found = found.unwrap_or_else(|error| panic!("{name}: {error:#}"));
+        compare(&format!("{name}.txt"), &found);
+    }
+}
+
+#[test]
 fn the_flashes_of_boards_are_read_and_go_on() {
     for &(name, id, word) in BOARDS {
         let image = unpack(&folder().join(format!("{name}.bin.gz"))).expect("it is there");
@@ -234,7 +247,7 @@ fn every_released_file_is_in_a_table() {
     let boards = BOARDS
         .iter()
         .map(|it| it.0)
-        .chain(APPLICATIONS.iter().copied());
+        .chain(APPLICATIONS.iter().chain(WITNESS_BOARDS).copied());
     let boards = boards.flat_map(|name| forms(name, &["bin.gz", "txt"]));
     let scenarios = SCENARIOS
         .iter()

@@ -11,6 +11,7 @@ mod scenarios;
 mod server;
 mod service;
 mod wires;
+mod witness_board;
 
 use std::fs;
 use std::path::Path;
@@ -18,13 +19,14 @@ use std::path::Path;
 use anyhow::{Context as _, Result, bail};
 
 /// Everything that a release can write.
-const KINDS: [&str; 6] = [
+const KINDS: [&str; 7] = [
     "applications",
     "boards",
     "recordings",
     "scenarios",
     "server",
     "service",
+    "witness-board",
 ];
 
 fn main() -> Result<()> {
@@ -42,6 +44,9 @@ fn main() -> Result<()> {
     }
     if is_wanted("applications") {
         applications::write(folder)?;
+    }
+    if is_wanted("witness-board") {
+        witness_board::write(folder)?;
     }
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
