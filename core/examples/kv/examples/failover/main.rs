@@ -84,7 +84,7 @@ async fn run(options: &Options) -> Result<()> {
     }
 }
 
-/// Returns the median; of an even number of values, the upper one. 0 if there are none.
+/// Returns the median; of an even number of values, the upper one. 0 without values.
 fn median(values: impl Iterator<Item = f64>) -> f64 {
     let mut values: Vec<_> = values.collect();
     values.sort_by(f64::total_cmp);
