@@ -8,6 +8,7 @@
 //! | Verb | Effect |
 //! |---|---|
 //! | `start IDS` | starts new nodes that are in no cluster |
+//! | `witness IDS` | starts new [witnesses](raftbare::witness), which all servers know as such. They vote once a configuration names them |
 //! | `restart IDS` | restarts nodes from their disks |
 //! | `restart IDS tTERM vote VOTE LOG` | restarts nodes with this on their disks: `restart 1,2 t2 vote - snapshot {1,2,3} log 0/0[term(1)]` |
 //! | `crash IDS` | stops nodes, which lose everything that is not on their disks |
@@ -46,6 +47,9 @@
 //! | `count [LINKS]` | prints the number of messages and entries since the last `count` |
 //! | `expect IDS FACTS` | fails unless these facts are true: `expect 2,3 follower t3 like 1` |
 //!
+//! A witness stores its record and replies at once. It accepts `crash`, `restart` from its own disk, `timeout`, `inject`
+//! with a message, `show` and `expect`. `options *` and `flaw *` leave it out.
+//!
 //! ```text
 //! IDS      = "*" | id { "," id }                     1   1,2,3   *   executed in this order; an id can be repeated
 //! LINKS    = IDS ( "->" | "<->" ) IDS                1->2   *->3   1<->2,3
@@ -79,6 +83,7 @@
 //! 2 to write: t2 vote 1; 1/4[cmd]              pending writes, none of them reported to the node
 //! 2 wrote: t2 vote 1                           its disk has made these writes
 //! 2 is told: t2 vote 1; 1/4                    these writes are reported to the node
+//! 3 stores: t2 vote 1 last 2/5                 witness 3 has stored this record
 //! 2 tells: follower 3 lost its tail            an event of the node, with the option `events`
 //! 2 = 1/4                                      the answer of 2 to a client
 //! 2 follower t1 vote 1 commit 0 …              the state of 2, whenever its role, term or commit index changes
@@ -115,6 +120,8 @@ mod recorded;
 mod suggest;
 mod text;
 mod verb;
+mod witnesses;
+mod witnessing;
 mod world;
 mod writes;
 

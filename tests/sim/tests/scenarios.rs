@@ -135,7 +135,7 @@ fn every_scenario_says_what_it_shows() {
 #[test]
 fn no_scenario_is_missing() {
     let count = files().len();
-    assert!(count >= 71, "only {count} scenarios were found");
+    assert!(count >= 72, "only {count} scenarios were found");
 }
 
 const SMALL: &str = "# §5.2
@@ -222,6 +222,16 @@ fn a_guarantee_that_is_broken_is_found() {
     assert!(what.starts_with("line 7: Election Safety"), "{what}");
 }
 
+/// The checker also sees a leader that a witness has elected.
+#[test]
+fn a_leader_without_the_entries_that_a_witness_has_committed_is_found() {
+    let text = "start 1\nwitness 3\ncreate 1 {1,2,3}\nsettle\ntimeout 1,1,1\nsettle\n\
+                expect 1 commit 2\nrestart 2 t1 vote - snapshot {1,2,3} log 0/0[]\ntimeout 2\n\
+                inject 2 3 t2 #1 RequestVoteReply granted\n";
+    let what = check(text).expect_err("the vote is forged");
+    assert!(what.starts_with("line 10: Leader Completeness"), "{what}");
+}
+
 #[test]
 fn what_is_no_script_is_refused_with_its_line() {
     for text in [
@@ -253,6 +263,7 @@ fn what_is_no_script_is_refused_with_its_line() {
         "options 1 asynchronous 8",
         "options 1 transfer-timeouts 256",
         "transfer 1",
+        "witness",
         "write",
         "write 1 all",
         "report 1 t1",
@@ -274,6 +285,11 @@ fn what_is_no_script_is_refused_with_its_line() {
         "start 1\ncrash 1\ntimeout 1",
         "options 1 default",
         "start 1\nwrite 1",
+        "start 1\nwitness 1",
+        "witness 1\npropose 1",
+        "witness 1\noptions 1 events",
+        "witness 1\ncrash 1\ntimeout 1",
+        "witness 1\ncrash 1\nrestart 1 t1 vote - snapshot {} log 0/0[]",
         "start 1\nreport 1 0/0",
         "start 1\noptions 1 asynchronous\ntear 1 0",
     ] {

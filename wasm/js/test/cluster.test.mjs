@@ -57,6 +57,39 @@ test("the events tell who did what, and when a message leaves and arrives", () =
   assert.equal(cluster.observed, events.length);
 });
 
+test("two servers and a witness survive the loss of any one, and the witness rests while both servers run", () => {
+  for (let seed = 1; seed <= 6; seed += 1) {
+    const { events, observer } = record();
+    const nodeOptions = seed > 3 ? { stableLeadership: { silentTimeouts: 8 } } : {};
+    const cluster = elected({ nodes: 3, witnesses: 1, seed, nodeOptions }, observer);
+    cluster.propose();
+    const { nodes } = cluster.runUntil(2 * SECOND).snapshot();
+    assert.deepEqual(nodes.map((it) => [it.isWitness, it.storedIndex]), [[undefined, 3], [undefined, 3], [true, 0]]);
+    const lost = (seed % 3) + 1;
+    cluster.crash(lost);
+    const index = cluster.runUntil(3 * SECOND).propose();
+    const after = cluster.runUntil(4 * SECOND).snapshot();
+    assert.equal(after.violation, null);
+    assert.equal(after.nodes[cluster.leader - 1].commitIndex, index);
+    assert.deepEqual([after.nodes[2].log, after.nodes[2].storedIndex], [[], lost === 3 ? 0 : index]);
+    assert.equal(events.findLast(({ type }) => type === "witnessStored").index, after.nodes[2].storedIndex);
+    assert.deepEqual(Cluster.fromScript(cluster.toScript()).snapshot().nodes, after.nodes);
+    cluster.free();
+  }
+});
+
+test("a witness replaces a server, and takes no commands", () => {
+  const cluster = elected({ nodes: 3 });
+  const [leader, other] = [cluster.leader, (cluster.leader % 3) + 1];
+  cluster.startWitness(4);
+  cluster.proposeConfig(leader, new ClusterConfig({ voters: [1n, 2n, 3n], newVoters: [leader, other, 4].map(BigInt) }));
+  cluster.runUntil(2 * SECOND).crash(other);
+  const index = cluster.propose();
+  assert.equal(cluster.runUntil(3 * SECOND).snapshot().nodes[leader - 1].commitIndex, index);
+  assert.throws(() => cluster.propose("x", 4), /node 4 is a witness/);
+  assert.throws(() => new Cluster({ nodes: 2, witnesses: 2 }), RangeError);
+});
+
 test("acts do what they say", () => {
   const { events, observer } = record();
   const cluster = elected({ nodes: 3 }, observer);

@@ -10,7 +10,7 @@ import { here, installed, packed, run, tool } from "./tools.mjs";
 const MOST_GZIP = Number(process.env.RAFTBARE_MOST_GZIP);
 
 /** The same of the module with a service, which is inlined. */
-const MOST_SERVICE_GZIP = 4 * MOST_GZIP + 3_000;
+const MOST_SERVICE_GZIP = 4 * MOST_GZIP + 5_000;
 
 /** The same of the simulator, which brings messages along, and of the JavaScript around it. */
 const MOST_SIMULATOR_GZIP = { module: 240_000, javascript: 20_000 };

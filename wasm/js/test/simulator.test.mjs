@@ -33,7 +33,7 @@ if (!isMainThread) {
 
 /** Whether a line of output is an event, and not only the state of a node or a count. */
 function isValue(event) {
-  return /^(!|\d+ (<|=|skips:|wrote:|is told:|tells:)|\d+: )/.test(event);
+  return /^(!|\d+ (<|=|skips:|wrote:|is told:|stores:|tells:)|\d+: )/.test(event);
 }
 
 /** An event as the text of a script has it. */
@@ -47,6 +47,7 @@ function eventText(event) {
     case "skipped": return `${event.node} skips: ${formatAction(event.action)}`;
     case "wrote": return `${event.node} wrote: ${event.writes.map(write).join("; ")}`;
     case "reported": return `${event.node} is told: ${event.reports.map(report).join("; ")}`;
+    case "witnessStored": return `${event.node} stores: ${hardState(event.record)} last ${formatPosition(event.record.lastPosition)}`;
     case "nodeEvent": return `${event.node} tells: ${event.text}`;
     case "noted": return `! ${event.violation.property}: ${event.violation.detail}`;
     case "answered": return `${event.node} = ${event.text}`;
@@ -94,7 +95,7 @@ function tests() {
       world.free();
     }
     const fates = ["received", "lost", "held", "released", "duplicated", "truncated", "unheard"];
-    const others = ["executed", "skipped", "wrote", "reported", "nodeEvent", "noted", "answered"];
+    const others = ["executed", "skipped", "wrote", "reported", "witnessStored", "nodeEvent", "noted", "answered"];
     assert.deepEqual([...types].sort(), [...fates, ...others].sort());
   });
 

@@ -78,6 +78,12 @@ pub(super) fn put_event(result: &mut Vec<u8>, fate: Fate, event: &Event) {
             result.text(answer);
             result.list(positions(answer), Put::position);
         }
+        Event::WitnessStored(id, record) => {
+            begin(15, id);
+            result.number(record.current_term.get());
+            result.optional(record.voted_for.map(NodeId::get));
+            result.position(record.last_position);
+        }
         Event::Pending(..) | Event::Waiting(..) | Event::State(_) | Event::Sent(..) => {
             result.word(14);
         }

@@ -141,7 +141,7 @@ impl RawScriptWorld {
             .result(|result| result.list(server, PutMore::server))
     }
 
-    /// The status of a proposal according to one node; `Unknown` while it is down.
+    /// The status of a proposal according to one node; `Unknown` while it is down, and of a witness.
     #[wasm_bindgen(js_name = getCommitStatus)]
     #[must_use]
     pub fn get_commit_status(&self, id: u64, term: u64, index: u64) -> u8 {
@@ -150,9 +150,17 @@ impl RawScriptWorld {
             index: LogIndex::new(index),
         };
         let server = self.world.servers().find(|server| server.id.get() == id);
+        let server = server.filter(|server| !self.world.is_witness(server.id));
         let node = server.and_then(|server| server.node.as_ref());
         let status = node.map(|node| node.get_commit_status(position));
         commit_status(status.unwrap_or(CommitStatus::Unknown))
+    }
+
+    /// [`World::is_witness`].
+    #[wasm_bindgen(js_name = isWitness)]
+    #[must_use]
+    pub fn is_witness(&self, id: u64) -> bool {
+        self.world.is_witness(NodeId::new(id))
     }
 
     /// [`World::is_cut`].

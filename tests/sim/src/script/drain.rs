@@ -19,7 +19,9 @@ impl World {
     /// Lets a node's server execute up to `limit` actions in their order.
     pub(super) fn drain(&mut self, id: NodeId, limit: usize) -> Verdict {
         let mut executed = Vec::new();
-        let verdict = self.execute_some(id, limit, &mut executed);
+        let verdict = self
+            .execute_some(id, limit, &mut executed)
+            .and_then(|()| self.call_witnesses(id, &mut executed));
         if !executed.is_empty() {
             self.events.push(Event::Executed(id, executed));
         }
@@ -70,18 +72,26 @@ impl World {
                     false => Ok(()),
                 }
             }
-            Effect::Send(to, payload) => self.send(id, to, *payload),
+            Effect::Send(to, payload) => self.pass_on(id, to, *payload),
             Effect::Broadcast(payload) => {
                 let peers: Vec<NodeId> = server.node.iter().flat_map(Node::peers).collect();
                 peers
                     .into_iter()
-                    .try_for_each(|to| self.send(id, to, (*payload).clone()))
+                    .try_for_each(|to| self.pass_on(id, to, (*payload).clone()))
             }
             Effect::Failed(violation) => Err(violation),
         }
     }
 
-    fn send(&mut self, from: NodeId, to: NodeId, payload: Payload) -> Verdict {
+    /// Sends the message of an action, unless it is for a witness that must not get it.
+    fn pass_on(&mut self, from: NodeId, to: NodeId, payload: Payload) -> Verdict {
+        match self.is_sent_to(to, &payload) {
+            true => self.send(from, to, payload),
+            false => Ok(()),
+        }
+    }
+
+    pub(super) fn send(&mut self, from: NodeId, to: NodeId, payload: Payload) -> Verdict {
         if let (Payload::Raft(message, _), Some(server)) = (&payload, self.servers.get(&from)) {
             let verdict = self
                 .checker

@@ -4,6 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{Display, Formatter, Result};
 
+use raftbare::witness::Record;
 use raftbare::{Action, NodeId};
 
 use super::mail::{Flying, Sent};
@@ -29,6 +30,8 @@ pub enum Event {
     Wrote(NodeId, Vec<Write>),
     /// This is reported to a node as stored.
     Reported(NodeId, Vec<Report>),
+    /// A witness has stored this record.
+    WitnessStored(NodeId, Record),
     /// An event of a node.
     Told(NodeId, raftbare::Event),
     /// A flaw has violated this promise, but no guarantee yet. Reported once for each promise.
@@ -66,6 +69,10 @@ impl Display for Event {
             Self::Reported(id, reports) => {
                 write!(f, "{id} is told:")?;
                 write_list(f, reports)
+            }
+            Self::WitnessStored(id, record) => {
+                let state = Report::HardState(record.current_term, record.voted_for);
+                write!(f, "{id} stores: {state} last {}", record.last_position)
             }
             Self::Told(id, event) => write!(f, "{id} tells: {event}"),
             Self::Noted(violation) => write!(f, "! {violation}"),

@@ -48,7 +48,7 @@ impl World {
                 Ok((status == *expected, status.to_string()))
             }
             _ => {
-                let node = self.node(id)?;
+                let node = self.running(id)?;
                 Ok((holds(node, fact), node.to_string()))
             }
         }

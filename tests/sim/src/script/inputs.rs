@@ -33,8 +33,9 @@ impl World {
     }
 
     pub(super) fn crash(&mut self, id: NodeId) -> Verdict {
-        self.node(id)?;
+        self.running(id)?;
         self.server(id)?.crash();
+        self.witnessing.crash(id);
         self.reads.remove(&id);
         self.checker.note_crash(id);
         self.told.remove(&id);
@@ -44,6 +45,9 @@ impl World {
     pub(super) fn restart(&mut self, id: NodeId) -> Verdict {
         if self.server(id)?.node.is_some() {
             return refuse(format!("node {id} is not down"));
+        }
+        if self.is_witness(id) {
+            return self.restart_witness(id);
         }
         self.server(id)?.restart();
         self.set_options(id);
@@ -59,6 +63,7 @@ impl World {
     }
 
     pub(super) fn restart_from(&mut self, id: NodeId, stored: &Stored) -> Verdict {
+        self.refuse_witness(id)?;
         let before = self.servers.get(&id);
         if before.is_some_and(|server| server.node.is_some()) {
             return refuse(format!("node {id} is not down"));
@@ -78,12 +83,6 @@ impl World {
         self.servers.insert(id, server);
         self.set_options(id);
         self.note_told(id);
-        self.follow_input(id)
-    }
-
-    /// Gives a node an input.
-    pub(super) fn input(&mut self, id: NodeId, input: impl FnOnce(&mut Node)) -> Verdict {
-        input(self.node(id)?);
         self.follow_input(id)
     }
 
@@ -165,7 +164,7 @@ impl World {
     }
 
     pub(super) fn inject(&mut self, to: NodeId, message: &Message) -> Verdict {
-        self.node(to)?;
+        self.running(to)?;
         let mut commands = Vec::new();
         if let Message::AppendEntriesCall { entries, .. } = message {
             let all = entries.iter_with_positions();
@@ -201,6 +200,7 @@ impl World {
     /// A message or snapshot arrives.
     pub(super) fn arrive(&mut self, flying: Flying) -> Verdict {
         let to = flying.to;
+        let (is_to_witness, is_from_witness) = (self.is_witness(to), self.is_witness(flying.from));
         let Some(server) = self.servers.get_mut(&to).filter(|s| s.node.is_some()) else {
             let recorded = Recorded::at_the_end(Did::Drop, &flying);
             self.recorded.push(recorded);
@@ -211,6 +211,10 @@ impl World {
         self.recorded.push(recorded);
         self.events.push(Event::Message(flying.clone()));
         match flying.payload {
+            payload if is_to_witness => return self.arrive_at_witness(to, payload),
+            Payload::Raft(reply, _) if is_from_witness => {
+                return self.arrive_from_witness(to, reply);
+            }
             Payload::Raft(message, commands) => server.receive(message, &commands),
             Payload::Snapshot(snapshot) => {
                 let (position, config) = (snapshot.position, snapshot.config.clone());

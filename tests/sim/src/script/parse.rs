@@ -37,6 +37,7 @@ impl Verb {
 fn verb(line: &mut Parser<'_>) -> Parsed<Verb> {
     Ok(match line.word() {
         "start" => Verb::Start(ids(line)?),
+        "witness" => Verb::Witness(ids(line)?),
         "restart" => Verb::Restart(ids(line)?, optional(line, stored)?),
         "crash" => Verb::Crash(ids(line)?),
         "create" | "found" => Verb::Create(id(line)?, spaced(line, Parser::set)?),

@@ -34,7 +34,9 @@ impl World {
     pub(super) fn record_verb(&mut self, verb: &Verb) {
         self.recorded.clear();
         let (ids, did, text) = match verb {
-            Verb::Start(ids) | Verb::Restart(ids, _) => (ids.clone(), Did::Start, String::new()),
+            Verb::Start(ids) | Verb::Witness(ids) | Verb::Restart(ids, _) => {
+                (ids.clone(), Did::Start, String::new())
+            }
             Verb::Crash(ids) => (ids.clone(), Did::Crash, String::new()),
             Verb::Tear(id, _) => (one(*id), Did::Crash, String::new()),
             Verb::Timeout(ids) => (ids.clone(), Did::Timeout, String::new()),
@@ -126,7 +128,7 @@ fn record_step(world: &mut World, at_us: u64, told: &mut BTreeMap<NodeId, String
     let mut lines = Vec::new();
     for event in recorded.iter().rev() {
         let now = changed.remove(&event.node);
-        lines.push(event.line(at_us, now.as_deref()));
+        lines.push(event.line(at_us, now.as_deref(), world.is_witness(event.node)));
         told.extend(now.map(|now| (event.node, now)));
     }
     let mut text: String = lines.into_iter().rev().collect();
@@ -137,7 +139,7 @@ fn record_step(world: &mut World, at_us: u64, told: &mut BTreeMap<NodeId, String
             to: None,
             text: String::new(),
         };
-        text += &event.line(at_us, Some(&now));
+        text += &event.line(at_us, Some(&now), world.is_witness(node));
         told.insert(node, now);
     }
     text

@@ -80,7 +80,7 @@ impl Recorded {
     }
 
     /// A line of a recording at this time: a JSON object, with the node as it is after this.
-    pub(super) fn line(&self, at_us: u64, now: Option<&str>) -> String {
+    pub(super) fn line(&self, at_us: u64, now: Option<&str>, is_witness: bool) -> String {
         let Self { node, did, .. } = self;
         let mut line = format!(r#"{{"at":{at_us},"node":{node},"did":"{did}""#);
         if let Some(to) = self.to {
@@ -95,6 +95,9 @@ impl Recorded {
             if let Some(value) = value.filter(|value| !value.is_empty()) {
                 line += &format!(r#","{key}":"{value}""#);
             }
+        }
+        if is_witness && now.is_some() {
+            line += r#","witness":true"#;
         }
         line + "}\n"
     }

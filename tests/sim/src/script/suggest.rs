@@ -5,7 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 /// Each verb as it can be written, for errors.
-const EXAMPLES: [&str; 35] = [
+const EXAMPLES: [&str; 36] = [
     "start 1,2,3",
     "restart 1",
     "crash 1",
@@ -34,6 +34,7 @@ const EXAMPLES: [&str; 35] = [
     "auto 1",
     "tear 1 2",
     "write 1",
+    "witness 3",
     "report 1",
     "flaw 1 VoteNotStored",
     "options 1 stable 8",

@@ -16,6 +16,8 @@ use crate::write::Report;
 pub enum Verb {
     /// `start`
     Start(Ids),
+    /// `witness`
+    Witness(Ids),
     /// `restart`, from the own disk or from this one.
     Restart(Ids, Option<Stored>),
     /// `crash`

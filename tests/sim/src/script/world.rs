@@ -11,6 +11,7 @@ use super::event::Event;
 use super::mail::{Flying, Mail};
 use super::recorded::{Did, Recorded};
 use super::verb::{Ids, Links, Messages, Verb, Which};
+use super::witnessing::Witnessing;
 use crate::checker::Checker;
 use crate::integration::{Integration, Read};
 use crate::server::Server;
@@ -24,6 +25,7 @@ pub struct World {
     manual: BTreeSet<NodeId>,
     /// The options of nodes, which are set again after each restart.
     pub(super) options: BTreeMap<NodeId, NodeOptions>,
+    pub(super) witnessing: Witnessing,
     pub(super) mail: Mail,
     pub(super) checker: Checker,
     /// Reads of the present lives, oldest first.
@@ -53,7 +55,7 @@ impl World {
     /// The most messages that may arrive before it is quiet.
     const MOST_ARRIVALS: usize = 10_000;
 
-    /// The servers that were ever started.
+    /// The servers that were ever started, and the [witnesses](Self::is_witness).
     pub fn servers(&self) -> impl Iterator<Item = &Server> {
         self.servers.values()
     }
@@ -86,14 +88,13 @@ impl World {
         self.record_verb(verb);
         match verb {
             Verb::Start(ids) => self.each(ids, Self::start),
+            Verb::Witness(ids) => self.each(ids, Self::start_witness),
             Verb::Restart(ids, None) => self.each(ids, Self::restart),
             Verb::Restart(ids, Some(stored)) => {
                 self.each(ids, |world, id| world.restart_from(id, stored))
             }
             Verb::Crash(ids) => self.each(ids, Self::crash),
-            Verb::Timeout(ids) => self.each(ids, |world, id| {
-                world.input(id, Node::handle_election_timeout)
-            }),
+            Verb::Timeout(ids) => self.each(ids, Self::fire_timer),
             Verb::Create(id, voters) => {
                 let voters: Vec<_> = voters.iter().copied().collect();
                 self.ask(*id, |node| node.create_cluster(&voters))
@@ -132,11 +133,11 @@ impl World {
             Verb::Tear(id, count) => self.tear(*id, *count),
             Verb::Write(ids, count) => self.each(ids, |world, id| world.write(id, *count)),
             Verb::Report(ids, report) => self.each(ids, |world, id| world.report(id, *report)),
-            Verb::Flaw(ids, flaw) => self.each(ids, |world, id| {
+            Verb::Flaw(ids, flaw) => self.each_server(ids, |world, id| {
                 world.server(id)?.flaw = *flaw;
                 Ok(())
             }),
-            Verb::Options(ids, options) => self.each(ids, |world, id| {
+            Verb::Options(ids, options) => self.each_server(ids, |world, id| {
                 world.server(id)?;
                 world.options.insert(id, *options);
                 world.set_options(id);
@@ -207,6 +208,28 @@ impl World {
         self.ids(ids).into_iter().try_for_each(|id| act(self, id))
     }
 
+    /// As [`each`](Self::each), but `*` leaves the witnesses out.
+    fn each_server(
+        &mut self,
+        ids: &Ids,
+        mut act: impl FnMut(&mut Self, NodeId) -> Verdict,
+    ) -> Verdict {
+        self.each(ids, |world, id| {
+            if *ids == Ids::All && world.is_witness(id) {
+                return Ok(());
+            }
+            world.refuse_witness(id)?;
+            act(world, id)
+        })
+    }
+
+    pub(super) fn refuse_witness(&self, id: NodeId) -> Verdict {
+        match self.is_witness(id) {
+            true => refuse(format!("node {id} is a witness: name a server")),
+            false => Ok(()),
+        }
+    }
+
     pub(super) fn answer(&mut self, id: NodeId, text: String) {
         self.events.push(Event::Answer(id, text));
     }
@@ -219,8 +242,14 @@ impl World {
         }
     }
 
-    /// The node, if it runs.
+    /// The node of a server, if it runs.
     pub(super) fn node(&mut self, id: NodeId) -> Result<&mut Node, Violation> {
+        self.refuse_witness(id)?;
+        self.running(id)
+    }
+
+    /// The node of a server, or the copy of a witness's node, if it runs.
+    pub(super) fn running(&mut self, id: NodeId) -> Result<&mut Node, Violation> {
         match &mut self.server(id)?.node {
             Some(node) => Ok(node),
             None => refuse(format!("node {id} is down")),

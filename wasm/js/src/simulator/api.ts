@@ -21,4 +21,4 @@ export type { Failure, NodeSummary, Outline, Played, Recorded, ServerOutline } f
 export { ScriptWorld } from "./script.js";
 export { type Counts, type PendingEvent, type Rough, Simulation } from "./simulation.js";
 export type { Report, ScriptEvent } from "./script-event.js";
-export type { Flying, NodeState, Payload, ServerState, Violation, Write } from "./state.js";
+export type { Flying, NodeState, Payload, ServerState, Violation, WitnessRecord, Write } from "./state.js";

@@ -42,6 +42,7 @@ export interface RawScriptWorld extends Raw {
   outline(after: bigint): number;
   server(id: bigint): number;
   getCommitStatus(id: bigint, term: bigint, index: bigint): number;
+  isWitness(id: bigint): boolean;
   isCut(from: bigint, to: bigint): boolean;
 }
 

@@ -1,7 +1,7 @@
 import type { Action } from "../action.js";
 import type { NodeEvent } from "../event.js";
 import type { LogPosition } from "../position.js";
-import type { Flying, Violation, Write } from "./state.js";
+import type { Flying, Violation, WitnessRecord, Write } from "./state.js";
 
 /** The report of a finished write to a node with asynchronous storage. */
 export type Report =
@@ -33,6 +33,8 @@ export type ScriptEvent =
   | { readonly type: "wrote"; readonly node: bigint; readonly writes: readonly Write[] }
   /** These writes were reported to the node. */
   | { readonly type: "reported"; readonly node: bigint; readonly reports: readonly Report[] }
+  /** A witness has stored this record. */
+  | { readonly type: "witnessStored"; readonly node: bigint; readonly record: WitnessRecord }
   /** An event of a node with the option `events`, and its description. */
   | { readonly type: "nodeEvent"; readonly node: bigint; readonly text: string; readonly event: NodeEvent | undefined }
   /** A bug has violated a promise to Raft, but no guarantee yet. */

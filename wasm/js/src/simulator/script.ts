@@ -10,8 +10,8 @@ import type { SimulatorWire } from "./wire.js";
 
 /**
  * A simulated cluster driven step by step by a script, without a clock and without randomness. The verbs are those of
- * the scenarios of the Rust crate (`raftbare_sim::script`): `start`, `create`, `timeout`, `propose`, `deliver`, `lose`,
- * `hold`, `crash`, `manual`, `take`, `options`, `show`, `expect` and others.
+ * the scenarios of the Rust crate (`raftbare_sim::script`): `start`, `witness`, `create`, `timeout`, `propose`, `deliver`,
+ * `lose`, `hold`, `crash`, `manual`, `take`, `options`, `show`, `expect` and others.
  *
  * ```ts
  * import { ScriptWorld } from "raftbare/simulator";
@@ -66,10 +66,19 @@ export class ScriptWorld extends Handle<RawScriptWorld> {
     return played(this.at(this.raw.step()));
   }
 
-  /** The servers that were ever started, in the order of their identifiers. */
+  /** The servers and witnesses that were ever started, in the order of their identifiers. */
   get servers(): ServerState[] {
     const wire = this.at(this.raw.servers());
-    return wire.list(() => wire.server());
+    return this.#servers(wire);
+  }
+
+  #servers(wire: SimulatorWire): ServerState[] {
+    return wire.list(() => wire.server()).map((it) => (this.isWitness(it.id) ? { ...it, isWitness: true } : it));
+  }
+
+  /** Returns whether this node was started by the verb `witness`. */
+  isWitness(id: bigint): boolean {
+    return this.raw.isWitness(u64(id, "id"));
   }
 
   /** The messages in flight, oldest first. */
@@ -127,7 +136,7 @@ export class ScriptWorld extends Handle<RawScriptWorld> {
   /** One of the {@link servers}; `undefined` if it was never started. */
   server(id: bigint): ServerState | undefined {
     const wire = this.at(this.raw.server(u64(id, "id")));
-    return wire.list(() => wire.server())[0];
+    return this.#servers(wire)[0];
   }
 
   /** The status of a proposal according to one node; `"unknown"` while that node is down. Does not change anything. */

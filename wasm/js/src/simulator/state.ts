@@ -48,9 +48,19 @@ export type Write =
   | { readonly type: "entries"; readonly entries: LogEntries }
   | { readonly type: "snapshot"; readonly position: LogPosition; readonly config: ClusterConfig };
 
-/** A simulated server. */
+/** Everything that a witness stores. */
+export interface WitnessRecord {
+  readonly currentTerm: bigint;
+  readonly votedFor: bigint | undefined;
+  /** The newest position that it has acknowledged. */
+  readonly lastPosition: LogPosition;
+}
+
+/** A simulated server, or a witness. */
 export interface ServerState {
   readonly id: bigint;
+  /** Present on a witness. Its log has no entries, and `lastPosition` is the one position that it stores. */
+  readonly isWitness?: true;
   /** Its node; `undefined` while it is down. */
   readonly node: NodeState | undefined;
   /** The stored data, which the server would find after a crash. */

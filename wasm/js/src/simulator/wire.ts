@@ -124,6 +124,11 @@ export class SimulatorWire extends Wire {
         const [node, text] = [this.integer(), this.text()];
         return { type: "answered", node, text, positions: this.list(() => this.position()) };
       }
+      case 15: {
+        const node = this.integer();
+        const record = { currentTerm: this.integer(), votedFor: this.optional(), lastPosition: this.position() };
+        return { type: "witnessStored", node, record };
+      }
       default:
         return undefined;
     }

@@ -69,8 +69,12 @@ export abstract class Acts {
 
   /** Starts a new node that is in no cluster yet. */
   start(node: number): void {
-    if (node > MOST_NODES) throw new RangeError(`node must be from 1 to ${MOST_NODES}, got ${node}`);
-    this.act(`start ${id(node)}`);
+    this.act(`start ${newId(node)}`);
+  }
+
+  /** Starts a new witness, which stores only its term, its vote and one position. Add it with {@link proposeConfig}. */
+  startWitness(node: number): void {
+    this.act(`witness ${newId(node)}`);
   }
 
   /** Cuts the power of a node, which loses what it has not stored. With a `point`, it first gets that far. */
@@ -178,6 +182,11 @@ export abstract class Acts {
 /** Takes the identifier of a node from a user. */
 function id(value: number): number {
   return count(value, "node");
+}
+
+function newId(node: number): number {
+  if (node > MOST_NODES) throw new RangeError(`node must be from 1 to ${MOST_NODES}, got ${node}`);
+  return id(node);
 }
 
 /** The lines that put nodes into groups which cannot reach each other. */

@@ -14,6 +14,8 @@ import type { Step } from "./step.js";
 export interface ClusterOptions extends Settings {
   /** Number of nodes, all of them voters: 1 to 9. Default 3. */
   readonly nodes: number;
+  /** Number of witnesses among these nodes: the last ones. They vote, but store no commands. Default 0. */
+  readonly witnesses?: number;
   /** Options of the nodes. By default all are off. */
   readonly nodeOptions: NodeOptions;
 }
@@ -57,9 +59,10 @@ export class Cluster<T = undefined> extends Acts {
   constructor(options: Partial<ClusterOptions> = {}, observer?: Observer<T>) {
     super();
     this.#run = new Run(observer ?? (NO_OBSERVER as Observer<never>));
-    const { nodes = 3, nodeOptions, ...settings } = object(options, "options") as Partial<ClusterOptions>;
+    const { nodes = 3, witnesses = 0, nodeOptions, ...settings } = object(options, "options") as Partial<ClusterOptions>;
     if (count(nodes, "nodes", MOST_NODES) === 0) return;
-    for (const line of newClusterLines(nodes, settings)) this.#run.act(line);
+    const servers = nodes - count(witnesses, "witnesses", nodes - 1);
+    for (const line of newClusterLines(nodes, servers, settings)) this.#run.act(line);
     if (nodeOptions !== undefined) this.setNodeOptions(nodeOptions);
   }
 
@@ -231,11 +234,13 @@ function checkTime(time: unknown): number {
 }
 
 /** The lines that create a cluster of new voters. The first one whose timer fires asks for votes. */
-function newClusterLines(size: number, settings: Partial<Settings>): string[] {
-  const ids = (most: number): string => Array.from({ length: most }, (_, at) => at + 1).join(",");
+function newClusterLines(size: number, servers: number, settings: Partial<Settings>): string[] {
+  const ids = (most: number, after = 0): string =>
+    Array.from({ length: most - after }, (_, at) => after + at + 1).join(",");
   return [
     ...settingLines({ ...CALM, ...checkSettings(settings) }),
     `manual ${ids(MOST_NODES)}`,
-    `restart ${ids(size)} t0 vote - snapshot {} log 0/0[config({${ids(size)}})]`,
+    `restart ${ids(servers)} t0 vote - snapshot {} log 0/0[config({${ids(size)}})]`,
+    ...(servers < size ? [`witness ${ids(size, servers)}`] : []),
   ];
 }

@@ -71,12 +71,18 @@ function playVerb(state: ClusterState, line: string): Played {
   // Messages that were truncated are read again.
   const outline = state.world.summary(BigInt(verb === "truncate" ? 0 : state.newest));
   state.outline = new Map(outline.servers.map(({ id, node }) => [Number(id), node]));
+  if (verb === "witness") {
+    state.witnesses = new Set([...state.outline.keys()].filter((id) => state.world.isWitness(BigInt(id))));
+  }
   followFlights(state, outline);
   followTimers(state, played.details);
   followWork(state, line);
   followDisks(state, line);
   if (verb === "timeout") forgetTimers(state, line);
-  if (verb === "options") state.options = followOptions(state.options, line, state.outline.keys());
+  if (verb === "options") {
+    const servers = [...state.outline.keys()].filter((id) => !state.witnesses.has(id));
+    state.options = followOptions(state.options, line, servers);
+  }
   const promises = played.details.flatMap((event) => (event.type === "noted" ? [event.violation] : []));
   for (const promise of promises) breakProperty(state, promise, false);
   if (violation !== undefined) breakProperty(state, violation, true);

@@ -18,6 +18,8 @@ export interface SimulatedEntry {
 /** A node as data. */
 export interface SimulatedNode {
   readonly id: number;
+  /** Present on a witness. It has no log and knows no voters; `storedIndex` is that of its one position. */
+  readonly isWitness?: true;
   /** While the node is down, the other properties are those on its disk. */
   readonly role: Role | "down";
   readonly term: number;
@@ -83,7 +85,7 @@ export function takeSnapshot(
 }
 
 function nodeOf(
-  { id, node, disk, applied }: ServerState,
+  { id, isWitness, node, disk, applied }: ServerState,
   timer: Timer | undefined,
   logBefore: SimulatedNode["log"],
   commands: ClusterState["commands"],
@@ -92,6 +94,7 @@ function nodeOf(
   const { voters, newVoters } = log.latestConfig;
   return {
     id: Number(id),
+    ...(isWitness && { isWitness }),
     role: node?.role ?? "down",
     term: Number(currentTerm),
     votedFor: numberOf(votedFor),

@@ -44,6 +44,8 @@ export interface ClusterState {
   settings: Settings;
   /** A summary of each node by its identifier; `undefined` while it is down. */
   outline: ReadonlyMap<number, NodeSummary | undefined>;
+  /** The nodes that are witnesses. */
+  witnesses: ReadonlySet<number>;
   /** The messages in flight by their numbers. */
   flights: ReadonlyMap<number, Flight>;
   /** The highest number of a message so far. */
@@ -72,6 +74,7 @@ export function startState(): ClusterState {
     lines: 0,
     settings: CALM,
     outline: new Map(),
+    witnesses: new Set(),
     flights: new Map(),
     newest: 0,
     timers: new Map(),
