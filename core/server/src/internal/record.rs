@@ -48,6 +48,9 @@ struct Event<'a> {
     /// The index of the last entry on the disk.
     #[serde(skip_serializing_if = "Option::is_none")]
     durable: Option<u64>,
+    /// Set beside each `now` of a witness, because a page that opens late misses the start.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    witness: bool,
 }
 
 /// Writes a recording. If that fails it says so once, and the node goes on without.
@@ -61,6 +64,7 @@ pub struct Recorder {
     last: LogPosition,
     /// The last entry on its disk, as it was last written.
     durable: Option<u64>,
+    is_witness: bool,
 }
 
 impl Recorder {
@@ -99,7 +103,15 @@ impl Recorder {
             shown: String::new(),
             last: LogPosition::ZERO,
             durable: None,
+            is_witness: false,
         }
+    }
+
+    /// A witness has started, or has got its number. The page draws this node as a witness.
+    pub(crate) fn note_start_of_witness(&mut self, node: &Node) {
+        self.is_witness = true;
+        self.shown.clear();
+        self.note(node, Did::Start, None);
     }
 
     /// The node has done something, and is as it is after it.
@@ -109,6 +121,7 @@ impl Recorder {
         self.write(&Event {
             text,
             now: is_new.then_some(&now),
+            witness: is_new && self.is_witness,
             ..event(node.id(), did)
         });
         (self.shown, self.last) = (now, node.log().last_position());
@@ -144,6 +157,7 @@ impl Recorder {
         self.write(&Event {
             message: Some(message.to_string()),
             now: is_new.then_some(&now),
+            witness: is_new && self.is_witness,
             ..event(node.id(), Did::Receive)
         });
         (self.shown, self.last) = (now, node.log().last_position());
@@ -234,6 +248,7 @@ fn event(node: NodeId, did: Did) -> Event<'static> {
         text: None,
         now: None,
         durable: None,
+        witness: false,
     }
 }
 
@@ -250,6 +265,8 @@ fn message_of(envelope: &[u8]) -> Option<Message> {
 #[cfg(test)]
 mod tests {
     use raftbare::NodeId;
+    use raftbare::codec::encode_message;
+    use raftbare::witness::{Record, Witness};
 
     use super::*;
 
@@ -275,6 +292,28 @@ mod tests {
             event["durable"].as_u64()
         });
         assert_eq!(durable.collect::<Vec<_>>(), [Some(0), Some(last)]);
+    }
+
+    #[test]
+    fn each_state_of_a_witness_is_marked() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("node-3.jsonl");
+        let mut recorder = Recorder::open(&path, 1).unwrap();
+        let mut witness = Witness::restart(NodeId::new(3), Record::NEW);
+        recorder.note_start_of_witness(witness.node());
+        let mut candidate = Node::start(NodeId::new(1));
+        candidate.create_cluster(&[1, 2, 3].map(NodeId::new));
+        let call = candidate.actions().broadcast_message.clone().unwrap();
+        let mut bytes = Vec::new();
+        encode_message(&call, &mut bytes).unwrap();
+        for _ in 0..2 {
+            let _ = witness.handle_message(call.clone());
+            recorder.note_receive(witness.node(), &bytes);
+        }
+        recorder.flush();
+        let text = std::fs::read_to_string(&path).unwrap();
+        let marks = text.lines().map(|it| it.ends_with(r#""witness":true}"#));
+        assert_eq!(marks.collect::<Vec<_>>(), [true, true, false], "{text}");
     }
 
     #[test]

@@ -18,7 +18,6 @@ use crate::greeting::{Details, Hello, Refusal, Welcome, decode, read_greeting};
 use crate::internal::accept::{Clients, Place};
 use crate::internal::frames::write_value;
 use crate::internal::links::MAX_GREETING;
-use crate::internal::record::Did;
 use crate::internal::tls::Tls;
 use crate::lines::Wire;
 use crate::lock::lock;
@@ -189,7 +188,7 @@ impl State {
     fn note_start(&mut self) {
         if let Some(node) = self.engine.node() {
             self.watching.note(|it| {
-                it.note(node, Did::Start, None);
+                it.note_start_of_witness(node);
                 it.flush();
             });
         }
