@@ -62,6 +62,16 @@ const SOLUTIONS: Readonly<Record<string, (page: Page) => Promise<void>>> = {
     await select(page, 3);
     await button(page, "Freeze the disk").click();
   },
+  async witness(page) {
+    await select(page, 3);
+    expect(await page.getByRole("region", { name: "Selected node" }).innerText()).toContain("position 2/6");
+    expect(await page.locator(".ring .node.witness .role").allTextContents()).toEqual(["witness", "position 2/6"]);
+    const row = page.locator(".logs tbody tr").last();
+    expect([await row.locator(".position").count(), await row.locator(".entry, .snapshot").count()]).toEqual([1, 0]);
+    await select(page, 1);
+    await button(page, "Crash").click();
+    await button(page, "Client: propose").click();
+  },
 };
 
 /** Reads all captions, does the exercise, and lets time pass until it is done. */

@@ -102,6 +102,31 @@ test("the same page shows any other service", async () => {
   await cutAndStop(own);
 });
 
+test("a witness stands in for a server, and the page says when that server must wait", async () => {
+  const [own, stop] = await start("cluster", "--witness", "--watch", "--port", "0", "--dir", join(folder, "witness"));
+  onTestFinished(async () => void (await stop()));
+  await visit(
+    DESKTOP,
+    async (page) => {
+      const status = page.getByRole("status", { name: "Witness" });
+      const says = (text: string) => expect.poll(() => status.innerText(), { timeout: 60_000 }).toContain(text);
+      await says("Witness 3 rests");
+      expect(await page.locator(".ring .node.witness .id").textContent()).toBe("3");
+      const first = await nextLeader(page, "");
+      await press(page, first, "Kill");
+      const second = await nextLeader(page, first);
+      await says(`Witness 3 stands in for ${first}`);
+      await press(page, second, "Kill");
+      await press(page, first, "Start");
+      await says(`Server ${first} must wait for ${second}`);
+      expect(await seriousProblems(page)).toEqual([]);
+      await press(page, second, "Start");
+      await says("Witness 3 rests");
+    },
+    { address: own, isPaused: false },
+  );
+});
+
 test("the past of a running cluster is looked at", () =>
   visit(
     DESKTOP,

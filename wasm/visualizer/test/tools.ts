@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { newCluster } from "../src/engine/acts.js";
-import type { Settings } from "raftbare/simulator";
+import type { ClusterOptions } from "raftbare/simulator";
 import { Run } from "../src/engine/run.js";
 import { decode, linesOf } from "../src/engine/text.js";
 import type { Timeline } from "../src/engine/timeline.js";
@@ -16,9 +16,9 @@ export function fileText(path: string): string {
 }
 
 /** A cluster that has run for `time` microseconds. */
-export function started(size: number, time = 0, settings: Partial<Settings> = {}): Run {
+export function started(size: number, time = 0, options: Partial<ClusterOptions> = {}): Run {
   const run = new Run();
-  run.act(newCluster(size, settings));
+  run.act(newCluster(size, options));
   run.runTo(time);
   return run;
 }

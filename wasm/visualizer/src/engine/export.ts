@@ -20,7 +20,8 @@ export function* recordingOf({ history }: Run, lines = history.length): Generato
       if (step !== undefined && !step.line.startsWith("#")) {
         const changed = changes(cluster.state.world.step("show").events, shown);
         for (const { state: now, ...event } of withStates(step.played.recorded, changed)) {
-          piece += `${formatEvent({ ...event, at: step.at, now })}\n`;
+          const witness = now !== undefined && cluster.state.witnesses.has(event.node) ? true : undefined;
+          piece += `${formatEvent({ ...event, at: step.at, now, witness })}\n`;
         }
       }
       if ((index + 1) % PIECE === 0) {

@@ -9,6 +9,7 @@ import {
 } from "raftbare/simulator";
 import type { Moment } from "./moment.js";
 import { note } from "./notes.js";
+import { isWitnessed, narrateWitnesses } from "./witness.js";
 
 /** A line and its results. */
 interface StepContext {
@@ -32,6 +33,7 @@ export function narrate(moment: Moment, step: Step): void {
     hear(moment, context, context.flight.payload.message, context.flight.to);
   }
   act(moment, context);
+  narrateWitnesses(moment, step);
   for (const [id, node] of moment.outline) {
     const before = context.before.get(id);
     if (node === undefined || before === undefined) continue;
@@ -44,7 +46,9 @@ export function narrate(moment: Moment, step: Step): void {
       note(moment, "disk", [id, Number(lost)], text);
     }
     if (node.role === "leader" && before.commitIndex < node.commitIndex && before.role === "leader") {
-      note(moment, "log", [id], `${id} commits up to index ${node.commitIndex}: a majority has it stored.`);
+      const counts = isWitnessed(moment, node.currentTerm, node.commitIndex);
+      const why = counts ? "the position that a witness has stored counts for the majority" : "a majority has it stored";
+      note(moment, "log", [id], `${id} commits up to index ${node.commitIndex}: ${why}.`);
     }
   }
 }
@@ -186,6 +190,10 @@ function voteCalled(
   if (node.votedFor === BigInt(from)) {
     return note(moment, "vote", [to, from], `${to} votes for ${from} in term ${call.term}.`);
   }
+  if (isNewer && moment.witnesses.has(to)) {
+    const end = formatPosition(call.lastPosition);
+    return refuse(`it has stored position ${formatPosition(last)}, and the log of ${from} ends at ${end}`);
+  }
   if (isNewer) return refuse(`its log is newer, ${formatPosition(last)} against ${formatPosition(call.lastPosition)}`);
   if (node.role !== "follower") return refuse(`it is itself a ${node.role} in this term`);
   if (node.votedFor !== undefined) {
@@ -237,6 +245,8 @@ function act(moment: Moment, { line, flight, played, before }: StepContext): voi
       return note(moment, "crash", ids, `${list(ids)} came back ${fromDisk(moment, before, line)}.`);
     case "start":
       return note(moment, "config", ids, `${list(ids)} started, and is in no cluster yet.`);
+    case "witness":
+      return note(moment, "config", ids, `${list(ids)} started as a witness, which votes but stores no commands.`);
     case "lose":
       return (
         flight &&

@@ -63,6 +63,7 @@ export class Playback implements Timeline {
     for (const event of events) {
       const line = this.#events.push(event) - 1;
       const { at, node, did, to, text, now } = event;
+      if (event.witness) this.trace.witnesses.add(node);
       const isKnown = this.#speaking.has(node);
       const state = now === undefined ? (isKnown ? undefined : guess(event)) : { ...parseNode(now)!, now };
       this.trace.add({ at, node, did, to, text, state }, line);
@@ -147,6 +148,7 @@ export class Playback implements Timeline {
       lines: this.#lines,
       now: this.#now,
       outline: new Map(servers.map(({ id, node }) => [Number(id), node && outlineOf(node)])),
+      witnesses: this.trace.witnesses,
       flights: this.#flights(rows),
       ballots: this.#ballots(servers, rows),
       notes: this.#describe(this.trace, rows, MOST_NOTES),
@@ -179,7 +181,8 @@ export class Playback implements Timeline {
       matchIndexes: small.role === "leader" ? this.#matches(id, small.term, rows) : new Map(),
       lostTails: [],
     };
-    return { id: BigInt(id), node: this.#isUp(id) ? node : undefined, disk, writes: [], applied: 0n, digest: 0n };
+    const server = { id: BigInt(id), node: this.#isUp(id) ? node : undefined, disk, writes: [], applied: 0n, digest: 0n };
+    return this.trace.witnesses.has(id) ? { ...server, isWitness: true } : server;
   }
 
   /** The part of a log that is on the disk; all of it, if the recording does not say. */

@@ -1,6 +1,7 @@
 import { type Action, LogPosition, formatAction, formatPosition } from "raftbare/simulator";
 import type { Done, Moment, NodeEvent, Request } from "./moment.js";
 import { newest, note } from "./notes.js";
+import { isWitnessed } from "./witness.js";
 
 /** How many of each kind are kept: the timeline has older ones. */
 const MOST_DONE = 24;
@@ -108,6 +109,8 @@ function noteStatus(
     status === "committed"
       ? "committed: a majority has stored"
       : `rejected: entries of another leader took ${isOne ? "its" : "their"} place`;
-  const end = status === "committed" ? (isOne ? " it." : " them.") : ".";
+  const { term, index } = last.position!;
+  const or = isWitnessed(moment, term, index) ? `, or ${isOne ? "its" : "their"} position` : "";
+  const end = status === "committed" ? ` ${isOne ? "it" : "them"}${or}.` : ".";
   note(moment, "client", [first.node], `${what} ${where} ${why}${end}`);
 }

@@ -17,6 +17,8 @@ export interface Event {
   readonly now: string | undefined;
   /** The index of the last entry on the disk, if it is known. */
   readonly durable?: number | undefined;
+  /** Whether the node is a witness. Only events with `now` say so. */
+  readonly witness?: true | undefined;
 }
 
 /** A node in the notation: `2 follower t1 vote 1 commit 0 snapshot {1,2} log 0/0[]`. */
@@ -56,10 +58,10 @@ export function isOfMessage(did: Did): boolean {
   return did === "send" || did === "receive" || did === "drop";
 }
 
-export function formatEvent({ at, node, did, to, text, now }: Event): string {
+export function formatEvent({ at, node, did, to, text, now, witness }: Event): string {
   const said = text === "" ? undefined : text;
   const parts = isOfMessage(did) ? { message: said } : { text: said };
-  return JSON.stringify({ at, node, did, to, ...parts, now });
+  return JSON.stringify({ at, node, did, to, ...parts, now, witness });
 }
 
 const NODE = /^(\d+) (follower|candidate|leader) t(\d+) vote (\d+|-) commit (\d+) (snapshot .*)$/;
@@ -132,15 +134,16 @@ export function readEvent(line: string, known: Set<string>): Event {
   const node = integer(fields, "node");
   const to = fields.to === undefined ? undefined : integer(fields, "to");
   const durable = fields.durable === undefined ? undefined : integer(fields, "durable");
+  const more = { durable, ...(fields.witness === true && { witness: true as const }) };
   if (typeof fields.did !== "string") throw new SyntaxError('"did" must be a text, such as "send"');
   if (!DEEDS.includes(fields.did)) {
     const text = [fields.did, said(fields)].filter((part) => part !== "").join(": ");
-    return { at, node, did: "note", to: undefined, text, now: now(fields, node), durable };
+    return { at, node, did: "note", to: undefined, text, now: now(fields, node), ...more };
   }
   const did = fields.did as Did;
   if (did === "send" && to === undefined) throw new SyntaxError('"send" needs "to": the node that it is for');
   const text = isOfMessage(did) ? message(fields, known) : said(fields);
-  return { at, node, did, to: isOfMessage(did) && to !== node ? to : undefined, text, now: now(fields, node), durable };
+  return { at, node, did, to: isOfMessage(did) && to !== node ? to : undefined, text, now: now(fields, node), ...more };
 }
 
 function integer(fields: Record<string, unknown>, name: string): number {

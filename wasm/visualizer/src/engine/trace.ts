@@ -34,6 +34,8 @@ const BLOCK = 256;
  * has the same text and receiver. Rows are only added, and never move: going back in time does not change them.
  */
 export class Trace {
+  /** The nodes that are witnesses. */
+  readonly witnesses = new Set<number>();
   /** The nodes that do something, in the order in which they are met. */
   #ids: number[] = [];
   #at = new Grown(new Float64Array(256));
@@ -223,6 +225,7 @@ export class Trace {
     const fork = new Trace();
     fork.#texts = this.#texts.fork();
     fork.#ids = [...this.#ids];
+    for (const id of this.witnesses) if (this.stateBefore(id, rows) !== undefined) fork.witnesses.add(id);
     fork.#at = this.#at.fork(rows);
     fork.#line = this.#line.fork(rows);
     fork.#kind = this.#kind.fork(rows);

@@ -19,10 +19,12 @@ export const GLOSSARY: Readonly<Record<string, string>> = {
   majority: "More than half: two of three, three of five. Any two majorities have a node in common.",
   node: "One computer of the cluster, or one program that runs Raft.",
   partition: "The network is broken in two: nodes on one side hear nothing of those on the other side.",
+  position: "The name of an entry: its term and its index, such as 2/5. It says nothing about the command.",
   "pre-vote": "A question before an election: would you vote for me? It changes nothing, in no node.",
   snapshot: "The result of all commands so far, saved in one piece. The entries before it are no longer needed.",
   "split vote": "Several candidates have got votes, and none of them a majority. Then nobody leads that term.",
   term: "A time with at most one leader. Terms have numbers; a higher one is later, and always wins.",
   timer: "How long a node waits to hear from a leader. Its length is chosen by chance each time.",
   vote: "A node's consent to a leader. It has one vote in each term, and stores it before it says so.",
+  witness: "A node that votes, but has no log and never leads. It stores its term, its vote and one position.",
 };

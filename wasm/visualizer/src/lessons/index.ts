@@ -9,6 +9,7 @@ import { replication } from "./replication.js";
 import { snapshots } from "./snapshots.js";
 import { splitVote } from "./split-vote.js";
 import { stableLeadership } from "./stable-leadership.js";
+import { witness } from "./witness.js";
 
 /** In the order in which they are best read. */
 export const LESSONS: readonly Lesson[] = [
@@ -22,4 +23,5 @@ export const LESSONS: readonly Lesson[] = [
   snapshots,
   stableLeadership,
   asynchronousStorage,
+  witness,
 ];

@@ -1,6 +1,8 @@
+import { parseLog } from "raftbare/simulator";
 import type { Note } from "../engine/moment.js";
 import type { Trace } from "../engine/trace.js";
-import { payloadOf } from "../engine/recording.js";
+import { parseNode, payloadOf } from "../engine/recording.js";
+import { recordText } from "../engine/witness.js";
 import { payloadText, seconds } from "./words.js";
 
 export type MarkKind =
@@ -15,6 +17,10 @@ export function markOf(trace: Trace, row: number): MarkKind | undefined {
   // The timer of a leader fires all the time: its heartbeats are seen.
   if (kind === "timeout" && before !== undefined && trace.state(before).role === "leader") return undefined;
   if (kind !== "state") return kind;
+  // Only recordings have the text of a state.
+  if (trace.witnesses.has(trace.node(row)) && before !== undefined) {
+    return trace.text(before) === trace.text(row) ? undefined : "note";
+  }
   const [was, is] = [before === undefined ? undefined : trace.state(before), trace.state(row)];
   const hasTurned = was?.role !== is.role || was.term !== is.term;
   if (is.role === "leader" && hasTurned) return "leader";
@@ -46,6 +52,12 @@ export function describeRow(trace: Trace, row: number): string {
 function describeState(trace: Trace, row: number): string {
   const node = trace.node(row);
   const { role, term, commit } = trace.state(row);
+  const stored = trace.witnesses.has(node) ? parseNode(trace.text(row)) : undefined;
+  if (stored !== undefined) {
+    const votedFor = stored.vote === "-" ? undefined : BigInt(stored.vote);
+    const { lastPosition } = parseLog(stored.log);
+    return `Witness ${node} stores ${recordText({ currentTerm: BigInt(term), votedFor, lastPosition })}.`;
+  }
   switch (markOf(trace, row)) {
     case "leader":
       return `${node} leads term ${term}.`;
@@ -92,7 +104,8 @@ function describeMessage(trace: Trace, row: number): string {
   ];
   if (isCopy) facts.push("doubled");
   if (isLate) facts.push("late");
-  return `${from} to ${to}: ${payloadText(payloadOf(trace.text(row)))} (${facts.join(", ")})`;
+  const isOfWitness = [from, to].some((id) => trace.witnesses.has(Number(id)));
+  return `${from} to ${to}: ${payloadText(payloadOf(trace.text(row)), isOfWitness)} (${facts.join(", ")})`;
 }
 
 const NOTE_KINDS: Record<MarkKind, Note["kind"]> = {

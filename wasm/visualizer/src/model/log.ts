@@ -1,4 +1,4 @@
-import type { LogEntry, ServerState } from "raftbare/simulator";
+import type { LogEntry, LogPosition, ServerState } from "raftbare/simulator";
 
 export interface Cell {
   readonly index: number;
@@ -18,6 +18,8 @@ export interface Row {
   readonly id: number;
   readonly isUp: boolean;
   readonly isLeader: boolean;
+  /** Of a witness, its one position. It has no cells and no snapshot. */
+  readonly witnessed: LogPosition | undefined;
   /** The last index that the snapshot stands for. */
   readonly snapshot: number;
   readonly last: number;
@@ -85,7 +87,8 @@ function row(
     id: Number(server.id),
     isUp: node !== undefined,
     isLeader,
-    snapshot: Number(log.snapshotPosition.index),
+    witnessed: server.isWitness && log.lastPosition,
+    snapshot: server.isWitness ? 0 : Number(log.snapshotPosition.index),
     last: Number(log.lastPosition.index),
     commit,
     match: isLeader || match === undefined ? undefined : Number(match),

@@ -47,7 +47,8 @@ export function questions(servers: readonly ServerState[], ballots: ReadonlyMap<
     const isStored = leader.disk.log.lastPosition.index >= last && durableIndex >= last;
     return BigInt(id) === leader.id ? isStored : (matchIndexes.get(BigInt(id)) ?? 0n) >= last;
   };
-  const text = `Entry ${last} of leader ${leader.id} is stored by`;
+  const verb = servers.some(({ isWitness }) => isWitness) ? "acknowledged" : "stored";
+  const text = `Entry ${last} of leader ${leader.id} is ${verb} by`;
   asked.push({ who: Number(leader.id), text, majorities: majorities(log.latestConfig, has) });
   return asked;
 }
@@ -56,7 +57,7 @@ export function questions(servers: readonly ServerState[], ballots: ReadonlyMap<
 export function presentConfig(servers: readonly ServerState[]): ClusterConfig | undefined {
   const known = presentLeader(servers)?.node?.log;
   if (known !== undefined) return known.latestConfig;
-  const logs = servers.map(({ node, disk }) => (node ?? disk).log);
+  const logs = servers.filter(({ isWitness }) => !isWitness).map(({ node, disk }) => (node ?? disk).log);
   const longest = logs.sort((one, other) => Number(other.lastPosition.index - one.lastPosition.index))[0];
   return longest?.latestConfig;
 }

@@ -1,4 +1,4 @@
-import { type Action, type Payload, type Role, messageKind } from "raftbare/simulator";
+import { type Action, type LogPosition, type Payload, type Role, messageKind } from "raftbare/simulator";
 import type { CrashChoice } from "./storage.js";
 
 /** Simulated time: `1.234 s`. */
@@ -7,9 +7,18 @@ export function seconds(us: number): string {
 }
 
 /** The role of a node. A pre-candidate is a candidate that has not raised its term yet. */
-export function roleName(node: { readonly role: Role; readonly isPreCandidate: boolean } | undefined): string {
+export function roleName(
+  node: { readonly role: Role; readonly isPreCandidate: boolean } | undefined,
+  isWitness = false,
+): string {
+  if (isWitness) return node === undefined ? "witness, down" : "witness";
   if (node === undefined) return "down";
   return node.isPreCandidate ? "pre-candidate" : node.role;
+}
+
+/** The one position of a witness. */
+export function positionText({ term, index }: LogPosition): string {
+  return index === 0n ? "no position" : `position ${term}/${index}`;
 }
 
 export type FlightKind = "vote-call" | "vote-reply" | "heartbeat" | "append" | "reply" | "snapshot";
@@ -29,8 +38,8 @@ export function flightKind(payload: Payload): FlightKind {
   }
 }
 
-/** Describes a message in the first person. */
-export function payloadText(payload: Payload): string {
+/** Describes a message in the first person. A witness gets and acknowledges positions in the place of entries. */
+export function payloadText(payload: Payload, isOfWitness = false): string {
   if (payload.type === "snapshot")
     return `Here is my snapshot, up to ${payload.position.term}/${payload.position.index}.`;
   const { message } = payload;
@@ -54,12 +63,17 @@ export function payloadText(payload: Payload): string {
     case "appendEntriesCall": {
       const { entries } = message;
       const { term, index } = entries.prevPosition;
+      if (isOfWitness && entries.isEmpty) {
+        const task = index === 0n ? "You need no position" : `Store position ${term}/${index}`;
+        return `I lead in term ${message.term}. ${task}.`;
+      }
       const what = entries.isEmpty
         ? "I lead"
         : `Take ${entries.length} ${entries.length === 1 ? "entry" : "entries"} after ${term}/${index}`;
       return `${what} in term ${message.term}; all up to ${message.commitIndex} is committed.`;
     }
     case "appendEntriesReply":
+      if (isOfWitness) return `I follow you, and have stored ${positionText(message.lastPosition)}.`;
       return `My log agrees with yours up to ${message.lastPosition.term}/${message.lastPosition.index}.`;
   }
 }

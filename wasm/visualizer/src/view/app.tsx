@@ -21,6 +21,7 @@ import { SpaceTime } from "./space-time.js";
 import { recording } from "./store.js";
 import { Transport } from "./transport.js";
 import { TryIt } from "./try-it.js";
+import { WitnessStatuses } from "./witness.js";
 
 export function App() {
   return (
@@ -33,6 +34,7 @@ export function App() {
             <Acts>
               <TryIt />
             </Acts>
+            <WitnessStatuses />
             <Ring />
             <Majorities />
           </section>

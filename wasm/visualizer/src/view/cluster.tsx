@@ -1,5 +1,6 @@
 import { signal } from "@preact/signals";
 import { ClusterConfig, MOST_NODES } from "raftbare/simulator";
+import { WITH_WITNESS } from "../engine/acts.js";
 import { membership, presentConfig } from "../model/majorities.js";
 import { presentLeader } from "../model/log.js";
 import { act, beginCalm, isPlaying, message, view } from "./store.js";
@@ -87,7 +88,9 @@ export function ClusterPanel() {
           <select
             value=""
             onChange={(event) => {
-              beginCalm(Number(event.currentTarget.value));
+              const { value } = event.currentTarget;
+              if (value === "witness") beginCalm(3, WITH_WITNESS);
+              else beginCalm(Number(value));
               isPlaying.value = true;
             }}
           >
@@ -97,6 +100,7 @@ export function ClusterPanel() {
                 {at + 1} {at === 0 ? "node" : "nodes"}
               </option>
             ))}
+            <option value="witness">2 servers and a witness</option>
           </select>
         </label>
       </div>

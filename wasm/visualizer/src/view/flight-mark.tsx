@@ -5,6 +5,8 @@ import { flightKind, payloadText } from "../model/words.js";
 interface Props {
   readonly flight: Flight;
   readonly place: Place;
+  /** Whether a witness sends or receives it. */
+  readonly isOfWitness: boolean;
   readonly isSelected: boolean;
   readonly onSelect: () => void;
 }
@@ -48,7 +50,7 @@ function letter({ payload }: Flight): string {
 }
 
 /** A message: its kind by its shape and letter, its term by its colour. */
-export function FlightMark({ flight, place, isSelected, onSelect }: Props) {
+export function FlightMark({ flight, place, isOfWitness, isSelected, onSelect }: Props) {
   const { payload, from, to } = flight;
   const term = payload.type === "message" ? payload.message.term : payload.position.term;
   const classes = ["flight", `term-${termColour(term)}`];
@@ -56,7 +58,7 @@ export function FlightMark({ flight, place, isSelected, onSelect }: Props) {
   if (flight.isHeld) classes.push("held");
   return (
     <g class={classes.join(" ")} data-flight={flight.number} onClick={onSelect}>
-      <title>{`${from} to ${to}: ${payloadText(payload)}`}</title>
+      <title>{`${from} to ${to}: ${payloadText(payload, isOfWitness)}`}</title>
       <circle class="catch" cx={place.x} cy={place.y} r={20} />
       <Shape flight={flight} place={place} />
       <text x={place.x} y={place.y + 5} text-anchor="middle">

@@ -55,7 +55,7 @@ export function Flights() {
             <b>
               {selected.from} → {selected.to}
             </b>{" "}
-            {payloadText(selected.payload)}
+            {payloadText(selected.payload, shown.witnesses.has(selected.from) || shown.witnesses.has(selected.to))}
           </p>
           <code>{selected.text}</code>
           <Acts>

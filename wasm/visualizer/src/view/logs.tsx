@@ -1,6 +1,8 @@
 import { signal } from "@preact/signals";
+import type { LogPosition } from "raftbare/simulator";
 import { type Cell, logTable, type Row } from "../model/log.js";
 import { termColour } from "../model/ring.js";
+import { positionText } from "../model/words.js";
 import { proposeToLeader } from "./acts.js";
 import { Acts } from "./read-only.js";
 import { view } from "./store.js";
@@ -41,6 +43,42 @@ function EntryCell({ cell, row, index }: { cell: Cell | undefined; row: Row; ind
         {cell.isDivergent && <i aria-label="diverges">≠</i>}
       </span>
     </td>
+  );
+}
+
+/** The row of a server, after its name. */
+function ServerCells({ row, indexes }: { row: Row; indexes: readonly number[] }) {
+  return (
+    <>
+      <td class="number">{row.isUp ? row.commit : "–"}</td>
+      <td class="number">{row.match ?? "–"}</td>
+      <td class="number">{row.next ?? "–"}</td>
+      <td class="number">{row.snapshot || "–"}</td>
+      {indexes.map((index) => (
+        <EntryCell key={index} cell={row.cells.get(index)} row={row} index={index} />
+      ))}
+    </>
+  );
+}
+
+/** The row of a witness: a mark at its one position, and no entries. */
+function WitnessCells({ position, indexes }: { position: LogPosition; indexes: readonly number[] }) {
+  const text = positionText(position);
+  return (
+    <>
+      <td class="number witness" colSpan={4}>
+        witness: {text}
+      </td>
+      {indexes.map((index) =>
+        index === Number(position.index) ? (
+          <td key={index} class={`position term-${termColour(position.term)}`} title={`${text}, without the entry`}>
+            <span />
+          </td>
+        ) : (
+          <td key={index} class="empty" />
+        ),
+      )}
+    </>
   );
 }
 
@@ -116,13 +154,11 @@ export function Logs() {
                   {row.id}
                   {row.isLeader && " ★"}
                 </th>
-                <td class="number">{row.isUp ? row.commit : "–"}</td>
-                <td class="number">{row.match ?? "–"}</td>
-                <td class="number">{row.next ?? "–"}</td>
-                <td class="number">{row.snapshot || "–"}</td>
-                {indexes.map((index) => (
-                  <EntryCell key={index} cell={row.cells.get(index)} row={row} index={index} />
-                ))}
+                {row.witnessed ? (
+                  <WitnessCells position={row.witnessed} indexes={indexes} />
+                ) : (
+                  <ServerCells row={row} indexes={indexes} />
+                )}
               </tr>
             ))}
           </tbody>
@@ -134,6 +170,11 @@ export function Logs() {
         <span class="swatch divergent">≠</span> differs from the leader <span class="swatch dropped" /> dropped{" "}
         <span class="swatch snap" /> in the snapshot
         <span class="swatch match" /> match <span class="swatch next" /> next
+        {moment.witnesses.size > 0 && (
+          <>
+            <span class="swatch position" /> the position of a witness
+          </>
+        )}
       </p>
     </section>
   );

@@ -4,12 +4,13 @@ import { view } from "./store.js";
 function MajorityRow({ majority }: { majority: Majority }) {
   const { name, voters, have, needed } = majority;
   const isReached = have.length >= needed;
+  const { witnesses } = view.value.moment;
   return (
     <div class="majority">
       <span class="name">{name}</span>
       <span class="pips" aria-hidden="true">
         {voters.map((id) => (
-          <span key={id} class={have.includes(id) ? "pip full" : "pip"}>
+          <span key={id} class={`pip${have.includes(id) ? " full" : ""}${witnesses.has(id) ? " witness" : ""}`}>
             {id}
           </span>
         ))}

@@ -8,6 +8,7 @@ import { crashOrRestart, fireTimer, propose, takeSnapshot } from "./acts.js";
 import { Acts } from "./read-only.js";
 import { OnTheWay, StickDisk, NodeEvents } from "./storage.js";
 import { act, isPlaying, recording, selectedNode, view } from "./store.js";
+import { WitnessPanel } from "./witness.js";
 
 const choice = signal(0);
 
@@ -124,8 +125,8 @@ function HandOver({ id, others }: { id: number; others: readonly number[] }) {
 }
 
 /** The role of a node, and its leader. */
-function standing({ id, node }: ServerState, servers: readonly ServerState[]): string {
-  const name = roleName(node);
+function standing({ id, node, isWitness }: ServerState, servers: readonly ServerState[]): string {
+  const name = roleName(node, isWitness);
   if (node === undefined) return name;
   if (node.role === "leader") {
     return node.transferTarget === undefined ? name : `${name}, transfers leadership to ${node.transferTarget}`;
@@ -135,28 +136,18 @@ function standing({ id, node }: ServerState, servers: readonly ServerState[]): s
   return `${name}, follows ${node.leaderId ?? "nobody"}${refused}`;
 }
 
-export function NodePanel() {
-  const { servers, ids, moment } = view.value;
-  const id = selectedNode.value ?? ids[0];
-  const server = servers.find((one) => Number(one.id) === id);
-  if (server === undefined || id === undefined) return null;
+/** The panel of a server, below its heading. */
+function ServerPanel({ server }: { server: ServerState }) {
+  const { ids, moment } = view.value;
   const { node } = server;
+  const id = Number(server.id);
   // Recordings do not contain the disk or the pending writes.
   const isStored = recording.value === undefined;
   const isAsynchronous = moment.outline.get(id)?.isAsynchronous ?? false;
   const events = moment.nodeEvents.get(id) ?? [];
+  const others = ids.filter((other) => other !== id && !moment.witnesses.has(other));
   return (
-    <section class="card node-panel" aria-label="Selected node">
-      <div class="tabs" role="group" aria-label="Select a node">
-        {ids.map((one) => (
-          <button type="button" key={one} aria-pressed={one === id} onClick={() => (selectedNode.value = one)}>
-            {one}
-          </button>
-        ))}
-      </div>
-      <h2>
-        Node {id} <small>{standing(server, servers)}</small>
-      </h2>
+    <>
       <Acts>
         <div class="row">
           <button type="button" onClick={() => propose()} disabled={!node} title="p">
@@ -191,13 +182,35 @@ export function NodePanel() {
             </button>
           </div>
         )}
-        {node?.role === "leader" && <HandOver id={id} others={ids.filter((other) => other !== id)} />}
+        {node?.role === "leader" && <HandOver id={id} others={others} />}
       </Acts>
       <State server={server} isStored={isStored} />
       {isAsynchronous && <OnTheWay server={server} />}
       {(moment.options.get(id)?.events || events.length > 0) && <NodeEvents events={events} />}
       {isStored && <h3>Actions for your program</h3>}
       {isStored && <Actions pending={[...(node?.actions ?? [])]} done={moment.done.get(id) ?? []} />}
+    </>
+  );
+}
+
+export function NodePanel() {
+  const { servers, ids } = view.value;
+  const id = selectedNode.value ?? ids[0];
+  const server = servers.find((one) => Number(one.id) === id);
+  if (server === undefined) return null;
+  return (
+    <section class="card node-panel" aria-label="Selected node">
+      <div class="tabs" role="group" aria-label="Select a node">
+        {ids.map((one) => (
+          <button type="button" key={one} aria-pressed={one === id} onClick={() => (selectedNode.value = one)}>
+            {one}
+          </button>
+        ))}
+      </div>
+      <h2>
+        Node {id} <small>{standing(server, servers)}</small>
+      </h2>
+      {server.isWitness ? <WitnessPanel server={server} /> : <ServerPanel server={server} />}
     </section>
   );
 }

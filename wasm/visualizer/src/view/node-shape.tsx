@@ -1,7 +1,7 @@
 import type { ClusterConfig, ServerState, Timer } from "raftbare/simulator";
 import type { Ballot } from "../engine/moment.js";
 import type { Membership } from "../model/majorities.js";
-import { roleName } from "../model/words.js";
+import { positionText, roleName } from "../model/words.js";
 import { arc, polygon, termColour, type Place } from "../model/ring.js";
 
 interface Props {
@@ -23,8 +23,14 @@ interface Props {
   readonly onSelect: () => void;
 }
 
-/** Follower: circle; candidate: hexagon; leader: double circle. */
+/** Half the side of a witness's square. */
+const WITNESS_HALF = 28;
+
+/** Follower: circle; candidate: hexagon; leader: double circle; witness: a smaller square. */
 function Body({ role, place, radius }: { role: string; place: Place; radius: number }) {
+  if (role === "witness") {
+    return <rect class="body" x={place.x - radius} y={place.y - radius} width={2 * radius} height={2 * radius} rx={5} />;
+  }
   if (role === "candidate") return <polygon class="body" points={polygon(place, radius + 3, 6)} />;
   return (
     <>
@@ -82,17 +88,20 @@ function DiskMark({ disk, id, place, radius }: { disk: DiskLook; id: bigint; pla
 }
 
 export function NodeShape(props: Props) {
-  const { server, place, radius, timer, ballot, now, membership, isSelected, onSelect } = props;
-  const { node } = server;
+  const { server, place, ballot, now, membership, isSelected, onSelect } = props;
+  const { node, isWitness } = server;
+  // The timer of a witness starts no election, so it is not drawn.
+  const [radius, timer] = isWitness ? [WITNESS_HALF, undefined] : [props.radius, props.timer];
   const role = node?.role ?? "down";
   const classes = ["node", role, `term-${termColour(node?.currentTerm ?? server.disk.currentTerm)}`, membership];
   if (node?.isPreCandidate) classes.push("pre-candidate");
+  if (isWitness) classes.push("witness");
   if (isSelected) classes.push("selected");
   if (props.isInCaption) classes.push("in-caption");
   const share = timer === undefined ? 0 : Math.min(1, (now - timer.setAt) / (timer.firesAt - timer.setAt));
   const isCandidate = node?.role === "candidate" && ballot?.term === node.currentTerm + (node.isPreCandidate ? 1n : 0n);
   const voters = [...new Set([...(props.config?.voters ?? []), ...(props.config?.newVoters ?? [])])].map(Number);
-  const name = roleName(node);
+  const name = roleName(node, isWitness);
   const label =
     membership === "voter" ? name : membership === "stranger" ? `${name}, no member` : `${name}, ${membership}`;
   const shown = props.isRefused ? `${label}, rejected` : label;
@@ -101,9 +110,9 @@ export function NodeShape(props: Props) {
     <g class={classes.join(" ")} onClick={onSelect}>
       <title>{`Node ${server.id}`}</title>
       {isSelected && <circle class="halo" cx={place.x} cy={place.y} r={radius + 17} />}
-      {node !== undefined && <circle class="track" cx={place.x} cy={place.y} r={radius + 9} />}
+      {node !== undefined && !isWitness && <circle class="track" cx={place.x} cy={place.y} r={radius + 9} />}
       {timer !== undefined && <path class="timer" d={arc(place, radius + 9, 1 - share)} />}
-      <Body role={role} place={place} radius={radius} />
+      <Body role={isWitness ? "witness" : role} place={place} radius={radius} />
       <text class="id" x={place.x} y={place.y + 4} text-anchor="middle">
         {String(server.id)}
       </text>
@@ -113,6 +122,11 @@ export function NodeShape(props: Props) {
       <text class="role" x={place.x} y={place.y + radius + 27} text-anchor="middle">
         {role === "leader" ? `★ ${label}` : shown}
       </text>
+      {isWitness && (
+        <text class="role position" x={place.x} y={place.y + radius + 47} text-anchor="middle">
+          {positionText(server.disk.log.lastPosition)}
+        </text>
+      )}
       {isCandidate && <Votes ballot={ballot} voters={voters} place={place} radius={radius} />}
       {props.disk && <DiskMark disk={props.disk} id={server.id} place={place} radius={radius} />}
       {vote !== undefined && (

@@ -43,7 +43,8 @@ function words(options: NodeOptions): string {
 
 /** Optional extensions to the paper's basic algorithm. */
 export function OptionsPanel() {
-  const { ids, moment } = view.value;
+  const { moment } = view.value;
+  const ids = view.value.ids.filter((id) => !moment.witnesses.has(id));
   const of = (id: number): NodeOptions => moment.options.get(id) ?? {};
   const one = whom.value !== undefined && ids.includes(whom.value) ? whom.value : undefined;
   const present = one === undefined ? commonOptions(ids.map(of)) : of(one);

@@ -44,11 +44,11 @@ function diskLook(id: number): DiskLook | undefined {
 
 function description(): string {
   const { servers, moment } = view.value;
-  const parts = servers.map(({ id, node, writes }) => {
+  const parts = servers.map(({ id, node, writes, isWitness }) => {
     if (node === undefined) return `${id} is down`;
     const stuck = moment.stuck.has(Number(id)) ? ", its disk frozen" : "";
     const onTheWay = writes.length === 0 ? "" : `, ${writes.length} pending ${writes.length === 1 ? "write" : "writes"}`;
-    return `${id} is ${roleName(node)} in term ${node.currentTerm}${onTheWay}${stuck}`;
+    return `${id} is ${roleName(node, isWitness)} in term ${node.currentTerm}${onTheWay}${stuck}`;
   });
   return `The nodes on a ring: ${parts.join("; ")}.`;
 }
@@ -104,6 +104,7 @@ export function Ring() {
                 flight.isHeld ? Math.min(0.9, progress(flight, now)) : progress(flight, now),
                 radius + 8,
               )}
+              isOfWitness={moment.witnesses.has(flight.from) || moment.witnesses.has(flight.to)}
               isSelected={selectedFlight.value === flight.number}
               onSelect={() => inspect(flight.number)}
             />

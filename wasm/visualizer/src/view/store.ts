@@ -1,5 +1,5 @@
 import { batch, computed, signal } from "@preact/signals";
-import type { Settings } from "raftbare/simulator";
+import type { ClusterOptions } from "raftbare/simulator";
 import { newCluster } from "../engine/acts.js";
 import type { Moment } from "../engine/moment.js";
 import type { Playback } from "../engine/playback.js";
@@ -92,9 +92,9 @@ export function begin(run: Run): void {
 }
 
 /** A calm cluster that has just got its leader. */
-export function beginCalm(size: number, settings: Partial<Settings> = {}): void {
+export function beginCalm(size: number, options: Partial<ClusterOptions> = {}): void {
   const run = new Run();
-  run.act(newCluster(size, settings));
+  run.act(newCluster(size, options));
   run.runTo(FIRST_TIME);
   begin(run);
 }

@@ -2,7 +2,7 @@ import { forgetVote, splitVote } from "../engine/demos.js";
 import { act, beginCalm, isPlaying, speed, view } from "./store.js";
 
 function split(): void {
-  if (view.value.ids.length < 3 || view.value.isOver) beginCalm(5);
+  if (view.value.ids.length - view.value.moment.witnesses.size < 3 || view.value.isOver) beginCalm(5);
   act(splitVote);
   speed.value = 0.01;
   isPlaying.value = true;

@@ -1,0 +1,56 @@
+import { LogPosition, type ServerState, formatPosition } from "raftbare/simulator";
+import { presentConfig } from "./majorities.js";
+
+/** The part that a witness plays at the moment. */
+export interface WitnessStatus {
+  readonly kind: "rests" | "ready" | "stands-in" | "waits" | "away";
+  readonly text: string;
+}
+
+/** Returns whether messages over a link are lost. */
+type IsCut = (from: number, to: number) => boolean;
+
+/** The status of each witness that is a voter. */
+export function witnessStatuses(all: readonly ServerState[], isCut: IsCut): WitnessStatus[] {
+  const config = presentConfig(all);
+  const ids = [...(config?.voters ?? []), ...(config?.newVoters ?? [])];
+  const voters = all.filter(({ id }) => ids.includes(id));
+  return voters.filter(({ isWitness }) => isWitness).map((witness) => statusOf(witness, voters, isCut));
+}
+
+function statusOf(witness: ServerState, voters: readonly ServerState[], isCut: IsCut): WitnessStatus {
+  const name = `Witness ${witness.id}`;
+  const servers = voters.filter(({ isWitness }) => !isWitness);
+  const isThere = ({ id, node }: ServerState): boolean =>
+    node !== undefined && !isCut(Number(id), Number(witness.id)) && !isCut(Number(witness.id), Number(id));
+  const [there, away] = [servers.filter(isThere), servers.filter((it) => !isThere(it))];
+  if (witness.node === undefined || (there.length === 0 && servers.some(({ node }) => node !== undefined))) {
+    const how = witness.node === undefined ? "down" : "cut off";
+    return { kind: "away", text: `${name} is ${how}: the servers need a majority without it.` };
+  }
+  const position = witness.node.log.lastPosition;
+  const lacks = ({ node, disk }: ServerState): boolean => {
+    // The events of a running witness can overtake those of its leader.
+    const isItsLeader = node?.role === "leader" && node.currentTerm === position.term;
+    return !isItsLeader && LogPosition.compare((node ?? disk).log.lastPosition, position) < 0;
+  };
+  const [behind, ahead] = [servers.filter(lacks), servers.filter((it) => !lacks(it))];
+  const isMajority = (some: readonly ServerState[]): boolean => 2 * some.length > voters.length;
+  if (there.length > 0 && there.every(lacks) && !isMajority(there)) {
+    // The recording of a killed server can lack its last entries.
+    const awaited = names(ahead.length > 0 ? ahead : away, "or") || "another server";
+    const why = `witness ${witness.id} votes only for a server that has entry ${formatPosition(position)}`;
+    return { kind: "waits", text: `Server ${names(there, "and")} must wait for ${awaited}: ${why}.` };
+  }
+  if (behind.length > 0 && ahead.length > 0 && !isMajority(ahead)) {
+    const risk = `the newest entries are only on the disk of ${names(ahead, "and")}`;
+    return { kind: "stands-in", text: `${name} stands in for ${names(behind, "and")}: ${risk}.` };
+  }
+  return isMajority(there)
+    ? { kind: "rests", text: `${name} rests: it stores no new position while the servers keep up.` }
+    : { kind: "ready", text: `${name} can stand in for ${names(away, "or") || "a server"}.` };
+}
+
+function names(servers: readonly ServerState[], word: "and" | "or"): string {
+  return servers.map(({ id }) => id).join(` ${word} `);
+}

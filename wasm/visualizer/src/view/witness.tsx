@@ -1,0 +1,64 @@
+import type { ServerState } from "raftbare/simulator";
+import { witnessStatuses } from "../model/witness.js";
+import { positionText } from "../model/words.js";
+import { crashOrRestart } from "./acts.js";
+import { Acts } from "./read-only.js";
+import { act, timeline, view } from "./store.js";
+
+/** A sentence about each witness: whether it rests or stands in, and which server must wait. */
+export function WitnessStatuses() {
+  const statuses = witnessStatuses(view.value.servers, (from, to) => timeline.value.isCut(from, to));
+  if (statuses.length === 0) return null;
+  return (
+    <div class="witness-status" role="status" aria-label="Witness">
+      {statuses.map(({ kind, text }, at) => (
+        <p key={at} class={kind}>
+          {text}
+        </p>
+      ))}
+    </div>
+  );
+}
+
+/** The panel of a witness, below its heading. */
+export function WitnessPanel({ server }: { server: ServerState }) {
+  const { id, node, disk } = server;
+  return (
+    <>
+      <Acts>
+        <div class="row">
+          {node ? (
+            <button type="button" class="bad" onClick={() => act(({ cluster }) => cluster.crash(Number(id)))}>
+              Crash
+            </button>
+          ) : (
+            <button type="button" onClick={crashOrRestart}>
+              Restart from disk
+            </button>
+          )}
+        </div>
+      </Acts>
+      <h3>Everything that it stores</h3>
+      <table class="state">
+        <tbody>
+          <tr>
+            <th scope="row">term</th>
+            <td>{String(disk.currentTerm)}</td>
+          </tr>
+          <tr>
+            <th scope="row">vote</th>
+            <td>{String(disk.votedFor ?? "nobody")}</td>
+          </tr>
+          <tr>
+            <th scope="row">last entry</th>
+            <td>{positionText(disk.log.lastPosition)}</td>
+          </tr>
+        </tbody>
+      </table>
+      <p class="faint about">
+        A witness votes, but has no log and no commands, and never leads. It learns a position only while a server is
+        missing, and then votes for no server whose log ends before it.
+      </p>
+    </>
+  );
+}
