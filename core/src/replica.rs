@@ -246,9 +246,18 @@ impl<P: Payload> Replica<P> {
         self.node.options().asynchronous_storage
     }
 
-    /// Lets the payloads follow a change of the log.
+    /// Lets the payloads follow a change of the log. A snapshot can replace millions of them, and heartbeats must not
+    /// wait for that. So each call frees only some.
     fn follow_log(&mut self, payload_of: impl FnMut(LogPosition) -> Option<P>) {
         let start = self.node.log_start().index;
-        self.payloads.follow(self.node.log(), start, payload_of);
+        self.payloads
+            .follow(self.node.log(), start, 128, payload_of);
+    }
+
+    /// As [`follow_log`](Self::follow_log), for a proposal or a read. Thousands of these can come between two
+    /// heartbeats, so they free no more than two payloads for each new entry.
+    fn follow_request(&mut self, payload_of: impl FnMut(LogPosition) -> Option<P>) {
+        let start = self.node.log_start().index;
+        self.payloads.follow(self.node.log(), start, 0, payload_of);
     }
 }

@@ -178,9 +178,9 @@ fn kept_entries_change_nothing_in_the_store() {
     }
 }
 
-#[test]
-fn a_long_log_is_freed_in_steps() {
-    let (id, payload) = (NodeId::new(1), Rc::<[u8]>::from([7]));
+/// Returns a leader whose snapshot has just replaced 300 commands with this payload.
+fn after_a_long_log(payload: &Rc<[u8]>) -> Replica<Rc<[u8]>> {
+    let id = NodeId::new(1);
     let mut replica = Replica::start(id, keeping(0));
     replica.create_cluster(&[id]);
     for _ in 0..300 {
@@ -192,7 +192,26 @@ fn a_long_log_is_freed_in_steps() {
     let snapshot = replica.begin_snapshot().expect("there are commands");
     let last = snapshot.position();
     assert!(replica.finish_snapshot(snapshot));
-    assert!(Rc::strong_count(&payload) > 100 && replica.payload(last).is_none());
+    assert!(Rc::strong_count(payload) > 100 && replica.payload(last).is_none());
+    replica
+}
+
+#[test]
+fn a_burst_of_requests_frees_only_two_payloads_for_each_new_one() {
+    let payload = Rc::from([7]);
+    let mut replica = after_a_long_log(&payload);
+    let before = Rc::strong_count(&payload);
+    for _ in 0..5 {
+        replica.propose(Rc::from([8])).expect("it leads");
+        replica.read().expect("it leads");
+    }
+    assert_eq!(before - Rc::strong_count(&payload), 10);
+}
+
+#[test]
+fn a_long_log_is_freed_in_steps() {
+    let payload = Rc::from([7]);
+    let mut replica = after_a_long_log(&payload);
     (0..2).for_each(|_| replica.handle_timeout());
     assert_eq!(Rc::strong_count(&payload), 1);
 }

@@ -37,10 +37,6 @@ fn cost_of<P: AsRef<[u8]>>((_, payload): &Slot<P>) -> usize {
 }
 
 impl<P: AsRef<[u8]>> PayloadLog<P> {
-    /// Most slots that are freed for one input, beside two for each new one. A snapshot can replace millions, and
-    /// heartbeats must not wait for that.
-    const FREED: usize = 128;
-
     pub(crate) fn new(prev: LogIndex) -> Self {
         Self {
             prev,
@@ -71,17 +67,19 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
     }
 
     /// Makes the slots match `log` and the kept entries after `start`: drops the slots of entries that are gone, then
-    /// asks `payload_of` for the payload of each new entry, in the order of the log.
+    /// asks `payload_of` for the payload of each new entry, in the order of the log. Of the slots before `start`, it
+    /// frees two for each new entry, and `extra` more.
     pub(crate) fn follow(
         &mut self,
         log: &Log,
         start: LogIndex,
+        extra: usize,
         mut payload_of: impl FnMut(LogPosition) -> Option<P>,
     ) {
         let entries = log.entries();
         self.start = start;
         if self.prev < start {
-            self.free(entries);
+            self.free(entries, extra);
         }
         // Logs that agree at an index agree before it (§5.3), so from the end on what differs is gone.
         while let Some(&(term, _)) = self.slots.back() {
@@ -103,7 +101,7 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
     }
 
     /// Frees slots before the start: all of them if the log was replaced, and otherwise some.
-    fn free(&mut self, entries: &LogEntries) {
+    fn free(&mut self, entries: &LogEntries, extra: usize) {
         let new = entries
             .last_position()
             .index
@@ -111,7 +109,7 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
         let most = usize::try_from(new)
             .unwrap_or(0)
             .saturating_mul(2)
-            .saturating_add(Self::FREED);
+            .saturating_add(extra);
         let end = match self.slots.back().zip(entries.get_term(self.last_index())) {
             Some((last, term)) if last.0 == term => self.start.min(self.prev.plus(most)),
             _ => self.start,

@@ -38,7 +38,7 @@ impl<P: Payload> Replica<P> {
         }
         let position = self.node.propose_command();
         let mut payload = Some(payload);
-        self.follow_log(|at| match at == position {
+        self.follow_request(|at| match at == position {
             true => payload.take(),
             false => None,
         });

@@ -37,7 +37,7 @@ impl<P: Payload> Replica<P> {
             return Err(Refusal::TooManyWaiting);
         }
         let token = self.node.read_index();
-        self.follow_log(|_| None);
+        self.follow_request(|_| None);
         let token = token.ok_or(Refusal::NotLeader(self.node.leader_id()))?;
         Ok(self.output.reads.insert(token))
     }
