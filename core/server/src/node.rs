@@ -30,6 +30,8 @@ mod jobs;
 
 /// Most inputs in a round, so that a leader sends its heartbeats in time.
 const INPUTS_PER_ROUND: usize = 1_024;
+/// A round also takes no more inputs after this time: they can be costly, or the thread can lose its core.
+pub(crate) const INPUT_TIME: Duration = Duration::from_millis(2);
 /// A node that shuts down looks this often whether it can stop.
 const LEAVING: Duration = Duration::from_millis(20);
 /// An election takes less time than this if a majority is up.
@@ -94,6 +96,9 @@ impl<M: StateMachine + Send> Node<M> {
             self.take(input)?;
         }
         for _ in 1..INPUTS_PER_ROUND {
+            if begun.elapsed() >= INPUT_TIME && !self.misses_leader() {
+                break;
+            }
             let Ok(input) = self.inbox.try_recv() else {
                 break;
             };
@@ -112,6 +117,11 @@ impl<M: StateMachine + Send> Node<M> {
         self.work.turns += time;
         self.work.longest_turn = self.work.longest_turn.max(time);
         Ok(())
+    }
+
+    /// Returns whether the next turn would begin an election. Then the leader's heartbeat can be in the inbox.
+    fn misses_leader(&self) -> bool {
+        !self.engine.replica().node().role().is_leader() && self.engine.is_timer_due(self.now_ms())
     }
 
     fn take(&mut self, input: Input<M>) -> Result<(), Stop> {

@@ -6,13 +6,15 @@ mod common;
 use std::io;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Barrier};
+use std::sync::{Arc, Barrier, mpsc};
 use std::thread;
 
 use raftbare::replica::Stored;
 use serde::{Deserialize, Serialize};
 
+use crate::input::Input;
 use crate::internal::store::{DiskFolder, Folder, LogStore, Sizes, StoreFile};
+use crate::node::INPUT_TIME;
 use crate::opening::later;
 use crate::opening::{open, owner};
 use crate::start::start;
@@ -187,6 +189,27 @@ async fn nodes_continue_from_snapshots() {
         let sum = service.read(|it| it.0.iter().sum::<u64>()).await;
         assert_eq!(sum, Ok(400 * 401 / 2), "{services:?}");
     }
+}
+
+#[tokio::test]
+async fn a_turn_follows_a_slow_input_although_more_inputs_wait() {
+    let folder = tempfile::tempdir().unwrap();
+    let builder = Service::<Numbers>::builder(1, folder.path());
+    let service = builder.start().await.unwrap();
+    service.write(1).await.unwrap();
+    let ((sender, times), (open, gate)) = (mpsc::channel(), mpsc::channel::<()>());
+    for gate in [Some(gate), None] {
+        let sender = sender.clone();
+        let visit = Input::Visit(Box::new(move |inside| {
+            let _ = gate.map(|it| it.recv());
+            thread::sleep(INPUT_TIME);
+            sender.send(inside.busy).unwrap();
+        }));
+        assert!(service.inbox.send(visit).is_ok());
+    }
+    drop(open);
+    // The time of a round counts when its turn has ended.
+    assert!(times.recv().unwrap() < times.recv().unwrap());
 }
 
 /// A number whose first snapshot takes until the test lets it go on.
