@@ -20,6 +20,8 @@ use super::store::{Store, StoreError};
 
 mod background;
 mod sent;
+#[cfg(test)]
+mod tests;
 mod times;
 
 pub use times::StoreTimes;
@@ -65,15 +67,7 @@ impl Disk {
     ) -> io::Result<Self> {
         let (tasks, inbox) = channel();
         let times = Arc::new(StoreTimes::default());
-        let worker = Worker {
-            store,
-            links,
-            times: times.clone(),
-            sent: Sent::default(),
-            must_clean: true,
-            logged: 0,
-            background: VecDeque::new(),
-        };
+        let worker = Worker::new(store, links, times.clone());
         let thread = thread::Builder::new().name(format!("raft-disk-{id}"));
         let thread = thread.spawn(move || worker.run(&inbox, report))?;
         Ok(Self {
@@ -117,14 +111,30 @@ struct Worker {
 }
 
 impl Worker {
+    fn new(store: Box<dyn Store>, links: Links, times: Arc<StoreTimes>) -> Self {
+        Self {
+            store,
+            links,
+            times,
+            sent: Sent::default(),
+            must_clean: true,
+            logged: 0,
+            background: VecDeque::new(),
+        }
+    }
+
     /// Does jobs, and small steps of other work between them.
     fn run<S>(mut self, tasks: &Receiver<Task>, report: impl Fn(Report<S>)) {
+        let mut has_stored = false;
         loop {
             let is_idle = !self.must_clean && self.background.is_empty();
             let task = match is_idle {
                 true => tasks.recv().map_err(TryRecvError::from),
+                // Under load, the next batch can always be waiting. So a step follows each batch.
+                false if has_stored => Err(TryRecvError::Empty),
                 false => tasks.try_recv(),
             };
+            has_stored = matches!(task, Ok(Task::Store(_)));
             let done = match task {
                 Ok(task) => self.execute(task),
                 Err(TryRecvError::Empty) => self.continue_background(),

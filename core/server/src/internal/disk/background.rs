@@ -18,7 +18,7 @@ pub(super) enum Background {
 }
 
 impl Background {
-    /// The log stays in memory until a snapshot is complete. So a snapshot is written this many times faster than the log.
+    /// The log stays in memory until a snapshot is saved or loaded. So a snapshot moves this many times faster than the log.
     const LEAD: usize = 4;
     const MIN_STEP: usize = 1 << 20;
     const MAX_STEP: usize = 8 << 20;
@@ -29,9 +29,12 @@ impl Background {
         store: &mut dyn Store,
         logged: usize,
     ) -> Result<(Option<Self>, Option<NewSnapshot>), StoreError> {
+        let step = logged
+            .saturating_mul(Self::LEAD)
+            .clamp(Self::MIN_STEP, Self::MAX_STEP);
         match self {
             Self::Reading(snapshot, mut file, mut spool, to) => {
-                let step = (snapshot.len() - spool.len()).min(Spool::PART as u64);
+                let step = (snapshot.len() - spool.len()).min(step as u64);
                 spool.write_all(&file.read(spool.len(), step as usize)?)?;
                 if spool.len() < snapshot.len() {
                     return Ok((Some(Self::Reading(snapshot, file, spool, to)), None));
@@ -43,12 +46,7 @@ impl Background {
                 Ok((None, None))
             }
             Self::Saving(mut new, spool, saved) => {
-                let part = spool.read(
-                    saved,
-                    logged
-                        .saturating_mul(Self::LEAD)
-                        .clamp(Self::MIN_STEP, Self::MAX_STEP),
-                )?;
+                let part = spool.read(saved, step)?;
                 store.save_own_snapshot(saved, &part)?;
                 let saved = saved + part.len() as u64;
                 if saved < spool.len() {
