@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use queue::{Command, Jobs};
-use raftbare_server::{Client, Service};
+use raftbare_server::{Client, Error, Service};
 use tokio::task::{JoinSet, block_in_place};
 use tokio::time::sleep;
 
@@ -92,6 +92,8 @@ async fn main() -> Outcome {
     let begun = Instant::now();
     nodes.push(block_in_place(|| start(4, &folder, &addresses))?);
     println!("a fourth node joins in {:.1?}", begun.elapsed());
+    block_in_place(|| report(&mut nodes[3]))?;
+    println!("it answers queries after {:.1?}", begun.elapsed());
     sleep(Duration::from_secs(10 + jobs / 100_000)).await;
     if let Some(failure) = writing.try_join_next() {
         failure??;
@@ -128,7 +130,7 @@ fn report(node: &mut Child) -> Outcome<String> {
     Ok(lines.next().ok_or("a node has ended")??)
 }
 
-/// Runs a node until its input ends. It answers each line with its figures.
+/// Runs a node until its input ends. It answers each line with its figures: the first at once, the others when it has the state.
 async fn node(id: u64, folder: &str, addresses: &[String]) -> Outcome {
     let (begun, builder) = (
         Instant::now(),
@@ -139,7 +141,8 @@ async fn node(id: u64, folder: &str, addresses: &[String]) -> Outcome {
         _ => builder.first_nodes((1..=3).zip(addresses)),
     };
     let service = builder.start().await?;
-    for _ in std::io::stdin().lines() {
+    for (line, _) in std::io::stdin().lines().enumerate() {
+        while line > 0 && service.query((0, 0)).await == Err(Error::TimedOut) {}
         let text = service.metrics().await
             + &std::fs::read_to_string("/proc/self/status").unwrap_or_default();
         let value = |name| {
