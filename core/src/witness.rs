@@ -52,7 +52,7 @@
 //! |---|---|
 //! | It learns no position while a majority of servers keeps up | it could be ahead of the server that must take over |
 //! | It learns only positions that are on the leader's disk | after a power failure, it could be ahead of the leader, too |
-//! | One call is in flight, with the newest position | a slow line would build a queue |
+//! | One position is in flight, and heartbeats only repeat it | a slow line or store would build a queue |
 //! | It gets every heartbeat | it would help a server that is cut off to replace the leader |
 
 mod leading;

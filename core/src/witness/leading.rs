@@ -32,9 +32,9 @@ pub struct Witnesses {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 struct Row {
     id: NodeId,
-    /// The number of the newest call.
+    /// The number of the newest call that is not a repetition, or 0.
     sent: MessageSeqNo,
-    /// The index in that call, or 0.
+    /// The index in the newest call, or 0.
     index: LogIndex,
     needs_heartbeat: bool,
 }
@@ -116,12 +116,20 @@ impl Witnesses {
     /// Without asynchronous storage, send it only when the appends that you have taken from the node are stored.
     pub fn next_call(&mut self, node: &mut Node) -> Option<(NodeId, Message)> {
         self.follow(node).then_some(())?;
-        let (place, position) = (self.place_of_next(node)?, self.position(node));
+        let (place, mut position) = (self.place_of_next(node)?, self.position(node));
         let other = self.newest_other_call(node);
         let header = node.header_of_next_call();
         self.newest = (header.seqno, other);
         let row = self.rows.get_mut(place)?;
-        (row.sent, row.index, row.needs_heartbeat) = (header.seqno, position.index, false);
+        if row.sent == MessageSeqNo::ZERO || node.last_answer(row.id) >= Some(row.sent) {
+            row.sent = header.seqno;
+        } else if row.index == LogIndex::ZERO {
+            position = LogPosition::ZERO;
+        } else {
+            // A heartbeat repeats the call in flight. New positions would queue up before a store that is slower.
+            position.index = position.index.min(row.index);
+        }
+        (row.index, row.needs_heartbeat) = (position.index, false);
         let call = Message::AppendEntriesCall {
             header,
             commit_index: node.commit_index().min(position.index),
@@ -187,7 +195,7 @@ impl Witnesses {
     fn place_of_next(&self, node: &Node) -> Option<usize> {
         let has_news = |row: &Row| {
             // §8: a read waits for a call after its own. If the disk is at work, the call with its result will do.
-            let may_read = self.newest_other_call(node) > row.sent
+            let may_read = Some(self.newest_other_call(node)) > node.last_answer(row.id)
                 && node.durable_index() == node.log().last_position().index;
             node.last_answer(row.id) >= Some(row.sent)
                 && !self.do_servers_keep_up(node, LogIndex::ZERO)
