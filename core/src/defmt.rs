@@ -9,6 +9,7 @@ use defmt::{Format, Formatter, write};
 
 use crate::codec::{DecodeError, DecodeProblem, Limits, NoRoom};
 use crate::replica::{Problem, ReadTicket, Refusal, Snapshot, StoredError, Ticket};
+use crate::witness::{Answer, Record, Witness, Witnesses};
 use crate::{
     Action, Actions, ClusterConfig, CommitStatus, Event, Log, LogEntries, LogEntry, LogIndex,
     LogPosition, Message, MessageHeader, MessageKind, MessageSeqNo, Node, NodeId, NodeOptions,
@@ -433,6 +434,38 @@ impl Format for NodeOptions {
     }
 }
 
+impl Format for Record {
+    fn format(&self, f: Formatter<'_>) {
+        let (term, position) = (self.current_term, self.last_position);
+        match self.voted_for {
+            Some(id) => write!(f, "t{} vote {} at {}", term, id, position),
+            None => write!(f, "t{} vote - at {}", term, position),
+        }
+    }
+}
+
+impl Format for Answer {
+    fn format(&self, f: Formatter<'_>) {
+        write!(f, "store {}, send {}", self.record, self.reply);
+        if self.resets_timer {
+            write!(f, ", reset the timer");
+        }
+    }
+}
+
+impl Format for Witness {
+    fn format(&self, f: Formatter<'_>) {
+        write!(f, "witness {} {}", self.node().id(), self.record());
+    }
+}
+
+impl Format for Witnesses {
+    fn format(&self, f: Formatter<'_>) {
+        write!(f, "witnesses");
+        self.ids().for_each(|id| write!(f, " {}", id));
+    }
+}
+
 /// Every public type has a format, but for those that are generic over a payload or carry bytes; a new one without
 /// does not compile.
 const _: () = {
@@ -446,4 +479,5 @@ const _: () = {
     formats::<(NoRoom, Limits, DecodeError, DecodeProblem)>();
     formats::<(Ticket, ReadTicket, Snapshot, Refusal, StoredError)>();
     formats::<Problem>();
+    formats::<(Record, Answer, Witness, Witnesses)>();
 };

@@ -79,7 +79,7 @@ impl Witnesses {
     /// Returns whether this node is a witness.
     #[must_use]
     pub fn contains(&self, id: NodeId) -> bool {
-        self.rows.iter().any(|row| row.id == id)
+        self.ids().any(|it| it == id)
     }
 
     /// Returns whether a witness gets this message of the node. Only vote requests are sent as they are.
@@ -142,11 +142,14 @@ impl Witnesses {
     /// Until that ends, the cluster cannot elect another leader.
     #[must_use]
     pub fn in_use(&self, node: &Node) -> Option<NodeId> {
-        let mut voters = self.rows.iter().map(|row| row.id);
-        voters.find(|&id| {
+        self.ids().find(|&id| {
             let index = node.match_index(id).filter(|_| node.config().is_voter(id));
             index.is_some_and(|index| !self.do_servers_keep_up(node, index))
         })
+    }
+
+    pub(crate) fn ids(&self) -> impl Iterator<Item = NodeId> {
+        self.rows.iter().map(|row| row.id)
     }
 
     /// Returns whether [`next_call`](Self::next_call) has something to send.

@@ -1,4 +1,4 @@
-//! A program that calls what `node.rs` leaves out, too: the codec, the notation, and a replica.
+//! A program that calls what `node.rs` leaves out, too: the codec, the notation, a replica, and witnesses.
 #![no_std]
 #![no_main]
 
@@ -14,6 +14,7 @@ use core::fmt::Write;
 
 use raftbare::codec::{self, Limits};
 use raftbare::replica::{Batch, NewSnapshot, Replica, ReplicaOptions, Stored, Ticket};
+use raftbare::witness::{Record, Witness, Witnesses};
 use raftbare::{Action, ClusterConfig, LogEntries, Message, Node, NodeId, Term};
 
 type Payload = Vec<u8>;
@@ -58,4 +59,13 @@ entry_points! {
     replica_storage_failed: any::<&mut Replica<Payload>>().storage_failed(any::<Batch<Payload>>());
     replica_begin_snapshot: any::<&mut Replica<Payload>>().begin_snapshot();
     replica_finish_snapshot: any::<&mut Replica<Payload>>().finish_snapshot(any::<NewSnapshot>());
+    replica_set_witnesses: any::<&mut Replica<Payload>>().set_witnesses(any::<&[NodeId]>().iter().copied());
+    replica_servers: any::<&Replica<Payload>>().servers().count();
+    witness_restart: Witness::restart(any::<NodeId>(), any::<Record>());
+    witness_handle_message: any::<&mut Witness>().handle_message(any::<Message>());
+    witness_handle_timeout: any::<&mut Witness>().handle_timeout();
+    witnesses_handle_reply: any::<&Witnesses>().handle_reply(any::<&mut Node>(), any::<Message>());
+    witnesses_note_timeout: any::<&mut Witnesses>().note_timeout(any::<&Node>());
+    witnesses_next_call: any::<&mut Witnesses>().next_call(any::<&mut Node>());
+    witnesses_in_use: any::<&Witnesses>().in_use(any::<&Node>());
 }
