@@ -7,6 +7,9 @@ use raftbare::{
 };
 use raftbare_sim::random::Random;
 
+#[path = "hostile/witness.rs"]
+mod witness;
+
 /// Draws values that are likely to hurt: small ones, which meet each other, and those at the end of the range.
 struct Hostile(Random);
 

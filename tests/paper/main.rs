@@ -27,3 +27,5 @@ mod storage_writes; // thesis §10.2.1: which write waits for which
 mod terms; // §5.1
 mod transfer; // thesis §3.10: the rules of a transfer of leadership
 mod transfer_votes; // thesis §3.10: late votes, and messages without their kind
+mod witnesses; // a voter that keeps one position instead of a log
+mod witnesses_leading; // the calls of a leader to such a voter

@@ -38,4 +38,6 @@ mod taking_snapshots;
 mod tickets;
 mod timed; // the harness: replicas with delays
 mod transfers;
+mod witnessed; // the harness: two replicas and a witness
+mod witnesses;
 mod words; // what people read
