@@ -12,6 +12,7 @@ use raftbare_sim::server::AsyncStorageFlaw;
 use raftbare_sim::state::State;
 
 use crate::budget::Budget;
+use crate::witness::WitnessFlaw;
 
 /// Which events can happen, and how often. All numbers are for the whole cluster, and at most 7.
 #[derive(Debug, Clone)]
@@ -49,10 +50,14 @@ pub struct Bounds {
     /// Whether a crash may take entries from a disk that it has had. There may be one leader then: what is forgotten
     /// between two of them is not found.
     pub forgets: bool,
+    /// Whether node 3 is a [witness](crate::witness). There must be three disks, and that of node 3 must be new.
+    pub has_witness: bool,
     /// The mistake that all servers make.
     pub flaw: Option<Flaw>,
     /// The bug of all asynchronous disks.
     pub async_storage_flaw: Option<AsyncStorageFlaw>,
+    /// The bug of the witness or of its leaders.
+    pub witness_flaw: Option<WitnessFlaw>,
 }
 
 impl Default for Bounds {
@@ -75,8 +80,10 @@ impl Default for Bounds {
             is_stable: false,
             has_async_storage: false,
             forgets: false,
+            has_witness: false,
             flaw: None,
             async_storage_flaw: None,
+            witness_flaw: None,
         }
     }
 }
@@ -134,7 +141,7 @@ impl fmt::Display for Bounds {
         write!(
             f,
             "{} servers, terms up to {}",
-            self.disks.len(),
+            self.disks.len() - usize::from(self.has_witness),
             self.max_term
         )?;
         for (count, what) in self.counts().into_iter().zip(Budget::NAMES) {
@@ -147,6 +154,7 @@ impl fmt::Display for Bounds {
             write!(f, " (to {})", target.join(","))?;
         }
         let switches = [
+            (self.has_witness, "a witness"),
             (self.is_stable, "stable leadership"),
             (self.has_async_storage, "asynchronous storage"),
             (self.forgets, "disks that forget"),

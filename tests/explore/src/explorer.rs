@@ -19,6 +19,7 @@ use crate::budget::Budget;
 use crate::history::History;
 use crate::rows::Rows;
 use crate::step::Local;
+use crate::witness::Part;
 
 mod moves;
 mod observe;
@@ -117,6 +118,8 @@ struct Memory {
     next: Vec<Row>,
     /// Pairs of local states that fit together.
     fitting: HashSet<(u32, u32), FixedState>,
+    /// Local states of two servers and a witness that can elect a leader.
+    available: HashSet<[u32; 3], FixedState>,
 }
 
 impl Explorer {
@@ -152,7 +155,9 @@ impl Explorer {
             let server = Server::new(id, explorer.bounds.flaw);
             let mut server = server.with_async_storage_flaw(explorer.bounds.async_storage_flaw);
             server.disk = explorer.bounds.disks[place].clone();
-            let local = Local::start(server, explorer.bounds.node_options());
+            let mut local = Local::start(server, explorer.bounds.node_options());
+            let part = || Part::new(id, explorer.bounds.witness_flaw);
+            local.part = explorer.bounds.has_witness.then(part);
             row[2 * place] = explorer.number_of(local);
         }
         row[2 * count + 1] = Budget::new(&explorer.bounds).bits();

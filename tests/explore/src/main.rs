@@ -72,6 +72,10 @@ struct Arguments {
     /// Let crashes remove stored entries from disks. This needs a single leader: `--terms 1`
     #[arg(long, alias = "lost-tails")]
     lost_data: bool,
+    /// Explore two servers and a witness, and also check that the witness never blocks a server that has kept up. A
+    /// membership change removes the witness
+    #[arg(long, conflicts_with_all = ["start", "target", "lost_data"])]
+    witness: bool,
     /// Start from this script, with lines `start IDS` and `restart IDS tTERM vote VOTE LOG`, instead of three new
     /// voters and a fourth server
     #[arg(long, value_name = "FILE")]
@@ -91,7 +95,10 @@ fn bounds(arguments: &Arguments) -> Result<Bounds, String> {
         }
         None => START.to_string(),
     };
-    let disks = disks(&start)?;
+    let (disks, target) = match arguments.witness {
+        true => (Bounds::default().disks, &[1, 2][..]),
+        false => (disks(&start)?, &arguments.target[..]),
+    };
     if !(1..=Bounds::MAX_SERVERS).contains(&disks.len()) {
         return Err(format!(
             "there may be 1 to {} servers, not {}",
@@ -119,12 +126,14 @@ fn bounds(arguments: &Arguments) -> Result<Bounds, String> {
         cuts: arguments.cuts,
         waits: arguments.waits,
         transfers: arguments.transfers,
-        target: arguments.target.iter().copied().map(NodeId::new).collect(),
+        target: target.iter().copied().map(NodeId::new).collect(),
         is_stable: arguments.stable,
         has_async_storage: arguments.async_storage,
         forgets: arguments.lost_data,
+        has_witness: arguments.witness,
         flaw: None,
         async_storage_flaw: None,
+        witness_flaw: None,
     })
 }
 

@@ -11,6 +11,9 @@ use raftbare_sim::server::{Payload, Server};
 
 use crate::bounds::{Crash, command_at};
 use crate::properties;
+use crate::witness::Part;
+
+mod beside;
 
 /// A server, with the read that one of its clients waits for.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -21,6 +24,8 @@ pub struct Local {
     pub read: Option<Read>,
     /// Whether its disk has lost entries that it had.
     pub has_forgotten: bool,
+    /// Its part in a cluster with a witness.
+    pub part: Option<Part>,
 }
 
 /// An input of a server.
@@ -86,6 +91,7 @@ impl Local {
             server,
             read: None,
             has_forgotten: false,
+            part: None,
         };
         if let Some(node) = &mut local.server.node {
             node.set_options(options);
@@ -107,6 +113,9 @@ impl Local {
     /// All possible results of an input, with crashes only if `crash` allows them.
     #[must_use]
     pub fn outcomes(&self, input: &Input, crash: Crash) -> Vec<Outcome> {
+        if let Some(voter) = self.voter() {
+            return voter.outcomes(self, input, crash);
+        }
         let mut run = Run::new(self, crash);
         if let Err(violation) = run.give(input) {
             run.end(After::Taken, Err(violation));
@@ -147,8 +156,10 @@ impl<'a> Run<'a> {
     }
 
     fn give(&mut self, input: &Input) -> Verdict {
+        let is_taken = self.local.give_beside_node(input);
         let server = &mut self.local.server;
         match input {
+            _ if is_taken => {}
             Input::Timeout => server.handle_timeout(),
             Input::Propose => {
                 let node = self.before.node();
@@ -197,6 +208,7 @@ impl<'a> Run<'a> {
             self.may_crash(0);
             self.may_wait();
             let Some(mut effect) = self.local.server.next_effect() else {
+                self.sent.extend(self.local.call_witness()?);
                 // Pending writes are not on the disk yet.
                 let server = &self.local.server;
                 return match server.waiting_writes().len() {
@@ -232,6 +244,9 @@ impl<'a> Run<'a> {
     }
 
     fn send(&mut self, to: NodeId, payload: Payload) -> Verdict {
+        if !self.local.sends(to, &payload) {
+            return Ok(());
+        }
         if let Payload::Raft(message, _) = &payload {
             let server = &self.local.server;
             properties::persist_before_send(self.before.node(), server, to, message)?;
@@ -299,6 +314,7 @@ impl<'a> Run<'a> {
     fn restart(&mut self, server: Server, forgets: bool) {
         let mut local = Local::start(server, *self.local.node().options());
         local.has_forgotten = self.before.has_forgotten || forgets;
+        local.part = self.local.part.as_ref().map(Part::restarted);
         let is_known = self.outcomes.iter().any(|known| {
             known.local == local
                 && known.sent == self.sent

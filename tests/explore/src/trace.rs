@@ -13,6 +13,9 @@ use crate::step::{After, Input, Local};
 #[must_use]
 pub fn script(bounds: &Bounds, path: &[Move]) -> String {
     let mut lines = Vec::new();
+    if bounds.has_witness {
+        lines.push("# Node 3 is a witness: read this script, but do not play it.".to_string());
+    }
     for (disk, id) in bounds.disks.iter().zip(1..) {
         lines.push(match *disk == Disk::default() {
             true => format!("start {id}"),

@@ -6,6 +6,7 @@ use super::moves::number_from;
 use super::{Explorer, Row};
 use crate::properties;
 use crate::step::is_dead;
+use crate::witness::{self, Voter};
 
 impl Explorer {
     /// The set of messages with one more.
@@ -39,9 +40,12 @@ impl Explorer {
         if let Some(&known) = self.memory.alive.get(&(local, inbox)) {
             return known;
         }
-        let server = &self.locals[local as usize].server;
+        let state = &self.locals[local as usize];
         let mut messages = self.inboxes[inbox as usize].to_vec();
-        messages.retain(|&it| !is_dead(server, &self.payloads[it as usize]));
+        messages.retain(|&it| {
+            let payload = &self.payloads[it as usize];
+            !is_dead(&state.server, payload) && !state.is_past(payload)
+        });
         let number = self.number_of_inbox(messages);
         self.memory.alive.insert((local, inbox), number);
         number
@@ -72,6 +76,15 @@ impl Explorer {
             }
             self.check_fitting(local, row[2 * other])?;
         }
+        self.check_available([row[0], row[2], row[4]])
+    }
+
+    fn check_available(&mut self, locals: [u32; 3]) -> Result<(), Violation> {
+        if self.bounds.has_witness && !self.memory.available.contains(&locals) {
+            let [one, two, three] = locals.map(|local| &self.locals[local as usize]);
+            witness::is_available([one, two], three.voter().expect("it is the witness"))?;
+            self.memory.available.insert(locals);
+        }
         Ok(())
     }
 
@@ -94,19 +107,26 @@ impl Explorer {
             return Ok(());
         }
         let locals = row[..self.width() - 2].iter().step_by(2);
-        let disks = locals.map(|&local| &self.locals[local as usize].server);
-        let disks = disks.map(|server| (server.id, &server.disk)).collect();
-        properties::committed_is_stored(self.locals[local as usize].node(), newest, &disks)
+        let node = self.locals[local as usize].node();
+        // The position of a witness stands for a log that is unknown if it is from an earlier term.
+        let is_stale = |it: &Voter| it.position().term < node.current_term();
+        let disks = locals
+            .map(|&local| &self.locals[local as usize])
+            .filter(|local| !local.voter().is_some_and(is_stale))
+            .map(|local| (local.server.id, &local.server.disk));
+        properties::committed_is_stored(node, newest, &disks.collect())
     }
 
     fn check_fitting(&mut self, one: u32, other: u32) -> Result<(), Violation> {
         let pair = (one.min(other), one.max(other));
         if !self.memory.fitting.contains(&pair) {
             let [one, other] = [one, other].map(|local| &self.locals[local as usize]);
-            properties::log_matching(&one.server, &other.server)?;
-            properties::states_match(&one.server, &other.server)?;
-            for (leader, follower) in [(one, other), (other, one)] {
-                properties::acknowledged_is_stored(leader, follower)?;
+            if one.voter().is_none() && other.voter().is_none() {
+                properties::log_matching(&one.server, &other.server)?;
+                properties::states_match(&one.server, &other.server)?;
+                for (leader, follower) in [(one, other), (other, one)] {
+                    properties::acknowledged_is_stored(leader, follower)?;
+                }
             }
             self.memory.fitting.insert(pair);
         }

@@ -1,0 +1,16 @@
+//! Deliberate bugs around a witness, which the explorer must find.
+
+/// A bug in the program around the real `Witness` or `Witnesses`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum WitnessFlaw {
+    /// Each call has the newest stored position, even while the other server keeps up.
+    PositionsAtOnce,
+    /// While the witness stands in, each call has the end of the log, even if the leader has not stored it.
+    PositionsBeforeOwnDisk,
+    /// The witness sends its vote, and then stores it.
+    VotesBeforeStoring,
+    /// The witness acknowledges a position, and then stores it.
+    AcknowledgesBeforeStoring,
+    /// The witness writes two places in turn, and cannot read the newer one after a crash.
+    LosesNewestRecord,
+}
