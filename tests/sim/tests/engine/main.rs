@@ -12,6 +12,7 @@ mod narrow;
 mod panics;
 mod upkeep;
 mod versions;
+mod witness;
 
 use cluster::Cluster;
 use raftbare::NodeId;

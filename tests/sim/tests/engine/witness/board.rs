@@ -1,0 +1,92 @@
+//! [`Board`]: the real engine of a witness, with a flash that takes time.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use raftbare_service::witness::{Engine, Reader, Record, Sealed, Seat, Step};
+
+pub(super) const WITNESS: u64 = 9;
+pub(super) const SEAT: Seat = Seat {
+    cluster: 0x1111_2222_3333_4444,
+    id: WITNESS,
+    store: 0x5555_6666_7777_8888,
+};
+
+pub(super) struct Board {
+    /// `None` without power.
+    engine: Option<Engine>,
+    started_ms: u64,
+    flash: Vec<u8>,
+    /// The time for both copies of a record.
+    pub(super) flash_ms: u64,
+    /// Number of records that it has stored.
+    pub(super) writes: u64,
+    readers: BTreeMap<u64, Reader>,
+    /// The frames that wait for the flash, with their senders.
+    waiting: VecDeque<(u64, Sealed)>,
+    /// The end of the present write, and the server that gets the reply.
+    writing: Option<(u64, u64, Step)>,
+}
+
+impl Board {
+    /// A board that has taken its seat.
+    pub(super) fn new() -> Self {
+        Self {
+            engine: Some(Engine::restart(Some(Record::new(SEAT)))),
+            started_ms: 0,
+            flash: Record::new(SEAT).encode(),
+            flash_ms: 2,
+            writes: 0,
+            readers: BTreeMap::new(),
+            waiting: VecDeque::new(),
+            writing: None,
+        }
+    }
+
+    pub(super) fn record(&self) -> Record {
+        Record::decode(&self.flash).expect("it was stored whole")
+    }
+
+    /// The power fails, before or after the end of the present write. The reply is lost.
+    pub(super) fn stop(&mut self, completes_write: bool) {
+        if let Some((.., step)) = self.writing.take().filter(|_| completes_write) {
+            self.store(&step);
+        }
+        self.engine = None;
+        self.readers.clear();
+        self.waiting.clear();
+    }
+
+    pub(super) fn start(&mut self, now_ms: u64) {
+        if self.engine.is_none() {
+            (self.engine, self.started_ms) = (Some(Engine::restart(Some(self.record()))), now_ms);
+        }
+    }
+
+    pub(super) fn receive(&mut self, server: u64, bytes: &[u8]) {
+        if self.engine.is_some() {
+            let reader = self.readers.entry(server).or_default();
+            let frames = bytes.iter().filter_map(|&byte| reader.push(byte));
+            self.waiting.extend(frames.map(|frame| (server, frame)));
+        }
+    }
+
+    /// Returns the next reply that is ready, and the server on whose line it leaves.
+    pub(super) fn next_reply(&mut self, now_ms: u64) -> Option<(u64, Vec<u8>)> {
+        if self.writing.is_none() {
+            let (server, frame) = self.waiting.pop_front()?;
+            let step = (self.engine.as_mut()?).receive(frame, now_ms - self.started_ms);
+            let end_ms = now_ms + step.record.map_or(0, |_| self.flash_ms);
+            self.writing = Some((end_ms, server, step));
+        }
+        let (_, server, step) = self.writing.take_if(|it| it.0 <= now_ms)?;
+        self.store(&step);
+        Some((server, step.reply))
+    }
+
+    fn store(&mut self, step: &Step) {
+        if let Some(record) = step.record {
+            self.flash = record.encode();
+            self.writes += 1;
+        }
+    }
+}

@@ -1,0 +1,103 @@
+//! [`Clients`]: writes and reads at all servers, each of which must be linearizable.
+
+use std::collections::BTreeMap;
+
+use raftbare_service::RawMachine;
+use raftbare_service::engine::{Engine, RequestId};
+use raftbare_sim::random::Random;
+
+use super::server::Tally;
+
+struct Request {
+    is_read: bool,
+    began_ms: u64,
+    /// The highest count that any client had seen by then.
+    floor: u64,
+}
+
+#[derive(Default)]
+pub(super) struct Clients {
+    /// Each server gets a request this often, unless it has 64 open ones. 0: never.
+    pub(super) every_ms: u64,
+    pub(super) reads_per_mille: u64,
+    /// The highest count that any client has seen.
+    pub(super) count: u64,
+    /// Number of answered reads.
+    pub(super) reads: u64,
+    /// When the last write was acknowledged.
+    pub(super) written_ms: u64,
+    /// The longest time from a request to its answer.
+    pub(super) longest_wait_ms: u64,
+    open: BTreeMap<u64, BTreeMap<RequestId, Request>>,
+    digests: BTreeMap<u64, u64>,
+}
+
+impl Clients {
+    pub(super) const COMMAND_LEN: usize = 200;
+
+    /// Begins a request at this server if one is due. Returns whether it has.
+    pub(super) fn ask(
+        &mut self,
+        engine: &mut Engine<Tally, Vec<u8>>,
+        random: &mut Random,
+        now_ms: u64,
+    ) -> bool {
+        let open = self.open.entry(engine.replica().node().id().get());
+        let open = open.or_default();
+        if now_ms.checked_rem(self.every_ms) != Some(0) || open.len() >= 64 {
+            return false;
+        }
+        let request = Request {
+            is_read: random.chance(self.reads_per_mille),
+            began_ms: now_ms,
+            floor: self.count,
+        };
+        let mut command = random.next_u64().to_le_bytes().to_vec();
+        command.resize(Self::COMMAND_LEN, 0);
+        let id = match request.is_read {
+            true => engine.read(now_ms),
+            false => engine.write(command, now_ms),
+        };
+        open.insert(id.expect("there is room"), request);
+        true
+    }
+
+    /// The requests at a server that has stopped get no answer.
+    pub(super) fn disconnect(&mut self, server: u64) {
+        self.open.remove(&server);
+    }
+
+    /// Checks the end of a request at a server with this state. Returns `false` if the request is not a client's.
+    pub(super) fn end(
+        &mut self,
+        (server, id): (u64, RequestId),
+        answer: Option<&[u8]>,
+        state: &Tally,
+        now_ms: u64,
+    ) -> bool {
+        let Some(request) = self.open.get_mut(&server).and_then(|it| it.remove(&id)) else {
+            return false;
+        };
+        let Some(answer) = answer else { return true };
+        self.longest_wait_ms = self.longest_wait_ms.max(now_ms - request.began_ms);
+        let mut seen = Tally::default();
+        if request.is_read {
+            assert!(state.count >= request.floor, "a stale read at {server}");
+            seen.count = state.count;
+            self.reads += 1;
+        } else {
+            seen.load(answer).expect("the answer is a state");
+            assert!(seen.count > request.floor, "a write at {server} is early");
+            self.compare(&seen);
+            self.written_ms = now_ms;
+        }
+        self.count = self.count.max(seen.count);
+        true
+    }
+
+    /// Checks that all states with this count have the same commands. So no acknowledged write is replaced.
+    pub(super) fn compare(&mut self, state: &Tally) {
+        let digest = *self.digests.entry(state.count).or_insert(state.digest);
+        assert_eq!(digest, state.digest, "two commands at {}", state.count);
+    }
+}

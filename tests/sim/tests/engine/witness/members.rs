@@ -1,0 +1,102 @@
+//! The witness joins and leaves under load, and takes no part in agreements on versions.
+
+use raftbare::NodeId;
+use raftbare_service::engine::{Change, Member};
+
+use super::board::{SEAT, WITNESS};
+use super::site::Site;
+
+fn add(id: u64) -> Change {
+    let (address, store) = match id {
+        WITNESS => (Member::WITNESS.to_string(), SEAT.store),
+        _ => (format!("node-{id}"), id),
+    };
+    Change::Add { id, address, store }
+}
+
+/// Asks node 2 for a change. Checks that it succeeds within a second, while writes go on.
+#[track_caller]
+fn change(site: &mut Site, change: Change, voters: &[u64]) {
+    let now_ms = site.now_ms;
+    let request = site.engine(2).change_members(change, now_ms);
+    let pause_ms = site.pass(1_000);
+    assert!(pause_ms <= 700, "{pause_ms} ms");
+    assert_eq!(site.ends.get(&(2, request.expect("room"))), Some(&true));
+    let config = site.engine(2).replica().node().config();
+    assert!(config.voters.iter().map(|id| id.get()).eq(voters.to_vec()));
+}
+
+/// Checks that the cluster survives the loss of each of these, one after the other.
+#[track_caller]
+fn lose_each(site: &mut Site, ids: [u64; 3]) {
+    for id in ids {
+        site.stop(id);
+        assert!(site.pass(2_000) <= 1_500, "without {id}");
+        site.start(id);
+        site.pass(1_000);
+    }
+}
+
+#[test]
+fn three_servers_become_two_and_a_witness_and_three_again() {
+    let mut site = Site::new(1, &[1, 2, 3], |it| {
+        (it.options.snapshot_after, it.options.keep_bytes) = (30, 0);
+    });
+    assert!(site.engine(1).replica().snapshot().is_some());
+    change(&mut site, add(WITNESS), &[1, 2, 3, WITNESS]);
+    change(&mut site, Change::Remove(3), &[1, 2, WITNESS]);
+    site.stop(3);
+    assert_eq!(site.board.record().last, (0, 0));
+    lose_each(&mut site, [1, 2, WITNESS]);
+    site.start(4);
+    change(&mut site, add(4), &[1, 2, 4, WITNESS]);
+    change(&mut site, Change::Remove(WITNESS), &[1, 2, 4]);
+    site.stop(WITNESS);
+    lose_each(&mut site, [1, 2, 4]);
+}
+
+#[test]
+fn a_witness_replaces_a_server_that_is_dead() {
+    let mut site = Site::new(2, &[1, 2, 3], |_| {});
+    site.stop(3);
+    site.pass(1_000);
+    change(&mut site, add(WITNESS), &[1, 2, 3, WITNESS]);
+    change(&mut site, Change::Remove(3), &[1, 2, WITNESS]);
+    lose_each(&mut site, [1, 2, WITNESS]);
+}
+
+#[test]
+fn a_dead_server_is_replaced_while_the_witness_stands_in() {
+    let mut site = Site::pair(3);
+    site.stop(1);
+    site.pass(2_000);
+    change(&mut site, Change::Remove(1), &[2, WITNESS]);
+    site.start(3);
+    change(&mut site, add(3), &[2, 3, WITNESS]);
+    lose_each(&mut site, [2, 3, WITNESS]);
+}
+
+#[test]
+fn a_leader_that_is_removed_hands_over_to_the_other_server() {
+    let mut site = Site::pair(4);
+    change(&mut site, Change::Remove(1), &[2, WITNESS]);
+    assert_eq!(site.leader(), Some(2));
+}
+
+#[test]
+fn the_servers_agree_on_a_version_without_the_witness() {
+    let mut site = Site::pair(5);
+    for (id, agreed) in [(1, 0), (2, 1)] {
+        site.stop(id);
+        site.server(id).version = 1;
+        site.start(id);
+        site.pass(4_000);
+        assert_eq!(site.engine(id).replicated().version(), agreed);
+        let problems: Vec<_> = site.engine(1).problems().collect();
+        let waits = raftbare::replica::Problem::NotUpgraded {
+            node: NodeId::new(2),
+            version: 1,
+        };
+        assert_eq!(problems, Vec::from_iter((agreed == 0).then_some(waits)));
+    }
+}
