@@ -73,7 +73,10 @@ impl Witnesses {
 
     /// Sets the nodes that are witnesses. They need not be members yet.
     pub fn set(&mut self, ids: impl IntoIterator<Item = NodeId>) {
-        self.rows = ids.into_iter().map(Row::new).collect();
+        self.rows.clear();
+        for id in ids {
+            self.rows.push(Row::new(id));
+        }
     }
 
     /// Returns whether this node is a witness.
