@@ -150,7 +150,7 @@ fn a_new_member_that_never_answers_is_taken_out_again() {
     assert_eq!(cluster.said(1), ["config 1/103 {1,2,3} for its client"]);
     // A second attempt before the next heartbeat gets as much time.
     add(&mut cluster, 4);
-    cluster.beat(99);
+    (0..99).for_each(|_| cluster.beat(1));
     assert_eq!(cluster.replica(1).node().config().non_voters.len(), 1);
 }
 
