@@ -168,11 +168,11 @@ static BOARDS: [Board; 19] = [
         ..PICO_2_WITNESS
     },
     ESP,
-    ESP.witness("esp32-c3-witness", Sizes::new(150_000, 65_000)),
+    ESP.witness("esp32-c3-witness", Sizes::new(122_500, 63_700)),
     NRF,
-    NRF.witness("nrf52840-dk-witness", Sizes::new(112_000, 68_000)),
+    NRF.witness("nrf52840-dk-witness", Sizes::new(109_300, 67_300)),
     NUCLEO,
-    NUCLEO.witness("nucleo-g474re-witness", Sizes::new(105_000, 66_000)),
+    NUCLEO.witness("nucleo-g474re-witness", Sizes::new(102_500, 65_200)),
 ];
 
 #[derive(Debug, Clone, Copy)]
