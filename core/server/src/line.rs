@@ -126,6 +126,10 @@ impl<M: StateMachine + Send> Line<M> {
         };
         let foreign = Problem::WitnessForeign { witness };
         seen.problem = match verdict {
+            _ if (card.record, card.writes_left) == (None, Some(0)) => {
+                self.log("the board cannot use its flash: type `status` at its console".into());
+                Some(Problem::RefusedBy { node: witness })
+            }
             Verdict::Seated(_) if standing == Some(Standing::Member) => None,
             Verdict::Erased => {
                 self.log("the witness has no record: it was erased, or this is another one".into());

@@ -131,7 +131,9 @@ impl Voter {
             match (&now, now.1.len()) {
                 _ if logged.as_ref() == Some(&now) => {}
                 ((None, _), _) => {
-                    info!("the witness waits for a cluster: name it to the servers, or let it join");
+                    info!(
+                        "the witness waits for a cluster: name it to the servers, or let it join"
+                    );
                 }
                 ((Some(id), _), 0) => warn!(
                     id,

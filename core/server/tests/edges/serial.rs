@@ -52,7 +52,7 @@ fn port(board: Arc<Mutex<Engine>>, started: Instant) -> Port {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_board_votes_through_noise_and_waits_for_a_port_that_is_in_use() {
     let mut board = Engine::restart(None);
-    board.writes_left = Some(7);
+    board.writes_left = Some(0);
     let (board, started) = (Arc::new(Mutex::new(board)), Instant::now());
     let ports = [(); 2].map(|()| port(board.clone(), started));
     let mut cluster = Cluster::empty().await;
@@ -64,6 +64,9 @@ async fn a_board_votes_through_noise_and_waits_for_a_port_that_is_in_use() {
     logged("another program uses the port").await;
     let node = NodeId::new(3);
     await_problem(&cluster.nodes[&1], Problem::Unreachable { node }).await;
+    logged("the board cannot use its flash").await;
+    await_problem(&cluster.nodes[&2], Problem::RefusedBy { node }).await;
+    board.lock().unwrap().writes_left = Some(7);
     ports[0].file.unlock().unwrap();
     cluster.await_witness(3).await;
     let witness = || cluster.nodes[&2].status().members.remove(2);
