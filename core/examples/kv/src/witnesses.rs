@@ -110,6 +110,7 @@ impl Witness {
 fn disables(problem: Problem, id: u64) -> bool {
     match problem {
         Problem::Unreachable { node }
+        | Problem::RefusedBy { node }
         | Problem::MemberSilent(node)
         | Problem::MemberLostData(node)
         | Problem::WitnessForeign { witness: node } => node.get() == id,
