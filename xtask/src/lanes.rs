@@ -27,7 +27,8 @@ const LANES: usize = 3;
 const RUN: &str = "run";
 /// How often the running steps are shown.
 const PROGRESS: Duration = Duration::from_secs(30);
-/// Minutes after which a step is taken to hang. Long runs have no limit.
+/// Minutes after which a live step is taken to hang. The others get twice as long, because they wait for a free core. Long
+/// runs have no limit.
 const LIMIT_MINUTES: u64 = 30;
 /// Lines of output that are shown of a failed step.
 const SHOWN: usize = 400;
@@ -187,7 +188,8 @@ fn run_step(step: &Step, folder: &Path, is_long: bool) -> Result<bool> {
         .stderr(errors)
         .spawn()
         .with_context(|| format!("cannot start step {}", step.name))?;
-    let limit = (!is_long).then_some(Duration::from_secs(60 * LIMIT_MINUTES));
+    let minutes = LIMIT_MINUTES * if step.is_live { 1 } else { 2 };
+    let limit = (!is_long).then_some(Duration::from_secs(60 * minutes));
     let status = deadline::wait(&mut child, limit)?;
     let is_success = status.is_some_and(|status| status.success());
     if !is_success {
@@ -199,7 +201,7 @@ fn run_step(step: &Step, folder: &Path, is_long: bool) -> Result<bool> {
         if status.is_none() {
             let name = step.name;
             say::error(&anyhow!(
-                "step {name} was stopped after {LIMIT_MINUTES} minutes; `cargo xtask {name}` runs it without a limit"
+                "step {name} was stopped after {minutes} minutes; `cargo xtask {name}` runs it without a limit"
             ));
         }
         say::note(&format!("the whole output is in {}", path.display()));
