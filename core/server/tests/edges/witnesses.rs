@@ -1,11 +1,13 @@
 //! Two servers and a witness: the loss of each, changes of the members, recovery, and witnesses that are mixed up.
 
 use std::fs;
+use std::time::Duration;
 
 use raftbare::NodeId;
 use raftbare_server::{
     Builder, Problem, Service, Witness, WitnessBuilder, recover, recover_without_witness,
 };
+use tokio::time::timeout;
 
 use crate::cluster::{Cluster, FOREVER, Numbers, assert_invalid, push, until};
 use crate::log::logged;
@@ -219,14 +221,8 @@ async fn an_erased_witness_and_that_of_another_cluster_do_not_vote() {
         await_problem(&cluster.nodes[&1], problem).await;
         cluster.nodes[&1].write(push(1)).await.unwrap();
         cluster.kill(2).await;
-        await_problem(
-            &cluster.nodes[&1],
-            Problem::Unreachable {
-                node: NodeId::new(2),
-            },
-        )
-        .await;
-        assert_eq!(cluster.nodes[&1].status().leader, None);
+        let alone = timeout(Duration::from_secs(2), cluster.nodes[&1].write(push(2))).await;
+        assert!(alone.is_err(), "{alone:?}");
         cluster.start_with_witness(2).await;
         witness.shutdown().await;
     }
