@@ -54,6 +54,7 @@ impl Drop for Running {
 
 #[tokio::test]
 async fn it_joins_and_votes_after_it_was_killed() {
+    wrong_options_get_help();
     // Outgoing connections get higher ports.
     let ports = (31_000..32_000).filter_map(|port| TcpListener::bind(("127.0.0.1", port)).ok());
     let addresses: Vec<_> = ports
@@ -92,7 +93,7 @@ async fn it_joins_and_votes_after_it_was_killed() {
     assert_eq!(two.write(4).await, Ok(7));
 }
 
-#[test]
+/// Not a test of its own: while another thread starts a process, that process holds the locks of the stores for a moment.
 fn wrong_options_get_help() {
     assert_ends(&["--help"], 0, "Exit codes");
     assert_ends(
