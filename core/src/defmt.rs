@@ -441,6 +441,9 @@ impl Format for Record {
             Some(id) => write!(f, "t{} vote {} at {}", term, id, position),
             None => write!(f, "t{} vote - at {}", term, position),
         }
+        if let Some(id) = self.alone {
+            write!(f, ", {} alone", id);
+        }
     }
 }
 

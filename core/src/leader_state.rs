@@ -347,15 +347,23 @@ impl LeaderState {
             return false;
         }
         row.has_lost_data = true;
-        let old = core::mem::replace(&mut row.match_index, LogIndex::ZERO);
+        self.set_match_index(from, LogIndex::ZERO);
+        true
+    }
+
+    /// Counts a follower for the entries up to `index`, without a reply that says so.
+    pub(crate) fn set_match_index(&mut self, id: NodeId, index: LogIndex) {
+        let Some(row) = self.row_mut(id) else {
+            return;
+        };
+        let old = core::mem::replace(&mut row.match_index, index);
         let (is_voter, is_new_voter) = (row.is_voter, row.is_new_voter);
         if is_voter {
-            self.voters.replace(old, LogIndex::ZERO);
+            self.voters.replace(old, index);
         }
         if let Some(new_voters) = self.new_voters.as_mut().filter(|_| is_new_voter) {
-            new_voters.replace(old, LogIndex::ZERO);
+            new_voters.replace(old, index);
         }
-        true
     }
 
     /// Returns whether this follower is excluded, because it has lost entries that it had acknowledged.

@@ -22,6 +22,7 @@
 //!             _ => { /* store, send to node 2, set the timer */ }
 //!         }
 //!     }
+//!     witnesses.note_stored(&mut node);
 //!     calls.extend(witnesses.next_call(&mut node).map(|(_to, call)| call));
 //!     for call in calls {
 //!         let answer = witness.handle_message(call);
@@ -41,6 +42,22 @@
 //! whatever it had before (§5.3), and a vote depends on nothing else of the log (§5.4.1). Entries of earlier terms are
 //! committed only with one of the leader's term (§5.4.2), so the witness never needs their positions.
 //!
+//! # A leader that goes on alone
+//!
+//! A position for each write would make writes wait for a slow line, and wear out a flash. So after a few positions, a leader
+//! with no other server that keeps up asks to go on alone. The witness stores that once, and then counts for every entry on
+//! that leader's disk. When a server is back, a plain position ends this.
+//!
+//! | Message | Form |
+//! |---|---|
+//! | "let me go on alone from here" | a call whose commit index is beyond its position |
+//! | "you may" | a reply with the leader's term, and the highest index that exists |
+//! | "I have stopped here" | a plain call with the end of the leader's disk, which is at least the first position |
+//!
+//! Meanwhile the witness does not know where the leader's log ends. So it votes for two kinds of candidates only, and both
+//! have every entry for which it was counted: that leader itself, and a server with an entry of a later term (§5.4.3). Calls can
+//! arrive in any order. Each request has a higher position than all calls before it, so no late call can end its grant.
+//!
 //! # What it costs
 //!
 //! While a server is down, a committed command is on fewer disks than a majority: with two servers, on one. If that disk is
@@ -53,9 +70,11 @@
 //! | It learns no position while a majority of servers keeps up | it could be ahead of the server that must take over |
 //! | It learns only positions that are on the leader's disk | after a power failure, it could be ahead of the leader, too |
 //! | One position is in flight, and heartbeats only repeat it | a slow line or store would build a queue |
+//! | A leader goes on alone only while no other server keeps up | that server could not take over |
 //! | It gets every heartbeat | it would help a server that is cut off to replace the leader |
 
 mod leading;
+mod row;
 mod voter;
 
 pub use leading::Witnesses;

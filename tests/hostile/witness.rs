@@ -17,7 +17,7 @@ fn check_reply(call: &Message, reply: &Message, stored: Record) {
             }
         }
         Message::AppendEntriesReply { last_position, .. } => {
-            let known = [LogPosition::ZERO, stored.last_position];
+            let known = [LogPosition::ZERO, stored.position_for(id(3))];
             assert!(known.contains(&last_position), "{call}: {reply}");
             assert_eq!(reply.term(), stored.current_term, "{call}");
         }
@@ -96,6 +96,7 @@ fn a_leader_sends_its_witnesses_only_its_own_positions_whatever_they_say() {
                 }
             }
             drain(&mut node);
+            witnesses.note_stored(&mut node);
             let calls = std::iter::from_fn(|| witnesses.next_call(&mut node));
             let calls: Vec<_> = calls.take(10).collect();
             assert!(calls.len() < 10, "calls without end: {calls:?}");

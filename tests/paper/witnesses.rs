@@ -12,6 +12,7 @@ fn record(current_term: u64, voted_for: Option<u64>, last_position: LogPosition)
         current_term: term(current_term),
         voted_for: voted_for.map(id),
         last_position,
+        alone: None,
     }
 }
 
@@ -28,6 +29,18 @@ fn call(from: u64, term: u64, position: LogPosition) -> Message {
         position.index.get(),
         LogEntries::new(position),
     )
+}
+
+/// Node 1 asks to go on alone in term 2.
+fn request(position: LogPosition) -> Message {
+    append_call(1, 2, 5, position.index.get() + 1, LogEntries::new(position))
+}
+
+fn alone(position: LogPosition) -> Record {
+    Record {
+        alone: Some(id(1)),
+        ..record(2, Some(1), position)
+    }
 }
 
 /// The answer to a leader, or to a candidate that gets the vote.
@@ -122,6 +135,54 @@ fn section_5_4_1_it_votes_only_for_a_log_that_reaches_its_position() {
             },
         };
         assert_eq!(witness().handle_message(vote_call(2, 4, 1, end)), expected);
+    }
+}
+
+#[test]
+fn section_5_3_it_stores_once_that_its_leader_goes_on_alone() {
+    let (mut witness, grant) = (witness(), append_reply(3, 2, 5, at(2, u64::MAX)));
+    let answer = witness.handle_message(request(at(2, 8)));
+    assert_eq!(answer, accepts(Some(alone(at(2, 8))), grant.clone()));
+    let late = [LogPosition::ZERO, at(2, 7)].map(|position| call(1, 2, position));
+    for mut witness in [witness, Witness::restart(id(3), alone(at(2, 8)))] {
+        for call in late.iter().cloned().chain([request(at(2, 8))]) {
+            assert_eq!(witness.handle_message(call), accepts(None, grant.clone()));
+        }
+    }
+}
+
+#[test]
+fn section_5_3_a_position_ends_the_grant_and_a_late_request_does_not_renew_it() {
+    for end in [at(2, 8), at(2, 500)] {
+        let mut witness = Witness::restart(id(3), alone(at(2, 8)));
+        let (stored, reply) = (record(2, Some(1), end), append_reply(3, 2, 5, end));
+        let answer = witness.handle_message(call(1, 2, end));
+        assert_eq!(answer, accepts(Some(stored), reply.clone()));
+        let answer = witness.handle_message(request(at(2, 8)));
+        assert_eq!(answer, accepts(None, reply));
+    }
+}
+
+#[test]
+fn section_5_4_1_after_a_grant_it_votes_only_for_that_leader_or_for_a_later_term() {
+    for (from, end, is_enough) in [
+        (1, at(2, 7), false),
+        (1, at(2, 8), true),
+        (2, at(2, 8), false),
+        (2, at(2, 1_000), false),
+        (2, at(3, 9), true),
+    ] {
+        let mut witness = Witness::restart(id(3), alone(at(2, 8)));
+        let asked = witness.handle_message(pre_vote_call(from, 4, 1, end));
+        assert_eq!(asked.reply, is_enough.then(|| pre_vote(3, 4, 1)));
+        let answer = witness.handle_message(vote_call(from, 4, 2, end));
+        assert_eq!(answer.reply, is_enough.then(|| vote(3, 4, 2)));
+        let stored = Record {
+            current_term: term(4),
+            voted_for: is_enough.then(|| id(from)),
+            ..alone(at(2, 8))
+        };
+        assert_eq!(answer.record, Some(stored), "{from} {end}");
     }
 }
 

@@ -9,6 +9,13 @@ use raftbare_tests::values::{
 
 const NOTHING: LogPosition = LogPosition::ZERO;
 
+/// The position in a reply that lets the leader go on alone.
+fn grant() -> LogPosition {
+    at(2, u64::MAX)
+}
+
+mod alone;
+
 /// Node 1 as the leader of term 2, whose `Term` entry is 2/3. Node 2 is a server, and node 3 the witness.
 struct Leader {
     node: Node,
@@ -36,9 +43,28 @@ impl Leader {
         this
     }
 
+    /// As [`alone`](Self::alone), but it will send five more positions before it asks to go on without them.
+    fn patient() -> Self {
+        let mut this = Self::new(6);
+        assert_eq!(this.timeout(), [call(5, 0, NOTHING)]);
+        this.reply(5, NOTHING);
+        assert_eq!(this.timeout(), [call(7, 0, at(2, 3))]);
+        this.reply(7, at(2, 3));
+        this
+    }
+
+    /// The witness lets it go on alone, and has committed 2/4. The newest call is number 7.
+    fn granted() -> Self {
+        let mut this = Self::alone();
+        assert_eq!(this.propose(), [call(7, 5, at(2, 4))]);
+        this.reply(7, grant());
+        this
+    }
+
     /// Takes the node's actions, and returns the calls to the witness.
     fn calls(&mut self) -> Vec<Message> {
         drain(&mut self.node);
+        self.witnesses.note_stored(&mut self.node);
         let calls = std::iter::from_fn(|| self.witnesses.next_call(&mut self.node));
         let calls = calls.inspect(|it| assert_eq!(it.0, id(3)));
         calls.map(|it| it.1).take(5).collect()
@@ -130,16 +156,16 @@ fn section_5_3_its_acknowledgement_commits_and_its_log_is_never_repaired() {
 
 #[test]
 fn section_5_3_one_position_is_in_flight_and_heartbeats_repeat_it() {
-    let mut leader = Leader::alone();
-    assert_eq!(leader.propose(), [call(7, 3, at(2, 4))]);
+    let mut leader = Leader::patient();
+    assert_eq!(leader.propose(), [call(9, 3, at(2, 4))]);
     assert_eq!(leader.propose(), []);
-    assert_eq!(leader.timeout(), [call(10, 3, at(2, 4))]);
+    assert_eq!(leader.timeout(), [call(12, 3, at(2, 4))]);
     assert_eq!(leader.propose(), []);
-    leader.reply(7, at(2, 4));
-    assert_eq!(leader.calls(), [call(12, 4, at(2, 6))]);
+    leader.reply(9, at(2, 4));
+    assert_eq!(leader.calls(), [call(14, 4, at(2, 6))]);
     // That call is lost.
-    assert_eq!(leader.timeout(), [call(14, 4, at(2, 6))]);
-    leader.reply(14, at(2, 6));
+    assert_eq!(leader.timeout(), [call(16, 4, at(2, 6))]);
+    leader.reply(16, at(2, 6));
     assert_eq!(leader.node.commit_index(), index(6));
     assert_eq!(leader.calls(), []);
 }
@@ -194,12 +220,12 @@ fn section_5_1_its_higher_term_ends_the_leadership_but_its_calls_are_dropped() {
 
 #[test]
 fn thesis_3_8_a_witness_that_has_lost_its_position_no_longer_counts() {
-    let mut leader = Leader::alone();
-    assert_eq!(leader.propose(), [call(7, 3, at(2, 4))]);
-    leader.reply(7, NOTHING);
+    let mut leader = Leader::patient();
+    assert_eq!(leader.propose(), [call(9, 3, at(2, 4))]);
+    leader.reply(9, NOTHING);
     assert!(leader.node.has_lost_tail(id(3)));
-    assert_eq!(leader.timeout(), [call(9, 3, at(2, 4))]);
-    leader.reply(9, at(2, 4));
+    assert_eq!(leader.timeout(), [call(11, 3, at(2, 4))]);
+    leader.reply(11, at(2, 4));
     assert_eq!(leader.node.commit_index(), index(3));
 }
 
@@ -212,5 +238,5 @@ fn thesis_10_2_1_it_gets_a_position_as_soon_as_the_leader_has_stored_it() {
     leader.reply(8, at(2, 3));
     assert_eq!(leader.propose(), []);
     leader.node.handle_log_persisted(at(2, 4));
-    assert_eq!(leader.calls(), [call(10, 3, at(2, 4))]);
+    assert_eq!(leader.calls(), [call(10, 5, at(2, 4))]);
 }

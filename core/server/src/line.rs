@@ -1,6 +1,7 @@
 //! [`Line`]: the task that carries the messages of one witness, watches it, and adds it to the cluster.
 
 use std::collections::BTreeSet;
+use std::future::pending;
 use std::hash::{BuildHasher as _, RandomState};
 use std::io;
 use std::sync::Arc;
@@ -22,9 +23,6 @@ use crate::{Problem, Role};
 
 /// A witness that shows no card for this time is out of reach, and its line is opened again.
 const SILENCE: Duration = Duration::from_secs(3);
-/// An attempt to add a witness ends after this time, and the next one waits as long. Without that pause, it would undo each
-/// step of a removal that has begun meanwhile.
-const ATTEMPT: Duration = Duration::from_secs(1);
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// Returns the function that starts the lines of a node, on the thread of its network.
@@ -151,7 +149,7 @@ impl<M: StateMachine + Send> Line<M> {
             _ => self.add(verdict, cluster, wire).await?,
         };
         if let (Verdict::Seated(_), Some(standing)) = (verdict, standing) {
-            seen.last = card.record.map(|it| it.last_position());
+            seen.record = card.record.map(|it| it.promises());
             if standing == Standing::Member && !std::mem::take(&mut self.logged).is_empty() {
                 info!(id, place = %self.place, "the witness answers");
             }
@@ -188,12 +186,12 @@ impl<M: StateMachine + Send> Line<M> {
                 self.adding.spawn(async move {
                     node.check_servers().await?;
                     match node
-                        .change(Change::Add { id, address, store }, sleep(ATTEMPT))
+                        .change(Change::Add { id, address, store }, pending::<()>())
                         .await
                     {
                         Some(Ok(())) => info!(id, "the witness is a member"),
                         Some(Err(error)) => warn!(id, %error, "cannot add the witness"),
-                        None => sleep(ATTEMPT).await,
+                        None => {}
                     }
                     Ok(())
                 });

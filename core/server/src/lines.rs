@@ -115,7 +115,10 @@ impl Lines {
                 problems.push(problem);
             }
         }
-        let is_ahead = |line: &Line| line.seen.last > Some(node.log().last_position());
+        let is_ahead = |line: &Line| {
+            let needed = line.seen.record.map(|it| it.position_for(node.id()));
+            needed > Some(node.log().last_position())
+        };
         if node.leader_id().is_none() && self.lines.values().any(is_ahead) {
             let is_only = replica.servers().count() == 1;
             let is_missing =

@@ -2,6 +2,8 @@
 
 use alloc::vec::Vec;
 
+use super::row::{Alone, Need, Row};
+use super::voter::end_of;
 use crate::quorum::is_majority;
 use crate::{LogEntries, LogIndex, LogPosition, Message, MessageSeqNo, Node, NodeId, Term};
 
@@ -12,6 +14,7 @@ use crate::{LogEntries, LogIndex, LogPosition, Message, MessageSeqNo, Node, Node
 /// | the node has a message for a witness | send it only if it [`is_passed_on`](Self::is_passed_on) |
 /// | a message of a witness arrives | give it to [`handle_reply`](Self::handle_reply), not to the node |
 /// | the node has handled a timeout | call [`note_timeout`](Self::note_timeout) |
+/// | an append is stored, and with asynchronous storage reported | call [`note_stored`](Self::note_stored) |
 /// | you have executed the node's actions, or reported a write | send each [`next_call`](Self::next_call) |
 ///
 /// Nothing here needs storing. Mistakes can cost availability, but never safety.
@@ -27,16 +30,6 @@ pub struct Witnesses {
     next: (Mark, u8),
     /// The numbers of the newest call to a witness, and of the newest other call before it.
     newest: (MessageSeqNo, MessageSeqNo),
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-struct Row {
-    id: NodeId,
-    /// The number of the newest call that is not a repetition, or 0.
-    sent: MessageSeqNo,
-    /// The index in the newest call, or 0.
-    index: LogIndex,
-    needs_heartbeat: bool,
 }
 
 /// How far the leader was at one of its timeouts.
@@ -58,6 +51,7 @@ impl Witnesses {
     const FIRST_PATIENCE: u8 = 2;
 
     /// Creates an empty list. The witnesses step in for a server that is behind or silent for one to two times `heartbeats`.
+    /// After as many positions in a term, they let a leader that is alone go on without further ones.
     #[must_use]
     pub fn with_patience(heartbeats: u8) -> Self {
         let (seqno, index) = (MessageSeqNo::ZERO, LogIndex::ZERO);
@@ -92,9 +86,39 @@ impl Witnesses {
     }
 
     /// §5.2, §5.3: counts the vote or the acknowledgement of a witness. Its log is never repaired, and its calls are dropped.
-    pub fn handle_reply(&self, node: &mut Node, reply: Message) {
-        if self.contains(reply.from()) {
-            node.handle_reply_without_repair(reply);
+    pub fn handle_reply(&mut self, node: &mut Node, mut reply: Message) {
+        let leads = self.follow(node);
+        let Some(row) = self.rows.iter_mut().find(|row| row.id == reply.from()) else {
+            return;
+        };
+        if let Message::AppendEntriesReply {
+            header,
+            last_position,
+        } = &mut reply
+            && leads
+            && header.term == node.current_term()
+        {
+            let grants = *last_position == end_of(header.term);
+            row.note_answer(node, header.seqno, grants);
+            if grants {
+                last_position.index = match row.alone {
+                    Alone::Granted => node.durable_index(),
+                    _ => node.match_index(row.id).unwrap_or(LogIndex::ZERO),
+                };
+            }
+        }
+        node.handle_reply_without_repair(reply);
+    }
+
+    /// §5.3: counts the witnesses that let this leader go on alone, for all entries on its disk. Call this when an append is
+    /// stored. Like any input, it can lead to new actions.
+    pub fn note_stored(&mut self, node: &mut Node) {
+        if self.follow(node) {
+            for row in &self.rows {
+                if row.follows_disk(node) {
+                    node.count_own_disk_for(row.id);
+                }
+            }
         }
     }
 
@@ -119,24 +143,20 @@ impl Witnesses {
     /// Without asynchronous storage, send it only when the appends that you have taken from the node are stored.
     pub fn next_call(&mut self, node: &mut Node) -> Option<(NodeId, Message)> {
         self.follow(node).then_some(())?;
-        let (place, mut position) = (self.place_of_next(node)?, self.position(node));
+        let (place, need) = (self.place_of_next(node)?, self.need(node));
         let other = self.newest_other_call(node);
         let header = node.header_of_next_call();
         self.newest = (header.seqno, other);
         let row = self.rows.get_mut(place)?;
-        if row.sent == MessageSeqNo::ZERO || node.last_answer(row.id) >= Some(row.sent) {
-            row.sent = header.seqno;
-        } else if row.index == LogIndex::ZERO {
-            position = LogPosition::ZERO;
-        } else {
-            // A heartbeat repeats the call in flight. New positions would queue up before a store that is slower.
-            position.index = position.index.min(row.index);
-        }
-        (row.index, row.needs_heartbeat) = (position.index, false);
+        let (term, index) = (header.term, row.next_index(node, need, self.patience));
+        let position = Some(LogPosition { term, index }).filter(|_| index > LogIndex::ZERO);
         let call = Message::AppendEntriesCall {
             header,
-            commit_index: node.commit_index().min(position.index),
-            entries: LogEntries::new(position),
+            commit_index: match row.alone {
+                Alone::Asked => index + LogIndex::new(1),
+                _ => node.commit_index().min(index),
+            },
+            entries: LogEntries::new(position.unwrap_or(LogPosition::ZERO)),
         };
         Some((row.id, call))
     }
@@ -145,10 +165,13 @@ impl Witnesses {
     /// Until that ends, the cluster cannot elect another leader.
     #[must_use]
     pub fn in_use(&self, node: &Node) -> Option<NodeId> {
-        self.ids().find(|&id| {
-            let index = node.match_index(id).filter(|_| node.config().is_voter(id));
-            index.is_some_and(|index| !self.do_servers_keep_up(node, index))
-        })
+        let is_used = |row: &&Row| {
+            let index = node.match_index(row.id);
+            let has_grant = self.term == Some(node.current_term()) && row.alone != Alone::No;
+            node.config().is_voter(row.id)
+                && index.is_some_and(|index| has_grant || !self.do_servers_keep_up(node, index))
+        };
+        self.rows.iter().find(is_used).map(|row| row.id)
     }
 
     pub(crate) fn ids(&self) -> impl Iterator<Item = NodeId> {
@@ -173,16 +196,28 @@ impl Witnesses {
         self.term.is_some()
     }
 
-    /// Returns whether the servers alone are a majority that has reached the mark and `index`. A server that answers
-    /// heartbeats but takes no entries does not count, and neither does one that is far behind.
-    fn do_servers_keep_up(&self, node: &Node, index: LogIndex) -> bool {
+    /// Returns whether this server has reached the mark and `index`. One that answers heartbeats but takes no entries does
+    /// not keep up, and neither does one that is far behind.
+    fn keeps_up(&self, node: &Node, id: NodeId, index: LogIndex) -> bool {
         let due = self.due.filter(|_| self.term == Some(node.current_term()));
-        let keeps_up = |id| {
-            let has = |index| node.match_index(id) >= Some(index);
-            let has_reached = |it: Mark| node.last_answer(id) >= Some(it.seqno) && has(it.index);
-            !self.contains(id) && has(index) && due.is_none_or(has_reached)
-        };
-        is_majority(node.config(), &|id| id == node.id() || keeps_up(id))
+        let has = |index| node.match_index(id) >= Some(index);
+        let has_reached = |it: Mark| node.last_answer(id) >= Some(it.seqno) && has(it.index);
+        !self.contains(id) && has(index) && due.is_none_or(has_reached)
+    }
+
+    /// Returns whether the servers that keep up are a majority without the witnesses.
+    fn do_servers_keep_up(&self, node: &Node, index: LogIndex) -> bool {
+        is_majority(node.config(), &|id| {
+            id == node.id() || self.keeps_up(node, id, index)
+        })
+    }
+
+    fn need(&self, node: &Node) -> Need {
+        let helps = |id| node.config().is_voter(id) && self.keeps_up(node, id, LogIndex::ZERO);
+        Need {
+            index: self.position(node).index,
+            is_alone: !self.do_servers_keep_up(node, LogIndex::ZERO) && !node.peers().any(helps),
+        }
     }
 
     /// §5.4.2: the position that the witnesses must store, or zero. It is on the leader's disk, has its term, and waits for a
@@ -199,16 +234,17 @@ impl Witnesses {
 
     /// Returns the row of a witness that needs a call now.
     fn place_of_next(&self, node: &Node) -> Option<usize> {
-        let has_news = |row: &Row| {
-            // §8: a read waits for a call after its own. If the disk is at work, the call with its result will do.
-            let may_read = Some(self.newest_other_call(node)) > node.last_answer(row.id)
-                && node.durable_index() == node.log().last_position().index;
-            node.last_answer(row.id) >= Some(row.sent)
+        // §8: a read waits for a call after its own. If the disk is at work, the call with its result will do.
+        let may_read = |row: &Row| {
+            let is_stored = node.durable_index() == node.log().last_position().index;
+            Some(self.newest_other_call(node)) > node.last_answer(row.id)
+                && (is_stored || row.alone == Alone::Granted)
+                && row.is_free(node)
                 && !self.do_servers_keep_up(node, LogIndex::ZERO)
-                && (may_read || self.position(node).index > row.index)
         };
         self.rows.iter().position(|row| {
-            node.match_index(row.id).is_some() && (row.needs_heartbeat || has_news(row))
+            node.match_index(row.id).is_some()
+                && (row.needs_heartbeat || may_read(row) || row.has_news(node, self.need(node)))
         })
     }
 
@@ -216,17 +252,6 @@ impl Witnesses {
     fn newest_other_call(&self, node: &Node) -> MessageSeqNo {
         let (own, other) = self.newest;
         Some(node.seqno()).filter(|it| *it != own).unwrap_or(other)
-    }
-}
-
-impl Row {
-    fn new(id: NodeId) -> Self {
-        Self {
-            id,
-            sent: MessageSeqNo::ZERO,
-            index: LogIndex::ZERO,
-            needs_heartbeat: true,
-        }
     }
 }
 

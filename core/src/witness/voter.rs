@@ -14,6 +14,8 @@ pub struct Record {
     pub voted_for: Option<NodeId>,
     /// The newest position that it has acknowledged.
     pub last_position: LogPosition,
+    /// The leader of that position's term, if it goes on alone. It can have committed later entries of that term.
+    pub alone: Option<NodeId>,
 }
 
 impl Record {
@@ -22,7 +24,24 @@ impl Record {
         current_term: Term::ZERO,
         voted_for: None,
         last_position: LogPosition::ZERO,
+        alone: None,
     };
+
+    /// §5.4.1: the position that the log of this candidate must reach for a vote. If another server has gone on alone, only an
+    /// entry of a later term will do.
+    #[must_use]
+    pub fn position_for(&self, candidate: NodeId) -> LogPosition {
+        match self.alone {
+            Some(leader) if leader != candidate => end_of(self.last_position.term),
+            _ => self.last_position,
+        }
+    }
+}
+
+/// A position after all entries of this term.
+pub(super) fn end_of(term: Term) -> LogPosition {
+    let index = LogIndex::new(u64::MAX);
+    LogPosition { term, index }
 }
 
 /// The things to do after a message, in this order.
@@ -43,6 +62,7 @@ pub struct Answer {
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Witness {
     node: Node,
+    alone: Option<NodeId>,
 }
 
 impl Witness {
@@ -58,7 +78,8 @@ impl Witness {
             ..NodeOptions::DEFAULT
         });
         node.actions_mut().for_each(drop);
-        Self { node }
+        let alone = record.alone;
+        Self { node, alone }
     }
 
     /// Call this for each message that arrives; see [`Node::handle_message`] for the precondition.
@@ -67,10 +88,19 @@ impl Witness {
     pub fn handle_message(&mut self, message: Message) -> Answer {
         let before = self.record();
         match message {
-            Message::RequestVoteCall { .. } => self.node.handle_message(message),
+            Message::RequestVoteCall { header, .. } => {
+                self.node.keep_only(before.position_for(header.from));
+                self.node.handle_message(message);
+                self.node.keep_only(before.last_position);
+            }
             Message::AppendEntriesCall {
-                header, entries, ..
-            } if entries.is_empty() => self.follow(header, entries.prev_position()),
+                header,
+                commit_index,
+                entries,
+            } if entries.is_empty() => {
+                let position = entries.prev_position();
+                self.follow(header, position, commit_index > position.index);
+            }
             _ => {}
         }
         let mut answer = Answer {
@@ -84,15 +114,24 @@ impl Witness {
                 _ => {}
             }
         }
+        if let Some(Message::AppendEntriesReply { last_position, .. }) = &mut answer.reply
+            && self.alone.is_some()
+            && *last_position == self.node.log().last_position()
+        {
+            *last_position = end_of(last_position.term);
+        }
         answer
     }
 
-    /// §5.3: follows a leader, and takes a position of its own term as the end of the log.
-    fn follow(&mut self, header: MessageHeader, position: LogPosition) {
+    /// §5.3: follows a leader, and takes a position of its own term as the end of the log. If the leader `goes_on` alone, that
+    /// lasts until another call names the same position or a higher one.
+    fn follow(&mut self, header: MessageHeader, position: LogPosition, goes_on: bool) {
         let is_leader = header.term >= self.node.current_term() && header.from != self.node.id();
         let is_its_entry = position.term == header.term && position.index > LogIndex::ZERO;
-        if is_leader && is_its_entry && position > self.node.log().last_position() {
+        let last = self.node.log().last_position();
+        if is_leader && is_its_entry && (position, !goes_on) > (last, self.alone.is_none()) {
             self.node.keep_only(position);
+            self.alone = goes_on.then_some(header.from);
         }
         self.node.handle_message(Message::AppendEntriesCall {
             header,
@@ -114,6 +153,7 @@ impl Witness {
             current_term: self.node.current_term(),
             voted_for: self.node.voted_for(),
             last_position: self.node.log().last_position(),
+            alone: self.alone,
         }
     }
 

@@ -3,6 +3,7 @@
 //! | Property | Holds if |
 //! |---|---|
 //! | Own disk first | each position that a leader sends to the witness is on that leader's disk |
+//! | No vote without the commits | the witness would refuse a server whose disk lacks an entry that the other has committed |
 //! | A server can be elected | the witness would vote for at least one server, if both restarted now |
 //! | The other server can take over | it would vote for both, unless its position is from a time when a server was late |
 //!
@@ -52,6 +53,25 @@ impl Part {
             Self::Witness(voter) => Self::Witness(voter.clone()),
         }
     }
+}
+
+/// §5.4.1: checks that the witness guards the commits of each server against the other one.
+pub fn guards_commits(servers: [&Local; 2], voter: &Voter) -> Verdict {
+    for (node, other) in [(0, 1), (1, 0)].map(|(a, b)| (servers[a].node(), &servers[b].server)) {
+        let (index, disk) = (node.commit_index(), &other.disk);
+        let Some((position, _)) = node.log().get_position_and_config(index) else {
+            continue;
+        };
+        let has_it = index <= disk.snapshot.position.index || disk.entries.contains(position);
+        if !has_it && voter.would_vote_for(other.id, disk.entries.last_position()) {
+            let detail = format!(
+                "the witness would vote for {}, which lacks {position}",
+                other.id
+            );
+            return violation("No vote without the commits", detail);
+        }
+    }
+    Ok(())
 }
 
 /// Checks that the witness does not stand in the way of an election.

@@ -47,6 +47,7 @@ pub fn describe(image: Vec<u8>) -> Result<String> {
             term,
             vote,
             last,
+            ..
         } = record;
         let Seat {
             cluster,

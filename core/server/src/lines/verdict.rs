@@ -1,7 +1,7 @@
 //! [`Verdict`]: whether the witness on a line is the one that the cluster expects.
 
-use raftbare::LogPosition;
 use raftbare::replica::Problem;
+use raftbare::witness;
 use raftbare_service::engine::{Roster, Standing};
 use raftbare_service::witness::{Record, Seat};
 
@@ -9,8 +9,8 @@ use raftbare_service::witness::{Record, Seat};
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Seen {
     pub(crate) problem: Option<Problem>,
-    /// Its position, if it is a member.
-    pub(crate) last: Option<LogPosition>,
+    /// Its promises, if it is a member.
+    pub(crate) record: Option<witness::Record>,
     pub(crate) writes_left: Option<u64>,
 }
 

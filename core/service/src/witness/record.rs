@@ -28,13 +28,13 @@ pub struct Record {
     pub vote: Option<u64>,
     /// The term and the index of its position.
     pub last: (u64, u64),
+    /// The leader that goes on alone from this position.
+    pub alone: Option<u64>,
 }
 
 impl Record {
     /// The most bytes of a record. Usually it has 30 to 35.
-    pub const MAX_LEN: usize = 73;
-    /// The first byte. This format began with version 0.1.4.
-    const FORMAT: u8 = 1;
+    pub const MAX_LEN: usize = 84;
 
     /// The record of a witness that has just taken a seat.
     #[must_use]
@@ -42,18 +42,27 @@ impl Record {
         Self::of(seat, witness::Record::NEW)
     }
 
-    /// Returns the bytes. The store must add a checksum.
+    /// Returns the bytes: the format and the fields. The store must add a checksum.
+    ///
+    /// Format 1 ends before `alone`, and format 2 is used only if that is set. Both began with version 0.1.4.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(Self::MAX_LEN);
         // Numbers can always be written.
-        let _ = format::write(&(Self::FORMAT, self), &mut bytes);
+        let _ = format::write(&(1 + u8::from(self.alone.is_some()), self), &mut bytes);
+        if self.alone.is_none() {
+            bytes.pop();
+        }
         bytes
     }
 
     /// Reads a record from all of `bytes`.
     pub fn decode(bytes: &[u8]) -> Result<Self, FormatError> {
-        format::read(bytes.strip_prefix(&[Self::FORMAT]).ok_or(FormatError)?)
+        match bytes {
+            [1, fields @ ..] => format::read(&[fields, &[0]].concat()),
+            [2, fields @ ..] => format::read(fields),
+            _ => Err(FormatError),
+        }
     }
 
     #[must_use]
@@ -72,14 +81,18 @@ impl Record {
             term: promises.current_term.get(),
             vote: promises.voted_for.map(NodeId::get),
             last: (term.get(), index.get()),
+            alone: promises.alone.map(NodeId::get),
         }
     }
 
-    pub(super) fn promises(&self) -> witness::Record {
+    /// The part that the rules of Raft need.
+    #[must_use]
+    pub fn promises(&self) -> witness::Record {
         witness::Record {
             current_term: Term::new(self.term),
             voted_for: self.vote.map(NodeId::new),
             last_position: self.last_position(),
+            alone: self.alone.map(NodeId::new),
         }
     }
 }

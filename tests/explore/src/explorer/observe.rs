@@ -5,7 +5,7 @@ use raftbare_sim::checker::Violation;
 use super::moves::number_from;
 use super::{Explorer, Row};
 use crate::properties;
-use crate::step::is_dead;
+use crate::step::{Local, is_dead};
 use crate::witness::{self, Voter};
 
 impl Explorer {
@@ -82,7 +82,9 @@ impl Explorer {
     fn check_available(&mut self, locals: [u32; 3]) -> Result<(), Violation> {
         if self.bounds.has_witness && !self.memory.available.contains(&locals) {
             let [one, two, three] = locals.map(|local| &self.locals[local as usize]);
-            witness::is_available([one, two], three.voter().expect("it is the witness"))?;
+            let voter = three.voter().expect("it is the witness");
+            witness::guards_commits([one, two], voter)?;
+            witness::is_available([one, two], voter)?;
             self.memory.available.insert(locals);
         }
         Ok(())
@@ -110,10 +112,17 @@ impl Explorer {
         let node = self.locals[local as usize].node();
         // The position of a witness stands for a log that is unknown if it is from an earlier term.
         let is_stale = |it: &Voter| it.position().term < node.current_term();
+        let locals = locals.map(|&local| &self.locals[local as usize]);
+        // A witness that lets a leader go on alone stands for that leader's disk.
+        let disk_of = |local| {
+            let alone = Local::voter(local).and_then(Voter::alone);
+            let leader = locals.clone().find(|it| Some(it.server.id) == alone);
+            &leader.unwrap_or(local).server.disk
+        };
         let disks = locals
-            .map(|&local| &self.locals[local as usize])
+            .clone()
             .filter(|local| !local.voter().is_some_and(is_stale))
-            .map(|local| (local.server.id, &local.server.disk));
+            .map(|local| (local.server.id, disk_of(local)));
         properties::committed_is_stored(node, newest, &disks.collect())
     }
 

@@ -13,4 +13,8 @@ pub enum WitnessFlaw {
     AcknowledgesBeforeStoring,
     /// The witness writes two places in turn, and cannot read the newer one after a crash.
     LosesNewestRecord,
+    /// The witness lets a leader go on alone, but stores only the position.
+    ForgetsGrant,
+    /// The leader ends a grant at the position where it began.
+    EndsGrantAtItsStart,
 }

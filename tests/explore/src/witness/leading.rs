@@ -17,6 +17,8 @@ pub struct Leading {
     /// The newest call to the other server, until that server has answered it with the end of the log.
     unanswered: Option<MessageSeqNo>,
     is_late: bool,
+    /// The position of the newest request to go on alone, if a flaw needs it.
+    request: Option<LogPosition>,
     /// The newest end of the log while the other server was late. It outlasts crashes.
     pub(crate) excused: LogPosition,
 }
@@ -31,6 +33,7 @@ impl Leading {
             flaw,
             unanswered: None,
             is_late: false,
+            request: None,
             excused: LogPosition::ZERO,
         }
     }
@@ -89,9 +92,23 @@ impl Leading {
         } else if self.is_late {
             self.excused = node.log().last_position();
         }
+        self.witnesses.note_stored(node);
         let mut call = self.witnesses.next_call(node).map(|(_, call)| call);
-        if let Some(Message::AppendEntriesCall { entries, .. }) = &mut call {
-            let position = self.planted(node).unwrap_or(entries.prev_position());
+        if let Some(Message::AppendEntriesCall {
+            entries,
+            commit_index,
+            ..
+        }) = &mut call
+        {
+            let right = entries.prev_position();
+            let asks = *commit_index > right.index;
+            if asks && self.flaw == Some(WitnessFlaw::EndsGrantAtItsStart) {
+                self.request = Some(right);
+            }
+            let position = self.planted(node, right).unwrap_or(right);
+            if !asks {
+                *commit_index = position.index.min(*commit_index);
+            }
             *entries = LogEntries::new(position);
             if position != LogPosition::ZERO && !disk.entries.contains(position) {
                 let (id, stored) = (node.id(), &disk.entries);
@@ -103,7 +120,7 @@ impl Leading {
     }
 
     /// The position that a faulty leader sends in place of the right one.
-    fn planted(&self, node: &Node) -> Option<LogPosition> {
+    fn planted(&self, node: &Node, right: LogPosition) -> Option<LogPosition> {
         match self.flaw? {
             WitnessFlaw::PositionsAtOnce => {
                 let stored = node.log().get_position_and_config(node.durable_index());
@@ -113,6 +130,7 @@ impl Leading {
                 let stands_in = self.witnesses.in_use(node);
                 stands_in.map(|_| node.log().last_position())
             }
+            WitnessFlaw::EndsGrantAtItsStart => self.request.map(|it| it.min(right)),
             _ => None,
         }
     }

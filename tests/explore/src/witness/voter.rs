@@ -41,6 +41,12 @@ impl Voter {
         self.stored.last_position
     }
 
+    /// The leader that it lets go on alone.
+    #[must_use]
+    pub fn alone(&self) -> Option<NodeId> {
+        self.stored.alone
+    }
+
     /// Asks a copy of the witness for its vote in the next term.
     pub(super) fn would_vote_for(&self, from: NodeId, last_position: LogPosition) -> bool {
         let term = self.stored.current_term.max(last_position.term);
@@ -95,6 +101,10 @@ impl Voter {
             let older = std::mem::replace(&mut self.stored, record);
             self.readable = match self.flaw {
                 Some(WitnessFlaw::LosesNewestRecord) => older,
+                Some(WitnessFlaw::ForgetsGrant) => Record {
+                    alone: None,
+                    ..record
+                },
                 _ => record,
             };
         }

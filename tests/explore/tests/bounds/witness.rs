@@ -22,6 +22,18 @@ fn bounds(max_term: u64, timeouts: u8, change: impl FnOnce(&mut Bounds)) -> Boun
     bounds
 }
 
+fn is_long() -> bool {
+    std::env::var_os("RAFTBARE_LONG").is_some()
+}
+
+/// The leader's `Term` entry is the first position, one command leads to the grant, and the next one is committed with it.
+fn alone() -> Bounds {
+    bounds(1, 2, |it| {
+        it.disks = disks(FIRST_TERM_IS_TAKEN).expect("a start");
+        (it.commands, it.crashes) = (2, 1);
+    })
+}
+
 #[test]
 fn no_state_breaks_a_guarantee_or_keeps_a_server_from_taking_over() {
     let mut all = vec![
@@ -34,7 +46,7 @@ fn no_state_breaks_a_guarantee_or_keeps_a_server_from_taking_over() {
         bounds(1, 2, |it| it.snapshots = 1),
         bounds(2, 2, |it| it.is_stable = true),
     ];
-    if std::env::var_os("RAFTBARE_LONG").is_some() {
+    if is_long() {
         all.extend([
             bounds(2, 3, |it| it.crashes = 1),
             bounds(1, 2, |it| (it.commands, it.crashes) = (1, 1)),
@@ -57,7 +69,8 @@ fn no_state_breaks_a_guarantee_or_keeps_a_server_from_taking_over() {
 fn every_flaw_is_found_as_the_harm_that_it_does() {
     let crash = bounds(1, 2, |it| it.crashes = 1);
     let slow_disk = bounds(1, 2, |it| it.has_async_storage = true);
-    for (flaw, correct, property) in [
+    let alone = alone();
+    let mut flaws = vec![
         (
             WitnessFlaw::PositionsAtOnce,
             &crash,
@@ -68,6 +81,7 @@ fn every_flaw_is_found_as_the_harm_that_it_does() {
             &slow_disk,
             "Own disk first",
         ),
+        (WitnessFlaw::ForgetsGrant, &alone, "Committed is stored"),
         (WitnessFlaw::VotesBeforeStoring, &crash, "Election Safety"),
         (WitnessFlaw::LosesNewestRecord, &crash, "Election Safety"),
         (
@@ -75,7 +89,15 @@ fn every_flaw_is_found_as_the_harm_that_it_does() {
             &crash,
             "Committed is stored",
         ),
-    ] {
+    ];
+    if is_long() {
+        flaws.push((
+            WitnessFlaw::EndsGrantAtItsStart,
+            &alone,
+            "No vote without the commits",
+        ));
+    }
+    for (flaw, correct, property) in flaws {
         let flawed = Bounds {
             witness_flaw: Some(flaw),
             ..correct.clone()

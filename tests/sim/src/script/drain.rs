@@ -21,6 +21,10 @@ impl World {
         let mut executed = Vec::new();
         let verdict = self
             .execute_some(id, limit, &mut executed)
+            .and_then(|()| match self.count_witnesses(id) {
+                true => self.execute_some(id, limit - executed.len(), &mut executed),
+                false => Ok(()),
+            })
             .and_then(|()| self.call_witnesses(id, &mut executed));
         if !executed.is_empty() {
             self.events.push(Event::Executed(id, executed));
@@ -93,6 +97,8 @@ impl World {
 
     pub(super) fn send(&mut self, from: NodeId, to: NodeId, payload: Payload) -> Verdict {
         if let (Payload::Raft(message, _), Some(server)) = (&payload, self.servers.get(&from)) {
+            let stored = self.stored_part_of_grant(from, message);
+            let message = stored.as_ref().unwrap_or(message);
             let verdict = self
                 .checker
                 .check_sent(from, to, &server.durable(), message);

@@ -72,7 +72,8 @@ impl Display for Event {
             }
             Self::WitnessStored(id, record) => {
                 let state = Report::HardState(record.current_term, record.voted_for);
-                write!(f, "{id} stores: {state} last {}", record.last_position)
+                write!(f, "{id} stores: {state} last {}", record.last_position)?;
+                record.alone.map_or(Ok(()), |it| write!(f, " alone {it}"))
             }
             Self::Told(id, event) => write!(f, "{id} tells: {event}"),
             Self::Noted(violation) => write!(f, "! {violation}"),

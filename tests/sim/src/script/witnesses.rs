@@ -19,6 +19,12 @@ impl World {
         self.witnessing.witnesses.contains_key(&id)
     }
 
+    /// Returns the leader that this witness lets go on alone.
+    #[must_use]
+    pub fn alone(&self, witness: NodeId) -> Option<NodeId> {
+        self.witnessing.alone.get(&witness).copied().flatten()
+    }
+
     pub(super) fn start_witness(&mut self, id: NodeId) -> Verdict {
         self.start(id)?;
         self.witnessing.add(id);
@@ -26,11 +32,13 @@ impl World {
     }
 
     pub(super) fn restart_witness(&mut self, id: NodeId) -> Verdict {
+        let alone = self.alone(id);
         let disk = &self.server(id)?.disk;
         let record = Record {
             current_term: disk.current_term,
             voted_for: disk.voted_for,
             last_position: disk.entries.last_position(),
+            alone,
         };
         let witness = Witness::restart(id, record);
         self.witnessing.witnesses.insert(id, Some(witness));
@@ -78,6 +86,7 @@ impl World {
             (disk.current_term, disk.voted_for) = (record.current_term, record.voted_for);
             disk.snapshot.position = record.last_position;
             disk.entries = LogEntries::new(record.last_position);
+            self.witnessing.alone.insert(id, record.alone);
             self.events.push(Event::WitnessStored(id, record));
             self.checker.check_disk(id, &server.durable())?;
         }
@@ -101,10 +110,31 @@ impl World {
         self.follow_input(id)
     }
 
+    /// A witness that has stored a grant replies with the highest index. Returns that reply with the stored index instead.
+    pub(super) fn stored_part_of_grant(&self, id: NodeId, reply: &Message) -> Option<Message> {
+        let mut reply = self.alone(id).map(|_| reply.clone())?;
+        if let Message::AppendEntriesReply { last_position, .. } = &mut reply
+            && last_position.index.get() == u64::MAX
+        {
+            last_position.index = self.servers.get(&id)?.disk.entries.last_position().index;
+        }
+        Some(reply)
+    }
+
     /// Returns whether a message of a node's actions is sent to this receiver.
     pub(super) fn is_sent_to(&self, to: NodeId, payload: &Payload) -> bool {
         !self.is_witness(to)
             || matches!(payload, Payload::Raft(message, _) if Witnesses::is_passed_on(message))
+    }
+
+    /// Counts the witnesses that let a leader go on alone, once its actions are executed. Returns whether it has new ones.
+    pub(super) fn count_witnesses(&mut self, id: NodeId) -> bool {
+        let node = self.servers.get_mut(&id).and_then(|it| it.node.as_mut());
+        node.filter(|it| it.actions().is_empty())
+            .is_some_and(|node| {
+                self.witnessing.view(id).note_stored(node);
+                !node.actions().is_empty()
+            })
     }
 
     /// Sends the calls of a leader to its witnesses, once its actions are executed and its term is stored.

@@ -10,6 +10,8 @@ use raftbare::witness::{Witness, Witnesses};
 pub(super) struct Witnessing {
     /// Each witness that was ever started; `None` while it is down.
     pub(super) witnesses: BTreeMap<NodeId, Option<Witness>>,
+    /// The leader in the record of each witness that lets one go on alone.
+    pub(super) alone: BTreeMap<NodeId, Option<NodeId>>,
     /// The view that each running server has of them.
     views: BTreeMap<NodeId, Witnesses>,
 }

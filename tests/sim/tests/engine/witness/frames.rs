@@ -15,6 +15,7 @@ const RECORD: Record = Record {
     term: 5,
     vote: Some(2),
     last: (4, 1_000),
+    alone: None,
 };
 const LARGEST: Record = Record {
     seat: Seat {
@@ -26,6 +27,7 @@ const LARGEST: Record = Record {
     term: u64::MAX,
     vote: Some(u64::MAX),
     last: (u64::MAX, u64::MAX),
+    alone: Some(u64::MAX),
 };
 
 /// Returns the frames that a new reader finds in these bytes.
@@ -64,7 +66,7 @@ fn frames() -> [(Frame, &'static str); 6] {
         ),
         (
             Frame::Card(card),
-            "00 07 04 01 ac 02 03 4d 0e 05 01 02 04 e8 07 01 c8 01 c8 c8 8b 1e 00",
+            "00 07 04 01 ac 02 03 4d 07 05 01 02 04 e8 07 08 01 c8 01 fc b8 5e 0c 00",
         ),
         (
             Frame::Reply(vec![7, 0, 8]),
@@ -81,6 +83,13 @@ fn the_bytes_of_a_record_stay_as_they_are() {
     };
     for (record, bytes) in [
         (RECORD, "01 ac 02 03 4d 00 05 01 02 04 e8 07"),
+        (
+            Record {
+                alone: Some(2),
+                ..RECORD
+            },
+            "02 ac 02 03 4d 00 05 01 02 04 e8 07 01 02",
+        ),
         (left, "01 ac 02 03 4d 01 00 00 00 00"),
     ] {
         assert_eq!(hex(&record.encode()), bytes);
@@ -95,7 +104,7 @@ fn a_record_that_is_cut_too_long_or_of_another_format_is_rejected() {
     let cut = (0..bytes.len()).map(|len| bytes[..len].to_vec());
     let others = [
         [&bytes[..], &[0]].concat(),
-        [&[2], &bytes[1..]].concat(),
+        [&[3], &bytes[1..]].concat(),
         vec![0xff; Record::MAX_LEN],
     ];
     for wrong in cut.chain(others) {

@@ -178,9 +178,45 @@ fn a_store_that_is_slower_than_the_heartbeats_builds_no_queue() {
     site.board.flash_ms = 150;
     site.clients.every_ms = 40;
     site.stop(2);
-    site.pass(2_000);
+    site.pass(1_000);
     site.clients.longest_wait_ms = 0;
     site.pass(5_000);
     let wait_ms = site.clients.longest_wait_ms;
     assert!((150..=350).contains(&wait_ms), "{wait_ms} ms");
+}
+
+#[test]
+fn an_outage_of_any_length_takes_eight_records_and_writes_do_not_wait_for_the_line() {
+    let mut site = Site::pair(12);
+    let writes = site.board.writes;
+    site.stop(2);
+    site.pass(1_000);
+    assert_eq!(site.board.record().alone, Some(1));
+    site.clients.longest_wait_ms = 0;
+    site.pass(10_000);
+    let wait_ms = site.clients.longest_wait_ms;
+    assert!(wait_ms <= 2 * site.server(1).disk_ms, "{wait_ms} ms");
+    site.start(2);
+    site.pass(2_000);
+    assert_eq!(site.board.record().alone, None);
+    assert_eq!(site.board.writes, writes + 8);
+}
+
+/// The position in the record is no protection here: the server that returns passes it, and still lacks writes.
+#[test]
+fn a_server_that_has_not_caught_up_with_a_lone_leader_is_not_elected() {
+    let mut site = Site::pair(13);
+    site.clients.every_ms = 10;
+    site.stop(2);
+    site.pass(12_000);
+    site.lines.insert((1, 2), Line::new(150_000));
+    site.start(2);
+    site.pass(1_000);
+    site.stop(1);
+    let end = site.engine(2).replica().node().log().last_position();
+    assert!(end > site.board.record().last_position());
+    site.pass(3_000);
+    assert_eq!(site.leaders.len(), 1);
+    site.start(1);
+    assert!(site.pass(3_000) <= 1_500);
 }

@@ -1,0 +1,144 @@
+//! A leader that goes on alone, without a position for each write.
+
+use raftbare::witness::Witnesses;
+use raftbare::{Message, ReadStatus};
+use raftbare_tests::values::{append_reply, at, id, index, leader, with_options};
+
+use super::{Leader, NOTHING, call, grant};
+
+impl Leader {
+    fn commit(&self) -> u64 {
+        self.node.commit_index().get()
+    }
+
+    fn is_in_use(&self) -> bool {
+        self.witnesses.in_use(&self.node).is_some()
+    }
+
+    /// Proposes commands, and lets the witness acknowledge each. Returns the number of the first that asks to go on alone.
+    fn commands_until_request(&mut self) -> Option<u64> {
+        (1..=20).find(|_| {
+            let [
+                Message::AppendEntriesCall {
+                    header,
+                    commit_index,
+                    entries,
+                },
+            ] = &self.propose()[..]
+            else {
+                panic!("one call for each command");
+            };
+            self.reply(header.seqno.get(), entries.prev_position());
+            *commit_index > entries.prev_position().index
+        })
+    }
+}
+
+#[test]
+fn section_5_3_it_asks_after_as_many_positions_as_it_has_patience() {
+    assert_eq!(Leader::patient().commands_until_request(), Some(6));
+}
+
+#[test]
+fn section_5_3_it_does_not_ask_while_another_server_keeps_up() {
+    let node = leader(1, 2, "snapshot {1,2,3,4,5} log 0/0[term(1) cmd]");
+    let mut witnesses = Witnesses::with_patience(1);
+    witnesses.set([id(3)]);
+    let mut leader = Leader { node, witnesses };
+    assert_eq!(leader.calls(), [call(3, 0, NOTHING)]);
+    leader.reply(3, NOTHING);
+    assert_eq!(leader.timeout(), [call(5, 0, at(2, 3))]);
+    leader.reply(5, at(2, 3));
+    let mut helped = Leader {
+        node: leader.node.clone(),
+        witnesses: leader.witnesses.clone(),
+    };
+    helped.node.handle_message(append_reply(2, 2, 4, at(2, 3)));
+    assert_eq!(helped.commands_until_request(), None);
+    assert_eq!(leader.commands_until_request(), Some(1));
+}
+
+#[test]
+fn section_5_3_nothing_is_committed_before_the_grant_and_then_all_that_is_stored() {
+    let mut leader = Leader::alone();
+    assert_eq!(leader.propose(), [call(7, 5, at(2, 4))]);
+    assert_eq!(leader.propose(), []);
+    assert_eq!(leader.timeout(), [call(10, 5, at(2, 4))]);
+    assert_eq!(leader.commit(), 3);
+    leader.reply(10, grant());
+    assert_eq!(leader.commit(), 5);
+    leader.propose();
+    assert_eq!(leader.commit(), 6);
+}
+
+#[test]
+fn thesis_10_2_1_the_grant_counts_only_for_entries_on_the_leaders_disk() {
+    let mut leader = Leader::granted();
+    leader.node = with_options(leader.node, |it| it.asynchronous_storage = true);
+    assert_eq!(leader.propose(), [call(9, 0, NOTHING)]);
+    leader.reply(9, grant());
+    assert_eq!(leader.node.match_index(id(3)), Some(index(4)));
+    leader.node.handle_log_persisted(at(2, 5));
+    assert_eq!((leader.calls(), leader.commit()), (vec![], 5));
+}
+
+#[test]
+fn section_8_the_grant_confirms_no_read() {
+    let mut leader = Leader::granted();
+    let token = leader.node.read_index().expect("it leads");
+    assert_eq!(leader.calls(), [call(9, 0, NOTHING)]);
+    assert_eq!(leader.propose(), []);
+    assert_eq!(leader.node.read_status(token), ReadStatus::Pending);
+    leader.reply(9, grant());
+    assert_eq!(leader.node.read_status(token), ReadStatus::Ready(index(4)));
+}
+
+#[test]
+fn section_5_4_1_when_a_server_is_back_the_grant_ends_after_all_that_it_has_committed() {
+    let mut leader = Leader::granted();
+    assert_eq!(leader.propose(), [call(9, 0, NOTHING)]);
+    leader.node.handle_message(append_reply(2, 2, 8, at(2, 5)));
+    assert_eq!(leader.calls(), [call(10, 5, at(2, 5))]);
+    // An answer from before the end counts for nothing new, and the end is repeated until it is stored.
+    assert_eq!(leader.propose(), []);
+    leader.reply(9, grant());
+    assert_eq!((leader.calls(), leader.commit()), (vec![], 5));
+    leader.node.handle_message(append_reply(2, 2, 11, at(2, 6)));
+    assert!(leader.is_in_use());
+    assert_eq!(leader.timeout(), [call(13, 5, at(2, 5))]);
+    leader.reply(13, at(2, 5));
+    assert!(!leader.is_in_use());
+    assert_eq!(leader.propose(), []);
+}
+
+#[test]
+fn section_5_4_1_a_request_without_an_answer_is_ended_too() {
+    let mut leader = Leader::alone();
+    assert_eq!(leader.propose(), [call(7, 5, at(2, 4))]);
+    leader.node.handle_message(append_reply(2, 2, 6, at(2, 4)));
+    assert_eq!(leader.calls(), [call(8, 4, at(2, 4))]);
+    leader.reply(7, grant());
+    assert_eq!((leader.propose(), leader.commit()), (vec![], 4));
+}
+
+#[test]
+fn section_5_4_1_a_grant_that_the_leader_has_forgotten_is_ended() {
+    let mut leader = Leader::granted();
+    leader.witnesses.set([id(3)]);
+    assert_eq!(leader.calls(), [call(8, 0, NOTHING)]);
+    leader.reply(8, grant());
+    assert_eq!(leader.calls(), [call(9, 4, at(2, 4))]);
+    assert_eq!((leader.propose(), leader.commit()), (vec![], 4));
+}
+
+#[test]
+fn thesis_3_8_a_witness_that_has_lost_its_grant_no_longer_counts() {
+    for refuses_lost_tail in [false, true] {
+        let mut leader = Leader::granted();
+        leader.node = with_options(leader.node, |it| it.refuses_lost_tail = refuses_lost_tail);
+        assert_eq!(leader.timeout(), [call(9, 0, NOTHING)]);
+        leader.reply(9, at(2, 3));
+        leader.propose();
+        assert_eq!(leader.commit(), 4);
+    }
+}
