@@ -163,6 +163,9 @@ pub(super) struct Steps {
     silent: Option<u64>,
     /// The node whose removal this leader has last put into the log, and the position of that entry.
     removed: Option<(u64, LogPosition)>,
+    /// The node whose removal was last asked for, and the time until which it is not added. Each would undo the steps of the
+    /// other.
+    leaving: Option<(u64, u64)>,
 }
 
 impl Steps {
@@ -204,7 +207,8 @@ impl Steps {
         if old.is_some_and(|it| it.store != new.store || it.standing == Standing::Removed) {
             return Err(Refused::NumberUsed);
         }
-        if self.is_removing(replica, new.id) {
+        let is_leaving = |(id, until_ms)| id == new.id && time_ms < until_ms;
+        if self.leaving.is_some_and(is_leaving) || self.is_removing(replica, new.id) {
             return Ok(false);
         }
         if self.silent.take_if(|it| *it == new.id).is_some() {
@@ -240,6 +244,7 @@ impl Steps {
         id: u64,
         time_ms: u64,
     ) -> Progress {
+        self.leaving = Some((id, time_ms.saturating_add(5 * Changes::ASK_MS)));
         let is_out = |config: &ClusterConfig| {
             !config.contains(NodeId::new(id)) && !config.is_joint_consensus()
         };

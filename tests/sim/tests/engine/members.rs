@@ -73,6 +73,20 @@ fn a_node_is_added_at_any_member() {
 }
 
 #[test]
+fn a_removal_wins_in_each_step_of_an_addition() {
+    for delay_ms in (0..600).step_by(10) {
+        let mut cluster = Cluster::new([1_000; 3]);
+        cluster.add(4, 1_000);
+        let new = add(&cluster, 4);
+        begin(&mut cluster, 2, new);
+        cluster.pass(delay_ms);
+        assert_eq!(change(&mut cluster, 3, Change::Remove(4)), Ok(()));
+        cluster.pass(1_000);
+        assert_eq!(voters(&mut cluster), [1, 2, 3], "{delay_ms}");
+    }
+}
+
+#[test]
 fn a_number_that_was_used_is_refused() {
     let mut cluster = Cluster::new([1_000; 3]);
     cluster.pass(500);
