@@ -2,7 +2,7 @@
 //! and snapshots. It only gets commands that the node has applied.
 
 use std::io;
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{Sender, channel};
@@ -142,7 +142,7 @@ impl<M: StateMachine + Send> SecondCopy<M> {
             let Some(spool) = wait() else { return Ok(()) };
             let read =
                 || read_snapshot(&spool).map_err(|error| Stop::store(failure(&error.into())));
-            let state = read()?;
+            let state = on_new_thread(read)?;
             let is_needed = is_older && state.is_ok();
             worker.tell(then(state));
             if is_needed {
@@ -180,6 +180,17 @@ impl<M: StateMachine> Worker<M> {
         });
         applied.map_err(|stall| failed(&format!("it cannot apply command {}", stall.index)))
     }
+}
+
+/// Allocators keep a heap for each thread, with a lock. If the node's state were in the heap of the copy, the node would wait
+/// for that lock whenever it frees something while the copy is at work.
+fn on_new_thread<T: Send>(task: impl Fn() -> T + Sync) -> T {
+    thread::scope(
+        |scope| match thread::Builder::new().spawn_scoped(scope, &task) {
+            Ok(thread) => thread.join().unwrap_or_else(|panic| resume_unwind(panic)),
+            Err(_) => task(),
+        },
+    )
 }
 
 fn failed(reason: &str) -> Stop {
