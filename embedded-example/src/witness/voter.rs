@@ -137,7 +137,11 @@ impl<F: NorFlash> fmt::Display for Voter<F> {
                     Some(server) => write!(f, "{server}")?,
                     None => f.write_str("none")?,
                 }
-                write!(f, " last {term}/{index} servers {{")?;
+                write!(f, " last {term}/{index}")?;
+                if let Some(server) = record.alone {
+                    write!(f, " alone {server}")?;
+                }
+                f.write_str(" servers {")?;
                 for (place, server) in engine.servers(now_ms()).enumerate() {
                     write!(f, "{}{server}", if place == 0 { "" } else { "," })?;
                 }

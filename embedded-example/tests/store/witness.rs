@@ -27,13 +27,14 @@ fn open<const WORD: usize>(image: Vec<u8>) -> Result<Option<Record>, WitnessErro
     block_on(store(&Flash::<WORD>::holding(image)).open())
 }
 
-/// A record that differs from all earlier ones: mostly a new position, sometimes an election or a long jump.
+/// A record that differs from all earlier ones: mostly a new position, sometimes an election, a long jump or a grant.
 fn next(old: Option<Record>, random: &mut Random) -> Record {
     let (cluster, id, store) = (random.next(), 3, random.next());
     let mut record = old.unwrap_or(Record::new(Seat { cluster, id, store }));
     match random.below(12) {
         0 => (record.term, record.vote) = (record.term + 1, Some(1 + random.next() % 2)),
         1 => record.last = (record.term, record.last.1 + (1 << 24)),
+        2 => record.alone = record.alone.xor(Some(1)),
         _ => record.last.1 += 1 + random.next() % 1000,
     }
     record

@@ -1,6 +1,6 @@
 //! A witness on a whole board: its votes, its ports, its lamp and its console.
 
-use raftbare::Message;
+use raftbare::{LogIndex, Message};
 use raftbare_service::witness::{Card, Frame, Record, Seat};
 
 use crate::nor::Wear;
@@ -159,6 +159,12 @@ fn text_and_frames_share_the_console() {
     bench.ping(CONSOLE);
     let status = "ok witness 3 cluster c1a57e2000000001 term 4 vote 2 last 4/20 servers {1,2} records 21 erases 0 ";
     assert!(bench.ask("status").contains(status));
+    let mut request = position(CONSOLE, 4, 21);
+    if let Message::AppendEntriesCall { commit_index, .. } = &mut request {
+        *commit_index = LogIndex::new(22);
+    }
+    bench.call(CONSOLE, &request, 10).unwrap();
+    assert!(bench.ask("status").contains(" last 4/21 alone 2 servers "));
     // A server ends within a frame.
     bench.ports[CONSOLE].0.wire.feed(&[0, 9, 1, 2]);
     bench.run(1000);
@@ -167,7 +173,7 @@ fn text_and_frames_share_the_console() {
     assert!(
         bench
             .ask("status")
-            .contains("ok witness free records 21 erases 4 ")
+            .contains("ok witness free records 22 erases 4 ")
     );
 }
 

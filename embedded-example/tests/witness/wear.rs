@@ -9,7 +9,9 @@ use crate::witness_bench::{Bench, SEAT, position, request, whole};
 
 /// The most round trips in a second at 115,200 baud.
 const FULL_LOAD: f64 = 200.0;
-const ELECTIONS_A_DAY: f64 = 100.0;
+const EVENTS_A_DAY: f64 = 100.0;
+/// One election, six positions, and the start and the end of a leader's time alone.
+const RECORDS_OF_OUTAGE: f64 = 9.0;
 
 /// Saves records until the ring has turned once. Returns how many of them the chip takes in its life, and the estimate of
 /// the store.
@@ -47,21 +49,21 @@ fn the_flash_of_each_board_lasts_for_years() {
     for chip in &CHIPS {
         let life = [life::<1, 4096>, life::<4, 4096>, life::<8, 2048>][chip.board - 1];
         let (votes, _) = life(chip, |it| it.term += 1);
+        let (grants, _) = life(chip, |it| (it.term, it.alone) = (it.term + 1, Some(1)));
         let (positions, estimate) = life(chip, |it| it.last.1 += 64);
         assert!((0.98..=1.0).contains(&(estimate / positions)));
         let years = [
-            votes / ELECTIONS_A_DAY,
-            positions / 3600.0,
+            votes / EVENTS_A_DAY,
+            grants / EVENTS_A_DAY / RECORDS_OF_OUTAGE,
             positions / 3600.0 / FULL_LOAD,
         ];
-        let [both, slow, full] = years.map(|days| days / 365.25);
+        let [both, outages, full] = years.map(|days| days / 365.25);
         println!(
-            "{}: {positions:.3e} positions; years: {both:.0} with both servers; with one down for an hour a day {slow:.0} \
-             at 1 write a second, {full:.2} at full load; {:.1} days of full load",
+            "{}: {positions:.3e} positions; years: {both:.0} with both servers, {outages:.0} with outages, \
+             {full:.2} with a position for each write",
             chip.name,
-            positions / FULL_LOAD / 86_400.0
         );
-        assert!(both > 500.0 && slow > 100.0 && full > 0.5);
+        assert!(both > 500.0 && outages > 50.0 && full > 0.5);
     }
 }
 
