@@ -262,8 +262,9 @@ impl<M: StateMachine + Send> Builder<M> {
     pub async fn recover(self, others: &[u64]) -> Result<(), Stop> {
         let places = self.places(&self.nodes()?)?;
         let recovery = Recovery::prepare(self.id, &self.folder, others)?;
+        let remedy = "call `recover_without_witness`";
         recovery
-            .dismiss_witnesses(&places, self.tls.as_ref())
+            .dismiss_witnesses(&places, self.tls.as_ref(), remedy)
             .await?;
         recovery.finish()
     }

@@ -21,6 +21,7 @@ use crate::internal::record::Recorder;
 use crate::internal::store::{Payload, Store};
 use crate::internal::stream::Stream;
 use crate::lines;
+use crate::recovery::Recovery;
 use crate::start::launch;
 use crate::{Builder, Service, Status, Stop};
 
@@ -55,6 +56,36 @@ impl Custom {
         let (service, connections) = launch(plan).await?;
         Ok((service, Access(connections)))
     }
+}
+
+/// The fate of the witnesses in a [`recover`].
+#[derive(Debug)]
+pub enum Witnesses {
+    /// They must leave first. One is at this place, whatever the roster says.
+    Dismiss(Option<(u64, String)>),
+    Lost,
+}
+
+/// As [`Builder::recover`], for a store that is open.
+pub async fn recover(
+    id: u64,
+    store: (Box<dyn Store>, Stored<Payload>),
+    others: &[u64],
+    witnesses: Witnesses,
+) -> Result<(), Stop> {
+    let recovery = Recovery::of(id, store, others)?;
+    if !recovery.has_roster {
+        return Err(Stop::usage(format!(
+            "node {id} cannot be recovered, because its cluster has a format from before version 0.1.4"
+        )));
+    }
+    if let Witnesses::Dismiss(given) = witnesses {
+        let parse = |(id, text): (u64, String)| Ok((id, lines::Place::parse(&text)?));
+        let places: Result<_, String> = given.into_iter().map(parse).collect();
+        let (places, remedy) = (places.map_err(Stop::usage)?, "add --without-witness");
+        recovery.dismiss_witnesses(&places, None, remedy).await?;
+    }
+    recovery.finish()
 }
 
 /// Checks the place of a witness, as [`Builder::witness`] takes it.

@@ -10,7 +10,7 @@ use raftbare_service::engine::{Member, Standing, entry_of, roster_in_log};
 
 use crate::Stop;
 use crate::internal::store::Payload;
-use crate::internal::store::{LogStore, Store as _, StoreError};
+use crate::internal::store::{LogStore, Store, StoreError};
 use crate::internal::tls::Tls;
 use crate::lines::Place;
 use crate::opening::{MAX_ROSTER, STORE, open};
@@ -72,15 +72,24 @@ pub fn recover_without_witness(
 
 /// A recovery that is checked, and has changed nothing yet.
 pub(crate) struct Recovery {
-    store: LogStore,
+    store: Box<dyn Store>,
     replica: Replica<Payload>,
     removed: Vec<Member>,
     witnesses: Vec<Member>,
+    pub(crate) has_roster: bool,
 }
 
 impl Recovery {
     pub(crate) fn prepare(id: u64, folder: &Path, others: &[u64]) -> Result<Self, Stop> {
         let (store, stored) = open_existing(id, folder)?;
+        Self::of(id, (Box::new(store), stored), others)
+    }
+
+    pub(crate) fn of(
+        id: u64,
+        (store, stored): (Box<dyn Store>, Stored<Payload>),
+        others: &[u64],
+    ) -> Result<Self, Stop> {
         let len = stored.snapshot.as_ref().map_or(0, Snapshot::len);
         let len = usize::try_from(len).unwrap_or(usize::MAX).min(MAX_ROSTER);
         let snapshot = store.snapshot().and_then(|mut it| it.read(0, len));
@@ -107,6 +116,7 @@ impl Recovery {
         });
         Ok(Self {
             removed: removed.collect(),
+            has_roster: !roster.members().is_empty(),
             store,
             replica,
             witnesses,
@@ -118,6 +128,7 @@ impl Recovery {
         &self,
         places: &BTreeMap<u64, Place>,
         tls: Option<&Tls>,
+        remedy: &str,
     ) -> Result<(), Stop> {
         for witness in &self.witnesses {
             let id = witness.id;
@@ -126,7 +137,7 @@ impl Recovery {
             place.dismiss(witness.store, tls).await.map_err(|error| {
                 Stop::failed(format!(
                     "witness {id} has not left the cluster, so nothing is recovered: {error}. If the witness and the \
-                     other servers stay off forever, call `recover_without_witness`"
+                     other servers stay off forever, {remedy}"
                 ))
             })?;
         }
@@ -135,7 +146,7 @@ impl Recovery {
 
     pub(crate) fn finish(mut self) -> Result<(), Stop> {
         let id = self.replica.node().id().get();
-        lead_alone(self.replica, self.removed, &mut self.store).map_err(|error| cannot(id, &error))
+        lead_alone(self.replica, self.removed, &mut *self.store).map_err(|error| cannot(id, &error))
     }
 }
 
@@ -173,7 +184,7 @@ pub(crate) fn options() -> ReplicaOptions {
 pub(crate) fn lead_alone(
     mut replica: Replica<Payload>,
     members: impl IntoIterator<Item = Member>,
-    store: &mut LogStore,
+    store: &mut dyn Store,
 ) -> Result<(), StoreError> {
     for member in members {
         let entry = entry_of(member).map_err(|error| StoreError::other(error.to_string()))?;

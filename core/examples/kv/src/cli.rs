@@ -177,6 +177,24 @@ pub(crate) enum Command {
         #[command(flatten)]
         peers: Peers,
     },
+    /// Go on with one stopped server as the only member. Writes that only the other servers had are lost
+    Recover {
+        /// The number of this server
+        #[arg(long)]
+        id: u64,
+        /// The folder with its store
+        #[arg(long, default_value = "raftbare-kv-data")]
+        dir: PathBuf,
+        /// All other members, including a witness. They can never come back
+        #[arg(long, required = true, value_parser = lists::ids, value_name = "ID,ID,...")]
+        others: Vec<List<u64>>,
+        /// As for `serve`. The witness must answer, so that no other server can go on with it
+        #[arg(long, value_parser = lists::witness, value_name = "ID=PLACE")]
+        witness: Option<Peer>,
+        /// The witness is lost, too. Make sure that it and the other servers stay off
+        #[arg(long, conflicts_with = "witness")]
+        without_witness: bool,
+    },
     /// Show the role and the progress of each node
     Status {
         #[command(flatten)]

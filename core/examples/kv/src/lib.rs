@@ -9,7 +9,7 @@
 //! | `server.rs`, `listen.rs`, `signals.rs` | the process of a node: it starts and stops the service |
 //! | `protocol.rs`, `transport.rs`, `client.rs` | the messages of clients, their frames, and a client |
 //! | `front.rs`, `requests.rs`, `leading.rs` | these messages, turned into calls of the service |
-//! | `founding.rs`, `members.rs` | `--create-cluster`, `add-node`, `remove-node`, `transfer` |
+//! | `founding.rs`, `members.rs`, `recovery.rs` | `--create-cluster`, `add-node`, `remove-node`, `transfer`, `recover` |
 //! | `witness.rs`, `witnesses.rs` | the process of a witness, and the report of a server about its witnesses |
 //! | `v1/` | the log, the files and the nodes of versions up to 0.1.3 |
 //! | `processes.rs`, `cluster.rs`, `table.rs` | three processes, and a table of them |
@@ -33,6 +33,7 @@ pub mod output;
 pub mod pairs;
 pub mod processes;
 pub mod protocol;
+pub mod recovery;
 mod requests;
 pub mod server;
 pub mod signals;

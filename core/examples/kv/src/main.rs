@@ -14,7 +14,7 @@ use raftbare_kv::client::report;
 use raftbare_kv::failure::Failure;
 use raftbare_kv::output::print_line;
 use raftbare_kv::pairs::{Outcome, Write};
-use raftbare_kv::{bench, cluster, growth, lists, server, watched, witness};
+use raftbare_kv::{bench, cluster, growth, lists, recovery, server, watched, witness};
 
 fn main() -> ExitCode {
     let cli = Cli::parse_from(lists::join_cut(std::env::args_os()));
@@ -166,6 +166,25 @@ async fn run(command: Command) -> Result<(), Failure> {
         Command::Transfer { id, peers } => {
             peers.client()?.transfer_leadership(id).await?;
             print_line(format_args!("node {id} leads"))
+        }
+        Command::Recover {
+            id,
+            dir,
+            others,
+            witness,
+            without_witness,
+        } => {
+            let options = recovery::Options {
+                id,
+                dir,
+                others: others.into_iter().flat_map(|list| list.0).collect(),
+                witness: witness.map(|(id, place)| (id, lists::with_brackets(place))),
+                is_witness_lost: without_witness,
+            };
+            recovery::run(options).await?;
+            print_line(format_args!(
+                "node {id} is the only member: start it without --witness, then add nodes with new numbers"
+            ))
         }
         Command::Status { peers } => show_status(&peers.by_id()?).await,
         Command::Bench { dir, seconds, keys } => {

@@ -1,7 +1,7 @@
 //! The process of a node: its settings, its service, its signals.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -83,7 +83,7 @@ pub async fn serve_with(
     check_witness(&options, keeps_old_format)?;
     raise_file_limit();
     let listeners = listen::listen(address, listen).await?;
-    let store = open(&options)?;
+    let store = open(id, &options.dir, options.form, options.syncs)?;
     let mut signals = StopSignals::new()?;
     for address in listeners.iter().flat_map(TcpListener::local_addr) {
         info!(id, %address, "listens");
@@ -195,24 +195,24 @@ async fn start(
     Ok(service)
 }
 
-fn open(options: &Options) -> Result<Opened, Failure> {
-    let id = NodeId::new(options.id);
-    let path = options.dir.join(format!("node-{id}.redb"));
+pub(crate) fn open(id: u64, dir: &Path, form: Form, syncs: bool) -> Result<Opened, Failure> {
+    let id = NodeId::new(id);
+    let path = dir.join(format!("node-{id}.redb"));
     let failed = |error: &dyn std::fmt::Display| {
         let message = format!("the store {} cannot be used: {error}", path.display());
         Failure::new(Failure::STORE, message)
     };
-    folder::make(&options.dir).map_err(|error| {
-        let dir = options.dir.display();
+    folder::make(dir).map_err(|error| {
+        let dir = dir.display();
         let message = format!("cannot create the folder {dir}: {error}");
         Failure::new(Failure::STORE, message)
     })?;
-    if folder::is_in_memory(&options.dir) {
-        let dir = options.dir.display();
+    if folder::is_in_memory(dir) {
+        let dir = dir.display();
         warn!(%dir, "the store is in memory (tmpfs): a restart of the machine empties it");
     }
     let (store, mut loaded) =
-        store::open(&path, id, options.form, options.syncs).map_err(|error| failed(&error))?;
+        store::open(&path, id, form, syncs).map_err(|error| failed(&error))?;
     // Version 0.1.0 stored its state, too. The snapshot and the log have the same.
     loaded.stored.applied = LogIndex::ZERO;
     Ok((store, loaded.stored))

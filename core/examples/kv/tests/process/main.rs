@@ -8,8 +8,10 @@ mod strangers;
 #[cfg(unix)]
 mod witness;
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
+use std::sync::Mutex;
 
 use raftbare::NodeId;
 use raftbare_kv::processes::free_ports;
@@ -45,7 +47,14 @@ fn said(output: &Output) -> (Option<i32>, String) {
 }
 
 fn free_address() -> String {
-    format!("127.0.0.1:{}", free_ports(1).unwrap()[0])
+    // A port looks free until its node has started.
+    static GIVEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
+    loop {
+        let port = free_ports(1).unwrap()[0];
+        if GIVEN.lock().unwrap().insert(port) {
+            return format!("127.0.0.1:{port}");
+        }
+    }
 }
 
 #[test]

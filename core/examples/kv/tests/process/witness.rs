@@ -141,6 +141,44 @@ fn a_witness_replaces_the_third_server_and_back() {
 }
 
 #[test]
+fn recover_gives_up_the_writes_of_a_lost_server() {
+    let address = free_address();
+    let witness = ["--witness", &format!("4={address}")];
+    let mut nodes = Nodes::pair([&witness; 2]);
+    nodes.start_witness(4, &address, &[]);
+    nodes.until(&["status"], "voters [1, 2, 4]");
+    assert_eq!(nodes.client(&["put", "color", "red"]).0, Some(0));
+    // A server that has been elected has all writes.
+    nodes.until(&["transfer", "2"], "node 2 leads");
+    nodes.until(&["transfer", "1"], "node 1 leads");
+    nodes.kill(2);
+    assert_eq!(nodes.client(&["put", "color", "blue"]).0, Some(0));
+    nodes.kill(1);
+    nodes.kill(4);
+
+    let dir = nodes.dir.path().to_str().unwrap().to_owned();
+    let recover = |id, others| {
+        let arguments = ["recover", "--id", id, "--others", others, "--dir", &dir];
+        said(&kv(&[&arguments[..], &witness].concat()))
+    };
+    for (id, others, expected) in [
+        ("3", "1,2,4", "there is no store"),
+        ("2", "4", "cannot be recovered"),
+        ("2", "1,4", "add --without-witness"),
+    ] {
+        let (code, error) = recover(id, others);
+        assert!(code != Some(0) && error.contains(expected), "{error}");
+    }
+    nodes.start_witness(4, &address, &[]);
+    assert_eq!(recover("2", "1,4"), (Some(0), String::new()));
+    nodes.start(2, &[]);
+    nodes.until(&["get", "color"], "red");
+    nodes.start(3, &[]);
+    let third = format!("3={}", nodes.address(3));
+    nodes.until(&["add-node", &third], "node 3 is a voter");
+}
+
+#[test]
 fn a_witness_waits_for_the_new_format() {
     let address = free_address();
     let witness = ["--witness", &format!("4={address}")];
