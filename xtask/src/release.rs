@@ -26,10 +26,16 @@ struct File {
 type Part = (&'static str, &'static str, fn() -> Result<Vec<File>>);
 
 const PARTS: [Part; 3] = [
-    ("server", "the key-value server for this machine", server),
+    (
+        "server",
+        "the key-value server and the witness for this machine",
+        server,
+    ),
     ("npm", "the npm package", package),
     ("firmware", "the firmware of each board", images),
 ];
+
+const PROGRAMS: [&str; 2] = ["raftbare-kv", "raftbare-witness"];
 
 pub(crate) fn run() -> Result<()> {
     javascript::require_node()?;
@@ -49,24 +55,28 @@ pub(crate) fn run() -> Result<()> {
     Ok(())
 }
 
-/// The server without the folders of this machine in its messages, and without debug information.
+/// The programs without the folders of this machine in their messages, and without debug information.
 fn server() -> Result<Vec<File>> {
     let host = host()?;
     run_command(
         Toolchain::for_target(&host)?
             .cargo("build")
-            .args(["--locked", "--release", "-p", "raftbare-kv"])
+            .args(["--locked", "--release"])
+            .args(PROGRAMS.iter().flat_map(|it| ["-p", it]))
             .arg("--target-dir")
             .arg(target_dir())
             .env("CARGO_PROFILE_RELEASE_STRIP", "debuginfo")
             .env("CARGO_ENCODED_RUSTFLAGS", remapped_paths().join("\u{1f}")),
     )?;
-    let name = format!("raftbare-kv-{host}{EXE_SUFFIX}");
-    Ok(vec![File {
-        built: target_dir().join(format!("{host}/release/raftbare-kv{EXE_SUFFIX}")),
-        usage: format!("run `./{name} --help`"),
-        name,
-    }])
+    let files = PROGRAMS.map(|program| {
+        let name = format!("{program}-{host}{EXE_SUFFIX}");
+        File {
+            built: target_dir().join(format!("{host}/release/{program}{EXE_SUFFIX}")),
+            usage: format!("run `./{name} --help`"),
+            name,
+        }
+    });
+    Ok(files.into())
 }
 
 fn package() -> Result<Vec<File>> {
