@@ -135,7 +135,7 @@ fn every_scenario_says_what_it_shows() {
 #[test]
 fn no_scenario_is_missing() {
     let count = files().len();
-    assert!(count >= 72, "only {count} scenarios were found");
+    assert!(count >= 73, "only {count} scenarios were found");
 }
 
 const SMALL: &str = "# §5.2
@@ -230,6 +230,21 @@ fn a_leader_without_the_entries_that_a_witness_has_committed_is_found() {
                 inject 2 3 t2 #1 RequestVoteReply granted\n";
     let what = check(text).expect_err("the vote is forged");
     assert!(what.starts_with("line 10: Leader Completeness"), "{what}");
+}
+
+#[test]
+fn a_recording_shows_the_grant_of_a_witness_and_its_end() {
+    let text = include_str!("../../scenarios/a-leader-goes-on-alone.txt");
+    let script = Script::parse(text).expect("it is a script");
+    let recording = script.record().expect("nothing is broken");
+    let states = concat!(
+        r#"1/8[]","witness":true} "#,
+        r#"1/9[]","witness":true,"alone":1} "#,
+        r#"1/10[]","witness":true}"#,
+    );
+    let lines = recording.lines().filter(|it| it.contains("witness"));
+    let ends = Vec::from_iter(lines.filter_map(|it| it.rsplit(" log ").next()));
+    assert!(ends.join(" ").contains(states), "{ends:?}");
 }
 
 #[test]

@@ -78,6 +78,32 @@ test("two servers and a witness survive the loss of any one, and the witness res
   }
 });
 
+test("a witness lets a leader go on alone, until the other server is back", () => {
+  const { events, observer } = record();
+  const cluster = elected({ nodes: 3, witnesses: 1, nodeOptions: { stableLeadership: { silentTimeouts: 8 } } }, observer);
+  const { leader } = cluster;
+  const pass = (time) => cluster.runUntil(cluster.time + time).snapshot();
+  const stored = () => events.findLast(({ type }) => type === "witnessStored");
+  pass(SECOND);
+  cluster.crash(3 - leader);
+  pass(SECOND);
+  for (let count = 0; count < 10; count += 1) {
+    cluster.propose();
+    pass(SECOND / 10);
+  }
+  const snapshot = cluster.snapshot();
+  const { alone, storedIndex } = snapshot.nodes[2];
+  assert.deepEqual([alone, storedIndex, snapshot.nodes[leader - 1].commitIndex], [leader, 9, 12]);
+  assert.deepEqual([stored().alone, stored().index, cluster.state.world.server(3n).alone], [leader, 9, BigInt(leader)]);
+  // The replies of the witness have an index that no JavaScript number holds.
+  assert.ok(snapshot.events.some(({ message }) => message?.text.endsWith(`/${2n ** 64n - 1n}`)));
+  assert.deepEqual(JSON.parse(JSON.stringify(snapshot)), snapshot);
+  assert.deepEqual(Cluster.fromScript(cluster.toScript()).snapshot().nodes, snapshot.nodes);
+  cluster.restart(3 - leader);
+  const { nodes, violation } = pass(2 * SECOND);
+  assert.deepEqual(["alone" in nodes[2], "alone" in stored(), nodes[2].storedIndex, violation], [false, false, 12, null]);
+});
+
 test("a witness replaces a server, and takes no commands", () => {
   const cluster = elected({ nodes: 3 });
   const [leader, other] = [cluster.leader, (cluster.leader % 3) + 1];

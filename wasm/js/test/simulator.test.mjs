@@ -47,7 +47,7 @@ function eventText(event) {
     case "skipped": return `${event.node} skips: ${formatAction(event.action)}`;
     case "wrote": return `${event.node} wrote: ${event.writes.map(write).join("; ")}`;
     case "reported": return `${event.node} is told: ${event.reports.map(report).join("; ")}`;
-    case "witnessStored": return `${event.node} stores: ${hardState(event.record)} last ${formatPosition(event.record.lastPosition)}`;
+    case "witnessStored": return `${event.node} stores: ${hardState(event.record)} last ${formatPosition(event.record.lastPosition)}${"alone" in event.record ? ` alone ${event.record.alone}` : ""}`;
     case "nodeEvent": return `${event.node} tells: ${event.text}`;
     case "noted": return `! ${event.violation.property}: ${event.violation.detail}`;
     case "answered": return `${event.node} = ${event.text}`;

@@ -83,6 +83,7 @@ pub(super) fn put_event(result: &mut Vec<u8>, fate: Fate, event: &Event) {
             result.number(record.current_term.get());
             result.optional(record.voted_for.map(NodeId::get));
             result.position(record.last_position);
+            result.optional(record.alone.map(NodeId::get));
         }
         Event::Pending(..) | Event::Waiting(..) | Event::State(_) | Event::Sent(..) => {
             result.word(14);

@@ -163,6 +163,12 @@ impl RawScriptWorld {
         self.world.is_witness(NodeId::new(id))
     }
 
+    /// [`World::alone`].
+    pub fn alone(&mut self, witness: u64) -> *const u8 {
+        let leader = self.world.alone(NodeId::new(witness)).map(NodeId::get);
+        self.buffer.result(|result| result.optional(leader))
+    }
+
     /// [`World::is_cut`].
     #[wasm_bindgen(js_name = isCut)]
     #[must_use]

@@ -120,7 +120,13 @@ fn record_step(world: &mut World, at_us: u64, told: &mut BTreeMap<NodeId, String
             told.remove(&server.id);
             continue;
         };
-        let now = node.to_string();
+        let mut now = format!(r#","now":"{node}""#);
+        if world.is_witness(server.id) {
+            now += r#","witness":true"#;
+        }
+        if let Some(leader) = world.alone(server.id) {
+            now += &format!(r#","alone":{leader}"#);
+        }
         if told.get(&server.id) != Some(&now) {
             changed.insert(server.id, now);
         }
@@ -128,7 +134,7 @@ fn record_step(world: &mut World, at_us: u64, told: &mut BTreeMap<NodeId, String
     let mut lines = Vec::new();
     for event in recorded.iter().rev() {
         let now = changed.remove(&event.node);
-        lines.push(event.line(at_us, now.as_deref(), world.is_witness(event.node)));
+        lines.push(event.line(at_us, now.as_deref()));
         told.extend(now.map(|now| (event.node, now)));
     }
     let mut text: String = lines.into_iter().rev().collect();
@@ -139,7 +145,7 @@ fn record_step(world: &mut World, at_us: u64, told: &mut BTreeMap<NodeId, String
             to: None,
             text: String::new(),
         };
-        text += &event.line(at_us, Some(&now), world.is_witness(node));
+        text += &event.line(at_us, Some(&now));
         told.insert(node, now);
     }
     text

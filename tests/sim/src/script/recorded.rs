@@ -79,8 +79,8 @@ impl Recorded {
         }
     }
 
-    /// A line of a recording at this time: a JSON object, with the node as it is after this.
-    pub(super) fn line(&self, at_us: u64, now: Option<&str>, is_witness: bool) -> String {
+    /// A line of a recording at this time: a JSON object, with the fields that show the node after this event.
+    pub(super) fn line(&self, at_us: u64, state: Option<&str>) -> String {
         let Self { node, did, .. } = self;
         let mut line = format!(r#"{{"at":{at_us},"node":{node},"did":"{did}""#);
         if let Some(to) = self.to {
@@ -91,15 +91,10 @@ impl Recorded {
             _ => "text",
         };
         // Neither the notation nor the verbs have characters that JSON escapes.
-        for (key, value) in [(key, Some(self.text.as_str())), ("now", now)] {
-            if let Some(value) = value.filter(|value| !value.is_empty()) {
-                line += &format!(r#","{key}":"{value}""#);
-            }
+        if !self.text.is_empty() {
+            line += &format!(r#","{key}":"{}""#, self.text);
         }
-        if is_witness && now.is_some() {
-            line += r#","witness":true"#;
-        }
-        line + "}\n"
+        line + state.unwrap_or_default() + "}\n"
     }
 }
 

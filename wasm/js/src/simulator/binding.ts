@@ -43,6 +43,7 @@ export interface RawScriptWorld extends Raw {
   server(id: bigint): number;
   getCommitStatus(id: bigint, term: bigint, index: bigint): number;
   isWitness(id: bigint): boolean;
+  alone(witness: bigint): number;
   isCut(from: bigint, to: bigint): boolean;
 }
 

@@ -73,7 +73,12 @@ export class ScriptWorld extends Handle<RawScriptWorld> {
   }
 
   #servers(wire: SimulatorWire): ServerState[] {
-    return wire.list(() => wire.server()).map((it) => (this.isWitness(it.id) ? { ...it, isWitness: true } : it));
+    return wire.list(() => wire.server()).map((it) => (this.isWitness(it.id) ? this.#witness(it) : it));
+  }
+
+  #witness(server: ServerState): ServerState {
+    const alone = this.at(this.raw.alone(server.id)).optional();
+    return { ...server, isWitness: true, ...(alone !== undefined && { alone }) };
   }
 
   /** Returns whether this node was started by the verb `witness`. */

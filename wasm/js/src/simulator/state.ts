@@ -54,6 +54,11 @@ export interface WitnessRecord {
   readonly votedFor: bigint | undefined;
   /** The newest position that it has acknowledged. */
   readonly lastPosition: LogPosition;
+  /**
+   * Present while the witness lets this leader go on alone in the term of `lastPosition`. The witness then counts for
+   * every entry on that leader's disk, and votes only for that leader or for a log with a later term.
+   */
+  readonly alone?: bigint;
 }
 
 /** A simulated server, or a witness. */
@@ -61,6 +66,8 @@ export interface ServerState {
   readonly id: bigint;
   /** Present on a witness. Its log has no entries, and `lastPosition` is the one position that it stores. */
   readonly isWitness?: true;
+  /** Present on a witness that has let this leader go on alone: see {@link WitnessRecord.alone}. */
+  readonly alone?: bigint;
   /** Its node; `undefined` while it is down. */
   readonly node: NodeState | undefined;
   /** The stored data, which the server would find after a crash. */

@@ -127,7 +127,8 @@ export class SimulatorWire extends Wire {
       case 15: {
         const node = this.integer();
         const record = { currentTerm: this.integer(), votedFor: this.optional(), lastPosition: this.position() };
-        return { type: "witnessStored", node, record };
+        const alone = this.optional();
+        return { type: "witnessStored", node, record: { ...record, ...(alone !== undefined && { alone }) } };
       }
       default:
         return undefined;

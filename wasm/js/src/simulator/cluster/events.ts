@@ -18,8 +18,8 @@ type Deed =
   /** A message was lost: on its way, or because its receiver is down. `node` has sent it. */
   | { readonly type: "lost"; readonly node: number; readonly message: SimulatedMessage }
   | { readonly type: "stored"; readonly node: number; readonly what: StoredPart }
-  /** A witness has stored its term, its vote and its position, which has this index. */
-  | { readonly type: "witnessStored"; readonly node: number; readonly index: number }
+  /** A witness has stored its term, its vote and its position, which has this index. It lets `alone` go on alone. */
+  | { readonly type: "witnessStored"; readonly node: number; readonly index: number; readonly alone?: number }
   | { readonly type: "changedRole"; readonly node: number; readonly role: Role; readonly term: number }
   | { readonly type: "changedTerm"; readonly node: number; readonly term: number }
   | { readonly type: "voted"; readonly node: number; readonly for: number; readonly term: number }
@@ -120,8 +120,11 @@ function deedsOf({ before, after, played, at }: StepResults, event: ScriptEvent)
     case "wrote":
       return event.writes.flatMap(({ type }) =>
         WRITTEN[type].map((what) => ({ type: "stored", node: Number(event.node), what })));
-    case "witnessStored":
-      return [{ type: "witnessStored", node: Number(event.node), index: Number(event.record.lastPosition.index) }];
+    case "witnessStored": {
+      const { lastPosition, alone } = event.record;
+      const stored = { index: Number(lastPosition.index), ...(alone !== undefined && { alone: Number(alone) }) };
+      return [{ type: "witnessStored", node: Number(event.node), ...stored }];
+    }
     case "answered": {
       const last = event.positions.at(-1);
       if (last === undefined || !played.recorded.some(({ did }) => did === "propose")) return [];

@@ -20,6 +20,8 @@ export interface SimulatedNode {
   readonly id: number;
   /** Present on a witness. It has no log and knows no voters; `storedIndex` is that of its one position. */
   readonly isWitness?: true;
+  /** Present on a witness that has let this leader go on alone: it counts for that leader's entries after `storedIndex`. */
+  readonly alone?: number;
   /** While the node is down, the other properties are those on its disk. */
   readonly role: Role | "down";
   readonly term: number;
@@ -85,7 +87,7 @@ export function takeSnapshot(
 }
 
 function nodeOf(
-  { id, isWitness, node, disk, applied }: ServerState,
+  { id, isWitness, alone, node, disk, applied }: ServerState,
   timer: Timer | undefined,
   logBefore: SimulatedNode["log"],
   commands: ClusterState["commands"],
@@ -95,6 +97,7 @@ function nodeOf(
   return {
     id: Number(id),
     ...(isWitness && { isWitness }),
+    ...(alone !== undefined && { alone: Number(alone) }),
     role: node?.role ?? "down",
     term: Number(currentTerm),
     votedFor: numberOf(votedFor),
