@@ -3,13 +3,16 @@ import { WITH_WITNESS } from "../src/engine/acts.js";
 import { recordingOf } from "../src/engine/export.js";
 import { Playback } from "../src/engine/playback.js";
 import { parseRecording } from "../src/engine/recording.js";
+import { playScenario } from "../src/engine/scenario.js";
 import type { Timeline } from "../src/engine/timeline.js";
 import { playLesson } from "../src/lessons/play.js";
 import { witness } from "../src/lessons/witness.js";
-import { notesBefore } from "../src/model/describe.js";
+import { describeRow, notesBefore } from "../src/model/describe.js";
 import { logTable } from "../src/model/log.js";
+import { questions } from "../src/model/majorities.js";
 import { witnessStatuses } from "../src/model/witness.js";
-import { leaders, started } from "./tools.js";
+import { flightText, witnessLabel } from "../src/model/words.js";
+import { fileText, leaders, started } from "./tools.js";
 
 function status(run: Timeline): string {
   const statuses = witnessStatuses(run.servers, (from, to) => run.isCut(from, to));
@@ -19,10 +22,11 @@ function status(run: Timeline): string {
 const RESTS = "Witness 3 rests: it stores no new position while the servers keep up.";
 const STANDS_IN = "Witness 3 stands in for 1: the newest entries are only on the disk of 2.";
 const WAITS = "Server 1 must wait for 2: witness 3 votes only for a server that has entry 2/6.";
+const ALONE = "Witness 3 stands in for 1: it has let 2 go on alone, and would not vote for 1.";
 
 describe("the lesson on the witness", () => {
   const { run, marks } = playLesson(witness);
-  const end = marks.at(-1)!;
+  const end = marks[7]!;
   const recording = new Playback(parseRecording([...recordingOf(run)].join("")), notesBefore);
 
   test.each([
@@ -42,6 +46,15 @@ describe("the lesson on the witness", () => {
       [6n, STANDS_IN],
       [6n, WAITS],
       [6n, RESTS],
+      [14n, ALONE],
+    ]);
+    expect(logTable(timeline.servers, new Map(), 24).rows[2]!.witnessed).toMatchObject({
+      label: "2 alone from 3/14",
+      counted: [15, 16, 17],
+    });
+    expect(timeline.servers[1]!.node!.matchIndexes.get(3n)).toBe(17n);
+    expect(questions(timeline.servers, new Map())).toMatchObject([
+      { text: "Voters that count for entry 17 of leader 2", majorities: [{ have: [2, 3] }] },
     ]);
   });
 
@@ -55,9 +68,58 @@ describe("the lesson on the witness", () => {
         "3 would not vote for 1: it has stored position 2/6, and the log of 1 ends at 1/4.",
       ]),
     );
-    recording.seek(recording.length);
+    recording.seekTime(end.time);
     const texts = recording.moment.notes.map(({ text }) => text);
     expect(texts).toContain("Witness 3 stores term 2, its vote for 2 and position 2/6.");
+  });
+});
+
+describe("a leader that goes on alone", () => {
+  const scenario = fileText("scenarios/a-leader-goes-on-alone.txt").replaceAll(/^ {2}.*\n/gm, "");
+  const untilRefusal = scenario.slice(0, scenario.indexOf("mend\n"));
+  /** The scenario up to the refused vote and then these lines, as it is played and as a recording. */
+  const played = (lines: string): Timeline[] => {
+    const run = playScenario(untilRefusal + lines);
+    return [run, new Playback(parseRecording([...recordingOf(run)].join("")), notesBefore)];
+  };
+
+  test("is narrated from the request to the end", () => {
+    const { moment } = playScenario(scenario.replaceAll(/^settle$/gm, "deliver\ndeliver\nsettle"));
+    expect(moment.notes.map(({ text }) => text)).toEqual(
+      expect.arrayContaining([
+        "1 asks to go on alone from position 1/9. Witness 3 stores that once, and now counts for every entry on the disk of 1.",
+        "1 commits up to index 10: it goes on alone, so its own disk is enough.",
+        "The command at 1/10 is committed: a leader that goes on alone has stored it.",
+        "1 no longer goes on alone. Witness 3 stores position 1/10, and votes for any log that reaches it.",
+      ]),
+    );
+    const [run] = played("timeout 2\ndeliver 2->3\n");
+    expect(run!.moment.notes.at(-1)!.text).toBe(
+      "3 would not vote for 2: it has let 1 go on alone in term 1, and 2 has no entry of a later term.",
+    );
+  });
+
+  test("has messages in words, without the highest index", () => {
+    const { trace, moment } = played("")[1]!;
+    const rows = Array.from({ length: trace.length }, (_, row) => describeRow(trace, row)).join("\n");
+    expect(rows).toContain("1 to 3: No other server keeps up in term 1. Let me go on alone from position 1/9.");
+    expect(rows).toContain("3 to 1: You can go on alone: I count for every entry on your disk.");
+    expect(rows).toContain("Witness 3 stores term 1, its vote for 1 and position 1/9, from which it has let 1 go on alone.");
+    expect(rows).not.toMatch(/\d{20}/);
+    const text = `3 t1 #9 AppendEntriesReply last 1/${2n ** 64n - 1n}`;
+    expect(flightText({ from: 3, text }, moment.witnesses)).toBe("3 t1 #9 AppendEntriesReply last 1/end");
+    expect(flightText({ from: 2, text }, moment.witnesses)).toBe(text);
+  });
+
+  test.each([
+    ["mend\ncrash 1\n", "Server 2 must wait for 1: witness 3 has let 1 go on alone, and does not know", "1 alone from 1/9"],
+    ["crash 3\n", "Witness 3 is down: it has let 1 go on alone", "1 alone from 1/9"],
+    ["mend\ntimeout 1\nsettle\n", RESTS, "position 1/10"],
+    ["mend\ncrash 1\nrestart 1\ntimeout 1\nsettle\n", RESTS, "position 1/9"],
+  ])("has a status after the other server has passed the position, and %j", (lines, text, label) => {
+    for (const timeline of played(lines)) {
+      expect([status(timeline), witnessLabel(timeline.servers[2]!)]).toEqual([expect.stringContaining(text), label]);
+    }
   });
 });
 

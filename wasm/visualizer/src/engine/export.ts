@@ -1,5 +1,5 @@
-import { Cluster } from "raftbare/simulator";
-import { formatEvent, withStates } from "./recording.js";
+import { Cluster, type ClusterState } from "raftbare/simulator";
+import { type Event, formatEvent, withAlone, withStates } from "./recording.js";
 import type { Run } from "./run.js";
 import type { Trace } from "./trace.js";
 
@@ -18,10 +18,8 @@ export function* recordingOf({ history }: Run, lines = history.length): Generato
     for (let index = 0; index < lines; index += 1) {
       const step = cluster.act(history.line(index), history.at(index));
       if (step !== undefined && !step.line.startsWith("#")) {
-        const changed = changes(cluster.state.world.step("show").events, shown);
-        for (const { state: now, ...event } of withStates(step.played.recorded, changed)) {
-          const witness = now !== undefined && cluster.state.witnesses.has(event.node) ? true : undefined;
-          piece += `${formatEvent({ ...event, at: step.at, now, witness })}\n`;
+        for (const { state, ...event } of withStates(step.played.recorded, changes(cluster.state, shown))) {
+          piece += `${formatEvent({ ...event, at: step.at, now: undefined, ...state })}\n`;
         }
       }
       if ((index + 1) % PIECE === 0) {
@@ -35,16 +33,21 @@ export function* recordingOf({ history }: Run, lines = history.length): Generato
   }
 }
 
+type State = Pick<Event, "now" | "witness" | "alone">;
+
 /** The nodes whose state differs from the last one in `shown`. */
-function changes(states: readonly string[], shown: Map<number, string>): Map<number, string> {
-  const changed = new Map<number, string>();
-  for (const text of states) {
-    const id = Number(text.split(" ", 1)[0]);
-    if (text === `${id} down`) {
+function changes({ world, witnesses }: Readonly<ClusterState>, shown: Map<number, string>): Map<number, State> {
+  const changed = new Map<number, State>();
+  for (const now of world.step("show").events) {
+    const id = Number(now.split(" ", 1)[0]);
+    const witness = witnesses.has(id) || undefined;
+    const alone = witness && world.server(BigInt(id))?.alone;
+    const text = withAlone(now, alone);
+    if (now === `${id} down`) {
       shown.delete(id);
     } else if (shown.get(id) !== text) {
       shown.set(id, text);
-      changed.set(id, text);
+      changed.set(id, { now, witness, alone: alone === undefined ? undefined : Number(alone) });
     }
   }
   return changed;

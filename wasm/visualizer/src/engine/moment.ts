@@ -1,4 +1,4 @@
-import { Cluster, type ClusterState, type CommitStatus } from "raftbare/simulator";
+import { Cluster, type ClusterState, type CommitStatus, type WitnessRecord } from "raftbare/simulator";
 
 /** Something that a client or an operator has asked for. */
 export interface Request {
@@ -59,6 +59,8 @@ export interface Story {
   done: Map<number, readonly Done[]>;
   /** Events that nodes with the option `events` have reported, the newest last. */
   nodeEvents: Map<number, readonly NodeEvent[]>;
+  /** The record of each witness that has stored one. */
+  records: ReadonlyMap<number, WitnessRecord>;
   flaw: string | undefined;
 }
 
@@ -81,6 +83,7 @@ export const NO_STORY: Story = {
   notes: [],
   done: new Map(),
   nodeEvents: new Map(),
+  records: new Map(),
   flaw: undefined,
 };
 

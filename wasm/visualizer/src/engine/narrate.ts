@@ -9,7 +9,7 @@ import {
 } from "raftbare/simulator";
 import type { Moment } from "./moment.js";
 import { note } from "./notes.js";
-import { isWitnessed, narrateWitnesses } from "./witness.js";
+import { END, isAlone, isWitnessed, narrateWitnesses, positionFor } from "./witness.js";
 
 /** A line and its results. */
 interface StepContext {
@@ -46,11 +46,15 @@ export function narrate(moment: Moment, step: Step): void {
       note(moment, "disk", [id, Number(lost)], text);
     }
     if (node.role === "leader" && before.commitIndex < node.commitIndex && before.role === "leader") {
-      const counts = isWitnessed(moment, node.currentTerm, node.commitIndex);
-      const why = counts ? "the position that a witness has stored counts for the majority" : "a majority has it stored";
-      note(moment, "log", [id], `${id} commits up to index ${node.commitIndex}: ${why}.`);
+      note(moment, "log", [id], `${id} commits up to index ${node.commitIndex}: ${reasonToCommit(moment, node)}.`);
     }
   }
+}
+
+function reasonToCommit(moment: Moment, { currentTerm, commitIndex }: NodeSummary): string {
+  if (isAlone(moment, currentTerm, commitIndex)) return "it goes on alone, so its own disk is enough";
+  const counts = isWitnessed(moment, currentTerm, commitIndex);
+  return counts ? "the position that a witness has stored counts for the majority" : "a majority has it stored";
 }
 
 function isTimeoutOf(line: string, id: number): boolean {
@@ -177,7 +181,8 @@ function voteCalled(
     const what = isAsked ? `would not vote for ${from}` : `rejects ${from}`;
     note(moment, "vote", [to, from], `${to} ${what}: ${why}.`);
   };
-  const last = was.lastPosition;
+  const alone = moment.records.get(to)?.alone;
+  const last = positionFor({ lastPosition: was.lastPosition, alone }, call.from);
   const isNewer = LogPosition.compare(last, call.lastPosition) > 0;
   if (call.term < was.currentTerm) return refuse(`term ${call.term} is over, and it is in term ${was.currentTerm}`);
   const isSettled = was.role === "leader" || was.leaderId !== undefined;
@@ -187,8 +192,11 @@ function voteCalled(
   if (isAsked && !isNewer) {
     return note(moment, "vote", [to, from], `${to} would vote for ${from} in term ${call.term}.`);
   }
-  if (node.votedFor === BigInt(from)) {
+  if (!isAsked && node.votedFor === BigInt(from)) {
     return note(moment, "vote", [to, from], `${to} votes for ${from} in term ${call.term}.`);
+  }
+  if (isNewer && alone !== undefined && last.index === END) {
+    return refuse(`it has let ${alone} go on alone in term ${last.term}, and ${from} has no entry of a later term`);
   }
   if (isNewer && moment.witnesses.has(to)) {
     const end = formatPosition(call.lastPosition);

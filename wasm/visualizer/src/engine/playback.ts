@@ -12,10 +12,11 @@ import {
 } from "raftbare/simulator";
 import { arrivalOfLost } from "./flight.js";
 import { type Ballot, type Note, startMoment } from "./moment.js";
-import { type Event, parseNode, payloadOf } from "./recording.js";
+import { type Event, parseNode, payloadOf, withAlone } from "./recording.js";
 import { MOST_NOTES } from "./notes.js";
 import type { Shown, Timeline } from "./timeline.js";
 import { type MessageKind, type Small, Trace } from "./trace.js";
+import { END } from "./witness.js";
 
 /** How many rows back votes and answers are looked for. */
 const MOST_ROWS = 5_000;
@@ -62,7 +63,8 @@ export class Playback implements Timeline {
     for (const { node, now } of events) if (now !== undefined) this.#speaking.add(node);
     for (const event of events) {
       const line = this.#events.push(event) - 1;
-      const { at, node, did, to, text, now } = event;
+      const { at, node, did, to, text } = event;
+      const now = event.now === undefined ? undefined : withAlone(event.now, event.alone);
       if (event.witness) this.trace.witnesses.add(node);
       const isKnown = this.#speaking.has(node);
       const state = now === undefined ? (isKnown ? undefined : guess(event)) : { ...parseNode(now)!, now };
@@ -178,11 +180,12 @@ export class Playback implements Timeline {
       transferTarget: undefined,
       log,
       actions: this.#idle,
-      matchIndexes: small.role === "leader" ? this.#matches(id, small.term, rows) : new Map(),
+      matchIndexes: small.role === "leader" ? this.#matches(id, small.term, rows, stored.lastPosition.index) : new Map(),
       lostTails: [],
     };
     const server = { id: BigInt(id), node: this.#isUp(id) ? node : undefined, disk, writes: [], applied: 0n, digest: 0n };
-    return this.trace.witnesses.has(id) ? { ...server, isWitness: true } : server;
+    if (!this.trace.witnesses.has(id)) return server;
+    return { ...server, isWitness: true, ...(text?.alone !== undefined && { alone: text.alone }) };
   }
 
   /** The part of a log that is on the disk; all of it, if the recording does not say. */
@@ -250,12 +253,14 @@ export class Playback implements Timeline {
   }
 
   /** How much of the log of a leader the others have said to have: what they said last. */
-  #matches(id: number, term: number, rows: number): Map<bigint, bigint> {
+  #matches(id: number, term: number, rows: number, durable: bigint): Map<bigint, bigint> {
     const matches = new Map<bigint, bigint>();
     for (const row of this.#received(id, term, ["reply"], rows)) {
-      const [, from, index] = /^(\d+) .* AppendEntriesReply last \d+\/(\d+)$/.exec(this.trace.text(row)) ?? [];
+      const [, from, of, index] = /^(\d+) .* AppendEntriesReply last (\d+)\/(\d+)$/.exec(this.trace.text(row)) ?? [];
       if (from === undefined || index === undefined || matches.has(BigInt(from))) continue;
-      matches.set(BigInt(from), BigInt(index));
+      // A witness that lets a leader go on alone counts for that leader's disk, in that term only.
+      const isGrant = BigInt(index) === END && this.trace.witnesses.has(Number(from));
+      matches.set(BigInt(from), isGrant ? (Number(of) === term ? durable : 0n) : BigInt(index));
       if (matches.size === this.#ids.length - 1) break;
     }
     return matches;

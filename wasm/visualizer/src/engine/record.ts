@@ -1,7 +1,7 @@
 import { type Action, LogPosition, formatAction, formatPosition } from "raftbare/simulator";
 import type { Done, Moment, NodeEvent, Request } from "./moment.js";
 import { newest, note } from "./notes.js";
-import { isWitnessed } from "./witness.js";
+import { isAlone, isWitnessed } from "./witness.js";
 
 /** How many of each kind are kept: the timeline has older ones. */
 const MOST_DONE = 24;
@@ -105,12 +105,11 @@ function noteStatus(
   const isOne = first === last;
   const what = kind === "config" ? "The change" : isOne ? "The command" : `${requests.length} commands,`;
   const where = isOne ? `at ${place(first)} is` : `${place(first)} to ${place(last)}, are`;
-  const why =
-    status === "committed"
-      ? "committed: a majority has stored"
-      : `rejected: entries of another leader took ${isOne ? "its" : "their"} place`;
+  const [it, its] = isOne ? ["it", "its"] : ["them", "their"];
   const { term, index } = last.position!;
-  const or = isWitnessed(moment, term, index) ? `, or ${isOne ? "its" : "their"} position` : "";
-  const end = status === "committed" ? ` ${isOne ? "it" : "them"}${or}.` : ".";
-  note(moment, "client", [first.node], `${what} ${where} ${why}${end}`);
+  const stored = isAlone(moment, term, index)
+    ? `a leader that goes on alone has stored ${it}`
+    : `a majority has stored ${it}${isWitnessed(moment, term, index) ? `, or ${its} position` : ""}`;
+  const why = status === "committed" ? stored : `entries of another leader took ${its} place`;
+  note(moment, "client", [first.node], `${what} ${where} ${status}: ${why}.`);
 }

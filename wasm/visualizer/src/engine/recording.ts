@@ -19,6 +19,8 @@ export interface Event {
   readonly durable?: number | undefined;
   /** Whether the node is a witness. Only events with `now` say so. */
   readonly witness?: true | undefined;
+  /** The leader that this witness lets go on alone. Only events with `now` say so. */
+  readonly alone?: number | undefined;
 }
 
 /** A node in the notation: `2 follower t1 vote 1 commit 0 snapshot {1,2} log 0/0[]`. */
@@ -29,6 +31,7 @@ export interface NodeText {
   readonly commit: number;
   /** `snapshot {1,2} log 0/0[]` */
   readonly log: string;
+  readonly alone: bigint | undefined;
 }
 
 /** The most that is read: it stays in memory as long as it is shown. */
@@ -58,18 +61,24 @@ export function isOfMessage(did: Did): boolean {
   return did === "send" || did === "receive" || did === "drop";
 }
 
-export function formatEvent({ at, node, did, to, text, now, witness }: Event): string {
+export function formatEvent({ at, node, did, to, text, now, witness, alone }: Event): string {
   const said = text === "" ? undefined : text;
   const parts = isOfMessage(did) ? { message: said } : { text: said };
-  return JSON.stringify({ at, node, did, to, ...parts, now, witness });
+  return JSON.stringify({ at, node, did, to, ...parts, now, witness, alone });
 }
 
-const NODE = /^(\d+) (follower|candidate|leader) t(\d+) vote (\d+|-) commit (\d+) (snapshot .*)$/;
+const NODE = /^(\d+) (follower|candidate|leader) t(\d+) vote (\d+|-) commit (\d+) (snapshot .*?)(?: alone (\d+))?$/;
+
+/** Appends to the text of a witness the leader that it lets go on alone. */
+export function withAlone(now: string, alone: number | bigint | undefined): string {
+  return alone === undefined ? now : `${now} alone ${alone}`;
+}
 
 export function parseNode(text: string): NodeText | undefined {
-  const [, , role, term, vote, commit, log] = NODE.exec(text) ?? [];
+  const [, , role, term, vote, commit, log, leader] = NODE.exec(text) ?? [];
   if (role === undefined || vote === undefined || log === undefined) return undefined;
-  return { role: role as NodeText["role"], term: Number(term), vote, commit: Number(commit), log };
+  const alone = leader === undefined ? undefined : BigInt(leader);
+  return { role: role as NodeText["role"], term: Number(term), vote, commit: Number(commit), log, alone };
 }
 
 /** Whether a text is a recording and not a scenario: only a recording has lines that begin with a JSON object. */
@@ -134,7 +143,8 @@ export function readEvent(line: string, known: Set<string>): Event {
   const node = integer(fields, "node");
   const to = fields.to === undefined ? undefined : integer(fields, "to");
   const durable = fields.durable === undefined ? undefined : integer(fields, "durable");
-  const more = { durable, ...(fields.witness === true && { witness: true as const }) };
+  const alone = fields.alone !== undefined && { alone: integer(fields, "alone") };
+  const more = { durable, ...(fields.witness === true && { witness: true as const, ...alone }) };
   if (typeof fields.did !== "string") throw new SyntaxError('"did" must be a text, such as "send"');
   if (!DEEDS.includes(fields.did)) {
     const text = [fields.did, said(fields)].filter((part) => part !== "").join(": ");

@@ -26,8 +26,8 @@ function afterStep(story: Story, step: Step, state: Readonly<ClusterState>): Sto
   const moment = momentOf(state, copy);
   moment.lines = step.place;
   follow(moment, step);
-  const { counts, ballots, next, requests, notes, done, nodeEvents, flaw } = moment;
-  return { counts, ballots, next, requests, notes, done, nodeEvents, flaw };
+  const { counts, ballots, next, requests, notes, done, nodeEvents, records, flaw } = moment;
+  return { counts, ballots, next, requests, notes, done, nodeEvents, records, flaw };
 }
 
 function follow(moment: Moment, step: Step): void {

@@ -1,31 +1,60 @@
-import { type Step, type WitnessRecord, formatPosition } from "raftbare/simulator";
+import { LogPosition, type Step, type WitnessRecord, formatPosition } from "raftbare/simulator";
 import type { Moment } from "./moment.js";
 import { note } from "./notes.js";
 
-/** Everything that a witness stores, in words. */
-export function recordText({ currentTerm, votedFor, lastPosition }: WitnessRecord): string {
-  const vote = votedFor === undefined ? "no vote" : `its vote for ${votedFor}`;
-  const position = lastPosition.index === 0n ? "no position" : `position ${formatPosition(lastPosition)}`;
-  return `term ${currentTerm}, ${vote} and ${position}`;
+/** The highest index that exists. A witness replies with it while it lets a leader go on alone. */
+export const END = 2n ** 64n - 1n;
+
+/** The position that the log of a candidate must reach for the vote of a witness. */
+export function positionFor(
+  { lastPosition, alone }: { readonly lastPosition: LogPosition; readonly alone?: bigint | undefined },
+  candidate: bigint,
+): LogPosition {
+  return alone === undefined || alone === candidate ? lastPosition : { term: lastPosition.term, index: END };
 }
 
-/** Explains the writes of witnesses in a step. */
-export function narrateWitnesses(moment: Moment, { played, before }: Step): void {
+/** Everything that a witness stores, in words. */
+export function recordText({ currentTerm, votedFor, lastPosition, alone }: WitnessRecord): string {
+  const vote = votedFor === undefined ? "no vote" : `its vote for ${votedFor}`;
+  const position = lastPosition.index === 0n ? "no position" : `position ${formatPosition(lastPosition)}`;
+  const grant = alone === undefined ? "" : `, from which it has let ${alone} go on alone`;
+  return `term ${currentTerm}, ${vote} and ${position}${grant}`;
+}
+
+/** Explains the writes of witnesses in a step, and keeps their records. */
+export function narrateWitnesses(moment: Moment, { played }: Step): void {
   for (const event of played.details) {
     if (event.type !== "witnessStored") continue;
     const id = Number(event.node);
-    const { term, index } = event.record.lastPosition;
-    const was = before.outline.get(id)?.lastPosition;
-    const text =
-      was?.term === term && was.index === index
-        ? `Witness ${id} stores ${recordText(event.record)}.`
-        : `Witness ${id} stands in for a server: it stores position ${term}/${index}, but not the entry.`;
-    note(moment, "disk", [id], text);
+    note(moment, "disk", [id], changeText(`Witness ${id}`, moment.records.get(id), event.record));
+    moment.records = new Map(moment.records).set(id, event.record);
   }
 }
 
+function changeText(name: string, was: WitnessRecord | undefined, record: WitnessRecord): string {
+  const { lastPosition, alone } = record;
+  const position = `position ${formatPosition(lastPosition)}`;
+  if (was?.alone !== undefined && alone === undefined && was.lastPosition.term === lastPosition.term) {
+    return `${was.alone} no longer goes on alone. ${name} stores ${position}, and votes for any log that reaches it.`;
+  }
+  if (LogPosition.compare(was?.lastPosition ?? LogPosition.ZERO, lastPosition) === 0) {
+    return `${name} stores ${recordText(record)}.`;
+  }
+  if (alone === undefined) return `${name} stands in for a server: it stores ${position}, but not the entry.`;
+  const grant = `${name} stores that once, and now counts for every entry on the disk of ${alone}`;
+  return `${alone} asks to go on alone from ${position}. ${grant}.`;
+}
+
 /** Returns whether a witness has acknowledged the entry at this position of a leader's own term. */
-export function isWitnessed({ witnesses, outline }: Moment, term: bigint, index: bigint): boolean {
-  const positions = [...witnesses].map((id) => outline.get(id)?.lastPosition);
-  return positions.some((position) => position?.term === term && position.index >= index);
+export function isWitnessed({ records }: Moment, term: bigint, index: bigint): boolean {
+  return [...records.values()].some(({ lastPosition }) => lastPosition.term === term && lastPosition.index >= index);
+}
+
+/** Returns whether a leader that goes on alone is the only running server with the entry at this position. */
+export function isAlone({ records, outline }: Moment, term: bigint, index: bigint): boolean {
+  return [...records.values()].some(({ lastPosition, alone }) => {
+    if (alone === undefined || lastPosition.term !== term || lastPosition.index >= index) return false;
+    const others = [...outline].filter(([id]) => id !== Number(alone));
+    return !others.some(([, node]) => node?.lastPosition.term === term && node.lastPosition.index >= index);
+  });
 }

@@ -30,7 +30,7 @@ export const witness: Lesson = {
     },
     {
       caption:
-        "The witness stores three things: its [[term]], its [[vote]], and the [[position]] of one [[entry]]. It has " +
+        "The witness stores very little: its [[term]], its [[vote]], and the [[position]] of one [[entry]]. It has " +
         "no [[log]] and no [[commands|command]], so a microcontroller is large enough for it.",
       nodes: [3],
       part: "node-panel",
@@ -86,9 +86,21 @@ export const witness: Lesson = {
       part: "logs",
       speed: 0.1,
     },
+    {
+      caption:
+        "Server 1 stops again, and many commands follow. A write for each would wear out the flash of the witness. " +
+        "So after six positions, the leader asks to go on alone. The witness stores that once, and counts for every " +
+        "entry on the leader's disk. Meanwhile, it would not vote for server 1.",
+      plot: ["crash 1", ...Array.from({ length: 10 }, () => ["propose 2", allAre("committed")]).flat(), 10_000],
+      nodes: [3, 2],
+      part: "logs",
+      speed: 0.1,
+      code: { excerpt: follow, lines: ["self.alone = "] },
+    },
   ],
   exercise: {
-    caption: "Your turn: stop server 1, and get a command committed without it.",
+    from: 7,
+    caption: "Your turn. Both servers are running again: stop server 1, and get a command committed without it.",
     hint: "Select node 1, and press “Crash”. Press “Client: propose” under “Logs”, and then Play. The leader waits some heartbeats for server 1.",
     nodes: [1],
     part: "logs",

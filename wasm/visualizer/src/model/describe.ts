@@ -56,7 +56,8 @@ function describeState(trace: Trace, row: number): string {
   if (stored !== undefined) {
     const votedFor = stored.vote === "-" ? undefined : BigInt(stored.vote);
     const { lastPosition } = parseLog(stored.log);
-    return `Witness ${node} stores ${recordText({ currentTerm: BigInt(term), votedFor, lastPosition })}.`;
+    const alone = stored.alone !== undefined && { alone: stored.alone };
+    return `Witness ${node} stores ${recordText({ currentTerm: BigInt(term), votedFor, lastPosition, ...alone })}.`;
   }
   switch (markOf(trace, row)) {
     case "leader":

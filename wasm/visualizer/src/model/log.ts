@@ -1,4 +1,5 @@
 import type { LogEntry, LogPosition, ServerState } from "raftbare/simulator";
+import { witnessLabel } from "./words.js";
 
 export interface Cell {
   readonly index: number;
@@ -14,12 +15,19 @@ export interface Cell {
   readonly isDropped: boolean;
 }
 
+/** The marks of a witness. */
+export interface Witnessed extends LogPosition {
+  readonly label: string;
+  /** The later indexes in the window for which it counts, because it has let a leader go on alone. */
+  readonly counted: readonly number[];
+}
+
 export interface Row {
   readonly id: number;
   readonly isUp: boolean;
   readonly isLeader: boolean;
   /** Of a witness, its one position. It has no cells and no snapshot. */
-  readonly witnessed: LogPosition | undefined;
+  readonly witnessed: Witnessed | undefined;
   /** The last index that the snapshot stands for. */
   readonly snapshot: number;
   readonly last: number;
@@ -62,8 +70,19 @@ export function logTable(
   const last = Math.max(0, ...servers.map(lastOf));
   const end = Math.min(to ?? last, last);
   const from = Math.max(1, end - width + 1);
-  const rows = servers.map((server) => row(server, leader, next, from, end));
+  const rows = servers.map((server) => ({
+    ...row(server, leader, next, from, end),
+    witnessed: server.isWitness && witnessed(server, servers, from, end),
+  }));
   return { rows, from, to: end, last };
+}
+
+function witnessed(witness: ServerState, servers: readonly ServerState[], from: number, to: number): Witnessed {
+  const { term, index } = witness.disk.log.lastPosition;
+  const entries = servers.find(({ id }) => id === witness.alone)?.disk.log.entries;
+  const indexes = Array.from({ length: Math.max(0, to - from + 1) }, (_, at) => from + at);
+  const counted = indexes.filter((it) => it > index && entries?.getTerm(BigInt(it)) === term);
+  return { term, index, label: witnessLabel(witness), counted };
 }
 
 function row(
@@ -72,7 +91,7 @@ function row(
   next: ReadonlyMap<string, number>,
   from: number,
   to: number,
-): Row {
+): Omit<Row, "witnessed"> {
   const { node, disk } = server;
   const log = (node ?? disk).log;
   const commit = Number(node?.commitIndex ?? 0n);
@@ -87,7 +106,6 @@ function row(
     id: Number(server.id),
     isUp: node !== undefined,
     isLeader,
-    witnessed: server.isWitness && log.lastPosition,
     snapshot: server.isWitness ? 0 : Number(log.snapshotPosition.index),
     last: Number(log.lastPosition.index),
     commit,

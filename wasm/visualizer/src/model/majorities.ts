@@ -41,14 +41,16 @@ export function questions(servers: readonly ServerState[], ballots: ReadonlyMap<
   }
   const leader = presentLeader(servers);
   if (leader?.node === undefined) return asked;
-  const { log, matchIndexes, durableIndex } = leader.node;
+  const { log, currentTerm, matchIndexes, durableIndex } = leader.node;
   const last = log.lastPosition.index;
   const has = (id: number): boolean => {
     const isStored = leader.disk.log.lastPosition.index >= last && durableIndex >= last;
     return BigInt(id) === leader.id ? isStored : (matchIndexes.get(BigInt(id)) ?? 0n) >= last;
   };
   const verb = servers.some(({ isWitness }) => isWitness) ? "acknowledged" : "stored";
-  const text = `Entry ${last} of leader ${leader.id} is ${verb} by`;
+  const entry = `${last} of leader ${leader.id}`;
+  const isAlone = servers.some(({ alone, disk }) => alone === leader.id && disk.log.lastPosition.term === currentTerm);
+  const text = isAlone ? `Voters that count for entry ${entry}` : `Entry ${entry} is ${verb} by`;
   asked.push({ who: Number(leader.id), text, majorities: majorities(log.latestConfig, has) });
   return asked;
 }

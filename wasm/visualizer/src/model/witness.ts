@@ -1,4 +1,5 @@
 import { LogPosition, type ServerState, formatPosition } from "raftbare/simulator";
+import { positionFor } from "../engine/witness.js";
 import { presentConfig } from "./majorities.js";
 
 /** The part that a witness plays at the moment. */
@@ -24,26 +25,38 @@ function statusOf(witness: ServerState, voters: readonly ServerState[], isCut: I
   const isThere = ({ id, node }: ServerState): boolean =>
     node !== undefined && !isCut(Number(id), Number(witness.id)) && !isCut(Number(witness.id), Number(id));
   const [there, away] = [servers.filter(isThere), servers.filter((it) => !isThere(it))];
+  const { alone } = witness;
+  const position = (witness.node ?? witness.disk).log.lastPosition;
+  const isItsLeader = ({ node }: ServerState): boolean => node?.role === "leader" && node.currentTerm === position.term;
   if (witness.node === undefined || (there.length === 0 && servers.some(({ node }) => node !== undefined))) {
     const how = witness.node === undefined ? "down" : "cut off";
-    return { kind: "away", text: `${name} is ${how}: the servers need a majority without it.` };
+    const result =
+      alone !== undefined && servers.some(isItsLeader)
+        ? `it has let ${alone} go on alone, but the next election needs a majority without it`
+        : "the servers need a majority without it";
+    return { kind: "away", text: `${name} is ${how}: ${result}.` };
   }
-  const position = witness.node.log.lastPosition;
-  const lacks = ({ node, disk }: ServerState): boolean => {
+  const lacks = (server: ServerState): boolean => {
+    const needed = positionFor({ lastPosition: position, alone }, server.id);
     // The events of a running witness can overtake those of its leader.
-    const isItsLeader = node?.role === "leader" && node.currentTerm === position.term;
-    return !isItsLeader && LogPosition.compare((node ?? disk).log.lastPosition, position) < 0;
+    return !isItsLeader(server) && LogPosition.compare((server.node ?? server.disk).log.lastPosition, needed) < 0;
   };
   const [behind, ahead] = [servers.filter(lacks), servers.filter((it) => !lacks(it))];
   const isMajority = (some: readonly ServerState[]): boolean => 2 * some.length > voters.length;
   if (there.length > 0 && there.every(lacks) && !isMajority(there)) {
     // The recording of a killed server can lack its last entries.
     const awaited = names(ahead.length > 0 ? ahead : away, "or") || "another server";
-    const why = `witness ${witness.id} votes only for a server that has entry ${formatPosition(position)}`;
+    const why =
+      alone === undefined || there.some(({ id }) => id === alone)
+        ? `witness ${witness.id} votes only for a server that has entry ${formatPosition(position)}`
+        : `witness ${witness.id} has let ${alone} go on alone, and does not know where the log of ${alone} ends`;
     return { kind: "waits", text: `Server ${names(there, "and")} must wait for ${awaited}: ${why}.` };
   }
   if (behind.length > 0 && ahead.length > 0 && !isMajority(ahead)) {
-    const risk = `the newest entries are only on the disk of ${names(ahead, "and")}`;
+    const risk =
+      alone === undefined
+        ? `the newest entries are only on the disk of ${names(ahead, "and")}`
+        : `it has let ${alone} go on alone, and would not vote for ${names(behind, "or")}`;
     return { kind: "stands-in", text: `${name} stands in for ${names(behind, "and")}: ${risk}.` };
   }
   return isMajority(there)

@@ -1,4 +1,13 @@
-import { type Action, type LogPosition, type Payload, type Role, messageKind } from "raftbare/simulator";
+import {
+  type Action,
+  type Flight,
+  type LogPosition,
+  type Payload,
+  type Role,
+  type ServerState,
+  messageKind,
+} from "raftbare/simulator";
+import { END } from "../engine/witness.js";
 import type { CrashChoice } from "./storage.js";
 
 /** Simulated time: `1.234 s`. */
@@ -19,6 +28,18 @@ export function roleName(
 /** The one position of a witness. */
 export function positionText({ term, index }: LogPosition): string {
   return index === 0n ? "no position" : `position ${term}/${index}`;
+}
+
+/** The position of a witness, and the leader that it lets go on alone in its current term. */
+export function witnessLabel({ alone, disk }: ServerState): string {
+  const { term, index } = disk.log.lastPosition;
+  const isAlone = alone !== undefined && term === disk.currentTerm;
+  return isAlone ? `${alone} alone from ${term}/${index}` : positionText({ term, index });
+}
+
+/** A message in the notation. In the reply of a witness, the word `end` replaces the highest index. */
+export function flightText({ from, text }: Pick<Flight, "from" | "text">, witnesses: ReadonlySet<number>): string {
+  return witnesses.has(from) ? text.replace(`/${END}`, "/end") : text;
 }
 
 export type FlightKind = "vote-call" | "vote-reply" | "heartbeat" | "append" | "reply" | "snapshot";
@@ -64,6 +85,9 @@ export function payloadText(payload: Payload, isOfWitness = false): string {
       const { entries } = message;
       const { term, index } = entries.prevPosition;
       if (isOfWitness && entries.isEmpty) {
+        if (message.commitIndex > index) {
+          return `No other server keeps up in term ${message.term}. Let me go on alone from position ${term}/${index}.`;
+        }
         const task = index === 0n ? "You need no position" : `Store position ${term}/${index}`;
         return `I lead in term ${message.term}. ${task}.`;
       }
@@ -73,6 +97,11 @@ export function payloadText(payload: Payload, isOfWitness = false): string {
       return `${what} in term ${message.term}; all up to ${message.commitIndex} is committed.`;
     }
     case "appendEntriesReply":
+      if (isOfWitness && message.lastPosition.index === END) {
+        return message.lastPosition.term === message.term
+          ? "You can go on alone: I count for every entry on your disk."
+          : `I follow you. In term ${message.lastPosition.term}, I let the leader go on alone.`;
+      }
       if (isOfWitness) return `I follow you, and have stored ${positionText(message.lastPosition)}.`;
       return `My log agrees with yours up to ${message.lastPosition.term}/${message.lastPosition.index}.`;
   }

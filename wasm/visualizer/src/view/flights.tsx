@@ -1,6 +1,6 @@
 import type { Flight } from "raftbare/simulator";
 import { progress } from "../engine/flight.js";
-import { payloadText } from "../model/words.js";
+import { flightText, payloadText } from "../model/words.js";
 import { pointing } from "./pointing.js";
 import { Acts } from "./read-only.js";
 import { act, inspect, selectedFlight, view } from "./store.js";
@@ -57,7 +57,7 @@ export function Flights() {
             </b>{" "}
             {payloadText(selected.payload, shown.witnesses.has(selected.from) || shown.witnesses.has(selected.to))}
           </p>
-          <code>{selected.text}</code>
+          <code>{flightText(selected, shown.witnesses)}</code>
           <Acts>
             <Buttons flight={selected} />
           </Acts>
@@ -75,7 +75,7 @@ export function Flights() {
               <b>
                 {flight.from} → {flight.to}
               </b>{" "}
-              {flight.text.replace(/^\d+ < \d+ /, "")}
+              {flightText(flight, shown.witnesses).replace(/^\d+ < \d+ /, "")}
             </button>
             <meter aria-label="How far it has come" min={0} max={1} value={progress(flight, now)} />
           </li>

@@ -1,6 +1,5 @@
 import { signal } from "@preact/signals";
-import type { LogPosition } from "raftbare/simulator";
-import { type Cell, logTable, type Row } from "../model/log.js";
+import { type Cell, logTable, type Row, type Witnessed } from "../model/log.js";
 import { termColour } from "../model/ring.js";
 import { positionText } from "../model/words.js";
 import { proposeToLeader } from "./acts.js";
@@ -61,17 +60,21 @@ function ServerCells({ row, indexes }: { row: Row; indexes: readonly number[] })
   );
 }
 
-/** The row of a witness: a mark at its one position, and no entries. */
-function WitnessCells({ position, indexes }: { position: LogPosition; indexes: readonly number[] }) {
+/** The row of a witness: a mark at its one position, dashed marks while a leader goes on alone, and no entries. */
+function WitnessCells({ position, indexes }: { position: Witnessed; indexes: readonly number[] }) {
   const text = positionText(position);
   return (
     <>
       <td class="number witness" colSpan={4}>
-        witness: {text}
+        witness: {position.label}
       </td>
       {indexes.map((index) =>
         index === Number(position.index) ? (
           <td key={index} class={`position term-${termColour(position.term)}`} title={`${text}, without the entry`}>
+            <span />
+          </td>
+        ) : position.counted.includes(index) ? (
+          <td key={index} class="position counted" title="counted, but not stored: the leader goes on alone">
             <span />
           </td>
         ) : (
@@ -172,7 +175,8 @@ export function Logs() {
         <span class="swatch match" /> match <span class="swatch next" /> next
         {moment.witnesses.size > 0 && (
           <>
-            <span class="swatch position" /> the position of a witness
+            <span class="swatch position" /> the position of a witness <span class="swatch position counted" /> counted
+            while a leader goes on alone
           </>
         )}
       </p>

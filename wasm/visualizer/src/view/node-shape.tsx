@@ -1,7 +1,7 @@
 import type { ClusterConfig, ServerState, Timer } from "raftbare/simulator";
 import type { Ballot } from "../engine/moment.js";
 import type { Membership } from "../model/majorities.js";
-import { positionText, roleName } from "../model/words.js";
+import { roleName, witnessLabel } from "../model/words.js";
 import { arc, polygon, termColour, type Place } from "../model/ring.js";
 
 interface Props {
@@ -124,7 +124,7 @@ export function NodeShape(props: Props) {
       </text>
       {isWitness && (
         <text class="role position" x={place.x} y={place.y + radius + 47} text-anchor="middle">
-          {positionText(server.disk.log.lastPosition)}
+          {witnessLabel(server)}
         </text>
       )}
       {isCandidate && <Votes ballot={ballot} voters={voters} place={place} radius={radius} />}

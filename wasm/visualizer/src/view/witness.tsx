@@ -22,7 +22,7 @@ export function WitnessStatuses() {
 
 /** The panel of a witness, below its heading. */
 export function WitnessPanel({ server }: { server: ServerState }) {
-  const { id, node, disk } = server;
+  const { id, node, disk, alone } = server;
   return (
     <>
       <Acts>
@@ -53,11 +53,16 @@ export function WitnessPanel({ server }: { server: ServerState }) {
             <th scope="row">last entry</th>
             <td>{positionText(disk.log.lastPosition)}</td>
           </tr>
+          <tr>
+            <th scope="row">goes on alone</th>
+            <td>{alone === undefined ? "nobody" : `${alone}, in term ${disk.log.lastPosition.term}`}</td>
+          </tr>
         </tbody>
       </table>
       <p class="faint about">
         A witness votes, but has no log and no commands, and never leads. It learns a position only while a server is
-        missing, and then votes for no server whose log ends before it.
+        missing, and then votes for no server whose log ends before it. If it lets a leader go on alone, it votes
+        only for that leader, or for a log with a later term.
       </p>
     </>
   );
