@@ -51,6 +51,9 @@ struct Event<'a> {
     /// Set beside each `now` of a witness, because a page that opens late misses the start.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     witness: bool,
+    /// Beside each `now` of a witness: the leader that it lets go on alone.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    alone: Option<u64>,
 }
 
 /// Writes a recording. If that fails it says so once, and the node goes on without.
@@ -65,6 +68,8 @@ pub struct Recorder {
     /// The last entry on its disk, as it was last written.
     durable: Option<u64>,
     is_witness: bool,
+    /// The leader that this witness lets go on alone.
+    alone: Option<u64>,
 }
 
 impl Recorder {
@@ -104,6 +109,7 @@ impl Recorder {
             last: LogPosition::ZERO,
             durable: None,
             is_witness: false,
+            alone: None,
         }
     }
 
@@ -114,6 +120,13 @@ impl Recorder {
         self.note(node, Did::Start, None);
     }
 
+    /// Sets the leader that this witness lets go on alone. The next event of the witness shows a change.
+    pub(crate) fn set_alone(&mut self, leader: Option<u64>) {
+        if std::mem::replace(&mut self.alone, leader) != leader {
+            self.shown.clear();
+        }
+    }
+
     /// The node has done something, and is as it is after it.
     pub fn note(&mut self, node: &Node, did: Did, text: Option<&str>) {
         let now = node.to_string();
@@ -122,6 +135,7 @@ impl Recorder {
             text,
             now: is_new.then_some(&now),
             witness: is_new && self.is_witness,
+            alone: self.alone.filter(|_| is_new),
             ..event(node.id(), did)
         });
         (self.shown, self.last) = (now, node.log().last_position());
@@ -158,6 +172,7 @@ impl Recorder {
             message: Some(message.to_string()),
             now: is_new.then_some(&now),
             witness: is_new && self.is_witness,
+            alone: self.alone.filter(|_| is_new),
             ..event(node.id(), Did::Receive)
         });
         (self.shown, self.last) = (now, node.log().last_position());
@@ -249,6 +264,7 @@ fn event(node: NodeId, did: Did) -> Event<'static> {
         now: None,
         durable: None,
         witness: false,
+        alone: None,
     }
 }
 
@@ -314,6 +330,38 @@ mod tests {
         let text = std::fs::read_to_string(&path).unwrap();
         let marks = text.lines().map(|it| it.ends_with(r#""witness":true}"#));
         assert_eq!(marks.collect::<Vec<_>>(), [true, true, false], "{text}");
+    }
+
+    #[test]
+    fn a_grant_and_its_end_are_written_although_the_position_stays() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("node-3.jsonl");
+        let mut recorder = Recorder::open(&path, 1).unwrap();
+        let witness = Witness::restart(NodeId::new(3), Record::NEW);
+        let mut server = Node::start(NodeId::new(1));
+        server.create_cluster(&[1, 2, 3].map(NodeId::new));
+        let call = server.actions().broadcast_message.clone().unwrap();
+        let mut bytes = Vec::new();
+        encode_message(&call, &mut bytes).unwrap();
+        recorder.set_alone(Some(2));
+        recorder.note_start_of_witness(witness.node());
+        for leader in [Some(2), None, Some(1)] {
+            recorder.set_alone(leader);
+            recorder.note_receive(witness.node(), &bytes);
+        }
+        recorder.flush();
+        let text = std::fs::read_to_string(&path).unwrap();
+        let shown = Vec::from_iter(text.lines().map(|line| {
+            let event: serde_json::Value = serde_json::from_str(line).unwrap();
+            (event["now"].is_string(), event["alone"].as_u64())
+        }));
+        let expected = [
+            (true, Some(2)),
+            (false, None),
+            (true, None),
+            (true, Some(1)),
+        ];
+        assert_eq!(shown, expected, "{text}");
     }
 
     #[test]

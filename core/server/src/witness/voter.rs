@@ -188,8 +188,9 @@ impl State {
     }
 
     fn note_start(&mut self) {
-        if let Some(node) = self.engine.node() {
+        if let Some((node, record)) = self.engine.node().zip(self.engine.record()) {
             self.watching.note(|it| {
+                it.set_alone(record.alone);
                 it.note_start_of_witness(node);
                 it.flush();
             });
@@ -198,7 +199,8 @@ impl State {
 
     /// Records a call and its reply.
     fn note_exchange(&mut self, call: Sealed, reply: &[u8]) -> Option<()> {
-        let (node, store) = (self.engine.node()?, self.engine.record()?.seat.store);
+        let (node, record) = (self.engine.node()?, self.engine.record()?);
+        let store = record.seat.store;
         let Frame::Call(call) = call.open(store, 0)? else {
             return None;
         };
@@ -208,6 +210,7 @@ impl State {
             .iter()
             .find_map(|&byte| reader.push(byte)?.open(store, server.get()));
         self.watching.note(|it| {
+            it.set_alone(record.alone);
             it.note_receive(node, &call);
             if let Some(Frame::Reply(reply)) = &reply {
                 it.note_send(server, reply);
