@@ -115,7 +115,10 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
 
     /// Returns whether the next turn begins with a timeout.
     pub fn is_timer_due(&self, now_ms: u64) -> bool {
-        now_ms >= self.timer_ms
+        let node = self.replica.node();
+        // A heartbeat has arrived, and the new timer is not among the outputs yet.
+        let is_renewed = node.role().is_follower() && node.actions().set_election_timeout;
+        now_ms >= self.timer_ms && !is_renewed
     }
 
     /// Begins a turn, after all inputs that have arrived: one of them may be the heartbeat for which the timer waits. Returns
@@ -125,8 +128,10 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         self.has_more = false;
         self.pace.pass(now_ms);
         let has_ended = self.is_timer_due(now_ms);
-        if has_ended {
+        if now_ms >= self.timer_ms {
             self.timer_ms = u64::MAX;
+        }
+        if has_ended {
             self.replica.handle_timeout();
         }
         Ok(has_ended)

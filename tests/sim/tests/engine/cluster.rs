@@ -15,7 +15,7 @@ pub(crate) struct Member {
     /// The identity of its store.
     pub(crate) store: u64,
     /// Its clock, in microseconds, and how many of them pass in a millisecond.
-    clock_us: u64,
+    pub(crate) clock_us: u64,
     rate: u64,
     pub(crate) max_command: usize,
     /// The batch that its disk writes, and when that ends.
@@ -112,7 +112,8 @@ impl Cluster {
         options.about = Some(About {
             address: member.address.clone(),
             store: member.store,
-        });
+        })
+        .filter(|it| !it.address.is_empty());
         let engine = Engine::restart(NodeId::new(id), Diary::default(), options, stored, 0);
         member.engine = Some(engine.expect("the rows fit together"));
     }

@@ -364,3 +364,23 @@ fn slow_disks_need_no_elections_and_allow_them() {
     cluster.pass(2_000);
     assert!(matches!(cluster.answers.get(&write), Some(Ok(_))));
 }
+
+#[test]
+fn a_follower_that_stood_still_keeps_its_leader_if_a_heartbeat_is_waiting() {
+    let mut cluster = Cluster::new([1_000; 3]);
+    cluster.pass(500);
+    let leader = cluster.leader().expect("somebody leads");
+    let follower = 1 + leader % 3;
+    while !cluster
+        .wire
+        .iter()
+        .any(|it| (it.0, it.1) == (leader, follower))
+    {
+        cluster.pass(1);
+    }
+    let member = cluster.members.get_mut(&follower).expect("a member");
+    member.clock_us += 5_000_000;
+    cluster.pass(1);
+    let node = cluster.engine(follower).replica().node();
+    assert_eq!(node.leader_id(), Some(NodeId::new(leader)));
+}

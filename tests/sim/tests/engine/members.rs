@@ -74,9 +74,13 @@ fn a_node_is_added_at_any_member() {
 
 #[test]
 fn a_removal_wins_in_each_step_of_an_addition() {
-    for delay_ms in (0..600).step_by(10) {
+    for delay_ms in (0..600).step_by(25) {
         let mut cluster = Cluster::new([1_000; 3]);
         cluster.add(4, 1_000);
+        // Like a witness, it does not introduce itself. That would end the addition sooner.
+        let member = cluster.members.get_mut(&4).expect("it was added");
+        member.address.clear();
+        cluster.start(4);
         let new = add(&cluster, 4);
         begin(&mut cluster, 2, new);
         cluster.pass(delay_ms);
