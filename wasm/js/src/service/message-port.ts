@@ -13,7 +13,8 @@ export interface Port {
 /**
  * Connects a node with others through a port to each: `messagePort({ 2: portToNode2, 3: portToNode3 })`.
  *
- * Packets from a port can be for any node, so a port can also lead to a place that passes them on.
+ * Packets from a port can be for any node, so a port can also lead to a place that passes them on. Packets for a node
+ * without a port go to all ports.
  */
 export function messagePort(ports: Readonly<Record<number, Port>>): Transport {
   for (const [id, port] of Object.entries(object(ports, "ports"))) {
@@ -23,7 +24,8 @@ export function messagePort(ports: Readonly<Record<number, Port>>): Transport {
   }
   return {
     send(to, packet) {
-      ports[to]?.postMessage(packet);
+      const port = ports[to];
+      for (const each of port === undefined ? new Set(Object.values(ports)) : [port]) each.postMessage(packet);
     },
     listen(receive) {
       const listener = ({ data }: { readonly data: unknown }): void => receive(data as Uint8Array);
