@@ -13,5 +13,5 @@ export type { ServiceOptions } from "./options.js";
 export { Service } from "./service.js";
 export type { Status } from "./status.js";
 export type { Store } from "./store.js";
-export type { Transport } from "./transport.js";
+export type { Offline, Transport } from "./transport.js";
 export { type WebSocketOptions, webSocket } from "./web-socket.js";

@@ -11,14 +11,21 @@
 export type ServiceErrorCode = "invalid" | "busy" | "timed-out" | "stopped";
 
 /**
- * Marks the errors that concern versions.
+ * Marks the errors that a program can handle in a way of their own.
  *
- * | Detail | Code | What you can do |
+ * | Detail | Code | Meaning, and what you can do |
  * |---|---|---|
  * | `outdated` | `stopped` | load the new program, for example by reloading the page |
  * | `needs-version` | `invalid` | send the command again when all nodes run the new program |
+ * | `discarded` | `busy` | the command was taken back, and will never be applied |
+ * | `pending` | `timed-out`, `stopped` | the command stays in `pending`, and can still be applied: do not send it again |
+ * | `unknown` | `timed-out` | the cluster no longer knows whether it has applied the command: look at the state |
+ * | `storage-full` | `stopped` | free some space, then start again |
+ * | `storage-forbidden` | `stopped` | the browser does not let this page store data |
+ * | `in-use` | `stopped` | close or reload the tabs that still run the program with `firstNodes` |
  */
-export type ServiceErrorDetail = "outdated" | "needs-version";
+export type ServiceErrorDetail =
+  | "outdated" | "needs-version" | "discarded" | "pending" | "unknown" | "storage-full" | "storage-forbidden" | "in-use";
 
 /** The error of a {@link Service}. If your own code has thrown, `cause` is that exception. */
 export class ServiceError extends Error {
