@@ -19,7 +19,7 @@ export interface Offline {
 /**
  * The way between the nodes. Packets can get lost, come late or come twice.
  *
- * `broadcastChannel()`, `messagePort()`, `webSocket()`, `webRtc()`, `relay()` and `mesh()` are transports. To write your own,
+ * `broadcastChannel()`, `messagePort()`, `webSocket()`, `webRtc()` and `relay()` are transports. To write your own,
  * pass an object with these methods.
  */
 export interface Transport {

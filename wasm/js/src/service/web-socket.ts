@@ -1,82 +1,77 @@
-import { object, text } from "../check.js";
-import type { Transport } from "./transport.js";
-
-/** The part of a `WebSocket` that nodes use. */
-export interface Socket {
-  binaryType: string;
-  readonly readyState: number;
-  readonly bufferedAmount: number;
-  send(packet: Uint8Array): void;
-  close(): void;
-  addEventListener(type: "message", listener: (event: { readonly data: unknown }) => void): void;
-  addEventListener(type: "open" | "close" | "error", listener: () => void): void;
-}
+import { object } from "../check.js";
+import { addresses, offlineFrom } from "./address.js";
+import { Dialer, type SocketClass, socketClass } from "./dialer.js";
+import { Routes, headOf } from "./routes.js";
+import type { Socket } from "./socket.js";
+import type { Offline, Transport } from "./transport.js";
 
 export interface WebSocketOptions {
   /** The class for connections, where there is no global one, as in Node.js 20: `import { WebSocket } from "ws"`. */
   readonly WebSocket?: new (url: string) => Socket;
 }
 
-/** Packets are dropped while this number of bytes waits for the network. Nodes repeat what they need. */
-const MOST_BUFFERED = 1 << 24;
-const OPEN = 1;
-/** The first and the longest pause before the next attempt. */
-const PAUSES_MS = [250, 4_000] as const;
-
-/** Sends a packet if the connection is open. */
-export function sendTo(socket: Socket, packet: Uint8Array): void {
-  if (socket.readyState === OPEN && socket.bufferedAmount < MOST_BUFFERED) socket.send(packet);
-}
-
-/** Calls `receive` with each packet. */
-export function receiveFrom(socket: Socket, receive: (packet: Uint8Array) => void): void {
-  socket.binaryType = "arraybuffer";
-  socket.addEventListener("message", ({ data }) => {
-    if (data instanceof ArrayBuffer) receive(new Uint8Array(data));
+/** Connects to relays, and notes in `routes` which nodes are behind them. Calls `onChange` when one comes or goes. */
+export function dialAll(
+  urls: readonly string[],
+  Class: SocketClass,
+  routes: Routes,
+  receive: (packet: Uint8Array) => void,
+  onChange = (): void => {},
+): Dialer[] {
+  const dialers = urls.map((url) => {
+    const dialer: Dialer = new Dialer(() => new Class(url), (packet) => {
+      const head = headOf(packet);
+      if (head !== undefined) routes.learn(head.from, dialer, "relayed");
+      receive(packet);
+    }, () => {
+      routes.forget(dialer);
+      onChange();
+    });
+    return dialer;
   });
-  // The end of the connection follows. Without a listener, some sockets throw.
-  socket.addEventListener("error", () => {});
+  try {
+    for (const dialer of dialers) dialer.connect();
+  } catch (error) {
+    // For example, a page with https must not use ws://.
+    for (const dialer of dialers) dialer.close();
+    throw error;
+  }
+  return dialers;
 }
 
 /**
- * Connects a node with the others through a server that has a `relay()`. If the connection ends, a new one begins.
+ * Connects a node with the others through a server that has a `relay()`. If the connection ends or no longer answers, a
+ * new one begins. With a list of addresses, the node connects to all of them, and one that works is enough.
  *
  * ```ts
  * const transport = webSocket("wss://example.org/list");
  * ```
  */
-export function webSocket(url: string, options: WebSocketOptions = {}): Transport {
-  const address = String(new URL(text(url, "url")));
-  const Class = object(options, "the second argument")["WebSocket"] ?? globalThis.WebSocket;
-  if (typeof Class !== "function") {
-    throw new Error("there is no WebSocket here: pass that of the package ws as webSocket(url, { WebSocket })");
-  }
-  let socket: Socket | undefined;
-  let isListening = false;
+export function webSocket(url: string | readonly string[], options: WebSocketOptions = {}): Transport {
+  const urls = addresses(url, "url");
+  if (urls.length === 0) throw new TypeError("webSocket needs the address of a relay, such as ws://localhost:8080");
+  const Class = socketClass(object(options, "the second argument"), "webSocket(url, { WebSocket })");
+  let routes = new Routes();
+  let dialers: Dialer[] = [];
   return {
-    send(_to, packet) {
-      if (socket !== undefined) sendTo(socket, packet);
+    send(to, packet) {
+      for (const link of routes.choose(to, dialers)) link.send(packet);
     },
-    listen(receive) {
-      if (isListening) throw new Error("this transport is in use: call webSocket() for each node");
-      isListening = true;
-      let [pause] = PAUSES_MS as readonly [number, number];
-      let timer: ReturnType<typeof setTimeout> | undefined;
-      const connect = (): void => {
-        socket = new (Class as new (url: string) => Socket)(address);
-        receiveFrom(socket, receive);
-        socket.addEventListener("open", () => { [pause] = PAUSES_MS; });
-        socket.addEventListener("close", () => {
-          if (!isListening) return;
-          timer = setTimeout(connect, pause);
-          pause = Math.min(2 * pause, PAUSES_MS[1]);
-        });
-      };
-      connect();
+    listen(receive, report) {
+      if (dialers.length > 0) throw new Error("this transport is in use: call webSocket() for each node");
+      let wasConnected = false;
+      let reported: Offline | undefined;
+      routes = new Routes();
+      dialers = dialAll(urls, Class, routes, receive, () => {
+        wasConnected ||= dialers.some(({ state }) => state === "open");
+        const offline = dialers.every(({ state }) => state === "failed") ? offlineFrom(urls, wasConnected) : undefined;
+        if (offline?.code === reported?.code) return;
+        reported = offline;
+        report?.(offline);
+      });
+      const own = dialers;
       return () => {
-        isListening = false;
-        clearTimeout(timer);
-        socket?.close();
+        for (const dialer of own.splice(0)) dialer.close();
       };
     },
   };
