@@ -1,0 +1,120 @@
+import { BEAT_MS, Pulse } from "./pulse.js";
+import type { Link } from "./routes.js";
+
+/** The events of a {@link RtcLink}. None follows `end`. */
+export interface RtcEvents {
+  open(): void;
+  receive(packet: Uint8Array): void;
+  end(): void;
+}
+
+/** All browsers take messages of this size. A packet is cut into parts, each after a byte that marks the last one. */
+const PART_BYTES = 16_000;
+/** Packets are dropped while this number of bytes waits for the network. Chromium closes a channel at 16 MiB. */
+const MOST_BUFFERED = 1 << 23;
+/** A longer packet is not from a node. */
+const MOST_BYTES = 1 << 22;
+/** The number of beats that the other browser can be silent. */
+const PATIENCE = 4;
+/** The longest wait for the addresses of this browser. A STUN server that is down takes much longer. */
+const GATHERING_MS = 2 * BEAT_MS;
+
+/** A connection to another browser. */
+export class RtcLink implements Link {
+  /** The number of the other browser's transport. An invitation has none until it is answered. */
+  peer: number | undefined;
+  wasOpen = false;
+  readonly #connection: RTCPeerConnection;
+  readonly #channel: RTCDataChannel;
+  readonly #timeout: ReturnType<typeof setTimeout>;
+  #events: RtcEvents | undefined;
+  #pulse: Pulse | undefined;
+  #parts: Uint8Array[] = [];
+
+  /** The link ends if it has not opened after `timeoutMs`. */
+  constructor(configuration: RTCConfiguration, peer: number | undefined, timeoutMs: number, events: RtcEvents) {
+    this.peer = peer;
+    this.#events = events;
+    this.#connection = new RTCPeerConnection(configuration);
+    this.#timeout = setTimeout(() => this.end(), timeoutMs);
+    this.#channel = this.#connection.createDataChannel("raftbare", { negotiated: true, id: 0 });
+    this.#channel.binaryType = "arraybuffer";
+    this.#channel.onopen = () => this.#open();
+    this.#channel.onmessage = ({ data }) => this.#take(new Uint8Array(data as ArrayBuffer));
+    this.#channel.onclose = () => this.end();
+  }
+
+  get isOpen(): boolean {
+    return this.#channel.readyState === "open";
+  }
+
+  /** Whether this link has made an offer that is not answered yet. */
+  get isCalling(): boolean {
+    return this.#connection.signalingState === "have-local-offer";
+  }
+
+  /** Returns the answer to an offer, or without one, an offer. Both contain all addresses of this browser. */
+  async describe(offer?: string): Promise<string> {
+    const connection = this.#connection;
+    if (offer !== undefined) await connection.setRemoteDescription({ type: "offer", sdp: offer });
+    const gathered = new Promise<void>((resolve) => {
+      connection.onicecandidate = ({ candidate }) => candidate === null && resolve();
+      setTimeout(resolve, GATHERING_MS);
+    });
+    await connection.setLocalDescription();
+    await gathered;
+    return connection.localDescription!.sdp;
+  }
+
+  /** Takes the answer to the offer of this link. */
+  complete(answer: string): Promise<void> {
+    return this.#connection.setRemoteDescription({ type: "answer", sdp: answer });
+  }
+
+  send(packet: Uint8Array): void {
+    if (!this.isOpen || this.#channel.bufferedAmount > MOST_BUFFERED) return;
+    try {
+      for (let at = 0; at < packet.length; at += PART_BYTES) {
+        const isLast = at + PART_BYTES >= packet.length;
+        this.#channel.send(joined([Uint8Array.of(Number(isLast)), packet.subarray(at, at + PART_BYTES)]));
+      }
+    } catch {
+      this.end(); // The other browser must not join the parts that were sent with those of the next packet.
+    }
+  }
+
+  end(): void {
+    const events = this.#events;
+    this.#events = undefined;
+    clearTimeout(this.#timeout);
+    this.#pulse?.end();
+    this.#connection.close();
+    events?.end();
+  }
+
+  #open(): void {
+    if (this.wasOpen || this.#events === undefined) return;
+    this.wasOpen = true;
+    clearTimeout(this.#timeout);
+    this.#pulse = new Pulse(this, PATIENCE, () => this.end());
+    this.#events.open();
+  }
+
+  #take(message: Uint8Array): void {
+    this.#pulse?.reset();
+    if (this.#parts.push(message.subarray(1)) * PART_BYTES > MOST_BYTES) return this.end();
+    if (message[0] !== 1) return;
+    const packet = joined(this.#parts.splice(0));
+    if (this.#pulse?.takes(packet) !== true) this.#events?.receive(packet);
+  }
+}
+
+function joined(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
+  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const part of parts) {
+    whole.set(part, at);
+    at += part.length;
+  }
+  return whole;
+}

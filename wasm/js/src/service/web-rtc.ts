@@ -1,0 +1,100 @@
+import { describe, object, text } from "../check.js";
+import { ServiceError, reason } from "./error.js";
+import { EVERYBODY, type Transport } from "./transport.js";
+import { Mesh } from "./web-rtc-mesh.js";
+import { noteInText, textOf } from "./web-rtc-note.js";
+
+export interface WebRtcOptions {
+  /**
+   * STUN and TURN servers, as for `RTCPeerConnection`. Default: none, which is enough within one local network. Across the
+   * internet, most browsers need a STUN server, and some a TURN server.
+   */
+  readonly iceServers?: readonly { urls: string | string[]; username?: string; credential?: string }[];
+}
+
+/** A transport whose connections begin with an invitation and its answer. Both calls reject with a {@link ServiceError}. */
+export interface WebRtc extends Transport {
+  /** Calls `signal` with an invitation for one other browser. It expires after 15 minutes. */
+  invite(): Promise<void>;
+  /** Takes a text of another browser. If it is an invitation, calls `signal` with the answer, which must go back. */
+  accept(text: string): Promise<void>;
+}
+
+/**
+ * Connects browsers with each other, without a server in between. `signal` carries only the messages that set up the
+ * connections. One connection leads to all others.
+ *
+ * With a function, you carry the first two messages as texts: see {@link WebRtc}.
+ *
+ * ```ts
+ * const transport = webRtc((text) => navigator.clipboard.writeText(text));
+ * ```
+ */
+export function webRtc(signal: (text: string) => unknown, options?: WebRtcOptions): WebRtc;
+/**
+ * Connects browsers that find each other through another transport. Their data does not pass through it.
+ *
+ * ```ts
+ * const transport = webRtc(webSocket("wss://example.org/list"));
+ * ```
+ */
+export function webRtc(signal: Transport, options?: WebRtcOptions): Transport;
+export function webRtc(signal: Transport | ((text: string) => unknown), options: WebRtcOptions = {}): Transport | WebRtc {
+  if (typeof signal !== "function" && typeof (signal as Transport | undefined)?.listen !== "function") {
+    throw new TypeError(`signal must be a function (text) => {} or a transport such as webSocket(url), got ${describe(signal)}`);
+  }
+  const configuration = { iceServers: object(options, "the second argument")["iceServers"] ?? [] } as RTCConfiguration;
+  let mesh: Mesh | undefined;
+  const transport: Transport = {
+    send: (to, packet) => mesh?.send(to, packet),
+    listen(receive, report = () => {}) {
+      if (mesh !== undefined) throw new Error("this transport is in use: call webRtc() for each node");
+      checkBrowser(configuration);
+      const own = (mesh = new Mesh(configuration, typeof signal === "function" ? undefined : signal, receive, report));
+      return () => {
+        own.end();
+        if (mesh === own) mesh = undefined;
+      };
+    },
+  };
+  if (typeof signal !== "function") return transport;
+  const running = (): Mesh => {
+    if (mesh !== undefined) return mesh;
+    throw new ServiceError("stopped", "no node runs in this tab: start the service first, and close the other tabs of this page");
+  };
+  return {
+    ...transport,
+    async invite() {
+      await signal(textOf(await running().offer(EVERYBODY)));
+    },
+    async accept(given) {
+      const answer = await accept(running(), text(given, "text"));
+      if (answer !== undefined) await signal(answer);
+    },
+  };
+}
+
+/** Throws now what each later attempt would throw. */
+function checkBrowser(configuration: RTCConfiguration): void {
+  if (typeof RTCPeerConnection !== "function") {
+    throw new ServiceError("stopped", "there is no WebRTC here: allow it in the browser, or use webSocket() in workers and Node.js");
+  }
+  try {
+    new RTCPeerConnection(configuration).close();
+  } catch (error) {
+    throw new ServiceError("invalid", `WebRTC cannot start: ${reason(error)} Check iceServers`, error);
+  }
+}
+
+/** Takes a text that a person has copied. Returns the answer to an invitation. */
+async function accept(mesh: Mesh, given: string): Promise<string | undefined> {
+  const invalid = (message: string, cause?: unknown): ServiceError => new ServiceError("invalid", message, cause);
+  const note = noteInText(given);
+  if (note === undefined || note.type === "hello") throw invalid("this text is no invitation and no answer: copy all of it");
+  if (note.from === mesh.id) throw invalid("this text is from this browser: paste it into the other one");
+  if (!mesh.expects(note)) throw invalid("this text was used already, has expired, or is for another browser: begin with a new invitation");
+  const answer = await mesh.take(note).catch((error: unknown) => {
+    throw invalid("this text is damaged: begin with a new invitation", error);
+  });
+  return answer && textOf(answer);
+}
