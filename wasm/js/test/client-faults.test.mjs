@@ -7,9 +7,9 @@ import { Client } from "raftbare/client";
 const URLS = ["ws://127.0.0.1:1", "ws://127.0.0.1:2"];
 const state = (index, value) => ({ state: { index, value } });
 
-/** `answer(question, socket, id)` returns the reply of a node, or nothing. */
-function simulate(t, answer) {
-  t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
+/** `answer(question, socket, id)` returns the reply of a node, or nothing. While the network is mute, no connection opens. */
+function simulate(t, answer, network = { isMute: false }) {
+  t.mock.timers.enable({ apis: ["setTimeout", "setInterval", "Date"] });
   t.mock.method(performance, "now", () => Date.now());
   const sockets = [];
   class WebSocket extends EventTarget {
@@ -17,7 +17,7 @@ function simulate(t, answer) {
       super();
       this.url = url;
       sockets.push(this);
-      queueMicrotask(() => this.emit("open"));
+      queueMicrotask(() => network.isMute || this.emit("open"));
     }
     emit(type, fields) {
       this.dispatchEvent(Object.assign(new Event(type), fields));
@@ -125,4 +125,26 @@ test("an open client follows a cluster whose state goes back", async (t) => {
 test("the error has the reason of a node that is excluded", async (t) => {
   const { connect } = simulate(t, () => ({ failed: { excluded: "replace this node" } }));
   await assert.rejects(connect(), { code: "timed-out", message: /replace this node/ });
+});
+
+test("the status shows servers that vanish without a word, and their return", async (t) => {
+  const network = { isMute: false };
+  const { run, connect } = simulate(t, ({ read, end }) => !network.isMute && (end ? { known: null } : read && state(1, 0)), network);
+  const client = await connect();
+  const [seen, states] = [[], []];
+  client.subscribe((value) => states.push(value));
+  client.watchStatus(({ isOnline, offline }) => seen.push(offline?.code ?? isOnline));
+  const pass = (ms) => run(new Promise((resolve) => { setTimeout(resolve, ms); }));
+  await pass(10_000);
+  network.isMute = true;
+  await pass(25_000);
+  assert.match(client.status.offline.message, /the connection to 127.0.0.1:1, 127.0.0.1:2 is lost/);
+  network.isMute = false;
+  await pass(10_000);
+  assert.deepEqual([seen, states], [[true, "lost", true], [0]]);
+});
+
+test("a server that sends no answers is named", async (t) => {
+  const { connect } = simulate(t, (_, socket) => socket.emit("message", { data: new Uint8Array(26) }));
+  await assert.rejects(connect(), { code: "timed-out", message: /is no server for clients: check the address/ });
 });

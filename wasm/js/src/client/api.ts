@@ -1,7 +1,9 @@
 /**
- * Access for browsers and other programs to a cluster of `raftbare-server`.
+ * Access for browsers and other programs to a cluster of servers, in Node.js or of `raftbare-server`.
  *
  * @packageDocumentation
  */
 export { ServiceError, type ServiceErrorCode } from "../service/error.js";
+export type { Offline } from "../service/transport.js";
 export { Client, type ClientOptions } from "./client.js";
+export type { ClientStatus } from "./status.js";

@@ -1,9 +1,15 @@
 import { describe, object } from "../check.js";
+import { addresses } from "../service/address.js";
 import { ServiceError } from "../service/error.js";
 import { plain } from "../service/json.js";
-import type { Finding, SocketClass, When } from "./connection.js";
+import type { Finding, Question, SocketClass, When } from "./connection.js";
 import { Nodes, PATIENCE_MS, WATCH_MS, sleep } from "./nodes.js";
 import { Session } from "./session.js";
+import type { ClientStatus } from "./status.js";
+
+/** A question that any node answers at once, and that changes nothing. */
+const PING: Question = { end: { session: 0, openFrom: 0 } };
+const PING_MS = 4_000;
 
 /** The options of {@link Client.connect}. */
 export interface ClientOptions {
@@ -16,7 +22,8 @@ export interface ClientOptions {
 }
 
 /**
- * Access to a cluster of `raftbare-server` for a program that is no node of it. The nodes need `Builder::web`.
+ * Access to a cluster for a program that is no node of it. Nodes in Node.js need `clients()` from `raftbare/service/node`,
+ * and those of `raftbare-server` need `Builder::web`.
  *
  * ```ts
  * import { Client } from "raftbare/client";
@@ -38,11 +45,15 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
   readonly #hasState: boolean;
   #session = new Session();
   readonly #listeners = new Set<(state: State) => void>();
+  readonly #statusListeners = new Set<(status: ClientStatus) => void>();
+  #pingTimer: ReturnType<typeof setInterval> | undefined;
   #index = 0;
   #state!: State;
 
   private constructor(urls: readonly string[], Socket: SocketClass, timeoutMs: number, hasState: boolean) {
-    this.#nodes = new Nodes(urls, Socket, timeoutMs, (index, state) => this.#take(index, state as State));
+    this.#nodes = new Nodes(urls, Socket, timeoutMs, (index, state) => this.#take(index, state as State), () => {
+      for (const listener of [...this.#statusListeners]) notify(listener, this.status);
+    });
     this.#hasState = hasState;
   }
 
@@ -51,7 +62,7 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
     nodes: string | readonly string[],
     options: ClientOptions = {},
   ): Promise<Client<State, Command, Answer, Query, Found>> {
-    const urls = [nodes].flat().map((node) => String(new URL(node)));
+    const urls = addresses(nodes, "the address of a node");
     if (urls.length === 0) throw new TypeError("connect needs the address of a node, such as ws://localhost:7181");
     const { timeoutMs = 10_000, WebSocket = globalThis.WebSocket } = object(options, "the second argument") as ClientOptions;
     if (typeof timeoutMs !== "number" || !(timeoutMs > 0)) {
@@ -62,8 +73,7 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
     }
     const client = new Client<State, Command, Answer, Query, Found>(urls, WebSocket, timeoutMs, options.state !== false);
     try {
-      // The second question changes nothing.
-      await (client.#hasState ? client.read() : client.#nodes.ask(() => ({ end: { session: 0, openFrom: 0 } })));
+      await (client.#hasState ? client.read() : client.#nodes.ask(() => PING));
     } catch (error) {
       client.close();
       throw error;
@@ -78,8 +88,27 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
     return this.#state;
   }
 
+  /** Whether this client reaches a server. See {@link watchStatus}. */
+  get status(): ClientStatus {
+    return this.#nodes.reach.status;
+  }
+
   /**
-   * Applies a command on all nodes, and resolves to its answer. It is applied exactly once, or not at all.
+   * Calls `listener` now, and after each change of {@link status}. Returns a function that ends this.
+   *
+   * Meanwhile, the client pings its server. So it also notices within seconds a server that vanishes without a word.
+   */
+  watchStatus(listener: (status: ClientStatus) => void): () => void {
+    const own = (status: ClientStatus): void => listener(status);
+    own(this.status);
+    this.#statusListeners.add(own);
+    if (!this.#nodes.isClosed) this.#pingTimer ??= setInterval(() => this.#ping(), PING_MS);
+    return () => this.#statusListeners.delete(own);
+  }
+
+  /**
+   * Applies a command on all nodes, and resolves to its answer, which is `null` from nodes in Node.js. It is applied exactly
+   * once, or not at all.
    *
    * Rejects with a {@link ServiceError}: its `code` says whether the command can have been applied.
    */
@@ -124,7 +153,7 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
     return () => this.#listeners.delete(own);
   }
 
-  /** Answers a query from a state with all commands that were confirmed before. The nodes need `Builder::queries`. */
+  /** Answers a query from a state with all commands that were confirmed before. The nodes must offer queries. */
   query(query: Query): Promise<Found> {
     return this.#find(query, "fresh");
   }
@@ -151,6 +180,7 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
 
   /** Ends the connections. Calls that are under way fail. */
   close(): void {
+    clearInterval(this.#pingTimer);
     const { id, openFrom, hasLongAnswers } = this.#session;
     this.#nodes.close(hasLongAnswers ? { end: { session: id, openFrom } } : undefined);
     for (const nodes of this.#watches) nodes.close();
@@ -160,6 +190,11 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
     const question = { query: { when, query: sendable(query, "the query") } };
     const { found } = (await this.#nodes.ask(() => question)) as { found: Finding };
     return found.value as Found;
+  }
+
+  #ping(): void {
+    // A failure shows in the status.
+    if (this.#statusListeners.size > 0) this.#nodes.ask(() => PING, PING_MS, PING_MS).catch(() => {});
   }
 
   async #watch(): Promise<void> {

@@ -26,13 +26,16 @@ export interface Finding {
   readonly value: unknown;
 }
 
-/** An answer. `failed`: another node may know it, unless the cluster does not know the session of a write. */
+/**
+ * An answer. `failed`: another node may know it, unless the cluster does not know the session of a write. `isLocal`: the
+ * refusal depends on the state or the program of this node, so another node can have taken the same command.
+ */
 export type Reply =
   | { readonly written: unknown }
   | { readonly known: null }
   | { readonly state: { readonly index: number; readonly value: unknown } }
   | { readonly found: Finding }
-  | { readonly invalid: string }
+  | { readonly invalid: string; readonly isLocal?: true }
   | { readonly failed: null | "unknownSession" | { readonly excluded: string } };
 
 const OPEN = 1;
@@ -54,6 +57,9 @@ export class Connection {
   refusal: string | undefined;
   /** Whether a question has failed because the node was silent. */
   wasSilent = false;
+  wasOpen = false;
+  /** Whether the server has sent something that is no answer, as a relay does. */
+  isStranger = false;
   readonly #socket: ClientSocket;
   readonly #waiting = new Map<number, (reply: Reply) => void>();
   readonly #opened: Promise<void>;
@@ -66,12 +72,23 @@ export class Connection {
   /** The time until which a long question probably occupies the link. */
   #busyMs = 0;
 
-  constructor(Socket: SocketClass, url: string) {
+  constructor(Socket: SocketClass, url: string, onOpen: () => void) {
     // With this query, a node reports why it refuses a page. A proxy can depend on a query that is there already.
     const socket = new Socket(url.includes("?") ? url : `${url}?explain`);
     this.#socket = socket;
     this.#opened = new Promise((resolve) => socket.addEventListener("open", () => resolve()));
-    socket.addEventListener("message", ({ data }) => this.#receive(String(data)));
+    socket.addEventListener("open", () => {
+      this.wasOpen = true;
+      if (!this.#hasEnded) onOpen();
+    });
+    socket.addEventListener("message", ({ data }) => {
+      try {
+        this.#receive(String(data));
+      } catch {
+        this.isStranger = true;
+        this.close();
+      }
+    });
     socket.addEventListener("close", (event?: { readonly code: number; readonly reason: string }) => {
       if (event?.code === POLICY_VIOLATION && event.reason.includes("Builder::web")) this.refusal = event.reason;
       this.#end();
