@@ -5,6 +5,7 @@
 
 use alloc::vec::Vec;
 
+use raftbare_service::engine::{ClientWrite, Engine, Error, RequestId};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::buffer::Buffer;
@@ -14,14 +15,17 @@ mod founding;
 mod items;
 mod machine;
 mod member;
+mod open;
 mod packet;
 mod start;
 mod status;
 mod storing;
 mod versions;
 
+use disk::Payload;
+use machine::Machine;
 use member::{Member, outcome};
-use start::{Rows, StartError};
+use start::{Beginning, Rows, StartError};
 
 /// A node that has not started, and then a running one. Methods of a running node do nothing before.
 ///
@@ -56,13 +60,19 @@ impl RawService {
     /// Starts the node with the rows. The buffer has the first nodes, numbers rising, with eight bytes each. The version
     /// is 0 for a program without `needsVersion`.
     ///
+    /// Without first nodes, the cluster is open: JavaScript decides who belongs to it. Then the node keeps the number
+    /// that the store has, and gets `id` only with an empty one. If it `is_alone`, it makes itself the only member.
+    ///
     /// Returns 0, or the number of the node to which the store belongs. -1: the store is damaged. -2: a newer version has
     /// written it.
-    pub fn start(&mut self, id: f64, seed: u64, store: u64, version: u32) -> f64 {
+    pub fn start(&mut self, id: f64, seed: u64, store: u64, version: u32, is_alone: bool) -> f64 {
         let rows = core::mem::take(&mut self.rows);
-        let (nodes, _) = self.buffer.argument().as_chunks();
-        let nodes: Vec<u64> = nodes.iter().copied().map(u64::from_le_bytes).collect();
-        match Member::start(id as u64, rows, (seed, store), nodes, version) {
+        let beginning = match numbers(self.buffer.argument()) {
+            nodes if !nodes.is_empty() => Beginning::FirstNodes(nodes),
+            _ if is_alone => Beginning::Alone,
+            _ => Beginning::Open,
+        };
+        match Member::start(id as u64, rows, (seed, store), beginning, version) {
             Ok(member) => self.member = Some(member),
             Err(StartError::OtherNode(id)) => return id as f64,
             Err(StartError::Damaged) => return -1.0,
@@ -105,16 +115,46 @@ impl RawService {
     /// Begins to write the command in the buffer, as soon as the version that it needs is agreed. Returns the number of
     /// the request, or minus an outcome.
     pub fn write(&mut self, needs: u32, now_ms: f64) -> f64 {
-        if let Some(member) = &self.member {
-            member.engine.machine().set_needs(needs);
-        }
-        let command = self.buffer.argument().to_vec();
-        self.request(Some(command), now_ms)
+        let command = self.command(needs);
+        self.request(|engine| engine.write(command, now_ms as u64))
+    }
+
+    /// As [`write`](Self::write), for a client that has a session of its own.
+    pub fn write_for_client(
+        &mut self,
+        needs: u32,
+        session: f64,
+        number: f64,
+        open_from: f64,
+        now_ms: f64,
+    ) -> f64 {
+        let write = ClientWrite {
+            session: session as u64,
+            number: number as u64,
+            open_from: open_from as u64,
+            command: self.command(needs),
+        };
+        self.request(|engine| engine.write_for_client(write, now_ms as u64))
     }
 
     /// Begins a read, as [`write`](Self::write).
     pub fn read(&mut self, now_ms: f64) -> f64 {
-        self.request(None, now_ms)
+        self.request(|engine| engine.read(now_ms as u64))
+    }
+
+    /// What is needed to manage an open cluster follows in the buffer.
+    pub fn view(&mut self) -> *const u8 {
+        self.result(|member, result| member.view(result))
+    }
+
+    /// Takes the next step towards the members in the buffer, with eight bytes each. This many of them come first, and vote.
+    pub fn configure(&mut self, voters: usize) {
+        let members = numbers(self.buffer.argument());
+        if let (Some(member), Some((voters, copies))) =
+            (&mut self.member, members.split_at_checked(voters))
+        {
+            member.configure(voters, copies);
+        }
     }
 
     /// The status follows in the buffer.
@@ -146,13 +186,28 @@ impl RawService {
         })
     }
 
-    fn request(&mut self, command: Option<Vec<u8>>, now_ms: f64) -> f64 {
-        let member = self.member.as_mut();
-        let begun = member.map(|it| it.request(command, now_ms as u64));
-        match begun {
+    /// Returns the command in the buffer, and notes the version that it needs.
+    fn command(&self, needs: u32) -> Vec<u8> {
+        if let Some(member) = &self.member {
+            member.engine.machine().set_needs(needs);
+        }
+        self.buffer.argument().to_vec()
+    }
+
+    fn request(
+        &mut self,
+        begin: impl FnOnce(&mut Engine<Machine, Payload>) -> Result<RequestId, Error>,
+    ) -> f64 {
+        match self.member.as_mut().map(|it| it.request(begin)) {
             Some(Ok(number)) => number as f64,
             Some(Err(error)) => -(outcome(&error) as u8 as f64),
             None => 0.0,
         }
     }
+}
+
+/// Reads numbers of eight bytes each.
+fn numbers(bytes: &[u8]) -> Vec<u64> {
+    let (numbers, _) = bytes.as_chunks();
+    numbers.iter().copied().map(u64::from_le_bytes).collect()
 }

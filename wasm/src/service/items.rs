@@ -44,6 +44,7 @@ pub(super) enum Outcome {
     Busy,
     NeedsVersion,
     Outdated,
+    UnknownSession,
 }
 
 /// Why a node has stopped.

@@ -15,8 +15,9 @@ use super::disk::{Disk, Payload};
 use super::founding::Founding;
 use super::items::{Items, Kind, Outcome, Reason};
 use super::machine::Machine;
+use super::open::{begin, recover};
 use super::packet::{Content, Hello, Packet};
-use super::start::{Rows, StartError};
+use super::start::{Beginning, Rows, StartError};
 
 /// A running node.
 #[derive(Debug)]
@@ -39,6 +40,8 @@ pub(super) struct Member {
     first_roster: Roster,
     first_last: u64,
     pub(super) founding: Option<Founding>,
+    /// Its members come and go.
+    pub(super) is_open: bool,
     leaving: Option<Leaving>,
     /// Packets that leave in the next turn, each with its receiver.
     packets: Vec<(u64, Vec<u8>)>,
@@ -60,11 +63,13 @@ const LEAVING_MS: u64 = 20;
 /// An election takes less time than this if a majority is up.
 const ELECTION_MS: u64 = 1_500;
 
-fn options(seed: u64, store: u64) -> Options {
+fn options(seed: u64, store: u64, is_open: bool) -> Options {
     let mut options = Options::new(seed);
     options.set_max_command(MAX_COMMAND);
     options.max_requests = 4_096;
-    options.about = Some(About {
+    // The members of an open cluster draw their numbers, so it needs no roster, which would grow with each visitor.
+    options.retires_numbers = !is_open;
+    options.about = (!is_open).then_some(About {
         address: String::new(),
         store,
     });
@@ -86,18 +91,30 @@ impl Member {
         id: u64,
         mut rows: Rows,
         (seed, new_store): (u64, u64),
-        first_nodes: Vec<u64>,
+        beginning: Beginning,
         version: u32,
     ) -> Result<Self, StartError> {
+        let is_open = !matches!(beginning, Beginning::FirstNodes(_));
+        let id = rows.owner().filter(|_| is_open).unwrap_or(id);
         let identity = rows.identity(id)?;
         let store = identity.unwrap_or(new_store);
-        let options = options(seed, store);
+        let options = options(seed, store, is_open);
         let (replica, state) = rows.restore(id, &options.driver.replica, version)?;
         let log = replica.node().log();
         let is_new = log.latest_config().unique_nodes().next().is_none();
         let applied = rows.stored.applied.get().max(rows.applied);
+        let recovers = (beginning == Beginning::Alone && !is_new).then(|| rows.stored.clone());
         let engine = Engine::restart_with(NodeId::new(id), state, options, rows.stored, 0);
         let mut engine = engine.map_err(|_| StartError::Damaged)?;
+        if let Some(stored) = recovers {
+            recover(engine.replica_mut(), stored).map_err(|_| StartError::Damaged)?;
+        } else if is_open {
+            begin(engine.replica_mut(), beginning == Beginning::Alone);
+        }
+        let founding = match beginning {
+            Beginning::FirstNodes(nodes) if is_new => Some(Founding::new(id, nodes)),
+            _ => None,
+        };
         if rows.is_upgraded {
             // The last process has ended before its snapshot, which a higher `oldestVersion` will need.
             engine.save_soon();
@@ -114,7 +131,8 @@ impl Member {
             is_new_store: identity.is_none(),
             noted: applied,
             note_ms: None,
-            founding: is_new.then(|| Founding::new(id, first_nodes)),
+            founding,
+            is_open,
             leaving: None,
             packets: Vec::new(),
             requests: VecDeque::new(),
@@ -293,11 +311,13 @@ impl Member {
     }
 
     /// Begins a request. Returns its number.
-    pub(super) fn request(&mut self, command: Option<Vec<u8>>, now_ms: u64) -> Result<u64, Error> {
-        let id = match command {
-            _ if self.fault().is_some() => Err(Error::Outdated),
-            Some(command) => self.engine.write(command, now_ms),
-            None => self.engine.read(now_ms),
+    pub(super) fn request(
+        &mut self,
+        begin: impl FnOnce(&mut Engine<Machine, Payload>) -> Result<RequestId, Error>,
+    ) -> Result<u64, Error> {
+        let id = match self.fault() {
+            Some(_) => Err(Error::Outdated),
+            None => begin(&mut self.engine),
         };
         self.next_request = self.next_request.saturating_add(1);
         self.requests.push_back((id?, self.next_request));
@@ -327,6 +347,7 @@ pub(super) fn outcome(error: &Error) -> Outcome {
         Error::Busy => Outcome::Busy,
         Error::NeedsVersion(_) => Outcome::NeedsVersion,
         Error::Outdated => Outcome::Outdated,
+        Error::UnknownSession => Outcome::UnknownSession,
         _ => Outcome::TimedOut,
     }
 }

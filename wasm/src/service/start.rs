@@ -24,6 +24,17 @@ pub(super) enum StartError {
     OtherNode(u64),
 }
 
+/// How a node finds its cluster.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Beginning {
+    /// These nodes begin it together, numbers rising. They are its members for ever.
+    FirstNodes(Vec<u64>),
+    /// JavaScript finds it.
+    Open,
+    /// It is open, and this node makes itself its only member.
+    Alone,
+}
+
 /// The rows of a store.
 #[derive(Debug, Default)]
 pub(super) struct Rows {
@@ -66,6 +77,11 @@ impl Rows {
             }
         }
         Ok(())
+    }
+
+    /// Returns the number of the node to which the store belongs.
+    pub(super) fn owner(&self) -> Option<u64> {
+        self.about.map(|it| it.0)
     }
 
     /// Returns the identity of the store. `None`: it is empty.

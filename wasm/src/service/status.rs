@@ -31,6 +31,16 @@ enum Trouble {
     MemberStalled,
 }
 
+impl Trouble {
+    /// In an open cluster, JavaScript has the words and the remedies for these.
+    fn is_about_presence(self) -> bool {
+        matches!(
+            self,
+            Self::NoLeader | Self::MemberSilent | Self::MemberLostData | Self::LostData
+        )
+    }
+}
+
 impl Member {
     /// Writes role, leader, term, whether this node is outdated, the number of voters and these, the number of problems
     /// and these.
@@ -51,6 +61,9 @@ impl Member {
         let mut problems = self.troubles(now_ms);
         if problems.is_empty() {
             problems = self.engine.replica().problems().map(trouble).collect();
+        }
+        if self.is_open {
+            problems.retain(|it| !it.0.is_about_presence());
         }
         match self.newer {
             Some(version) => problems.push((Trouble::Outdated, version.into())),

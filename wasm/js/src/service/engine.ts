@@ -4,6 +4,15 @@ import { ServiceError } from "./error.js";
 import { type Changes, type Item, ItemReader, type Outcome, outcomeOf } from "./items.js";
 import type { Encoded } from "./machine.js";
 import { type Status, readStatus } from "./status.js";
+import { type View, readView } from "./view.js";
+
+/** The name of a command that a client can repeat. The session ends when it was not used for a day. */
+export interface ClientWrite {
+  readonly session: number;
+  readonly number: number;
+  /** The client has the answers to all commands with lower numbers. Up to 1, this opens the session. */
+  readonly openFrom: number;
+}
 
 let loading: Promise<WebAssembly.Memory> | undefined;
 
@@ -14,9 +23,10 @@ function loadModule(): Promise<WebAssembly.Memory> {
   return loading;
 }
 
-/** The row of a store that each used one has. */
-const DAMAGED = "a part of it is missing or cannot be read. Do not start this node with an empty store: it has forgotten "
-  + "its votes, and the cluster could lose data";
+const NEWER = "a newer version of raftbare has written it, or a program that starts with `name`";
+const DAMAGED = "a part of it is missing or cannot be read";
+const KEEP_OUT = "Do not start this node with an empty store: it has forgotten its votes, and the cluster could lose data";
+const JOIN_AGAIN = "If other members have the data, delete this store: then this member joins them again";
 
 /** A node in the module; see `wasm/src/service.rs`. No call of the module calls JavaScript. */
 export class Engine {
@@ -28,12 +38,18 @@ export class Engine {
     this.#memory = memory;
   }
 
-  /** Starts a node with the rows of its store. `version` is 0 for a program without `needsVersion`. */
+  /**
+   * Starts a node with the rows of its store. `version` is 0 for a program without `needsVersion`.
+   *
+   * Without first nodes, {@link configure} decides who is a member, and `id` counts only for an empty store. A node that
+   * `isAlone` makes itself the only member.
+   */
   static async start(
     id: number,
     firstNodes: readonly number[],
     rows: ReadonlyMap<number, Uint8Array>,
     version: number,
+    isAlone = false,
   ): Promise<Engine> {
     const engine = new Engine(await loadModule());
     const raw = engine.#raw;
@@ -41,24 +57,28 @@ export class Engine {
       engine.#put(row);
       raw.load(key);
     }
-    const nodes = BigUint64Array.from([...firstNodes].sort((a, b) => a - b), BigInt);
-    engine.#put(new Uint8Array(nodes.buffer));
+    engine.#putNumbers([...firstNodes].sort((a, b) => a - b));
     const [seed, store] = crypto.getRandomValues(new BigUint64Array(2));
-    const owner = raw.start(id, seed!, store! | 1n, version);
+    const owner = raw.start(id, seed!, store! | 1n, version, isAlone);
     if (owner === 0) return engine;
     raw.free();
     if (owner > 0) {
       throw new ServiceError("stopped", `this store belongs to node ${owner}, not to node ${id}: give each node its own`);
     }
-    const advice = owner === -2 ? "a newer version of raftbare has written it" : DAMAGED;
+    const advice = owner === -2 ? NEWER : `${DAMAGED}. ${firstNodes.length > 0 ? KEEP_OUT : JOIN_AGAIN}`;
     const detail = owner === -2 ? "outdated" : undefined;
-    throw new ServiceError("stopped", `the store of node ${id} cannot be used: ${advice}`, undefined, detail);
+    const what = firstNodes.length > 0 ? `the store of node ${id}` : "the store";
+    throw new ServiceError("stopped", `${what} cannot be used: ${advice}`, undefined, detail);
   }
 
   #put(bytes: Uint8Array): void {
     const address = this.#raw.reserve(bytes.length);
     // Only now: memory that has grown has another buffer.
     new Uint8Array(this.#memory.buffer, address, bytes.length).set(bytes);
+  }
+
+  #putNumbers(numbers: readonly number[]): void {
+    this.#put(new Uint8Array(BigUint64Array.from(numbers, BigInt).buffer));
   }
 
   #read(address: number): ItemReader {
@@ -71,10 +91,25 @@ export class Engine {
   }
 
   /** Begins a write, or a read if there is no command. Returns its number, or why it cannot begin. */
-  request(command: Encoded | undefined, nowMs: number): number | Outcome {
-    if (command !== undefined) this.#put(command.bytes);
-    const number = command === undefined ? this.#raw.read(nowMs) : this.#raw.write(command.needs, nowMs);
+  request(command: Encoded | undefined, nowMs: number, client?: ClientWrite): number | Outcome {
+    const number = command === undefined ? this.#raw.read(nowMs) : this.#write(command, nowMs, client);
     return number > 0 ? number : outcomeOf(number);
+  }
+
+  #write({ bytes, needs }: Encoded, nowMs: number, client: ClientWrite | undefined): number {
+    this.#put(bytes);
+    if (client === undefined) return this.#raw.write(needs, nowMs);
+    return this.#raw.write_for_client(needs, client.session, client.number, client.openFrom, nowMs);
+  }
+
+  view(): View {
+    return readView(this.#read(this.#raw.view()));
+  }
+
+  /** Takes the next step towards these members, if this node leads. */
+  configure(voters: readonly number[], copies: readonly number[]): void {
+    this.#putNumbers([...voters, ...copies]);
+    this.#raw.configure(voters.length);
   }
 
   /** Does all that is due. Returns what follows from it. */

@@ -1,7 +1,7 @@
 import { bytes } from "../check.js";
-import type { Engine } from "./engine.js";
+import type { ClientWrite, Engine } from "./engine.js";
 import { ServiceError, reason } from "./error.js";
-import { callError, stopError } from "./failures.js";
+import { callError, stopError, storeError } from "./failures.js";
 import type { Changes, Item, Outcome } from "./items.js";
 import type { Encoded, MachineState } from "./machine.js";
 import type { Status } from "./status.js";
@@ -14,6 +14,17 @@ interface Call<State> {
   resolve(state: State): void;
   reject(error: ServiceError): void;
 }
+
+/** What the owner of a loop can decide. */
+export interface Owner {
+  /** Is asked before each run. After `false`, nothing is sent or answered until the loop wakes again. */
+  mayRun(): boolean;
+  /** Is told why a node has stopped after its start. */
+  complain(error: ServiceError): void;
+}
+
+/** A page that only shows the state would not notice that its node has stopped. */
+const PAGE: Owner = { mayRun: () => true, complain: (error) => console.error(error) };
 
 /** Other tasks of the page have their turn after this number of turns, in each of which at most 256 commands are applied. */
 const MOST_TURNS = 8;
@@ -31,6 +42,7 @@ export class EventLoop<State, Command> {
   readonly #store: Store;
   readonly #transport: Transport;
   readonly #publish: () => void;
+  readonly #owner: Owner;
   readonly #startedMs = performance.now();
   readonly #calls = new Map<number, Call<State>>();
   /** Calls whose answer is known, by the index that the state must reach first. */
@@ -54,12 +66,14 @@ export class EventLoop<State, Command> {
     store: Store,
     transport: Transport,
     publish: () => void,
+    owner = PAGE,
   ) {
     this.#engine = engine;
     this.#machine = machine;
     this.#store = store;
     this.#transport = transport;
     this.#publish = publish;
+    this.#owner = owner;
     this.#status = this.#statusAt(0);
   }
 
@@ -67,12 +81,17 @@ export class EventLoop<State, Command> {
     return this.#status;
   }
 
+  /** The index up to which the state has all commands. */
+  get applied(): number {
+    return this.#applied;
+  }
+
   /** Connects the node, and brings its state up to what the store knows to be committed. */
   async start(): Promise<void> {
     this.#endListening = this.#transport.listen((packet) => {
       if (this.#closed !== undefined) return;
       this.#engine.receive(bytes(packet, "the packet"), this.#now());
-      this.#wake();
+      this.wake();
     });
     this.#run();
     const { error } = this.#status;
@@ -91,7 +110,8 @@ export class EventLoop<State, Command> {
     return this.#engine.status(nowMs, this.#machine.versions.current);
   }
 
-  #wake(): void {
+  /** Lets the loop run soon. */
+  wake(): void {
     if (this.#isAwake) return;
     this.#isAwake = true;
     queueMicrotask(() => this.#run());
@@ -99,7 +119,7 @@ export class EventLoop<State, Command> {
 
   #run(): void {
     this.#isAwake = false;
-    if (this.#closed !== undefined) return;
+    if (this.#closed !== undefined || !this.#owner.mayRun()) return;
     let now = this.#now();
     try {
       for (let turns = 0; turns < MOST_TURNS; turns += 1) {
@@ -149,13 +169,13 @@ export class EventLoop<State, Command> {
   }
 
   /** Begins a write, or a read if there is no command. Resolves to the state that has the command, or that is fresh. */
-  request(command?: Encoded): Promise<State> {
+  request(command?: Encoded, client?: ClientWrite): Promise<State> {
     return new Promise((resolve, reject) => {
       if (this.#closed !== undefined || this.#leavingMs !== undefined) return reject(this.#stoppedError());
-      const number = this.#engine.request(command, this.#now());
+      const number = this.#engine.request(command, this.#now(), client);
       if (typeof number !== "number") return reject(callError(number as Exclude<Outcome, "done">));
       this.#calls.set(number, { resolve, reject });
-      this.#wake();
+      this.wake();
     });
   }
 
@@ -186,12 +206,12 @@ export class EventLoop<State, Command> {
     try {
       await this.#store.write(changes);
     } catch (error) {
-      this.#fail(new ServiceError("stopped", `the store has failed: ${reason(error)}`, error));
+      this.#fail(storeError(error));
       return;
     }
     if (!isBatch || this.#closed !== undefined) return;
     this.#engine.stored();
-    this.#wake();
+    this.wake();
   }
 
   /** Hands over to the others, waits for the calls under way, and closes the store. */
@@ -199,16 +219,21 @@ export class EventLoop<State, Command> {
     if (this.#closed === undefined && this.#leavingMs === undefined) {
       this.#leavingMs = this.#now();
       this.#engine.leave(this.#leavingMs);
-      this.#wake();
+      this.wake();
     }
+    return this.#end;
+  }
+
+  /** Stops without a hand-over, because of an error if there is one. Resolves when the store is closed. */
+  end(error?: ServiceError): Promise<void> {
+    if (this.#closed === undefined) this.#close(error);
     return this.#end;
   }
 
   #fail(error: ServiceError): void {
     if (this.#closed !== undefined) return;
     this.#close(error);
-    // A page that only shows the state would not notice.
-    if (this.#isRunning) console.error(error);
+    if (this.#isRunning) this.#owner.complain(error);
   }
 
   /** Ends the work, because of an error if there is one. */

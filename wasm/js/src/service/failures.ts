@@ -1,4 +1,4 @@
-import { ServiceError } from "./error.js";
+import { ServiceError, reason } from "./error.js";
 import type { Outcome, StopReason } from "./items.js";
 import { RELOAD, type Versions } from "./versions.js";
 
@@ -16,14 +16,27 @@ export function callError(outcome: Exclude<Outcome, "done">, problems: readonly 
     case "needs-version":
       return new ServiceError("invalid", "the command needs a version on which the cluster has not agreed: "
         + advice("send it when all nodes run that version"), undefined, outcome);
+    case "unknown-session":
+      return new ServiceError("timed-out", "the session of this command has expired, so nobody knows whether it was applied: "
+        + "read the state before you send it again", undefined, "unknown");
     case "outdated":
       return new ServiceError("stopped", `this program is older than the data of its cluster: ${RELOAD}`, undefined, outcome);
   }
 }
 
+/** Returns the error of a command that cannot be written as JSON, or at which `apply` has thrown. */
+export function unsendable(error: unknown): ServiceError {
+  return new ServiceError("invalid", `the command was not sent: ${reason(error)}`, error);
+}
+
+/** Returns the error with which a node stops when its store has thrown. A store can have its own words. */
+export function storeError(error: unknown): ServiceError {
+  return error instanceof ServiceError ? error : new ServiceError("stopped", `the store has failed: ${reason(error)}`, error);
+}
+
 /** Returns the error with which a node stops. */
-export function stopError(reason: StopReason, version: number, versions: Versions): ServiceError {
-  switch (reason) {
+export function stopError(why: StopReason, version: number, versions: Versions): ServiceError {
+  switch (why) {
     case "unreadable":
       return new ServiceError("stopped", "the log or a snapshot cannot be read: load the newest version of this program",
         undefined, "outdated");

@@ -16,8 +16,8 @@ export type Item =
 export type Changes = ReadonlyMap<number, Uint8Array | undefined>;
 
 /** The end of a request. */
-export type Outcome = "done" | "timed-out" | "too-long" | "busy" | "needs-version" | "outdated";
-const OUTCOMES: readonly Outcome[] = ["done", "timed-out", "too-long", "busy", "needs-version", "outdated"];
+export type Outcome = (typeof OUTCOMES)[number];
+const OUTCOMES = ["done", "timed-out", "too-long", "busy", "needs-version", "outdated", "unknown-session"] as const;
 
 /** Why the module has stopped. */
 export type StopReason = "unreadable" | "other-store" | "newer";

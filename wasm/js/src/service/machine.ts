@@ -1,6 +1,7 @@
 import { describe } from "../check.js";
 import { ServiceError, reason } from "./error.js";
 import { plain } from "./json.js";
+import { type Mark, Serials } from "./serials.js";
 import { Versions, checkVersions, versionUpTo } from "./versions.js";
 
 /** The circumstances of a command. They are the same on every node. */
@@ -74,6 +75,7 @@ export interface Encoded {
 /** Flags in the first byte of a saved state. */
 const IS_BYTES = 1;
 const HAS_CURRENT = 2;
+const HAS_SERIALS = 4;
 
 const ADVICE = "use plain objects, arrays, strings, numbers and booleans";
 const SAVE_ADVICE = `${ADVICE}, or give the machine \`save\` and \`load\``;
@@ -93,9 +95,13 @@ export class MachineState<State, Command> {
   readonly #machine: Machine<State, Command>;
   readonly versions: Versions;
   #state: State;
+  #serials = new Serials();
+  readonly #applied: (writer: number) => void;
   #last = { index: 0, timeMs: 0 };
 
-  constructor(machine: Machine<State, Command>) {
+  /** `applied` is called after each command that has a serial. */
+  constructor(machine: Machine<State, Command>, applied: (writer: number) => void = () => {}) {
+    this.#applied = applied;
     this.#machine = machine;
     this.versions = new Versions(machine.version, machine.oldestVersion);
     this.#state = this.#take(machine.initial, "`initial`");
@@ -105,21 +111,30 @@ export class MachineState<State, Command> {
     return this.#state;
   }
 
-  /** Returns a command as bytes, after it was tried: one that cannot be applied would stop every node. */
-  encode(command: Command): Encoded {
+  /** Returns the serial of the last command of this writer that the state has, or 0. */
+  lastSerial(writer: number): number {
+    return this.#serials.last(writer);
+  }
+
+  /**
+   * Returns a command as bytes, after it was tried: one that cannot be applied would stop every node. `written` is the
+   * version of the program that has made it.
+   */
+  encode(command: Command, written = this.versions.own): Encoded {
     const list = JSON.stringify([plain(command, "the command", ADVICE)]);
     const [copy] = JSON.parse(list) as [Command];
     const { needsVersion } = this.#machine;
     const { own, current } = this.versions;
     const needs = needsVersion === undefined ? 0 : versionUpTo(own, needsVersion(copy), "the result of `needsVersion`");
-    const version = needsVersion === undefined ? own : Math.max(current, needs);
+    const version = needsVersion === undefined ? Math.min(written, own) : Math.max(current, needs);
     this.#run(copy, { ...this.#last, version });
     return { bytes: new TextEncoder().encode(`[${version},${list.slice(1)}`), needs: needs > current ? needs : 0 };
   }
 
   /** Applies a committed command. */
   apply(index: number, timeMs: number, agreed: number, bytes: Uint8Array): void {
-    const [written, command] = JSON.parse(new TextDecoder().decode(bytes)) as [number, Command];
+    const [written, command, mark] = JSON.parse(new TextDecoder().decode(bytes)) as [number, Command, Mark?];
+    if (mark !== undefined && !this.#serials.isNext(mark)) return;
     const version = this.versions.ofCommand(index, written, agreed);
     this.#last = { index, timeMs };
     try {
@@ -128,6 +143,9 @@ export class MachineState<State, Command> {
       const message = `\`apply\` has failed at command ${index}: ${reason(error)}. Correct it, then start this node again`;
       throw new ServiceError("stopped", message, error);
     }
+    if (mark === undefined) return;
+    this.#serials.note(mark);
+    this.#applied(mark[0]);
   }
 
   #run(command: Command, context: Context): State {
@@ -148,7 +166,10 @@ export class MachineState<State, Command> {
     return this.#machine.save === undefined ? plain(state, name, SAVE_ADVICE) : state;
   }
 
-  /** Returns the state as bytes: flags, the version of the program, with `needsVersion` the current version, and the content. */
+  /**
+   * Returns the state as bytes: flags, the version of the program, with `needsVersion` the current version, the serials if
+   * there are any, and the content.
+   */
   save(): Uint8Array<ArrayBuffer> {
     const { save, needsVersion } = this.#machine;
     try {
@@ -160,12 +181,14 @@ export class MachineState<State, Command> {
       }
       const hasCurrent = needsVersion !== undefined;
       const start = hasCurrent ? 9 : 5;
-      const bytes = new Uint8Array(start + content.length);
+      const serials = this.#serials.save();
+      const bytes = new Uint8Array(start + serials.length + content.length);
       const head = new DataView(bytes.buffer);
-      head.setUint8(0, (isBytes ? IS_BYTES : 0) | (hasCurrent ? HAS_CURRENT : 0));
+      head.setUint8(0, (isBytes ? IS_BYTES : 0) | (hasCurrent ? HAS_CURRENT : 0) | (serials.length > 0 ? HAS_SERIALS : 0));
       head.setUint32(1, this.versions.own);
       if (hasCurrent) head.setUint32(5, this.versions.current);
-      bytes.set(content, start);
+      bytes.set(serials, start);
+      bytes.set(content, start + serials.length);
       return bytes;
     } catch (error) {
       throw new ServiceError("stopped", `the state cannot be saved: ${reason(error)}`, error);
@@ -180,7 +203,9 @@ export class MachineState<State, Command> {
     this.versions.check("the state", version, current);
     this.versions.current = current;
     const { load } = this.#machine;
-    const content = bytes.slice(flags & HAS_CURRENT ? 9 : 5);
+    const rest = bytes.subarray(flags & HAS_CURRENT ? 9 : 5);
+    this.#serials = new Serials();
+    const content = rest.slice(flags & HAS_SERIALS ? this.#serials.load(rest) : 0);
     try {
       const saved: unknown = flags & IS_BYTES ? content : JSON.parse(new TextDecoder().decode(content));
       this.#state = this.#take(load === undefined ? (saved as State) : load(saved, version), "the loaded state");

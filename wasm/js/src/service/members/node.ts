@@ -1,0 +1,162 @@
+import { Engine } from "../engine.js";
+import { ServiceError, reason } from "../error.js";
+import { EventLoop } from "../event-loop.js";
+import { storeError } from "../failures.js";
+import type { Encoded, MachineState } from "../machine.js";
+import { type View, votersOf } from "../view.js";
+import type { Belonging, Person } from "./belonging.js";
+import type { Fence } from "./fence.js";
+import { Leading } from "./leading.js";
+import type { Letter, Link, Sender } from "./link.js";
+import type { Joining } from "./options.js";
+import { type MemberStatus, report } from "./report.js";
+import { Seeking, type Situation } from "./seeking.js";
+import type { Shelf } from "./shelf.js";
+
+/** What the nodes of a member have in common. */
+export interface Home {
+  readonly options: Joining;
+  /** The version of the program, or 0 if it has no `needsVersion`. */
+  readonly version: number;
+  readonly shelf: Shelf;
+  readonly link: Link;
+  readonly fence: Fence;
+  /** Is called after each run of the node. */
+  ran(): void;
+  /** Is called when a cluster takes this member as a new node. */
+  welcomed(as: Sender): void;
+}
+
+/** The leader looks at its members at most this often. */
+const STEP_MS = 90;
+
+/** A node under one number, in one cluster. */
+export class Node<State, Command> {
+  readonly #home: Home;
+  readonly #engine: Engine;
+  /** The index that must be committed before a founder has its cluster. */
+  readonly #foundedAt: number;
+  #view: View;
+  #leading: Leading | undefined;
+  #stepMs = 0;
+  readonly machine: MachineState<State, Command>;
+  readonly loop: EventLoop<State, Command>;
+  readonly seeking: Seeking;
+  /** It is about to stop, and gives its vote away. */
+  isLeaving = false;
+
+  private constructor(home: Home, engine: Engine, machine: MachineState<State, Command>) {
+    const { link, shelf, fence, options } = home;
+    this.#home = home;
+    this.#engine = engine;
+    this.#view = engine.view();
+    this.#foundedAt = this.#view.last.index;
+    this.machine = machine;
+    this.seeking = new Seeking(link, options);
+    const transport = link.forNode({ id: this.#view.id, cluster: shelf.belonging.cluster });
+    const owner = { mayRun: () => fence.isOpen(), complain: () => {} };
+    this.loop = new EventLoop(engine, machine, shelf.forNode, transport, () => this.#ran(), owner);
+  }
+
+  /** Makes a node from the store, which does not run yet. It has the number `id` if the store has none. */
+  static async make<State, Command>(home: Home, machine: MachineState<State, Command>, id: number): Promise<Node<State, Command>> {
+    const { shelf, version } = home;
+    const engine = await Engine.start(id, [], shelf.rows, version, shelf.belonging.isFounding);
+    try {
+      // The others will know this node by its number.
+      const number = engine.unsaved();
+      if (number.size > 0) await shelf.forNode.write(number);
+    } catch (error) {
+      engine.free();
+      throw error;
+    }
+    return new Node(home, engine, machine);
+  }
+
+  get view(): View {
+    return this.#view;
+  }
+
+  get hasLeader(): boolean {
+    return this.loop.status.leader !== undefined;
+  }
+
+  get isOnlyVoter(): boolean {
+    return votersOf(this.#view).join() === String(this.#view.id);
+  }
+
+  /** Whether another member that stays is there. */
+  get hasSuccessor(): boolean {
+    return this.#home.shelf.belonging.people.some(({ id, isPresent, stays }) => id !== this.#view.id && isPresent && stays);
+  }
+
+  get status(): MemberStatus {
+    const { status } = this.loop;
+    const problem = this.#leading?.problem;
+    const problems = problem === undefined ? status.problems : [...status.problems, problem];
+    return report({ ...status, problems }, this.#situation(), this.#home.link, this.seeking);
+  }
+
+  request(command: Encoded): Promise<State> {
+    return this.loop.request(command);
+  }
+
+  /** Stops at once. The member learns of it as of any other change. */
+  fail(error: ServiceError): void {
+    void this.loop.end(error);
+  }
+
+  #situation(): Situation {
+    return { view: this.#view, leader: this.loop.status.leader, belonging: this.#home.shelf.belonging };
+  }
+
+  #ran(): void {
+    try {
+      if (this.loop.status.role !== "stopped") this.#step();
+    } catch (error) {
+      return this.fail(new ServiceError("stopped", reason(error), error));
+    }
+    return this.#home.ran();
+  }
+
+  #step(): void {
+    const { link, shelf, options } = this.#home;
+    const { role, term } = this.loop.status;
+    this.#view = this.#engine.view();
+    // To found the cluster a second time after a crash does no harm, as long as nobody has joined.
+    if (shelf.belonging.isFounding && this.#view.committed >= this.#foundedAt) this.#keep({ isFounding: false });
+    if (role !== "leader" || shelf.belonging.isFounding) {
+      this.#leading = undefined;
+      link.away = new Set();
+    } else if (this.#leading?.term !== term) {
+      this.#leading = new Leading(link, options, shelf.belonging, term);
+    }
+    this.seeking.step(this.#situation());
+    for (const letter of link.takeLetters()) this.#take(letter);
+    if (this.#leading === undefined || performance.now() < this.#stepMs) return;
+    this.#stepMs = performance.now() + STEP_MS;
+    this.#leading.isLeaving = this.isLeaving;
+    const { voters, copies } = this.#leading.step(this.#view);
+    this.#keepPeople(this.#leading.people);
+    this.#engine.configure(voters, copies);
+  }
+
+  #take(letter: Letter): void {
+    const { to, from, note } = letter;
+    const situation = this.#situation();
+    const isFromLeader = from.cluster === situation.belonging.cluster && from.id === situation.leader;
+    if (note.type === "people" && isFromLeader && to === this.#view.id) this.#keepPeople(note.people);
+    this.#leading?.take(letter, this.#view);
+    const welcome = this.seeking.take(letter, situation);
+    if (welcome !== undefined) this.#home.welcomed(welcome);
+  }
+
+  #keepPeople(people: readonly Person[]): void {
+    if (JSON.stringify(people) !== JSON.stringify(this.#home.shelf.belonging.people)) this.#keep({ people });
+  }
+
+  #keep(change: Partial<Belonging>): void {
+    const { shelf } = this.#home;
+    shelf.keep({ ...shelf.belonging, ...change }).catch((error: unknown) => this.fail(storeError(error)));
+  }
+}

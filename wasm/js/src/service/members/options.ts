@@ -1,0 +1,58 @@
+import { describe, text } from "../../check.js";
+
+/** A node that wants to become a member. */
+export interface Applicant {
+  /** The number that it has drawn. */
+  readonly id: number;
+  /** Its {@link Joining.label}. */
+  readonly label: string | undefined;
+  /** Its {@link Joining.ticket}. */
+  readonly ticket: string | undefined;
+}
+
+/** Who may join a cluster, and who votes. The leader decides, so give all members the same rules. */
+export interface Joining {
+  /** What the others call this member, such as `"Ann's phone"`. At most 100 characters. */
+  readonly label?: string | undefined;
+  /** What this member shows to {@link admit}, such as the code of an invitation. At most 4,096 characters. */
+  readonly ticket?: string | undefined;
+  /** Decides whether a node may join. Without it, all may that can use the transport. */
+  readonly admit?: ((applicant: Applicant) => boolean | Promise<boolean>) | undefined;
+  /** The labels of the members that vote, such as the servers. Without this, the leader chooses among those that stay. */
+  readonly voters?: readonly string[] | undefined;
+  /** A member that was there for this number of milliseconds at a time can get a vote. Default: ten minutes. */
+  readonly voteAfter?: number | undefined;
+  /** A member that is away for this number of milliseconds is removed, and must be admitted again. Default: a week. */
+  readonly forgetAfter?: number | undefined;
+}
+
+export const VOTE_AFTER_MS = 10 * 60_000;
+export const FORGET_AFTER_MS = 7 * 24 * 3_600_000;
+export const LONGEST_LABEL = 100;
+export const LONGEST_TICKET = 4_096;
+
+function checkText(value: unknown, name: string, longest: number): void {
+  const { length } = text(value, name);
+  if (length === 0 || length > longest) throw new RangeError(`${name} must have 1 to ${longest} characters, got ${length}`);
+}
+
+function checkDuration(value: unknown, name: string): void {
+  if (value === undefined || (typeof value === "number" && value >= 0)) return;
+  const Class = typeof value === "number" ? RangeError : TypeError;
+  throw new Class(`${name} must be a number of milliseconds from 0, got ${describe(value)}`);
+}
+
+/** Checks the options of {@link Joining}. */
+export function checkJoining({ label, ticket, admit, voters, voteAfter, forgetAfter }: Record<string, unknown>): void {
+  if (label !== undefined) checkText(label, "label", LONGEST_LABEL);
+  if (ticket !== undefined) checkText(ticket, "ticket", LONGEST_TICKET);
+  if (admit !== undefined && typeof admit !== "function") {
+    throw new TypeError(`admit must be a function ({ label, ticket }) => boolean, got ${describe(admit)}`);
+  }
+  checkDuration(voteAfter, "voteAfter");
+  checkDuration(forgetAfter, "forgetAfter");
+  if (voters === undefined) return;
+  if (!Array.isArray(voters)) throw new TypeError(`voters must be a list of labels such as ["server"], got ${describe(voters)}`);
+  if (voters.length === 0) throw new RangeError("voters is empty: name a label, or leave it out");
+  voters.forEach((voter: unknown, at) => checkText(voter, `voters[${at}]`, LONGEST_LABEL));
+}
