@@ -22,7 +22,7 @@ export type ServiceErrorCode = "invalid" | "busy" | "timed-out" | "stopped";
  * | `unknown` | `timed-out` | the cluster no longer knows whether it has applied the command: look at the state |
  * | `storage-full` | `stopped` | free some space, then start again |
  * | `storage-forbidden` | `stopped` | the browser does not let this page store data |
- * | `in-use` | `stopped` | close or reload the tabs that still run the program with `firstNodes` |
+ * | `in-use` | `stopped` | close or reload the other tab that uses the store |
  */
 export type ServiceErrorDetail =
   | "outdated" | "needs-version" | "discarded" | "pending" | "unknown" | "storage-full" | "storage-forbidden" | "in-use";
@@ -43,4 +43,21 @@ export class ServiceError extends Error {
 /** Describes an exception in one line. */
 export function reason(error: unknown): string {
   return error instanceof Error ? `${error.name}: ${error.message}` : String(error);
+}
+
+/**
+ * An error as plain data, for a store or another tab.
+ *
+ * @internal
+ */
+export interface Failure {
+  readonly code: ServiceErrorCode;
+  readonly message: string;
+  readonly detail: ServiceErrorDetail | undefined;
+}
+
+/** @internal */
+export function failureOf(error: unknown): Failure {
+  const { code, message, detail } = error instanceof ServiceError ? error : new ServiceError("invalid", reason(error));
+  return { code, message, detail };
 }

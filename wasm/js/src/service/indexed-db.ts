@@ -1,9 +1,11 @@
 import { text } from "../check.js";
+import { ROWS, commit, openDatabase, putRows, readRows } from "./database.js";
+import { ServiceError } from "./error.js";
 import type { Store } from "./store.js";
 
-const TABLE = "rows";
-/** How long to wait for a page that is being closed. After a reload, the old page can still have the lock for a moment. */
-const PATIENCE_MS = 1_000;
+const LOOK_MS = 1_000;
+/** Number of looks at the holder of a lock before it is blamed. After a reload, the old page can have it for a moment. */
+const LOOKS = 3;
 
 /**
  * Keeps the data of a node in the browser, under a name of its own: `` indexedDb(`list-${id}`) ``.
@@ -18,28 +20,16 @@ export function indexedDb(name: string): Store {
     async open() {
       unlock = await lock(fullName, name);
       try {
-        database = await openDatabase(fullName);
-        const table = database.transaction(TABLE).objectStore(TABLE);
-        const [keys, rows] = await Promise.all([result(table.getAllKeys()), result<Uint8Array[]>(table.getAll())]);
-        return new Map(rows.map((row, at) => [Number(keys[at]), row]));
+        database = await openDatabase(fullName, [ROWS]);
+        return await readRows(database);
       } catch (error) {
         await this.close();
         throw error;
       }
     },
-    write(changes) {
-      return new Promise((resolve, reject) => {
-        if (database === undefined) throw new Error(`the store "${name}" is closed`);
-        const transaction = database.transaction(TABLE, "readwrite", { durability: "strict" });
-        // Only now: a transaction can fail after its requests have succeeded.
-        transaction.oncomplete = () => resolve();
-        transaction.onabort = () => reject(transaction.error ?? new Error(`the browser has closed the store "${name}"`));
-        const table = transaction.objectStore(TABLE);
-        for (const [key, row] of changes) {
-          if (row === undefined) table.delete(key);
-          else table.put(row, key);
-        }
-      });
+    async write(changes) {
+      if (database === undefined) throw new Error(`the store "${name}" is closed`);
+      await commit(database, [ROWS], (transaction) => putRows(transaction, changes));
     },
     async close() {
       database?.close();
@@ -54,25 +44,24 @@ function lock(fullName: string, name: string): Promise<() => void> {
   if (globalThis.navigator?.locks === undefined) {
     throw new Error("indexedDb() works only in pages from https:// or localhost: others have no Web Locks");
   }
-  const signal = AbortSignal.timeout(PATIENCE_MS);
+  const request = new AbortController();
   return new Promise((resolve, reject) => {
-    const hold = (): Promise<void> => new Promise((release) => resolve(release));
-    navigator.locks.request(fullName, { signal }, hold).catch((error: unknown) => {
+    let looks = 0;
+    const timer = setInterval(async () => {
+      // A slow browser shows no holder, or this request as the holder.
+      const { held = [], pending = [] } = await navigator.locks.query();
+      looks = [held, pending].every((locks) => locks.some((it) => it.name === fullName)) ? looks + 1 : 0;
+      if (looks >= LOOKS) request.abort();
+    }, LOOK_MS);
+    const hold = (): Promise<void> => {
+      clearInterval(timer);
+      return new Promise((release) => resolve(release));
+    };
+    navigator.locks.request(fullName, { signal: request.signal }, hold).catch((error: unknown) => {
+      clearInterval(timer);
       const advice = "Close that tab, or open this page as another node, with a store of its own";
-      reject(signal.aborted ? new Error(`another tab uses the store "${name}". ${advice}`) : error);
+      const message = `another tab uses the store "${name}". ${advice}`;
+      reject(request.signal.aborted ? new ServiceError("stopped", message, undefined, "in-use") : error);
     });
-  });
-}
-
-function openDatabase(fullName: string): Promise<IDBDatabase> {
-  const opening = indexedDB.open(fullName);
-  opening.onupgradeneeded = () => opening.result.createObjectStore(TABLE);
-  return result(opening);
-}
-
-function result<T>(request: IDBRequest<T>): Promise<T> {
-  return new Promise((resolve, reject) => {
-    request.onsuccess = () => resolve(request.result);
-    request.onerror = () => reject(request.error);
   });
 }

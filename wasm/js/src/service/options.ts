@@ -1,9 +1,43 @@
-import { describe, object } from "../check.js";
+import { describe, object, text } from "../check.js";
 import { type Machine, checkMachine } from "./machine.js";
+import { type Joining, checkJoining } from "./members/options.js";
 import type { Store } from "./store.js";
 import type { Transport } from "./transport.js";
 
-/** The options of {@link Service.start}. */
+/** The options of {@link Service.start}. All tabs of a browser that use the same name are one node. */
+export interface NamedOptions<State, Command, Saved = unknown> extends Joining {
+  /** The name of the state. All tabs and machines that share it need the same. */
+  readonly name: string;
+  /** The state, and how commands change it. All tabs and machines need the same. */
+  readonly machine: Machine<State, Command, Saved>;
+  /** The way to other machines. Without it, the state stays on this machine. Only the tab that runs the node connects. */
+  readonly transport?: Transport | undefined;
+  /** The store, for programs outside a browser. Leave it out in a page: a service with a store does not share it with tabs. */
+  readonly store?: Store | undefined;
+  /**
+   * The stores that this program has used with `firstNodes`. On the first start, the newest of them is copied. In a page, the
+   * default for the name `list` is `indexedDb("list")`, `indexedDb("list-1")`, `indexedDb("list-2")` and so on.
+   */
+  readonly formerStores?: readonly Store[] | undefined;
+}
+
+/** The part of an `AbortSignal` that {@link Service.write} uses. */
+export interface Signal {
+  readonly aborted: boolean;
+  addEventListener(type: "abort", listener: () => void): void;
+  removeEventListener(type: "abort", listener: () => void): void;
+}
+
+/** The options of {@link Service.write}. */
+export interface WriteOptions {
+  /**
+   * Ends the waiting, such as `AbortSignal.timeout(5000)`. The error then has the detail `discarded` if the command was taken
+   * back, or `pending` if it can still be applied.
+   */
+  readonly signal?: Signal | undefined;
+}
+
+/** The options of {@link Service.start} for a cluster whose nodes never change. New programs should use {@link NamedOptions}. */
 export interface ServiceOptions<State, Command, Saved = unknown> {
   /** The number of this node, from 1 on. No other node of the cluster may have it, now or later. */
   readonly id: number;
@@ -34,9 +68,32 @@ function methods(value: unknown, name: string, names: readonly string[], example
   if (missing !== undefined) throw new TypeError(`${name}.${missing} must be a function: use ${example}, or your own ${name}`);
 }
 
-/** Checks the options of a node. */
-export function checkOptions(options: unknown): void {
+const STORE = ["open", "write", "close"];
+const TRANSPORT = ["send", "listen"];
+
+/** Checks the options of a service. Those with a name have no key `firstNodes` afterwards. */
+export function checkOptions(options: unknown): ServiceOptions<unknown, unknown> | NamedOptions<unknown, unknown> {
   const given = object(options, "the argument");
+  const { firstNodes, ...named } = given;
+  const isFixed = given["id"] !== undefined || firstNodes !== undefined;
+  if (isFixed) checkFixed(given);
+  else checkNamed(named);
+  checkMachine(object(given["machine"], "machine"));
+  return (isFixed ? options : named) as ServiceOptions<unknown, unknown> | NamedOptions<unknown, unknown>;
+}
+
+function checkNamed(given: Record<string, unknown>): void {
+  const { name, store, transport, formerStores = [] } = given;
+  if (name === undefined) throw new TypeError(`name is missing: call Service.start({ name: "list", machine })`);
+  if (text(name, "name") === "") throw new RangeError(`name is empty: give the state a name such as "list"`);
+  if (store !== undefined) methods(store, "store", STORE, "`folder(path)`");
+  if (transport !== undefined) methods(transport, "transport", TRANSPORT, "`webSocket(url)`");
+  if (!Array.isArray(formerStores)) throw new TypeError(`formerStores must be a list of stores, got ${describe(formerStores)}`);
+  formerStores.forEach((former: unknown, at) => methods(former, `formerStores[${at}]`, STORE, "`indexedDb(name)`"));
+  checkJoining(given);
+}
+
+function checkFixed(given: Record<string, unknown>): void {
   const own = id(given["id"], "id");
   const { firstNodes } = given;
   if (!Array.isArray(firstNodes)) {
@@ -45,7 +102,14 @@ export function checkOptions(options: unknown): void {
   const nodes = firstNodes.map((node: unknown, at) => id(node, `firstNodes[${at}]`));
   if (new Set(nodes).size < nodes.length) throw new RangeError("firstNodes contains a number twice");
   if (!nodes.includes(own)) throw new RangeError(`firstNodes must contain ${own}, the id of this node, got [${nodes.join(", ")}]`);
-  methods(given["store"], "store", ["open", "write", "close"], "`indexedDb(name)`");
-  methods(given["transport"], "transport", ["send", "listen"], "`broadcastChannel(name)`");
-  checkMachine(object(given["machine"], "machine"));
+  methods(given["store"], "store", STORE, "`indexedDb(name)`");
+  methods(given["transport"], "transport", TRANSPORT, "`broadcastChannel(name)`");
+}
+
+/** Checks the options of a write. Ignores the index that `commands.map(service.write, service)` passes. */
+export function checkWriteOptions(options: unknown): WriteOptions {
+  const { signal, aborted } = Object(options) as Record<string, unknown>;
+  if (aborted !== undefined) throw new TypeError("the second argument is a signal: pass { signal }");
+  if (signal !== undefined) methods(signal, "signal", ["addEventListener", "removeEventListener"], "`AbortSignal.timeout(ms)`");
+  return { signal: signal as Signal | undefined };
 }

@@ -1,110 +1,142 @@
-import { Engine } from "./engine.js";
-import { ServiceError, reason } from "./error.js";
-import { EventLoop } from "./event-loop.js";
-import { callError } from "./failures.js";
-import { MachineState, checkNotApplying } from "./machine.js";
-import { type ServiceOptions, checkOptions } from "./options.js";
+import type { Backend } from "./backend.js";
+import type { ClientWrite } from "./engine.js";
+import { FixedNode } from "./fixed-node.js";
+import { checkNotApplying } from "./machine.js";
+import type { MemberStatus } from "./members/report.js";
+import { type NamedOptions, type ServiceOptions, type WriteOptions, checkOptions, checkWriteOptions } from "./options.js";
+import type { Pending } from "./pending/pending.js";
 import type { Status } from "./status.js";
+import { startGuest } from "./tabs/start.js";
 
 /**
- * A node of a cluster that shares a state.
+ * A state that all tabs of a browser share, and with a transport also other machines.
  *
  * ```ts
- * import { Service, broadcastChannel, indexedDb } from "raftbare/service";
+ * import { Service } from "raftbare/service";
  *
  * const counter = await Service.start({
- *   id: 1, // 2 and 3 in two other tabs
- *   firstNodes: [1, 2, 3],
- *   store: indexedDb("counter-1"),
- *   transport: broadcastChannel("counter"),
+ *   name: "counter",
  *   machine: { initial: 0, apply: (sum, add: number) => sum + add },
  * });
  * console.log(await counter.write(2));
  * ```
  */
-export class Service<State, Command> {
-  readonly #machine: MachineState<State, Command>;
-  readonly #loop: EventLoop<State, Command>;
+export class Service<State, Command, Shown extends Status = Status> {
+  readonly #backend: Backend<State, Command>;
   readonly #listeners = new Set<(state: State) => void>();
-  #seen: readonly [State, Status];
+  #seen: readonly unknown[];
 
-  private constructor(engine: Engine, machine: MachineState<State, Command>, options: ServiceOptions<State, Command>) {
-    this.#machine = machine;
-    this.#loop = new EventLoop(engine, machine, options.store, options.transport, () => this.#publish());
-    this.#seen = [machine.state, this.#loop.status];
+  private constructor(backend: Backend<State, Command>) {
+    this.#backend = backend;
+    this.#seen = [backend.state, backend.status, backend.pending];
   }
 
   /**
-   * Starts a node. It has then the newest state that it knows to be committed. It finds the others in the background.
+   * Opens the state with this name. The service has then the newest state that this machine knows to be committed. It finds
+   * other machines in the background.
+   *
+   * Throws if the options are wrong, if the store cannot be used, or if another tab runs a newer program.
+   */
+  static start<State, Command, Saved = unknown>(
+    options: NamedOptions<State, Command, Saved>,
+  ): Promise<Service<State, Command, MemberStatus>>;
+  /**
+   * Starts one node of a cluster whose nodes never change. It has then the newest state that it knows to be committed. It
+   * finds the others in the background.
    *
    * Throws if the options are wrong, or if the store cannot be used, for example because another tab uses it.
    */
-  static start<State, Command, Saved = unknown>(
-    options: ServiceOptions<State, Command, Saved>,
-  ): Promise<Service<State, Command>> {
+  static start<State, Command, Saved = unknown>(options: ServiceOptions<State, Command, Saved>): Promise<Service<State, Command>>;
+  static start(options: unknown): Promise<Service<unknown, unknown>> {
     checkNotApplying();
-    return Service.#start(options as unknown as ServiceOptions<State, Command>);
+    return Service.#start(options);
   }
 
-  static async #start<State, Command>(options: ServiceOptions<State, Command>): Promise<Service<State, Command>> {
-    checkOptions(options);
-    const { id, firstNodes, store, machine } = options;
-    const state = new MachineState(machine);
-    const rows = await store.open();
-    let engine;
-    try {
-      engine = await Engine.start(id, firstNodes, rows, machine.needsVersion === undefined ? 0 : state.versions.own);
-      // The others will know this node by the identity of its store.
-      const identity = engine.unsaved();
-      if (identity.size > 0) await store.write(identity);
-    } catch (error) {
-      await store.close();
-      throw error;
-    }
-    const service = new Service(engine, state, options);
-    await service.#loop.start();
+  static async #start(given: unknown): Promise<Service<unknown, unknown>> {
+    const options = checkOptions(given);
+    let service: Service<unknown, unknown> | undefined;
+    const publish = (): void => service && service.#publish();
+    service = new Service(await ("firstNodes" in options ? FixedNode.start(options, publish) : startGuest(options, publish)));
     return service;
   }
 
   /** The state with all commands that this node knows to be committed. It can be a little old: see {@link read}. */
   get state(): State {
-    return this.#machine.state;
+    return this.#backend.state;
   }
 
   /** The role of this node, its cluster, and problems. */
-  get status(): Status {
-    return this.#loop.status;
+  get status(): Shown {
+    return this.#backend.status as Shown;
+  }
+
+  /**
+   * The commands of all tabs that are stored on this machine and not confirmed yet, the oldest first. They survive a reload.
+   *
+   * With `firstNodes`, commands are not stored, and the list is empty.
+   */
+  get pending(): readonly Pending<Command>[] {
+    return this.#backend.pending;
   }
 
   /**
    * Sends a command to all nodes, whichever of them leads. It is applied exactly once, or not at all.
    *
-   * Resolves to the state after this command. Rejects with a {@link ServiceError}: its `code` says whether the command can
-   * have been applied.
+   * Resolves to the state after this command. With a `name`, it waits as long as the page runs, and the command is in
+   * {@link pending} meanwhile. Rejects with a {@link ServiceError}: its `code` says whether the command can have been applied.
    */
-  write(command: Command): Promise<State> {
+  write(command: Command): Promise<State>;
+  /** Writes a command, and tries to take it back when a signal is aborted. */
+  write(command: Command, options: WriteOptions): Promise<State>;
+  write(command: Command, options?: unknown): Promise<State> {
     checkNotApplying();
-    if (this.status.role === "stopped") return this.#loop.request();
-    if (this.status.isOutdated) return Promise.reject(callError("outdated"));
-    let encoded;
-    try {
-      encoded = this.#machine.encode(command);
-    } catch (error) {
-      return Promise.reject(new ServiceError("invalid", `the command was not sent: ${reason(error)}`, error));
-    }
-    return this.#loop.request(encoded);
+    return this.#backend.write(command, checkWriteOptions(options));
+  }
+
+  /** @internal */
+  writeForClient(command: Command, client: ClientWrite): Promise<State> {
+    return this.#backend.writeForClient(command, client);
+  }
+
+  /**
+   * Takes back a command of {@link pending}, or removes one that is `refused` or `unknown`.
+   *
+   * Resolves to `false` if that is too late: the command has been applied, or may have left this machine.
+   */
+  discard(id: string): Promise<boolean> {
+    checkNotApplying();
+    return this.#backend.discard(id);
   }
 
   /** Resolves to a state that has all commands that were confirmed anywhere before this call. */
   read(): Promise<State> {
     checkNotApplying();
-    return this.#loop.request();
+    return this.#backend.read();
+  }
+
+  /** Begins a new cluster, unless this machine has one. Call it on one machine only, for example when a person asks for it. */
+  create(): Promise<void> {
+    checkNotApplying();
+    return this.#backend.act("create");
+  }
+
+  /** Goes on without a majority that is lost forever. Warn first: confirmed commands that this machine lacks are lost. */
+  recover(): Promise<void> {
+    checkNotApplying();
+    return this.#backend.act("recover");
+  }
+
+  /** Gives up the state of this machine, and joins the other cluster that `status.seesOtherCluster` reports. */
+  join(): Promise<void> {
+    checkNotApplying();
+    return this.#backend.act("join");
   }
 
   /**
-   * Calls `listener` now, and after each change of {@link state} or {@link status}. Returns a function that ends this.
+   * Calls `listener` now, and after each change of {@link state}, {@link status} or {@link pending}. Returns a function that
+   * ends this.
    *
-   * `state` stays the same object while nothing changes. So this is a Svelte store, and in React you can write
+   * Each of them stays the same object while nothing changes. So this is a Svelte store, and in React you can write
    * `useSyncExternalStore((listener) => service.subscribe(listener), () => service.state)`.
    */
   subscribe(listener: (state: State) => void): () => void {
@@ -115,16 +147,17 @@ export class Service<State, Command> {
     return () => this.#listeners.delete(own);
   }
 
-  /** Hands over to the other nodes, waits for the calls under way, and closes the store. This node can be started again. */
+  /** Waits briefly for the calls under way, hands over to other tabs and nodes, and closes the store. You can start again. */
   stop(): Promise<void> {
     checkNotApplying();
-    return this.#loop.stop();
+    return this.#backend.stop();
   }
 
   #publish(): void {
-    const { state, status } = this;
-    if (this.#seen[0] === state && this.#seen[1] === status) return;
-    this.#seen = [state, status];
+    const { state, status, pending } = this;
+    const shown = [state, status, pending];
+    if (shown.every((part, at) => part === this.#seen[at])) return;
+    this.#seen = shown;
     for (const listener of [...this.#listeners]) {
       try {
         listener(state);

@@ -1,0 +1,95 @@
+import { ROWS, commit, openDatabase, putRows, readRows, result } from "../database.js";
+import type { Changes } from "../items.js";
+import type { Store } from "../store.js";
+
+/** The table with the newest epoch under the key `NEWEST`, and with each epoch that has ended as a key. */
+const FENCE = "fence";
+const NEWEST = "newest";
+/** No tab stays frozen for a year. */
+const KEEP_MS = 365 * 24 * 60 * 60 * 1_000;
+
+/**
+ * The store that the tabs of a browser share. Each tab that opens it begins a new epoch, and the tab before it can no longer
+ * write, even if it was frozen and believes that it holds the lock.
+ *
+ * An epoch is at least the time of its beginning. So epochs also rise when the data is cleared.
+ */
+export class FencedStore implements Store {
+  readonly #name: string;
+  readonly #onLost: () => void;
+  #database!: IDBDatabase;
+  #epoch: number;
+
+  /** The epoch will be above `knownEpoch`. `onLost` is called when another tab has the store, or the data is cleared. */
+  constructor(name: string, knownEpoch: number, onLost: () => void) {
+    this.#name = name;
+    this.#epoch = knownEpoch;
+    this.#onLost = onLost;
+  }
+
+  get epoch(): number {
+    return this.#epoch;
+  }
+
+  async open(): Promise<Map<number, Uint8Array>> {
+    const database = await openDatabase(this.#name, [ROWS, FENCE]);
+    this.#database = database;
+    database.onclose = database.onversionchange = this.#onLost;
+    try {
+      await commit(database, [FENCE], (transaction) => this.#beginEpoch(transaction.objectStore(FENCE)));
+      return await readRows(database);
+    } catch (error) {
+      database.close();
+      throw error;
+    }
+  }
+
+  #beginEpoch(fence: IDBObjectStore): void {
+    const request: IDBRequest<number | undefined> = fence.get(NEWEST);
+    request.onsuccess = () => {
+      const last = request.result ?? 0;
+      this.#epoch = Math.max(last + 1, this.#epoch + 1, Date.now());
+      fence.delete(IDBKeyRange.upperBound(last - KEEP_MS));
+      fence.put(true, last);
+      fence.put(this.#epoch, NEWEST);
+      fence.transaction.commit();
+    };
+  }
+
+  write(changes: Changes): Promise<void> {
+    return commit(this.#database, [ROWS, FENCE], (transaction) => {
+      // `add` fails if this epoch has ended. A check in a callback would block all tabs if this one froze before it.
+      transaction.objectStore(FENCE).add(true, this.#epoch);
+      transaction.objectStore(FENCE).delete(this.#epoch);
+      putRows(transaction, changes);
+      transaction.commit();
+    }).catch((error: unknown) => this.#explain(error));
+  }
+
+  /** Calls `onLost` and throws if this epoch has ended. */
+  async check(): Promise<void> {
+    if (await this.#isNewest()) return;
+    this.#onLost();
+    throw new Error("another tab runs the node now");
+  }
+
+  async #isNewest(): Promise<boolean> {
+    try {
+      const fence = this.#database.transaction(FENCE).objectStore(FENCE);
+      const newest = result<unknown>(fence.get(NEWEST));
+      fence.transaction.commit();
+      return (await newest) === this.#epoch;
+    } catch {
+      return false; // The browser has closed the database. The next holder opens it again, or learns why it cannot.
+    }
+  }
+
+  async #explain(error: unknown): Promise<never> {
+    await this.check();
+    throw error;
+  }
+
+  async close(): Promise<void> {
+    this.#database.close();
+  }
+}

@@ -1,0 +1,20 @@
+import { ServiceError } from "../error.js";
+import { indexedDb } from "../indexed-db.js";
+import type { Store } from "../store.js";
+
+/** Returns the stores `indexedDb("list")`, `indexedDb("list-1")` and so on that this browser has for the name `list`. */
+export async function findFormerStores(name: string): Promise<Store[]> {
+  const prefix = `raftbare:${name}`;
+  const names = ((await indexedDB.databases?.()) ?? []).map((database) => database.name ?? "");
+  const endings = names.filter((it) => it.startsWith(prefix)).map((it) => it.slice(prefix.length));
+  return endings.filter((ending) => /^(-\d+)?$/.test(ending)).map((ending) => explained(indexedDb(name + ending)));
+}
+
+function explained(store: Store): Store {
+  const open = (): ReturnType<Store["open"]> => store.open().catch((error: unknown) => {
+    if (!(error instanceof ServiceError && error.detail === "in-use")) throw error;
+    const message = "An older version of this page is open in another tab. Close that tab, then reload this one.";
+    throw new ServiceError("stopped", message, error, "in-use");
+  });
+  return { ...store, open };
+}

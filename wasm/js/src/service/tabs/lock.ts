@@ -1,0 +1,60 @@
+/**
+ * Waits for a Web Lock, runs `hold` with it, and waits again, until {@link end}.
+ *
+ * The controller that `hold` gets is aborted when another tab steals the lock.
+ */
+export class TabLock {
+  readonly #name: string;
+  #attempt = new AbortController();
+  #isHeld = false;
+  #mustSteal = false;
+  #isEnded = false;
+  /** Resolves when the lock is released after {@link end}. Rejects if the browser refuses locks, or `hold` fails. */
+  readonly released: Promise<void>;
+
+  constructor(name: string, hold: (tenure: AbortController) => Promise<void>) {
+    this.#name = name;
+    this.released = this.#run(hold);
+  }
+
+  get isHeld(): boolean {
+    return this.#isHeld;
+  }
+
+  async #run(hold: (tenure: AbortController) => Promise<void>): Promise<void> {
+    while (!this.#isEnded) {
+      const attempt = new AbortController();
+      const options = this.#mustSteal ? { steal: true } : { signal: attempt.signal };
+      this.#attempt = attempt;
+      this.#mustSteal = false;
+      let held: Promise<void> | undefined;
+      try {
+        await navigator.locks.request(this.#name, options, () => {
+          this.#isHeld = !attempt.signal.aborted;
+          if (this.#isHeld) held = hold(attempt);
+          return held;
+        });
+      } catch (error) {
+        if ((error as Error).name !== "AbortError") throw error;
+        attempt.abort();
+        await held;
+      } finally {
+        this.#isHeld = false;
+      }
+    }
+  }
+
+  /** Takes the lock from its holder. Does nothing if there is none: then the browser is only slow. */
+  async steal(): Promise<void> {
+    const { held = [] } = await navigator.locks.query();
+    if (this.#isHeld || !held.some(({ name }) => name === this.#name)) return;
+    this.#mustSteal = true;
+    this.#attempt.abort();
+  }
+
+  /** Stops waiting. If `hold` runs, the lock is released when that has ended. */
+  end(): void {
+    this.#isEnded = true;
+    if (!this.#isHeld) this.#attempt.abort();
+  }
+}

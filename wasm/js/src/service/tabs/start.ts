@@ -1,0 +1,30 @@
+import { ServiceError } from "../error.js";
+import { MachineState } from "../machine.js";
+import type { NamedOptions } from "../options.js";
+import { directLink } from "./direct.js";
+import { Guest, type Link } from "./guest.js";
+import { Tab } from "./tab.js";
+
+/** Starts a service with a name: among the tabs of a browser, or by itself if it has a store. */
+export async function startGuest<State, Command>(
+  options: NamedOptions<State, Command>,
+  publish: () => void,
+): Promise<Guest<State, Command>> {
+  const { machine, store } = options;
+  new MachineState(machine); // Checks `initial`, also in a tab that never runs the node.
+  if (store === undefined) checkTabs();
+  const link = (guest: Guest<State, Command>): Link => (store ? directLink({ ...options, store }, guest) : new Tab(options, guest));
+  const guest = new Guest(machine, link, publish);
+  await guest.started;
+  return guest;
+}
+
+/** Throws if this is no page or worker that can share a store with other tabs. */
+function checkTabs(): void {
+  if (globalThis.navigator?.locks !== undefined && globalThis.indexedDB !== undefined) return;
+  if (globalThis.isSecureContext === undefined) {
+    throw new TypeError("store is missing: outside a browser, pass `store: folder(path)` from raftbare/service/node");
+  }
+  const remedy = isSecureContext ? "Use a current browser, outside a private window" : "Open it from https:// or localhost";
+  throw new ServiceError("stopped", `This page cannot store data here. ${remedy}.`, undefined, "storage-forbidden");
+}
