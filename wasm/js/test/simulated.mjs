@@ -5,6 +5,15 @@ let nowMs = 0;
 let timers = [];
 
 Object.defineProperty(performance, "now", { configurable: true, value: () => nowMs });
+/** Milliseconds for which all programs were closed. They count for the date only. */
+let sleptMs = 0;
+Date.now = () => Date.UTC(2030, 0) + nowMs + sleptMs;
+
+/** Lets the date jump. */
+export function sleep(waitMs) {
+  sleptMs += waitMs;
+}
+
 globalThis.setTimeout = (run, waitMs = 0, ...args) => {
   const timer = { atMs: nowMs + Math.max(waitMs, 1), run: () => run(...args) };
   timers.push(timer);
@@ -49,6 +58,17 @@ export function randomFrom(seed) {
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
     return Math.floor((state / 2 ** 32) * end);
   };
+}
+
+/** Lets all numbers that nodes draw follow from a seed, until the end of a test. */
+export function seedNodes(t, seed) {
+  const random = randomFrom(~seed);
+  const fill = (numbers) => {
+    const bytes = new Uint8Array(numbers.buffer, numbers.byteOffset, numbers.byteLength);
+    bytes.forEach((_, at) => { bytes[at] = random(256); });
+    return numbers;
+  };
+  t.mock.method(crypto, "getRandomValues", fill);
 }
 
 /** Resolves after some simulated milliseconds. */

@@ -27,7 +27,7 @@ pub(super) enum StartError {
 /// How a node finds its cluster.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Beginning {
-    /// These nodes begin it together, numbers rising. They are its members for ever.
+    /// These nodes begin it together, numbers rising. They are its members forever.
     FirstNodes(Vec<u64>),
     /// JavaScript finds it.
     Open,

@@ -23,7 +23,7 @@ async function until(isSo: () => boolean, limitMs: number): Promise<void> {
 export class Member<State, Command> {
   readonly #host: Host<State, Command>;
   readonly #outbox = new Outbox<State, Command>(() => this.#host.node);
-  #seen: { readonly state: State; readonly status: MemberStatus; readonly text: string } | undefined;
+  #seen: { readonly state: State; readonly status: MemberStatus } | undefined;
   #stopped: Promise<void> | undefined;
 
   private constructor(options: MemberOptions<State, Command>) {
@@ -186,11 +186,9 @@ export class Member<State, Command> {
 
   /** Acts on the last run of the node. Returns whether the state or the status has changed. */
   #look(): boolean {
-    const { node: { machine: { state }, status: own }, failure } = this.#host;
-    const fresh = failure === undefined ? own : { ...own, error: failure, problems: [failure.message] };
-    const [before, text] = [this.#seen, JSON.stringify(fresh)];
-    const status = before?.text === text ? before.status : fresh;
-    this.#seen = { state, status, text };
+    const { node: { machine: { state } }, status } = this.#host;
+    const before = this.#seen;
+    this.#seen = { state, status };
     const hasStopped = status.role === "stopped";
     if (hasStopped || status.isOutdated === true) this.#outbox.rejectAll(this.#obstacle()!);
     else this.#outbox.send();

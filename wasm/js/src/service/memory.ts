@@ -3,8 +3,8 @@ import type { Store } from "./store.js";
 /**
  * A store that forgets everything when the page or the program ends, for tests.
  *
- * A node that has lost its data must not come back with its number. So do not use this for a cluster whose nodes restart one
- * by one.
+ * A node with `id` that has lost its data must not come back with its number. So do not use this for such a cluster if its
+ * nodes restart one by one.
  */
 export function memory(): Store {
   const rows = new Map<number, Uint8Array>();

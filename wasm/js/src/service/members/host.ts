@@ -9,6 +9,7 @@ import { prepare } from "./inheritance.js";
 import { Link, type Sender } from "./link.js";
 import { type Home, Node } from "./node.js";
 import type { Joining } from "./options.js";
+import type { MemberStatus } from "./report.js";
 import { type Rows, Shelf } from "./shelf.js";
 
 /** The options of a member. They must have been checked. */
@@ -69,6 +70,11 @@ export class Host<State, Command> implements Home {
   /** The present node, or the last one. There is one after {@link start}. */
   get node(): Node<State, Command> {
     return this.#node!;
+  }
+
+  get status(): MemberStatus {
+    const { node: { status }, failure: error } = this;
+    return error === undefined ? status : { ...status, error, problems: [error.message] };
   }
 
   async start(): Promise<void> {

@@ -1,5 +1,6 @@
 import { bytes } from "../../check.js";
 import { EVERYBODY, type Offline, type Transport } from "../transport.js";
+import { bundle, unbundle } from "./bundle.js";
 import { type Note, decodeNote, encodeNote } from "./notes.js";
 
 /** A node, and its cluster or 0. */
@@ -32,10 +33,13 @@ export class Link {
   readonly #transport: Transport | undefined;
   readonly #wake: () => void;
   readonly #heardMs = new Map<number, number>();
+  readonly #waiting = new Map<number, Uint8Array[]>();
   #end = (): void => {};
   #own: Sender = { id: 0, cluster: 0 };
   #receive: ((packet: Uint8Array) => void) | undefined;
   #letters: Letter[] = [];
+  /** Whether a note or a report has come since {@link takeLetters}. */
+  hasNews = false;
   /** Why the transport reaches nobody, if it knows. */
   offline: Offline | undefined;
   /** The members to which the node sends nothing, since a relay would pass it on to everybody. They say when they are back. */
@@ -45,7 +49,10 @@ export class Link {
   constructor(name: string, transport: Transport | undefined, wake: () => void) {
     this.#name = name;
     this.#transport = transport;
-    this.#wake = wake;
+    this.#wake = () => {
+      this.hasNews = true;
+      wake();
+    };
   }
 
   get hasTransport(): boolean {
@@ -64,15 +71,18 @@ export class Link {
     this.#end();
   }
 
-  /** Returns the transport for a new node. */
+  /** Returns the transport for a new node. Its packets wait for {@link flush}. */
   forNode(own: Sender): Transport {
     this.#own = own;
     this.#heardMs.clear();
+    this.#waiting.clear();
     this.#letters = [];
     this.away = new Set();
     return {
       send: (to, packet) => {
-        if (own.cluster !== 0 && !this.away.has(to)) this.#send(to, own, FOR_NODE, packet);
+        if (own.cluster === 0 || this.away.has(to)) return;
+        if (!this.#waiting.has(to)) this.#waiting.set(to, []);
+        this.#waiting.get(to)!.push(packet);
       },
       listen: (receive) => {
         this.#receive = receive;
@@ -83,12 +93,21 @@ export class Link {
     };
   }
 
+  /** Sends the packets of the node. They travel together, so commands keep their order on any transport. */
+  flush(): void {
+    for (const [to, packets] of this.#waiting) {
+      this.#waiting.delete(to);
+      for (const content of bundle(packets)) this.#send(to, this.#own, FOR_NODE, content);
+    }
+  }
+
   tell(to: number, note: Note, from = this.#own): void {
     if (this.hasTransport) this.#send(to, from, NOTE, encodeNote(this.#name, note));
   }
 
   /** Returns the notes that have arrived since the last call. */
   takeLetters(): Letter[] {
+    this.hasNews = false;
     return this.#letters.splice(0);
   }
 
@@ -120,7 +139,8 @@ export class Link {
     // Only what this node could answer counts as a sign of life.
     if (isOwn && (to === this.#own.id || to === EVERYBODY)) this.#heardMs.set(from.id, performance.now());
     if (kind === FOR_NODE) {
-      if (isOwn && to === this.#own.id) this.#receive?.(packet.subarray(HEAD));
+      if (!isOwn || to !== this.#own.id) return;
+      for (const content of unbundle(packet.subarray(HEAD))) this.#receive?.(content);
       return;
     }
     const note = decodeNote(this.#name, packet.subarray(HEAD));

@@ -3,6 +3,7 @@ import { ServiceError, reason } from "../error.js";
 import { EventLoop } from "../event-loop.js";
 import { storeError } from "../failures.js";
 import type { Encoded, MachineState } from "../machine.js";
+import type { Status } from "../status.js";
 import { type View, votersOf } from "../view.js";
 import type { Belonging, Person } from "./belonging.js";
 import type { Fence } from "./fence.js";
@@ -27,7 +28,7 @@ export interface Home {
   welcomed(as: Sender): void;
 }
 
-/** The leader looks at its members at most this often. */
+/** A node that is busy with commands looks at its members only this often. */
 const STEP_MS = 90;
 
 /** A node under one number, in one cluster. */
@@ -38,7 +39,8 @@ export class Node<State, Command> {
   readonly #foundedAt: number;
   #view: View;
   #leading: Leading | undefined;
-  #stepMs = 0;
+  #planMs = 0;
+  #last: { readonly atMs: number; readonly own: Status; readonly status: MemberStatus } | undefined;
   readonly machine: MachineState<State, Command>;
   readonly loop: EventLoop<State, Command>;
   readonly seeking: Seeking;
@@ -90,7 +92,12 @@ export class Node<State, Command> {
     return this.#home.shelf.belonging.people.some(({ id, isPresent, stays }) => id !== this.#view.id && isPresent && stays);
   }
 
+  /** It stays the same object while nothing changes. */
   get status(): MemberStatus {
+    return this.#last?.status ?? this.#report();
+  }
+
+  #report(): MemberStatus {
     const { status } = this.loop;
     const problem = this.#leading?.problem;
     const problems = problem === undefined ? status.problems : [...status.problems, problem];
@@ -101,22 +108,26 @@ export class Node<State, Command> {
     return this.loop.request(command);
   }
 
-  /** Stops at once. The member learns of it as of any other change. */
-  fail(error: ServiceError): void {
-    void this.loop.end(error);
-  }
-
   #situation(): Situation {
     return { view: this.#view, leader: this.loop.status.leader, belonging: this.#home.shelf.belonging };
   }
 
   #ran(): void {
+    const { link } = this.#home;
+    const [atMs, own] = [performance.now(), this.loop.status];
+    const isDue = link.hasNews || own !== this.#last?.own || atMs - this.#last.atMs >= STEP_MS;
     try {
-      if (this.loop.status.role !== "stopped") this.#step();
+      if (own.error === undefined) link.flush();
+      if (isDue && own.role !== "stopped") this.#step();
     } catch (error) {
-      return this.fail(new ServiceError("stopped", reason(error), error));
+      // The transport has thrown.
+      void this.loop.end(new ServiceError("stopped", reason(error), error));
     }
-    return this.#home.ran();
+    if (isDue) {
+      const [before, status] = [this.status, this.#report()];
+      this.#last = { atMs, own, status: JSON.stringify(status) === JSON.stringify(before) ? before : status };
+    }
+    this.#home.ran();
   }
 
   #step(): void {
@@ -133,8 +144,8 @@ export class Node<State, Command> {
     }
     this.seeking.step(this.#situation());
     for (const letter of link.takeLetters()) this.#take(letter);
-    if (this.#leading === undefined || performance.now() < this.#stepMs) return;
-    this.#stepMs = performance.now() + STEP_MS;
+    if (this.#leading === undefined || performance.now() < this.#planMs) return;
+    this.#planMs = performance.now() + STEP_MS;
     this.#leading.isLeaving = this.isLeaving;
     const { voters, copies } = this.#leading.step(this.#view);
     this.#keepPeople(this.#leading.people);
@@ -157,6 +168,6 @@ export class Node<State, Command> {
 
   #keep(change: Partial<Belonging>): void {
     const { shelf } = this.#home;
-    shelf.keep({ ...shelf.belonging, ...change }).catch((error: unknown) => this.fail(storeError(error)));
+    shelf.keep({ ...shelf.belonging, ...change }).catch((error: unknown) => this.loop.end(storeError(error)));
   }
 }

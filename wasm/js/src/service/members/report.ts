@@ -60,8 +60,9 @@ const nameOf = ({ id, label }: Peer): string => label ?? `member ${id}`;
 /** Says who must come back. */
 function waitFor(missing: readonly Peer[], needed: number): string {
   const names = missing.map(nameOf);
-  const all = names.length === 1 ? names[0] : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
-  return `changes wait until ${needed < names.length ? `${needed} of ` : ""}${all} ${needed === 1 ? "is" : "are"} back`;
+  const all = (word: string): string => [names.slice(0, -1).join(", "), names.at(-1)].filter(Boolean).join(` ${word} `);
+  if (needed === 1) return `changes wait until ${all("or")} is back`;
+  return `changes wait until ${needed < names.length ? `${needed} of ` : ""}${all("and")} are back`;
 }
 
 function diagnose(situation: Situation, peers: readonly Peer[], link: Link, seeking: Seeking): [Condition, ...string[]] {
