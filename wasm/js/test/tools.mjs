@@ -1,6 +1,7 @@
 // Helpers for the tests. These run in a folder of their own, where the packed file is
 // installed, so that nothing of the source tree can help it.
 import { execFile } from "node:child_process";
+import { once } from "node:events";
 import { createReadStream, existsSync, readFileSync, statSync, symlinkSync } from "node:fs";
 import http from "node:http";
 import { createRequire } from "node:module";
@@ -49,7 +50,8 @@ export const typeRoots = join(js, "node_modules/@types");
 
 /** The code blocks of the packed pages, in order: those of the README come first. */
 export function snippets(language) {
-  const pages = ["README.md", "STORAGE.md"].map((name) => readFileSync(join(installed, name), "utf8")).join("\n");
+  const names = ["README.md", "STORAGE.md", "MEMBERS.md", "NETWORK.md"];
+  const pages = names.map((name) => readFileSync(join(installed, name), "utf8")).join("\n");
   return [...pages.matchAll(/^```(\w+)\n([^]*?)^```$/gm)].filter(([, of]) => of === language).map(([, , code]) => code);
 }
 
@@ -73,6 +75,15 @@ export async function serve(test, folder, { csp, pages = {} } = {}) {
     server.close();
   });
   return `http://127.0.0.1:${server.address().port}`;
+}
+
+/** Returns ports that are free now. */
+export async function freePorts(count) {
+  const probes = Array.from({ length: count }, () => http.createServer().listen(0, "127.0.0.1"));
+  await Promise.all(probes.map((probe) => once(probe, "listening")));
+  const ports = probes.map((probe) => probe.address().port);
+  await Promise.all(probes.map((probe) => once(probe.close(), "close")));
+  return ports;
 }
 
 /** A cluster in memory: what every test begins with. */

@@ -3,6 +3,8 @@
  *
  * @packageDocumentation
  */
+export { type Clients, type ClientsOptions, clients } from "./clients.js";
 export { folder } from "./folder.js";
-export { type Relay, relay } from "./relay.js";
-export type { Socket } from "./web-socket.js";
+export type { TextSocket } from "./questions.js";
+export { type Relay, type RelayOptions, relay } from "./relay.js";
+export type { Socket } from "./socket.js";

@@ -1,0 +1,48 @@
+import { describe, object } from "../check.js";
+import { Answers, type Finder } from "./answers.js";
+import { type TextSocket, answerQuestions } from "./questions.js";
+import type { Service } from "./service.js";
+
+export interface ClientsOptions<State, Query> {
+  /** Answers `query`, `queryOld` and `watchQuery` of clients, with a value that JSON keeps. An exception refuses the query. */
+  readonly query?: Finder<State, Query>;
+}
+
+/** The server side of `raftbare/client`. */
+export interface Clients {
+  /**
+   * Takes a connection, such as that of the package ws: `server.on("connection", clients.connect)`.
+   *
+   * Each connection can read the whole state and write any command: authenticate its user first.
+   */
+  readonly connect: (socket: TextSocket) => void;
+}
+
+/**
+ * Lets programs that are no nodes read, write and watch the state of a service, with `Client` from `raftbare/client`.
+ *
+ * ```ts
+ * new WebSocketServer({ port: 8081, maxPayload: 2 ** 21 }).on("connection", clients(list).connect);
+ * ```
+ */
+export function clients<State, Command, Query = unknown>(
+  service: Service<State, Command>,
+  options: ClientsOptions<State, Query> = {},
+): Clients {
+  if (typeof (service as Service<State, Command> | undefined)?.subscribe !== "function") {
+    throw new TypeError(`clients needs the result of \`await Service.start(options)\`, got ${describe(service)}`);
+  }
+  const { query } = object(options, "the second argument");
+  if (query !== undefined && typeof query !== "function") {
+    throw new TypeError(`query must be a function (state, query) => answer, got ${describe(query)}`);
+  }
+  const answers = new Answers(service, options.query);
+  return {
+    connect: (socket) => {
+      if (typeof (socket as TextSocket | undefined)?.addEventListener !== "function") {
+        throw new TypeError(`connect needs a WebSocket, got ${describe(socket)}`);
+      }
+      answerQuestions(socket, (question) => answers.answer(question));
+    },
+  };
+}

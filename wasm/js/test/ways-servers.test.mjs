@@ -1,0 +1,150 @@
+// Servers in Node.js and their clients: the examples as processes, and the answers of one server.
+import assert from "node:assert/strict";
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import test from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+import { Client } from "raftbare/client";
+import { Service, memory } from "raftbare/service";
+import { clients, relay } from "raftbare/service/node";
+import { freePorts, here, installed, linkTool, tool } from "./tools.mjs";
+
+const TIMEOUT = 120_000;
+const { WebSocket, WebSocketServer } = await tool("ws");
+
+async function until(isSo) {
+  while (!isSo()) await sleep(10);
+}
+
+async function connect(t, urls, options) {
+  const client = await Client.connect(urls, { WebSocket, timeoutMs: 60_000, ...options });
+  t.after(() => client.close());
+  return client;
+}
+
+/** Returns the address of a server that passes its connections to `take`. */
+async function listen(t, take) {
+  const server = new WebSocketServer({ host: "127.0.0.1", port: 0 }).on("connection", take);
+  await once(server, "listening");
+  t.after(() => {
+    for (const socket of server.clients) socket.terminate();
+    server.close();
+  });
+  return `ws://127.0.0.1:${server.address().port}`;
+}
+
+async function alone(t, machine, options = { id: 1, firstNodes: [1], transport: relay() }) {
+  const service = await Service.start({ ...options, store: memory(), machine });
+  t.after(() => service.stop());
+  return service;
+}
+
+test("three servers go on without any one of them, and each write of a client counts once", { timeout: TIMEOUT }, async (t) => {
+  linkTool("ws");
+  const ports = await freePorts(3);
+  const cwd = mkdtempSync(join(here, "folder-"));
+  for (const name of ["servers.mjs", "client.mjs"]) {
+    const program = readFileSync(join(installed, "examples", name), "utf8");
+    writeFileSync(join(cwd, name), program.replace(/808(\d)/g, (_, id) => ports[id - 1]));
+  }
+  const start = (id) => {
+    const server = spawn(process.execPath, ["servers.mjs", `${id}`], { cwd, stdio: "inherit" });
+    t.after(() => server.kill("SIGKILL"));
+    return server;
+  };
+  const kill = (server) => server.kill("SIGKILL") && once(server, "exit");
+  const servers = [1, 2, 3].map(start);
+  const urls = ports.map((port) => `ws://127.0.0.1:${port}/`);
+  const list = await connect(t, urls);
+  const { stdout } = await promisify(execFile)(process.execPath, ["client.mjs"], { cwd });
+  assert.equal(stdout, "online\n[ 'milk' ]\n");
+
+  const expected = ["milk"];
+  for (let round = 0; round < 3; round += 1) {
+    const at = urls.indexOf(list.status.server);
+    const texts = Array.from({ length: 100 }, (_, number) => `${round} ${number}`);
+    const writes = texts.map((text) => list.write(text));
+    await writes[0];
+    await kill(servers[at]);
+    await Promise.all([...writes, list.write(`without ${round}`)]);
+    expected.push(...texts, `without ${round}`);
+    servers[at] = start(at + 1);
+  }
+  assert.deepEqual((await list.read()).toSorted(), expected.toSorted());
+  assert.deepEqual(await list.query("mil"), ["milk"]);
+
+  const codes = [];
+  list.watchStatus(({ offline }) => codes.push(offline?.code));
+  await Promise.all(servers.map(kill));
+  await until(() => !list.status.isOnline);
+  start(1);
+  await until(() => list.status.server === urls[0]);
+  assert.deepEqual(codes, [undefined, "lost", undefined]);
+});
+
+for (const [kind, options] of [["firstNodes", undefined], ["a name", { name: "sum" }]]) {
+  test(`a write whose answer is lost is applied once, by a node with ${kind}`, { timeout: TIMEOUT }, async (t) => {
+    const apply = (sum, add) => {
+      if (sum + add > 10) throw new RangeError("too much");
+      return sum + add;
+    };
+    const service = await alone(t, { initial: 0, apply }, options);
+    const { connect: take } = clients(service);
+    let losses = 2;
+    const url = await listen(t, (socket) => {
+      const send = socket.send.bind(socket);
+      socket.send = (text) => (text.includes("written") && losses-- > 0 ? socket.terminate() : send(text));
+      take(socket);
+    });
+    const client = await connect(t, url);
+    assert.equal(await client.write(1), null);
+    assert.deepEqual([await client.read(), losses], [1, -1]);
+    await assert.rejects(client.write(10), { code: "invalid", message: /too much/ });
+    // The repetition is refused because the command was applied: the client must not say that it was not.
+    losses = 1;
+    await assert.rejects(client.write(6), { code: "timed-out", message: /outcome is unknown/ });
+    assert.equal(await client.read(), 7);
+  });
+}
+
+test("a client watches a long state and a query", { timeout: TIMEOUT }, async (t) => {
+  const service = await alone(t, { initial: [], apply: (items, text) => [...items, text] });
+  const url = await listen(t, clients(service, { query: (items, word) => items.filter((text) => text.startsWith(word.trim())).length }).connect);
+  const [whole, light] = [await connect(t, url), await connect(t, url, { state: false })];
+  const counts = [];
+  light.watchQuery("t", (count) => counts.push(count));
+  await until(() => counts.length === 1);
+  // In one of these, a part ends within a character.
+  const texts = ["😀".repeat(20_000), `x${"😀".repeat(20_000)}`, "tea"];
+  for (const text of texts) await service.write(text);
+  await until(() => whole.state.length === 3 && counts.length === 2);
+  assert.deepEqual([whole.state, counts, await light.queryOld("x")], [texts, [0, 1], 1]);
+  await assert.rejects(light.query(7), { code: "invalid", message: /trim is not a function/ });
+});
+
+test("a server answers bad questions with a reason, and goes on", { timeout: TIMEOUT }, async (t) => {
+  const machine = { initial: new Map(), apply: (map) => map, save: (map) => [...map], load: (entries) => new Map(entries) };
+  const url = await listen(t, clients(await alone(t, machine)).connect);
+  const socket = new WebSocket(url);
+  await once(socket, "open");
+  for (const [text, reason] of [
+    ["{", /SyntaxError/],
+    ['{"id":1,"ask":{"dance":{}}}', /ask must be write, read/],
+    ['{"id":1,"ask":{"write":{"session":-1}}}', /session must be a whole number/],
+    ['{"id":1,"ask":{"write":{"session":1,"number":1,"openFrom":1}}}', /the command is undefined/],
+    ['{"id":1,"ask":{"query":{"when":"old","query":1}}}', /pass `query` to `clients/],
+  ]) {
+    socket.send(text);
+    assert.match(JSON.parse((await once(socket, "message"))[0]).reply.invalid, reason);
+  }
+  await assert.rejects(connect(t, url), { code: "invalid", message: /the state is a Map.*connect with `state: false`/ });
+});
+
+test("a client says what is wrong with an address", { timeout: TIMEOUT }, async (t) => {
+  await assert.rejects(connect(t, "localhost:8081"), { code: "ERR_INVALID_URL", message: /use an address such as ws:/ });
+  const [port] = await freePorts(1);
+  await assert.rejects(connect(t, `ws://127.0.0.1:${port}`, { timeoutMs: 1 }), { code: "timed-out", message: /no server answers at 127/ });
+});
