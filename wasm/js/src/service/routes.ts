@@ -1,3 +1,5 @@
+import { EVERYBODY } from "./transport.js";
+
 /** A connection that carries packets. */
 export interface Link {
   send(packet: Uint8Array): void;
@@ -26,21 +28,30 @@ export function headOf(packet: Uint8Array): Head | undefined {
 /** Learns from the packets that arrive which link leads to which node. */
 export class Routes {
   readonly #places = new Map<number, { readonly link: Link; readonly heardMs: number }>();
+  /** The nodes that have used each direct link. */
+  readonly #senders = new Map<Link, Set<number>>();
 
   /** Notes the link of a packet. A link through a relay does not replace another link that works. */
   learn(from: number, link: Link, way: "direct" | "relayed"): void {
+    if (way === "direct") this.#senders.set(link, (this.#senders.get(link) ?? new Set<number>()).add(from));
     if (way === "direct" || (this.#placeOf(from) ?? link) === link) this.#places.set(from, { link, heardMs: performance.now() });
   }
 
   /** Forgets the nodes behind a link that has ended. */
   forget(link: Link): void {
+    this.#senders.delete(link);
     for (const [id, place] of this.#places) if (place.link === link) this.#places.delete(id);
   }
 
-  /** Returns the link that leads to a node if `links` contains it, and otherwise all `links`. */
+  /**
+   * Returns the link that leads to a node if `links` contains it, and otherwise all that can lead there. So the packets for
+   * the many members that are away do not burden those that are here.
+   */
   choose(to: number, links: readonly Link[]): readonly Link[] {
+    if (to === EVERYBODY) return links;
     const place = this.#placeOf(to);
-    return place !== undefined && links.includes(place) ? [place] : links;
+    if (place !== undefined && links.includes(place)) return [place];
+    return links.filter((link) => this.#senders.get(link)?.has(to) ?? true);
   }
 
   #placeOf(id: number): Link | undefined {
