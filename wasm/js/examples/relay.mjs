@@ -4,13 +4,15 @@ import { folder, relay } from "raftbare/service/node";
 import { WebSocketServer } from "ws";
 
 const transport = relay();
-new WebSocketServer({ port: 8080, maxPayload: 2 ** 21 }).on("connection", transport.connect);
+new WebSocketServer({ host: "127.0.0.1", port: 8080, maxPayload: 2 ** 21 }).on("connection", transport.connect);
 
 const list = await Service.start({
-  id: 1, // 2 and 3 in browsers
-  firstNodes: [1, 2, 3],
-  store: folder("list-1"),
+  name: "list",
+  label: "server",
+  voters: ["server"], // Browsers have copies, and can come and go.
+  store: folder("list"),
   transport,
   machine: { initial: [], apply: (items, text) => [...items, text] },
 });
+await list.create(); // Only the first start begins a cluster.
 list.subscribe((items) => console.log(items.join(", ")));

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, statSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import test from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,7 +10,7 @@ import { MessageChannel } from "node:worker_threads";
 import { gunzipSync } from "node:zlib";
 import { Service, memory, messagePort, webSocket } from "raftbare/service";
 import { folder, relay } from "raftbare/service/node";
-import { here, linkTool } from "./tools.mjs";
+import { freePorts, here, linkTool } from "./tools.mjs";
 
 const TIMEOUT = 120_000;
 const list = { initial: [], apply: (items, text) => [...items, text] };
@@ -21,14 +20,6 @@ const newFolder = () => mkdtempSync(join(here, "folder-"));
 /** Waits until a condition holds. */
 async function until(isSo) {
   while (!isSo()) await sleep(10);
-}
-
-async function freePort() {
-  const probe = createServer().listen(0, "127.0.0.1");
-  await once(probe, "listening");
-  const { port } = probe.address();
-  await new Promise((resolve) => { probe.close(resolve); });
-  return port;
 }
 
 test("a folder keeps rows, and drops what a crash has cut short", { timeout: TIMEOUT }, async () => {
@@ -103,10 +94,10 @@ test("one process at a time uses a folder", { timeout: TIMEOUT }, async () => {
 test("nodes behind a relay share a list with its server, which is killed and comes back", { timeout: TIMEOUT }, async (t) => {
   linkTool("ws");
   const { WebSocket } = await import("ws");
-  const port = await freePort();
+  const [port] = await freePorts(1);
   const place = newFolder();
   const program = readFileSync(join(process.env.RAFTBARE_JS, "examples/relay.mjs"), "utf8");
-  writeFileSync(join(place, "relay.mjs"), program.replace("port: 8080", `port: ${port}, host: "127.0.0.1"`));
+  writeFileSync(join(place, "relay.mjs"), program.replace("port: 8080", `port: ${port}`));
   let printed = "";
   const start = () => {
     const server = spawn(process.execPath, ["relay.mjs"], { cwd: place, stdio: ["ignore", "pipe", "inherit"] });
@@ -115,22 +106,23 @@ test("nodes behind a relay share a list with its server, which is killed and com
     return server;
   };
   const server = start();
-  const open = (id) => Service.start({
-    id, firstNodes: [1, 2, 3], store: memory(), transport: webSocket(`ws://127.0.0.1:${port}`, { WebSocket }), machine: list,
+  const open = () => Service.start({
+    name: "list", store: memory(), transport: webSocket(`ws://127.0.0.1:${port}`, { WebSocket }), machine: list,
   });
-  const nodes = [await open(2), await open(3)];
-  await until(() => nodes.every(({ status }) => status.leader !== undefined));
+  const nodes = [await open(), await open()];
+  t.after(() => Promise.all(nodes.map((node) => node.stop())));
   assert.deepEqual(await nodes[0].write("milk"), ["milk"]);
   assert.deepEqual(await nodes[1].write("eggs"), ["milk", "eggs"]);
   await until(() => printed.endsWith("milk, eggs\n"));
   server.kill("SIGKILL");
   await once(server, "exit");
   printed = "";
+  await until(() => nodes.every(({ status }) => status.condition === "offline"));
+  assert.match(nodes[0].status.problems.join(), /the connection to 127.0.0.1:\d+ is lost/);
+  const written = nodes[0].write("rice");
   start();
-  await until(() => nodes.every(({ status }) => status.leader !== undefined && status.problems.length === 0));
-  await nodes[0].write("rice");
+  await written;
   await until(() => printed.endsWith("milk, eggs, rice\n"));
-  await Promise.all(nodes.map((node) => node.stop()));
 });
 
 test("ports connect nodes", { timeout: TIMEOUT }, async () => {
