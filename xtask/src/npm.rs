@@ -7,7 +7,7 @@ use crate::{
     javascript::{browser, require_node},
     long::share_of,
     once::make_once,
-    process::{compile as compile_command, npm, program, root, run, run_and_read, target_dir},
+    process::{ask, compile as compile_command, npm, program, root, run, run_and_read, target_dir},
     say,
     toolchain::{Toolchain, remapped_paths},
     tools::Tool,
@@ -15,7 +15,7 @@ use crate::{
 };
 use anyhow::{Context, Result};
 use clap::Args;
-use std::{fs, path::Path, path::PathBuf, process::Command};
+use std::{fs, panic::resume_unwind, path::Path, path::PathBuf, process::Command, thread};
 
 const TARGET: &str = "wasm32-unknown-unknown";
 
@@ -25,6 +25,17 @@ struct Module {
     /// Settings for the packages in [`OWN`]. The modules of a profile share everything else.
     settings: &'static [&'static str],
     features: &'static str,
+}
+
+impl Module {
+    fn has_messages(&self) -> bool {
+        self.features.contains("messages")
+    }
+
+    /// The result of the compiler.
+    fn file(&self) -> PathBuf {
+        folder().join(format!("build/{}.wasm", self.name))
+    }
 }
 
 const OWN: [&str; 3] = ["raftbare", "raftbare-sim", "raftbare-wasm"];
@@ -47,7 +58,8 @@ const MODULES: [Module; 4] = [
     },
     Module {
         name: "simulator",
-        settings: &["opt-level=3"],
+        // Level 3 runs a tenth faster, but is a third larger and takes much longer to compile.
+        settings: &["opt-level=\"s\""],
         features: "simulator,messages",
     },
 ];
@@ -151,15 +163,29 @@ pub(crate) fn pack_all() -> Result<PathBuf> {
 
 /// Compiles the modules and makes the package.
 fn pack() -> Result<()> {
-    install_packages(&js())?;
+    let toolchain = Toolchain::for_target(TARGET)?;
+    // Most of a module is compiled on one core. The two profiles have a folder each, so cargo builds them side by side.
+    let compile_all = |has_messages| {
+        let mut modules = MODULES
+            .iter()
+            .filter(|module| module.has_messages() == has_messages);
+        modules.try_for_each(|module| compile(&toolchain, module))
+    };
+    let bindgen = thread::scope(|scope| {
+        let longest = scope.spawn(|| compile_all(true));
+        install_packages(&js())?;
+        compile_all(false)?;
+        let bindgen = workspace::program("raftbare-bindgen")?;
+        longest.join().unwrap_or_else(|it| resume_unwind(it))?;
+        anyhow::Ok(bindgen)
+    })?;
     let modules = js().join("src/wasm");
     fs::create_dir_all(&modules)?;
-    let compiled: Vec<_> = MODULES.iter().map(compile).collect::<Result<_>>()?;
-    let bindgen = workspace::program("raftbare-bindgen")?;
-    for (module, compiled) in MODULES.iter().zip(compiled) {
-        let mut bindgen = program(&bindgen);
-        bindgen.arg(compiled).arg(&modules).arg(module.name);
-        run(&mut bindgen)?;
+    for module in &MODULES {
+        run(program(&bindgen)
+            .arg(module.file())
+            .arg(&modules)
+            .arg(module.name))?;
     }
     fs::create_dir_all(folder())?;
     run(program("node")
@@ -167,12 +193,11 @@ fn pack() -> Result<()> {
         .arg(folder()))
 }
 
-/// Compiles one module; returns its file.
-fn compile(module: &Module) -> Result<PathBuf> {
-    let toolchain = Toolchain::for_target(TARGET)?;
+/// Compiles one module to [`Module::file`].
+fn compile(toolchain: &Toolchain, module: &Module) -> Result<()> {
     let build = folder().join("build");
     let mut command = toolchain.cargo("build");
-    let has_messages = module.features.contains("messages");
+    let has_messages = module.has_messages();
     let profile = if has_messages {
         "wasm-messages"
     } else {
@@ -200,12 +225,11 @@ fn compile(module: &Module) -> Result<PathBuf> {
     command.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\u{1f}"));
     compile_command(&mut command)?;
     // The next module is built to the same place.
-    let copy = build.join(module.name).with_extension("wasm");
     fs::copy(
         build.join(TARGET).join(profile).join("raftbare_wasm.wasm"),
-        &copy,
+        module.file(),
     )?;
-    Ok(copy)
+    Ok(())
 }
 
 /// Installs the packed file in a folder of its own, and runs the tests there.
@@ -215,6 +239,12 @@ fn test(packed: &Path, browser: &Path) -> Result<()> {
         fs::remove_dir_all(&consumer)?;
     }
     copy(&js().join("test"), &consumer)?;
+    if !has_network_namespaces() {
+        say::note(
+            "WebRTC is not tested: that needs Linux with user namespaces, `unshare` (util-linux) and `ip` (iproute2)",
+        );
+        fs::remove_file(consumer.join("ways-web-rtc.test.mjs"))?;
+    }
     fs::write(
         consumer.join(".npmrc"),
         "omit-lockfile-registry-resolved=true\n",
@@ -232,6 +262,12 @@ fn test(packed: &Path, browser: &Path) -> Result<()> {
             workspace::example("raftbare-server", "poll")?,
         )
         .env("RAFTBARE_MOST_GZIP", most_gzip()?.to_string()))
+}
+
+/// Whether a test can get a network of its own. Elsewhere, WebRTC would use the real networks of this machine.
+fn has_network_namespaces() -> bool {
+    let start = "PATH=\"$PATH:/usr/sbin:/sbin\" ip link set lo up && echo up";
+    ask(program("unshare").args(["--map-root-user", "--net", "sh", "-c", start])).is_some()
 }
 
 /// Installs the packed file in a folder with a program that uses it.

@@ -2,13 +2,14 @@
 // node scripts/pack.mjs FOLDER
 //
 // Packs FOLDER/package as FOLDER/raftbare.tgz. Prints the sizes of the modules.
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
+import { once } from "node:events";
 import { cpSync, existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { brotliCompressSync, gzipSync } from "node:zlib";
+import { gzipSync } from "node:zlib";
 
 const js = dirname(dirname(fileURLToPath(import.meta.url)));
 const root = dirname(dirname(js));
@@ -27,8 +28,10 @@ function program(dependency, name) {
   return join(place, typeof bin === "string" ? bin : bin[name]);
 }
 
-function run(dependency, name, ...args) {
-  execFileSync(process.execPath, [program(dependency, name), ...args], { cwd: js, stdio: "inherit" });
+async function run(dependency, name, ...args) {
+  const child = spawn(process.execPath, [program(dependency, name), ...args], { cwd: js, stdio: "inherit" });
+  const [code] = await once(child, "exit");
+  if (code !== 0) throw new Error(`${name} has failed`);
 }
 
 /**
@@ -41,34 +44,39 @@ const SMALL = [
   "-Oz",
   "--gufa-optimizing", // what values come to a function at all
   "-Oz",
-  "--converge",
-  "--reorder-functions-by-name",
 ];
 
-/** Node.js 20 must understand the module, so no features are added. The stack traces of the dev build need names. */
-function optimise(name) {
+/**
+ * The passes of wasm-opt, which is slow. More of them gain less than 2% for the service and the simulator. The dev build
+ * stays as it is: its stack traces need the names.
+ */
+const PASSES = {
+  raftbare: [...SMALL, "--converge", "--reorder-functions-by-name"],
+  service: [...SMALL, "--reorder-functions-by-name"],
+  simulator: [],
+};
+
+/** Node.js 20 must understand the module, so no features are added. */
+async function optimise(name) {
   const file = join(wasm, `${name}_bg.wasm`);
-  const strip = name === "raftbare_dev" ? [] : ["--strip-debug"];
-  const level = ["raftbare", "service"].includes(name) ? SMALL : ["-O2"];
-  const options = [...level, ...strip, "--strip-producers", "--strip-target-features"];
-  // This takes a minute for all of them, and the same module always has the same result.
+  const options = [...PASSES[name], "--strip-debug", "--strip-producers", "--strip-target-features"];
+  // The same module always has the same result.
   const [, { version }] = find("binaryen");
   const key = createHash("sha256").update(readFileSync(file)).update([version, ...options].join(" ")).digest("hex");
   const done = join(folder, "optimised", `${key}.wasm`);
   if (!existsSync(done)) {
     mkdirSync(dirname(done), { recursive: true });
-    run("binaryen", "wasm-opt", ...options, file, "-o", `${done}.new`);
+    await run("binaryen", "wasm-opt", ...options, file, "-o", `${done}.new`);
     renameSync(`${done}.new`, done);
   }
   cpSync(done, file);
   const bytes = readFileSync(file);
-  const [gzip, brotli] = [gzipSync(bytes, { level: 9 }).length, brotliCompressSync(bytes).length];
-  console.log(`${name}_bg.wasm: ${bytes.length} bytes, ${gzip} gzip, ${brotli} brotli`);
+  console.log(`${name}_bg.wasm: ${bytes.length} bytes, ${gzipSync(bytes, { level: 9 }).length} gzip`);
 }
 
-for (const name of ["raftbare", "raftbare_dev", "service", "simulator"]) optimise(name);
+await Promise.all(Object.keys(PASSES).map(optimise));
 
-for (const name of ["raftbare", "service"]) {
+for (const name of ["raftbare", "service", "simulator"]) {
   const base64 = readFileSync(join(wasm, `${name}_bg.wasm`)).toString("base64");
   writeFileSync(join(wasm, `${name}_inline.js`), `export const base64 =\n  "${base64}";\n`);
   writeFileSync(join(wasm, `${name}_inline.d.ts`), "export declare const base64: string;\n");
@@ -77,7 +85,7 @@ for (const name of ["raftbare", "service"]) {
 rmSync(target, { recursive: true, force: true });
 mkdirSync(join(target, "dist/wasm"), { recursive: true });
 rmSync(join(js, "dist"), { recursive: true, force: true });
-run("typescript", "tsc", "--project", js);
+await run("typescript", "tsc", "--project", js);
 cpSync(join(js, "dist"), join(target, "dist"), { recursive: true });
 for (const file of readdirSync(wasm)) {
   const isInlinedOnly = file === "service_bg.wasm";
@@ -85,7 +93,7 @@ for (const file of readdirSync(wasm)) {
 }
 cpSync(join(js, "src"), join(target, "src"), { recursive: true, filter: (path) => path !== wasm });
 cpSync(join(js, "examples"), join(target, "examples"), { recursive: true });
-for (const page of ["README.md", "STORAGE.md"]) cpSync(join(js, page), join(target, page));
+for (const page of ["README.md", "MEMBERS.md", "NETWORK.md", "STORAGE.md"]) cpSync(join(js, page), join(target, page));
 for (const licence of ["LICENSE-MIT", "LICENSE-APACHE"]) cpSync(join(root, licence), join(target, licence));
 
 const { devDependencies: _, ...manifest } = JSON.parse(readFileSync(join(js, "package.json"), "utf8"));

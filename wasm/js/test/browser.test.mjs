@@ -47,6 +47,21 @@ test("esbuild and rollup make classic scripts, which run in a page and in node",
   }
 });
 
+test("esbuild and rollup bundle the simulator without a copied file", { timeout: TIMEOUT }, async (t) => {
+  const { default: resolve } = await tool("@rollup/plugin-node-resolve");
+  const { rollup } = await tool("rollup");
+  const { build } = await tool("esbuild");
+  const entry = join(here, "bundles/simulator.js");
+  await build({ entryPoints: [entry], bundle: true, format: "esm", outfile: join(here, "bundles/esbuild.js") });
+  const bundle = await rollup({ input: entry, plugins: [resolve()] });
+  await bundle.write({ format: "es", file: join(here, "bundles/rollup.js") });
+  for (const name of ["esbuild", "rollup"]) {
+    const pages = { "/index.html": `<!doctype html><script type="module" src="/bundles/${name}.js"></script>`, "/favicon.ico": "" };
+    const { result, errors } = await open(`${await serve(t, here, { csp: CSP, pages })}/index.html`);
+    assert.deepEqual([result, errors], [2, []], name);
+  }
+});
+
 test("a module service worker runs a node", { timeout: TIMEOUT }, async (t) => {
   const pages = {
     "/index.html": `<!doctype html><script type="module" src="/main.js"></script>`,

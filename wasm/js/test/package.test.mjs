@@ -10,10 +10,10 @@ import { here, installed, packed, run, tool } from "./tools.mjs";
 const MOST_GZIP = Number(process.env.RAFTBARE_MOST_GZIP);
 
 /** The same of the module with a service, which is inlined. */
-const MOST_SERVICE_GZIP = 4 * MOST_GZIP + 5_000;
+const MOST_SERVICE_GZIP = 4 * MOST_GZIP + 10_000;
 
 /** The same of the simulator, which brings messages along, and of the JavaScript around it. */
-const MOST_SIMULATOR_GZIP = { module: 240_000, javascript: 20_000 };
+const MOST_SIMULATOR_GZIP = { module: 200_000, javascript: 20_000 };
 
 const manifest = JSON.parse(readFileSync(join(installed, "package.json"), "utf8"));
 const files = readdirSync(installed, { recursive: true, withFileTypes: true })
@@ -21,7 +21,7 @@ const files = readdirSync(installed, { recursive: true, withFileTypes: true })
   .map((entry) => join(entry.parentPath ?? entry.path, entry.name));
 
 test("the package has all it needs, and depends on nothing", () => {
-  for (const name of ["README.md", "STORAGE.md", "LICENSE-MIT", "LICENSE-APACHE"]) {
+  for (const name of ["README.md", "MEMBERS.md", "NETWORK.md", "STORAGE.md", "LICENSE-MIT", "LICENSE-APACHE"]) {
     assert.ok(existsSync(join(installed, name)), name);
   }
   for (const kind of ["dependencies", "peerDependencies", "optionalDependencies", "devDependencies", "scripts"]) {

@@ -2,7 +2,7 @@ import { Node } from "raftbare";
 import { Node as FileNode } from "raftbare/file";
 import { Node as InlineNode } from "raftbare/inline";
 import { Service, memory, messagePort } from "raftbare/service";
-import { Simulation } from "raftbare/simulator";
+import { Simulation } from "raftbare/simulator/file";
 
 function lead(Node) {
   const node = Node.start(1n);
