@@ -18,6 +18,13 @@ before(async () => {
 
 after(() => browser?.close(), { timeout: TIMEOUT });
 
+/** Returns a browser with data of its own, which ends with the test. */
+export async function newContext(test, options) {
+  const context = await browser.newContext(options);
+  test.after(() => context.close());
+  return context;
+}
+
 /** Opens a page, waits until `result` is there, and returns it; fails on any error that the page shows. */
 export async function open(url, context) {
   const page = await (context ?? browser).newPage();

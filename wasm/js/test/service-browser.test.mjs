@@ -1,88 +1,93 @@
-// Services in Chromium, the first one as in `examples/list.html`: a list in three tabs that are reloaded, closed and duplicated.
+// Services in Chromium, first those of `examples/list.html` and `examples/shared-list.html`.
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { join } from "node:path";
 import test from "node:test";
 import { Service, memory } from "raftbare/service";
 import { relay } from "raftbare/service/node";
-import { CSP, TIMEOUT, browser, open, until } from "./chromium.mjs";
-import { here, serve, tool } from "./tools.mjs";
+import { CSP, TIMEOUT, newContext, open, until } from "./chromium.mjs";
+import { here, linkTool, serve, tool } from "./tools.mjs";
 
-test("three tabs share a list", { timeout: TIMEOUT }, async (t) => {
-  const html = readFileSync(join(process.env.RAFTBARE_JS, "examples/list.html"), "utf8");
-  const address = await serve(t, here, { pages: { "/list.html": html, "/favicon.ico": "" } });
-  const context = await browser.newContext();
-  t.after(() => context.close());
-
+/** Serves an example. Returns a function that opens it in a browser, and the errors of all these pages. */
+async function example(t, name, hash = "") {
+  const html = readFileSync(join(process.env.RAFTBARE_JS, "examples", name), "utf8");
+  const address = await serve(t, here, { pages: { [`/${name}`]: html, "/favicon.ico": "" } });
   const errors = [];
-  const openTab = async (id) => {
+  const openIn = async (context) => {
     const page = await context.newPage();
     page.on("pageerror", (error) => errors.push(`${error}`));
-    page.on("console", (message) => message.type() === "error" && errors.push(message.text()));
-    await page.goto(`${address}/list.html#${id}`);
+    page.on("dialog", (dialog) => errors.push(dialog.message()));
+    await page.goto(`${address}/${name}${hash}`);
     return page;
   };
-  const role = async (page) => /^\d (\w+)$/.exec(await page.title())?.[1];
-  /** Waits until the programs of these tabs run. */
-  const run = (pages) => Promise.all(pages.map((page) => until(async () => (await role(page)) !== undefined)));
-  const add = async (page, text) => {
-    await page.getByLabel("Text").fill(text);
-    await page.getByRole("button").click();
-  };
-  const lines = (page) => page.getByRole("listitem").allTextContents();
-  /** Waits until all these tabs show these lines. */
-  const show = (pages, ...expected) =>
-    Promise.all(pages.map((page) => until(async () => `${await lines(page)}` === `${expected}`)));
+  return { html, openIn, errors };
+}
 
-  const tabs = [await openTab(1), await openTab(2), await openTab(3)];
-  await run(tabs);
-  for (const [at, text] of ["milk", "eggs", "rice"].entries()) {
-    await add(tabs[at], text);
-    await show(tabs, ...["☐ milk", "☐ eggs", "☐ rice"].slice(0, at + 1));
-  }
-  await tabs[2].getByText("eggs").click();
-  const list = ["☐ milk", "☑ eggs", "☐ rice"];
-  await show(tabs, ...list);
+async function add(page, text) {
+  await until(() => page.evaluate(() => document.querySelector("form").onsubmit !== null));
+  await page.getByLabel("Text").fill(text);
+  await page.getByRole("button").click();
+}
 
-  // A duplicated tab gets an error, and the first one goes on.
-  const duplicate = await openTab(1);
-  await until(() => errors.length > 0);
-  assert.match(errors.shift(), /another tab uses the store "list-1"\. Close that tab, or open this page as another node/);
-  await duplicate.close();
-  await add(tabs[0], "tea");
-  list.push("☐ tea");
-  await show(tabs, ...list);
+/** Waits until all these pages show these lines. */
+function show(pages, ...lines) {
+  return Promise.all(pages.map((page) => until(async () => `${await page.getByRole("listitem").allTextContents()}` === `${lines}`)));
+}
 
-  await Promise.all(tabs.map((page) => page.reload()));
-  await run(tabs);
-  await show(tabs, ...list);
-  await add(tabs[1], "salt");
-  list.push("☐ salt");
-  await show(tabs, ...list);
-
-  // Whichever tab leads, the others go on without it.
-  let leader;
-  await until(async () => {
-    leader = (await Promise.all(tabs.map(role))).indexOf("leader");
-    return leader >= 0;
-  });
-  await tabs.splice(leader, 1)[0].close();
-  await add(tabs[0], "nuts");
-  list.push("☐ nuts");
-  await show(tabs, ...list);
-
-  // A tab that is alone shows what it knows to be committed. That need not include the last moments before its reload.
-  await tabs.pop().close();
-  await tabs[0].reload();
-  await until(async () => (await lines(tabs[0])).length >= 5);
-  assert.deepEqual((await lines(tabs[0])).slice(0, 5), list.slice(0, 5));
-  tabs.push(await openTab(leader + 1));
-  await run(tabs);
-  await add(tabs[1], "figs");
-  await show(tabs, ...list, "☐ figs");
+test("the first example is short, and its list is in all tabs", { timeout: TIMEOUT }, async (t) => {
+  const { html, openIn, errors } = await example(t, "list.html");
+  assert.ok(html.split("\n").length < 30);
+  const context = await newContext(t);
+  const first = await openIn(context);
+  await add(first, "milk");
+  const second = await openIn(context);
+  await add(second, "eggs");
+  await show([first, second], "milk", "eggs");
+  await first.close();
+  await second.reload();
+  await add(second, "rice");
+  await show([second], "milk", "eggs", "rice");
   assert.deepEqual(errors, []);
 });
+
+test("the second example shares its list between two browsers, and keeps what is written offline", { timeout: TIMEOUT }, async (t) => {
+  const place = mkdtempSync(join(here, "relay-"));
+  const port = await freePort();
+  const program = readFileSync(join(process.env.RAFTBARE_JS, "examples/relay.mjs"), "utf8");
+  writeFileSync(join(place, "relay.mjs"), program.replace("port: 8080", `port: ${port}`));
+  linkTool("ws");
+  const startServer = () => {
+    const server = spawn(process.execPath, ["relay.mjs"], { cwd: place, stdio: ["ignore", "ignore", "inherit"] });
+    t.after(() => server.kill());
+    return server;
+  };
+  const server = startServer();
+  const { openIn, errors } = await example(t, "shared-list.html", `#${port}`);
+  const pages = [await openIn(await newContext(t)), await openIn(await newContext(t))];
+  await add(pages[0], "milk");
+  await show(pages, "milk");
+
+  server.kill();
+  await once(server, "exit");
+  await add(pages[1], "eggs");
+  await show([pages[1]], "milk", "eggs (waiting)");
+  await until(async () => (await pages[1].getByRole("status").textContent()) !== "");
+  startServer();
+  await show(pages, "milk", "eggs");
+  assert.deepEqual(errors, []);
+});
+
+/** Returns a port that was free a moment ago. */
+async function freePort() {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address();
+  await once(server.close(), "close");
+  return port;
+}
 
 test("a service runs under a strict policy, and in a page without https says what it needs", { timeout: TIMEOUT }, async (t) => {
   const pages = {

@@ -1,5 +1,8 @@
 // The types of a service follow from its machine.
-import { Service, ServiceError, type Status, type Store, type Transport, broadcastChannel, memory, messagePort, webSocket } from "raftbare/service";
+import {
+  type Pending, Service, ServiceError, type Signal, type Status, type Store, type Transport, broadcastChannel, memory, messagePort,
+  webSocket,
+} from "raftbare/service";
 import { folder, relay } from "raftbare/service/node";
 
 interface Item {
@@ -64,3 +67,15 @@ export const retries: Record<ServiceError["code"], boolean> = { invalid: false, 
 export const stores: readonly Store[] = [memory(), folder("node-1")];
 export const transports: readonly Transport[] = [messagePort({}), relay(), webSocket("wss://example.org")];
 export const isBusy = (error: unknown): boolean => error instanceof ServiceError && error.code === "busy";
+
+export async function named(signal: Signal): Promise<string> {
+  const service = await Service.start({ name: "list", machine: { initial: [] as string[], apply: (items, text: string) => [...items, text] } });
+  const items: string[] = await service.write("milk", { signal });
+  const pending: readonly Pending<string>[] = service.pending;
+  const general: Service<string[], string> = service;
+  await Promise.all(items.map(general.write, general));
+  return service.status.condition === "ready" ? items.join() : pending.map(({ command, ageMs }) => command + ageMs.toFixed()).join();
+}
+
+// Programs derive types from `start`.
+export const firstNodes: Parameters<typeof Service.start>[0]["firstNodes"] = [1, 2, 3];

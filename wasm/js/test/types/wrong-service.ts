@@ -9,3 +9,7 @@ Service.start({ ...common, machine: { initial: 0, apply: (sum: number, add: numb
 Service.start({ ...common, machine, store: new Map() });
 Service.start({ ...common, machine: { ...machine, needsVersion: (add: number) => add < 0 } });
 Service.start({ ...common, machine }).then((service) => service.status.error?.detail === "old");
+Service.start({ machine });
+Service.start({ name: "sum", machine }).then((service) => service.write("one"));
+Service.start({ name: "sum", machine }).then((service) => service.pending[0]?.command.length);
+Service.start({ name: "sum", machine }).then((service) => service.write(1, { signal: 5 }));

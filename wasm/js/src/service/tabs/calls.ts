@@ -54,9 +54,10 @@ export class Calls<State, Command> {
     }
   }
 
-  /** Ends the calls with the answers of a frame, and asks for the next frame. Returns the ids of these calls. */
+  /** Ends the calls with the answers of a frame, and asks for the next frame. Returns the ids that the host can forget. */
   settle(answers: readonly Answer<State>[]): string[] {
-    const acknowledged = answers.map(({ id }) => id).filter((id) => this.#open.has(id));
+    // A failure that no call waits for stays among the pending commands.
+    const acknowledged = answers.filter(({ id, failure }) => failure === undefined || this.#open.has(id)).map(({ id }) => id);
     for (const answer of answers) {
       const { id, failure } = answer;
       if (failure === undefined) this.#take(id)?.resolve(answer);

@@ -4,10 +4,13 @@ import { Desk } from "../pending/desk.js";
 import type { Journal } from "../pending/journal.js";
 import { type Answer, type Call, type Frame, type Request, type View, guestOf } from "./protocol.js";
 
-/** A guest, as the host knows it. */
-interface Seat<State, Command> {
+const PARTS = ["state", "status", "pending"] as const;
+
+/** A guest, as the host knows it. The seat of a closed tab stays, so it must not keep an old state. */
+interface Seat<State> {
   isPolling: boolean;
-  shown: View<State, Command> | undefined;
+  /** The revision of its last frame. */
+  revision: number;
   answers: Answer<State>[];
 }
 
@@ -22,7 +25,11 @@ export class Host<State, Command> {
   readonly #member: Member<State, Command>;
   readonly #desk: Desk<State, Command>;
   readonly #events: HostEvents<State, Command>;
-  readonly #seats = new Map<string, Seat<State, Command>>();
+  readonly #seats = new Map<string, Seat<State>>();
+  #view: View<State, Command> | undefined;
+  #revision = 0;
+  /** The revision in which each part of the view has last changed. */
+  readonly #changed = { state: 0, status: 0, pending: 0 };
   #isAwake = false;
   #isEnded = false;
 
@@ -38,7 +45,7 @@ export class Host<State, Command> {
 
   receive(guest: string, requests: readonly Request<Command>[]): void {
     if (this.#isEnded) return;
-    const seat = this.#seats.get(guest) ?? { isPolling: false, shown: undefined, answers: [] };
+    const seat = this.#seats.get(guest) ?? { isPolling: false, revision: 0, answers: [] };
     this.#seats.set(guest, seat);
     for (const request of requests) {
       if (request.type === "poll") {
@@ -80,12 +87,16 @@ export class Host<State, Command> {
     this.#isAwake = false;
     const { state, status, applied } = this.#member;
     const view = { state, status, pending: this.#desk.pending };
-    for (const [guest, seat] of this.#seats) {
-      if (this.#isEnded || !seat.isPolling) continue;
-      const { shown, answers } = seat;
-      const changes = Object.entries(view).filter(([part, value]) => value !== shown?.[part as keyof typeof view]);
+    this.#revision += 1;
+    for (const part of PARTS) {
+      if (view[part] !== this.#view?.[part]) this.#changed[part] = this.#revision;
+    }
+    this.#view = view;
+    for (const [guest, { isPolling, revision, answers }] of this.#seats) {
+      if (this.#isEnded || !isPolling) continue;
+      const changes = PARTS.filter((part) => this.#changed[part] > revision).map((part) => [part, view[part]]);
       if (changes.length === 0 && answers.length === 0) continue;
-      this.#seats.set(guest, { isPolling: false, shown: view, answers: [] });
+      this.#seats.set(guest, { isPolling: false, revision: this.#revision, answers: [] });
       this.#events.send(guest, { ...Object.fromEntries(changes), applied, answers });
     }
   }
