@@ -130,10 +130,10 @@ export class World {
     return device;
   }
 
-  /** Opens a device, and waits until it knows its cluster and its label. */
+  /** Opens a device, and waits until it knows that it is a member. */
   async join(label, options) {
     const device = await this.device(label, options).open();
-    await until(() => device.status.condition === "ready" && device.labels(() => true).includes(label));
+    await until(() => device.status.condition === "ready" && device.status.peers.some(({ id }) => id === device.status.id));
     return device;
   }
 

@@ -121,18 +121,60 @@ test("one leaves, a new one comes, another one leaves, and the rest can write", 
   assert.deepEqual(await ended(dan.member.read()), ["a", "b"]);
 });
 
-test("the only voter gives its vote away when it stops, but not to a visitor", async (t) => {
-  const world = worldOf(t, { voteAfter: 6_000 });
-  const [ann, bob] = await world.begin("Ann", "Bob");
+test("of two members, one votes, and the other one waits for it", async (t) => {
+  const [ann, bob] = await worldOf(t, { voteAfter: 0 }).begin("Ann", "Bob");
+  await pass(6_000);
   await ended(ann.member.stop());
   await until(() => bob.status.condition === "no-majority");
   assert.deepEqual(bob.status.problems, ["nobody else answers: changes wait until Ann is back"]);
+  const written = bob.write("a");
   await ann.open();
-  await pass(7_000);
-  await ended(ann.member.stop());
-  assert.deepEqual([(await ended(bob.write("mine"))).outcome, bob.labels()], ["done", ["Bob"]]);
-  await ann.open();
-  assert.deepEqual(await ended(ann.member.read()), ["mine"]);
+  assert.deepEqual((await ended(written)).state, ["a"]);
+});
+
+test("a night in which all are closed makes no visitor a voter", async (t) => {
+  const world = worldOf(t);
+  const devices = await world.begin("Ann", "1", "2");
+  await pass(300);
+  await world.close();
+  sleep(DAY_MS);
+  for (const device of devices) await device.open();
+  await pass(6_000);
+  assert.deepEqual(devices[0].labels(), ["Ann"]);
+});
+
+test("a device whose cluster has gone before it got a copy can begin or join another one", async (t) => {
+  const world = worldOf(t);
+  const [ann] = await world.begin("Ann");
+  // Only notes arrive.
+  const carry = t.mock.method(world, "carry", (from, to, packet) => {
+    if (packet[25] !== 16) World.prototype.carry.call(world, from, to, packet);
+  });
+  const [bob, cem] = [await world.device("Bob").open(), await world.device("Cem").open()];
+  await until(() => bob.status.cluster !== undefined && cem.status.cluster !== undefined);
+  await ann.close();
+  carry.mock.restore();
+  await until(() => bob.status.condition === "no-cluster");
+  await ended(bob.member.create());
+  assert.deepEqual((await ended(cem.write("a"))).state, ["a"]);
+});
+
+test("a full cluster refuses, until members are away", async (t) => {
+  const world = worldOf(t);
+  const [ann] = await world.begin("Ann");
+  for (let id = 1n; id < 200n; id += 1n) {
+    const head = Buffer.from(BigUint64Array.of(BigInt(ann.status.id), id, 0n).buffer);
+    ann.receive(Uint8Array.of(0x72, ...head, 18, ...Buffer.from('["list",{"type":"ask"}]')));
+  }
+  await until(() => ann.status.peers.length === 200);
+  // Those 199 have no devices.
+  world.carry = (from, to, packet) => (to === 0 || to >= 200) && World.prototype.carry.call(world, from, to, packet);
+  const bob = await world.device("Bob").open();
+  await until(() => bob.status.condition === "refused");
+  assert.match(bob.status.problems.join(), /the group is full/);
+  await ended(bob.write("a"));
+  await pass(300);
+  assert.equal(ann.status.peers.length, 200);
 });
 
 test("voters names those that vote, also after one has lost its data", async (t) => {

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use raftbare::replica::{Problem, Replica, Stored, StoredError};
-use raftbare::{ClusterConfig, NodeId};
+use raftbare::{ClusterConfig, LogIndex, NodeId};
 
 use super::disk::Payload;
 use super::items::Items;
@@ -66,7 +66,7 @@ impl Member {
         for id in config.unique_nodes() {
             result.number(id.get());
             result.number((!config.non_voters.contains(&id)).into());
-            result.number(node.match_index(id).map_or(0, |it| it.get()));
+            result.number(node.match_index(id).map_or(0, LogIndex::get));
             result.number(node.has_lost_tail(id).into());
             result.number(old.contains(&id).into());
         }

@@ -7,10 +7,10 @@ import { inspect } from "./members/inheritance.js";
 import type { Node } from "./members/node.js";
 import { Outbox, type Stamp, type Written } from "./members/outbox.js";
 import type { MemberStatus } from "./members/report.js";
+import type { Rows } from "./members/shelf.js";
 
 export type { MemberOptions, Stamp, Written };
 
-const HAND_OVER_MS = 1_500;
 const JOIN_MS = 10_000;
 
 /** Resolves when a condition holds, or after this time. */
@@ -102,27 +102,29 @@ export class Member<State, Command> {
     return state;
   }
 
-  /** Begins a new cluster, unless this member has one. */
+  /** Begins a new cluster, unless this member has one. One that has vanished before it sent anything does not count. */
   create(): Promise<void> {
-    return this.#atNode(async () => {
-      if (this.#host.shelf.belonging.cluster === 0) await this.#found(async () => founderOf());
+    return this.#atNode(async ({ view, seeking }) => {
+      const isEmpty = view.seats.length === 0;
+      if (this.#host.shelf.belonging.cluster !== 0 && !(isEmpty && seeking.isStranded)) return;
+      await this.#found(async () => founderOf(), isEmpty ? new Map() : undefined);
     });
   }
 
   /** Goes on as the only voter of a new cluster, with the log of this member. What only the others had is lost. */
   recover(): Promise<void> {
     const { shelf, version } = this.#host;
-    return this.#atNode(async ({ hasLeader, view }) => {
+    return this.#atNode(async ({ hasLeader, seat }) => {
       if (hasLeader) throw new ServiceError("invalid", "there is nothing to recover: a majority is there");
-      if (view.seats.every(({ id }) => id !== view.id)) {
+      if (seat === undefined) {
         throw new ServiceError("invalid", "this device has no complete copy: recover on another one");
       }
       await this.#found(async () => founderOf({ cluster: shelf.belonging.cluster, ...(await inspect(shelf.rows, version)).last }));
     });
   }
 
-  async #found(belonging: () => Promise<Belonging>): Promise<void> {
-    await this.#host.replaceNode(belonging);
+  async #found(belonging: () => Promise<Belonging>, rows?: Rows): Promise<void> {
+    await this.#host.replaceNode(belonging, rows);
     if (this.#host.failure !== undefined) throw this.#host.failure;
   }
 
@@ -141,15 +143,12 @@ export class Member<State, Command> {
     });
   }
 
-  /** Hands over to the others, and closes the store. The only voter gives its vote to a member that stays. */
+  /** Lets another voter lead, waits for the calls under way, and closes the store. */
   stop(): Promise<void> {
     this.#host.isEnding = true;
     this.#stopped ??= (async () => {
       await this.#host.change;
-      const { node, options } = this.#host;
-      node.isLeaving = node.isOnlyVoter && node.hasSuccessor && options.voters === undefined;
-      if (node.isLeaving) await until(() => node.loop.status.role !== "leader", HAND_OVER_MS);
-      await node.loop.stop();
+      await this.#host.node.loop.stop();
       await this.#host.close();
     })();
     return this.#stopped;

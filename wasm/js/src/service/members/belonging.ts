@@ -37,8 +37,8 @@ export function draw(): number {
   return Number(bits! >> 11n) || 1;
 }
 
-export function memberOf(cluster: number): Belonging {
-  return { cluster, isFounding: false, people: [] };
+export function memberOf(cluster: number, people: readonly Person[] = []): Belonging {
+  return { cluster, isFounding: false, people };
 }
 
 /** A cluster that one node begins always gets a new identity. So the members of its origin can never mix with it. */

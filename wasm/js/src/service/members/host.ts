@@ -3,10 +3,10 @@ import { storeError } from "../failures.js";
 import { type Machine, MachineState } from "../machine.js";
 import type { Store } from "../store.js";
 import type { Transport } from "../transport.js";
-import { type Belonging, draw, memberOf } from "./belonging.js";
+import { type Belonging, draw } from "./belonging.js";
 import { Fence } from "./fence.js";
 import { prepare } from "./inheritance.js";
-import { Link, type Sender } from "./link.js";
+import { Link } from "./link.js";
 import { type Home, Node } from "./node.js";
 import type { Joining } from "./options.js";
 import type { MemberStatus } from "./report.js";
@@ -108,8 +108,8 @@ export class Host<State, Command> implements Home {
     if (this.change === undefined) this.#events.ran();
   }
 
-  welcomed({ id, cluster }: Sender): void {
-    if (this.change === undefined && !this.isEnding) void this.replaceNode(async () => memberOf(cluster), new Map(), id);
+  welcomed(id: number, belonging: Belonging): void {
+    if (this.change === undefined && !this.isEnding) void this.replaceNode(async () => belonging, new Map(), id);
   }
 
   /** Ends the node, stores a new belonging and perhaps new rows, and starts the next node. See {@link failure}. */

@@ -34,15 +34,15 @@ export class Leading {
   #announceMs = 0;
   #told = { text: "", untilMs: 0 };
   readonly term: number;
-  /** This node is about to stop. */
-  isLeaving = false;
 
   constructor(link: Link, options: Joining, belonging: Belonging, term: number) {
     this.#link = link;
     this.#options = options;
     this.#door = new Door(options.admit);
     this.#belonging = belonging;
-    this.#people = new Map(belonging.people.map((person) => [person.id, person]));
+    // Nobody may have seen whether a visitor was there until now.
+    const people = belonging.people.map((person) => (person.isPresent && !person.stays ? { ...person, since: Date.now() } : person));
+    this.#people = new Map(people.map((person) => [person.id, person]));
     this.term = term;
   }
 
@@ -67,8 +67,7 @@ export class Leading {
     const isAdmitted = !isFull && ((known !== undefined && known.label === label) || this.#door.verdict({ id, label, ticket }));
     if (isAdmitted === undefined) return;
     if (isAdmitted) this.#people.set(id, { isPresent: true, since: Date.now(), stays: false, ...known, id, label });
-    if (isAdmitted && known !== undefined) this.#link.tell(id, { type: "people", people: this.people });
-    this.#link.tell(id, isAdmitted ? { type: "welcome" } : { type: "refuse", isFull });
+    this.#link.tell(id, isAdmitted ? { type: "welcome", people: this.people } : { type: "refuse", isFull });
   }
 
   /** Does what is due. Returns the members that the cluster should have. */
@@ -114,7 +113,7 @@ export class Leading {
 
   #candidate(person: Person, seat: Seat | undefined, view: View): Candidate {
     const votes = seat?.votes === true;
-    if (person.id === view.id) return { ...person, votes, isFit: true, isPresent: !this.isLeaving };
+    if (person.id === view.id) return { ...person, votes, isFit: true };
     const hasLog = seat !== undefined && !seat.hasLostData && seat.matched > Math.max(0, view.committed - FIT_ENTRIES);
     return { ...person, votes, isFit: hasLog && this.#link.silence(person.id) < FIT_MS };
   }

@@ -4,11 +4,11 @@ import { EventLoop } from "../event-loop.js";
 import { storeError } from "../failures.js";
 import type { Encoded, MachineState } from "../machine.js";
 import type { Status } from "../status.js";
-import { type View, votersOf } from "../view.js";
-import type { Belonging, Person } from "./belonging.js";
+import { type Seat, type View, votersOf } from "../view.js";
+import { type Belonging, type Person, memberOf } from "./belonging.js";
 import type { Fence } from "./fence.js";
 import { Leading } from "./leading.js";
-import type { Letter, Link, Sender } from "./link.js";
+import type { Letter, Link } from "./link.js";
 import type { Joining } from "./options.js";
 import { type MemberStatus, report } from "./report.js";
 import { Seeking, type Situation } from "./seeking.js";
@@ -25,7 +25,7 @@ export interface Home {
   /** Is called after each run of the node. */
   ran(): void;
   /** Is called when a cluster takes this member as a new node. */
-  welcomed(as: Sender): void;
+  welcomed(id: number, belonging: Belonging): void;
 }
 
 /** A node that is busy with commands looks at its members only this often. */
@@ -44,8 +44,6 @@ export class Node<State, Command> {
   readonly machine: MachineState<State, Command>;
   readonly loop: EventLoop<State, Command>;
   readonly seeking: Seeking;
-  /** It is about to stop, and gives its vote away. */
-  isLeaving = false;
 
   private constructor(home: Home, engine: Engine, machine: MachineState<State, Command>) {
     const { link, shelf, fence, options } = home;
@@ -79,17 +77,17 @@ export class Node<State, Command> {
     return this.#view;
   }
 
+  /** This node, if its log names it as a member. */
+  get seat(): Seat | undefined {
+    return this.#view.seats.find(({ id }) => id === this.#view.id);
+  }
+
   get hasLeader(): boolean {
     return this.loop.status.leader !== undefined;
   }
 
   get isOnlyVoter(): boolean {
     return votersOf(this.#view).join() === String(this.#view.id);
-  }
-
-  /** Whether another member that stays is there. */
-  get hasSuccessor(): boolean {
-    return this.#home.shelf.belonging.people.some(({ id, isPresent, stays }) => id !== this.#view.id && isPresent && stays);
   }
 
   /** It stays the same object while nothing changes. */
@@ -109,7 +107,8 @@ export class Node<State, Command> {
   }
 
   #situation(): Situation {
-    return { view: this.#view, leader: this.loop.status.leader, belonging: this.#home.shelf.belonging };
+    const { shelf: { belonging }, options: { label } } = this.#home;
+    return { view: this.#view, leader: this.loop.status.leader, belonging, label };
   }
 
   #ran(): void {
@@ -146,7 +145,6 @@ export class Node<State, Command> {
     for (const letter of link.takeLetters()) this.#take(letter);
     if (this.#leading === undefined || performance.now() < this.#planMs) return;
     this.#planMs = performance.now() + STEP_MS;
-    this.#leading.isLeaving = this.isLeaving;
     const { voters, copies } = this.#leading.step(this.#view);
     this.#keepPeople(this.#leading.people);
     this.#engine.configure(voters, copies);
@@ -156,10 +154,9 @@ export class Node<State, Command> {
     const { to, from, note } = letter;
     const situation = this.#situation();
     const isFromLeader = from.cluster === situation.belonging.cluster && from.id === situation.leader;
-    if (note.type === "people" && isFromLeader && to === this.#view.id) this.#keepPeople(note.people);
+    if ("people" in note && isFromLeader && to === this.#view.id) this.#keepPeople(note.people);
     this.#leading?.take(letter, this.#view);
-    const welcome = this.seeking.take(letter, situation);
-    if (welcome !== undefined) this.#home.welcomed(welcome);
+    if (this.seeking.take(letter, situation) && "people" in note) this.#home.welcomed(to, memberOf(from.cluster, note.people));
   }
 
   #keepPeople(people: readonly Person[]): void {

@@ -9,7 +9,7 @@ export type Note =
   | { readonly type: "lead"; readonly origin?: Origin | undefined }
   /** To a leader, from a node that wants to be a member, or to have this label. */
   | { readonly type: "ask"; readonly label?: string | undefined; readonly ticket?: string | undefined }
-  | { readonly type: "welcome" }
+  | { readonly type: "welcome"; readonly people: readonly Person[] }
   | { readonly type: "refuse"; readonly isFull: boolean }
   /** From the leader to its members. */
   | { readonly type: "people"; readonly people: readonly Person[] };
@@ -30,10 +30,11 @@ function isNote({ type, origin, label, ticket, people }: Fields): boolean {
       return origin === undefined || ["cluster", "term", "index"].every((key) => typeof (origin as Fields)[key] === "number");
     case "ask":
       return isText(label, LONGEST_LABEL) && isText(ticket, LONGEST_TICKET);
+    case "welcome":
     case "people":
       return Array.isArray(people) && people.every(isPerson);
     default:
-      return type === "here" || type === "welcome" || type === "refuse";
+      return type === "here" || type === "refuse";
   }
 }
 

@@ -46,12 +46,12 @@ const HEARD_MS = 3_500;
 const OTHER_CLUSTER = "another group has begun the same thing separately, and its changes do not appear here: "
   + "one group must give up its data and join the other";
 
-function peersOf({ view, leader, belonging }: Situation, link: Link): Peer[] {
+function peersOf({ view, leader, belonging, label }: Situation, link: Link): Peer[] {
   const people = new Map(belonging.people.map((person) => [person.id, person]));
   return view.seats.map(({ id, votes }) => {
     const person = people.get(id);
     const isPresent = link.silence(id) < HEARD_MS || (leader !== undefined && person?.isPresent !== false);
-    return { id, label: person?.label, votes, isPresent };
+    return { id, label: id === view.id ? label : person?.label, votes, isPresent };
   });
 }
 
@@ -77,10 +77,11 @@ function diagnose(situation: Situation, peers: readonly Peer[], link: Link, seek
   if (refusal?.isFull === true) return ["refused", "the group is full: wait until somebody leaves"];
   if (refusal !== undefined) return ["refused", "the group does not admit this device: ask a member for an invitation"];
   if (seeking.isAsking) return ["joining", "this device waits to be admitted"];
-  if (belonging.cluster === 0) return ["no-cluster", "nobody shares this yet, or they are away: wait for them, or begin a new group"];
+  if (belonging.cluster === 0 || (seeking.isStranded && peers.length === 0)) {
+    return ["no-cluster", "nobody shares this yet, or they are away: wait for them, or begin a new group"];
+  }
   const needed = missing.length - Math.floor((votersOf(view).length - 1) / 2);
   if (needed > 0 && !link.hasTransport) return ["offline", `this program has no \`transport\`, so ${waitFor(missing, needed)}`];
-  if (seeking.isStranded && peers.length === 0) return ["no-majority", "the others have gone before this device got its copy"];
   if (!seeking.isStranded || needed <= 0) return ["joining", "the members are getting in touch"];
   const isAlone = peers.every(({ id, isPresent }) => id === view.id || !isPresent);
   return ["no-majority", `${isAlone ? "nobody else answers" : "too few members are there"}: ${waitFor(missing, needed)}`];

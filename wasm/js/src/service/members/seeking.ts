@@ -9,6 +9,7 @@ export interface Situation {
   readonly view: View;
   readonly leader: number | undefined;
   readonly belonging: Belonging;
+  readonly label: string | undefined;
 }
 
 const CALL_MS = 400;
@@ -69,17 +70,16 @@ export class Seeking {
     this.#link.tell(EVERYBODY, { type: "here" });
   }
 
-  /** Takes a note. Returns the number and the cluster with which this node must begin anew, once it is welcome there. */
-  take({ to, from, note }: Letter, situation: Situation): Sender | undefined {
+  /** Takes a note. Returns whether it is the welcome of a cluster in which this node must begin anew. */
+  take({ to, from, note }: Letter, situation: Situation): boolean {
     const { cluster } = situation.belonging;
     if (cluster !== 0 && from.cluster !== 0 && from.cluster !== cluster) this.#otherMs = performance.now();
-    if (from.cluster === 0) return undefined;
+    if (from.cluster === 0) return false;
     if (note.type === "lead") this.#answer(from, note.origin, situation);
     if (note.type === "refuse" && (to === this.#nextId || (to === situation.view.id && from.cluster === cluster))) {
       this.#refusal = { atMs: performance.now(), isFull: note.isFull };
     }
-    const isWelcome = note.type === "welcome" && to === this.#nextId && this.#mayLeaveFor(from.cluster, situation);
-    return isWelcome ? { id: to, cluster: from.cluster } : undefined;
+    return note.type === "welcome" && to === this.#nextId && this.#mayLeaveFor(from.cluster, situation);
   }
 
   #answer(leader: Sender, origin: Origin | undefined, situation: Situation): void {
@@ -97,7 +97,7 @@ export class Seeking {
   /** A node gives up its log only if that loses nothing, or if a person wants it. */
   #mayLeaveFor(other: number, { view, belonging: { cluster } }: Situation): boolean {
     if (other === cluster) return view.hasLostData;
-    const hasAll = other === this.#heir?.cluster && compare(view.last, this.#heir.origin) <= 0;
+    const hasAll = view.seats.length === 0 || (other === this.#heir?.cluster && compare(view.last, this.#heir.origin) <= 0);
     return cluster === 0 || this.#wantsOther || (this.isStranded && hasAll);
   }
 }
