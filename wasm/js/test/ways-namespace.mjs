@@ -105,7 +105,8 @@ test("browsers connect by copied texts, and one connection leads to all", { time
   assert.match(await refusal(ann, invitation), /invalid: this text is from this browser/);
   for (const page of [ann, cem]) assert.match(await refusal(page, answer), /invalid: this text was used already/);
 
-  await bob.context().close();
+  // A browser that vanishes is noticed after ten seconds, and one that stops at once.
+  await (process.env.RAFTBARE_LONG === undefined ? bob.evaluate(() => list.stop()) : bob.context().close());
   await add(cem, "eggs");
   await allShow([ann, cem], ["milk", "eggs"]);
   await cem.evaluate(() => void Object.defineProperty(navigator, "onLine", { value: true }));

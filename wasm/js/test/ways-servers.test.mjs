@@ -13,6 +13,7 @@ import { clients, relay } from "raftbare/service/node";
 import { freePorts, here, installed, linkTool, tool } from "./tools.mjs";
 
 const TIMEOUT = 120_000;
+const ROUNDS = process.env.RAFTBARE_LONG === undefined ? 2 : 9;
 const { WebSocket, WebSocketServer } = await tool("ws");
 
 async function until(isSo) {
@@ -63,7 +64,7 @@ test("three servers go on without any one of them, and each write of a client co
   assert.equal(stdout, "online\n[ 'milk' ]\n");
 
   const expected = ["milk"];
-  for (let round = 0; round < 3; round += 1) {
+  for (let round = 0; round < ROUNDS; round += 1) {
     const at = urls.indexOf(list.status.server);
     const texts = Array.from({ length: 100 }, (_, number) => `${round} ${number}`);
     const writes = texts.map((text) => list.write(text));
