@@ -43,6 +43,9 @@ async function live(world, random, isReckless) {
     } else if (dice < 50) {
       for (let count = random(10) === 0 ? 150 : 1 + random(3); count > 0; count -= 1) device.write(item += 1);
     } else if (dice < 58) {
+      // The page loads again between a command and its answer.
+      device.write(item += 1);
+      await pass(random(15));
       await device.open();
     } else if (dice < 68) {
       if (dice < 61) await ended(device.member.stop());

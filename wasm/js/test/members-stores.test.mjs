@@ -46,6 +46,19 @@ test("a command whose answer was lost is known again, after a snapshot and in a 
   }
 });
 
+test("a command that overtakes a lost one waits for it", async (t) => {
+  const world = worldOf(t, { machine: { initial: [], apply: (items, text) => [...items, text[0]] } });
+  const [ann, bob] = await world.begin("Ann", "Bob");
+  let lost = 0;
+  world.carry = (from, to, packet) => {
+    if (lost === 0 && packet.length > 40_000) lost += 1;
+    else World.prototype.carry.call(world, from, to, packet);
+  };
+  // Each needs a packet of its own.
+  await ended(Promise.all([..."abc"].map((letter) => bob.write(letter.repeat(40_000)))));
+  assert.deepEqual([ann.state, lost], [["a", "b", "c"], 1]);
+});
+
 test("a command that cannot be sent is refused, and holds up no other", async (t) => {
   const apply = (items, item, { version }) => [...items, `${item.trim()} ${version}`];
   const ann = await worldOf(t).device("Ann", { machine: { initial: [], apply, version: 2 } }).open({ transport: undefined });

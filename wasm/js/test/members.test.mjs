@@ -302,8 +302,13 @@ test("recover goes on without a majority, and the lost members cannot come betwe
   await ended(Promise.all(waiting));
   assert.deepEqual([cem.state, cem.status.cluster], [["a", "b", "c"], dan.status.cluster]);
   await ended(ann.write("apart"));
+  // The old cluster still lists Dan, and gets into a later term.
+  await until(() => bob.labels().join() === "Ann");
+  while (ann.status.term <= dan.status.term) await ann.open();
+  const { term } = dan.status;
   [ann.side, bob.side] = [0, 0];
   await pass(5_000);
+  assert.deepEqual([dan.status.role, dan.status.term, ann.labels(({ isPresent }) => isPresent)], ["leader", term, ["Ann", "Bob"]]);
   assert.deepEqual([bob.state, dan.state], [["a", "apart"], ["a", "b", "c"]]);
   assert.ok(world.devices.every(({ status }) => status.seesOtherCluster));
   // Not even without a leader does it give up a change that the other cluster lacks.
