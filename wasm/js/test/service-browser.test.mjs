@@ -34,7 +34,8 @@ async function add(page, text) {
 
 /** Waits until all these pages show these lines. */
 function show(pages, ...lines) {
-  return Promise.all(pages.map((page) => until(async () => `${await page.getByRole("listitem").allTextContents()}` === `${lines}`)));
+  const shown = (page) => page.getByRole("listitem").allTextContents();
+  return Promise.all(pages.map((page) => until(async () => `${await shown(page)}` === `${lines}`)));
 }
 
 test("the first example is short, and its list is in all tabs", { timeout: TIMEOUT }, async (t) => {
@@ -53,7 +54,7 @@ test("the first example is short, and its list is in all tabs", { timeout: TIMEO
   assert.deepEqual(errors, []);
 });
 
-test("the second example shares its list between two browsers, and keeps what is written offline", { timeout: TIMEOUT }, async (t) => {
+test("the second example shares its list between two browsers, also after a time offline", { timeout: TIMEOUT }, async (t) => {
   const place = mkdtempSync(join(here, "relay-"));
   const port = await freePort();
   const program = readFileSync(join(process.env.RAFTBARE_JS, "examples/relay.mjs"), "utf8");

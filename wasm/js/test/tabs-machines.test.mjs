@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { describe, test } from "node:test";
 import { relay } from "raftbare/service/node";
 import { TIMEOUT, until } from "./chromium.mjs";
-import { Browser, freeze, read, show, site, write } from "./tabs.mjs";
+import { Browser, freeze, longTest, read, show, site, write } from "./tabs.mjs";
 import { tool } from "./tools.mjs";
 
 /** Starts a relay. `person(label)` opens a browser with one tab, and `setOnline` cuts or mends its connection. */
@@ -25,7 +25,8 @@ async function group(t, options) {
   const address = await site(t);
   return {
     async person(label) {
-      const browser = await Browser.open(t, { address, relay: `ws://127.0.0.1:${server.address().port}/${label}`, label, ...options });
+      const url = `ws://127.0.0.1:${server.address().port}/${label}`;
+      const browser = await Browser.open(t, { address, relay: url, label, ...options });
       return { browser, tab: await browser.tab() };
     },
     setOnline(label, isOnline) {
@@ -39,7 +40,7 @@ const status = (tab) => tab.evaluate(() => list.status);
 const pending = (tab) => tab.evaluate(() => list.pending.map(({ command }) => command));
 
 describe("machines", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
-  test("one of three voters leaves, a newcomer takes its place, and then another can leave", async (t) => {
+  longTest("one of three voters leaves, a newcomer takes its place, and then another can leave", async (t) => {
     const { person } = await group(t, { voteAfter: 0 });
     const [ann, bob, dan] = await Promise.all(["Ann", "Bob", "Dan"].map(person));
     const vote = (labels) => until(async () => {
@@ -89,7 +90,7 @@ describe("machines", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     assert.deepEqual([await read(ann.tab), await pending(second)], [["milk", "eggs", "rice", "tea"], []]);
   });
 
-  test("the visible tab takes over from a frozen leader, and the other machine goes on", async (t) => {
+  longTest("the visible tab takes over from a frozen leader, and the other machine goes on", async (t) => {
     const { person } = await group(t);
     const [ann, bob] = await Promise.all(["Ann", "Bob"].map(person));
     await ann.tab.evaluate(() => list.create());

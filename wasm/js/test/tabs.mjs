@@ -1,6 +1,10 @@
 // A site with a list, and the things that people and browsers do to its tabs.
-import { newContext, until } from "./chromium.mjs";
+import nodeTest from "node:test";
+import { browser as chromium, newContext, until } from "./chromium.mjs";
 import { here, serve, tool } from "./tools.mjs";
+
+/** Declares a test that only the long run has. */
+export const longTest = process.env.RAFTBARE_LONG === undefined ? () => {} : nodeTest;
 
 /** The page. `start(options)` sets `list`; `outcome(promise)` returns a result or an error as plain data. */
 const PROGRAM = `
@@ -106,7 +110,7 @@ export function hide(page, value = true) {
   return page.evaluate((hidden) => void Object.defineProperty(document, "hidden", { value: hidden, configurable: true }), value);
 }
 
-/** Stops all tasks of a tab, which keeps its locks and connections. Returns a function that wakes it. */
+/** Stops all tasks of a tab, as a phone does. It keeps its locks and connections. Returns a function that wakes it. */
 export async function freeze(page) {
   const session = await page.context().newCDPSession(page);
   await session.send("Debugger.enable");
@@ -123,4 +127,31 @@ export async function discard(page) {
   const crashed = page.waitForEvent("crash");
   session.send("Page.crash").catch(() => {}); // There is no answer.
   await crashed;
+}
+
+/**
+ * Opens a tab that Chromium can really hide and freeze, which Playwright prevents for its own pages. Such a tab still gets
+ * some messages. `run` evaluates an expression there.
+ */
+export async function freezableTab(test, address) {
+  const session = await chromium.newBrowserCDPSession();
+  const { targetId } = await session.send("Target.createTarget", { url: address });
+  test.after(() => session.send("Target.closeTarget", { targetId }));
+  const { sessionId } = await session.send("Target.attachToTarget", { targetId });
+  const waiting = [];
+  session.on("Target.receivedMessageFromTarget", ({ message }) => {
+    const { id, result } = JSON.parse(message);
+    waiting[id]?.(result);
+  });
+  const send = (method, params) => new Promise((resolve, reject) => {
+    const message = JSON.stringify({ id: waiting.push(resolve) - 1, method, params });
+    session.send("Target.sendMessageToTarget", { sessionId, message }).catch(reject);
+  });
+  const run = async (expression) => {
+    const answer = await send("Runtime.evaluate", { expression, awaitPromise: true, returnByValue: true });
+    if (answer?.exceptionDetails !== undefined) throw new Error(answer.result.description);
+    return answer?.result.value;
+  };
+  await until(() => run("globalThis.start !== undefined"));
+  return { run, setLifecycle: (state) => send("Page.setWebLifecycleState", { state }) };
 }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { TIMEOUT, until } from "./chromium.mjs";
-import { Browser, bundle, discard, freeze, hide, isHost, read, show, site, state, write } from "./tabs.mjs";
+import { Browser, bundle, discard, freezableTab, freeze, hide, isHost, longTest, read, show, site, state, write } from "./tabs.mjs";
 import { linkTool } from "./tools.mjs";
 
 const numbers = (length) => Array.from({ length }, (_, at) => at);
@@ -65,7 +65,8 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
   test("a state that is no JSON reaches the other tabs", async (t) => {
     const browser = await Browser.open(t);
     assert.deepEqual(await (await browser.blankTab()).evaluate(async () => {
-      const names = { initial: new Set(), apply: (set, name) => new Set(set).add(name), save: (set) => [...set], load: (all) => new Set(all) };
+      const apply = (set, name) => new Set(set).add(name);
+      const names = { initial: new Set(), apply, save: (set) => [...set], load: (all) => new Set(all) };
       await Service.start({ name: "names", machine: names });
       const answer = await (await Service.start({ name: "names", machine: names })).write("Ada");
       return [answer instanceof Set, ...answer];
@@ -99,6 +100,22 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
       assert.deepEqual(await other.evaluate(() => list.pending), []);
     });
   }
+
+  test("a tab that Chromium freezes amid writes loses the node, although it still gets messages", async (t) => {
+    const address = await site(t);
+    const [host, other] = [await freezableTab(t, address), await freezableTab(t, address)];
+    await host.run("start()");
+    await other.run("start()");
+    await host.run(`document.onfreeze = () => { globalThis.wasFrozen = true; };
+      const writing = (async () => { for (let at = 0; !globalThis.isEnough; at += 1) await list.write(at); })();
+      list.read()`);
+    await host.setLifecycle("frozen");
+    await other.run(`list.write("meanwhile")`);
+    await host.setLifecycle("active");
+    assert.ok(await host.run("globalThis.isEnough = true; writing.then(() => wasFrozen)"));
+    const items = await other.run("list.read()");
+    assert.deepEqual(items.filter((item) => item !== "meanwhile"), numbers(items.length - 1));
+  });
 
   test("a tab that wakes up neither reads nor writes its old state, even if it never hears of the theft", async (t) => {
     const browser = await Browser.open(t);
@@ -193,7 +210,8 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
         }, []);
         return counter && createElement(Counter, { counter });
       }
-      createRoot(document.body.appendChild(document.createElement("div"))).render(createElement(StrictMode, null, createElement(App)));`);
+      const root = createRoot(document.body.appendChild(document.createElement("div")));
+      root.render(createElement(StrictMode, null, createElement(App)));`);
     const tab = await (await Browser.open(t, { address: await site(t, { program }) })).blankTab();
     for (const sum of [0, 1]) {
       await tab.getByRole("button", { name: `${sum}` }).click();
@@ -210,11 +228,12 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
       const ready = new Promise((resolve) => { setTimeout(resolve, 3_200); });
       navigator.locks.request = (...args) => ready.then(() => request(...args));
       const fixed = { id: 1, firstNodes: [1], store: indexedDb("other"), transport: messagePort({}) };
-      return Promise.all([{ name: "list" }, fixed].map(async (options) => (await Service.start({ ...options, machine })).write("milk")));
+      const use = async (options) => (await Service.start({ ...options, machine })).write("milk");
+      return Promise.all([{ name: "list" }, fixed].map(use));
     }), [["milk"], ["milk"]]);
   });
 
-  test("three tabs of a fresh browser start on a processor that is six times slower", async (t) => {
+  longTest("three tabs of a fresh browser start on a processor that is six times slower", async (t) => {
     const browser = await Browser.open(t);
     const tabs = await Promise.all(numbers(3).map(() => browser.blankTab()));
     for (const tab of tabs) await (await browser.context.newCDPSession(tab)).send("Emulation.setCPUThrottlingRate", { rate: 6 });
@@ -226,7 +245,9 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     const browser = await Browser.open(t);
     const [old, tab] = [await browser.blankTab(), await browser.blankTab()];
     const [duplicate, early] = await old.evaluate(async () => {
-      const options = (id) => ({ id, firstNodes: [1, 2, 3], store: indexedDb(`list-${id}`), transport: broadcastChannel("list"), machine });
+      const options = (id) => ({
+        id, firstNodes: [1, 2, 3], store: indexedDb(`list-${id}`), transport: broadcastChannel("list"), machine,
+      });
       const nodes = await Promise.all([1, 2, 3].map((id) => Service.start(options(id))));
       await nodes[0].write("milk");
       await nodes[0].stop(); // The first store is not the newest.

@@ -69,12 +69,16 @@ export const transports: readonly Transport[] = [messagePort({}), relay(), webSo
 export const isBusy = (error: unknown): boolean => error instanceof ServiceError && error.code === "busy";
 
 export async function named(signal: Signal): Promise<string> {
-  const service = await Service.start({ name: "list", machine: { initial: [] as string[], apply: (items, text: string) => [...items, text] } });
+  const service = await Service.start({
+    name: "list",
+    machine: { initial: [] as string[], apply: (items, text: string) => [...items, text] },
+  });
   const items: string[] = await service.write("milk", { signal });
   const pending: readonly Pending<string>[] = service.pending;
   const general: Service<string[], string> = service;
   await Promise.all(items.map(general.write, general));
-  return service.status.condition === "ready" ? items.join() : pending.map(({ command, ageMs }) => command + ageMs.toFixed()).join();
+  if (service.status.condition === "ready") return items.join();
+  return pending.map(({ command, ageMs }) => command + ageMs.toFixed()).join();
 }
 
 // Programs derive types from `start`.

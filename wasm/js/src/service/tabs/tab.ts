@@ -1,4 +1,4 @@
-import { ServiceError } from "../error.js";
+import { ServiceError, reason } from "../error.js";
 import { plain } from "../json.js";
 import type { NamedOptions } from "../options.js";
 import { storageError } from "../storage-error.js";
@@ -10,7 +10,7 @@ import { TabLock } from "./lock.js";
 import { ALL, HOST, type Message, Post } from "./post.js";
 import { type Frame, mapStates } from "./protocol.js";
 import { STOP, runTenure } from "./tenure.js";
-import { Watchdog } from "./watchdog.js";
+import { Watchdog, whenAwake } from "./watchdog.js";
 
 const OUTDATED = "Another tab runs a newer version of this page. Reload this one.";
 
@@ -58,8 +58,9 @@ export class Tab<State, Command> implements Link {
     switch (message.type) {
       case "hello":
       case "ping":
-        if (this.#lock.isHeld) this.#post.send(from, { type: "here", epoch: hosted?.epoch ?? 0 });
-        return;
+        return whenAwake(() => {
+          if (this.#lock.isHeld) this.#post.send(from, { type: "here", epoch: this.#hosted?.epoch ?? 0 });
+        });
       case "bye":
         return hosted?.host.dismiss(from);
       case "requests":
@@ -74,7 +75,6 @@ export class Tab<State, Command> implements Link {
 
   #hear(epoch: number): void {
     if (epoch === 0 || epoch >= this.#epoch) this.#watchdog.hear();
-    if (epoch === this.#epoch && epoch > 0) this.#watchdog.reset();
     if (epoch <= this.#epoch) return;
     this.#epoch = epoch;
     this.#guest.connect((requests) => this.#post.send(HOST, { type: "requests", epoch, requests }));
@@ -82,13 +82,12 @@ export class Tab<State, Command> implements Link {
 
   #show(frame: Frame<unknown, Command>): void {
     const { load, version = 1 } = this.#options.machine;
-    this.#watchdog.hear();
+    this.#watchdog.reset();
     try {
       // `plain` freezes the state, as it is in the tab of the node.
-      const restore = (saved: unknown): State => (load === undefined ? plain(saved as State, "the state", "") : load(saved, version));
-      this.#guest.receive(mapStates(frame, restore));
+      this.#guest.receive(mapStates(frame, (saved) => (load ? load(saved, version) : plain(saved as State, "the state", ""))));
     } catch (error) {
-      this.#guest.fail(new ServiceError("stopped", `the saved state cannot be loaded: ${String(error)}`, error));
+      this.#guest.fail(new ServiceError("stopped", `the saved state cannot be loaded: ${reason(error)}`, error));
     }
   }
 
@@ -110,6 +109,7 @@ export class Tab<State, Command> implements Link {
         },
         onReady: (host) => {
           this.#hosted = { host, epoch: store.epoch };
+          this.#watchdog.reset();
           this.#post.send(ALL, { type: "here", epoch: store.epoch });
           if (store.epoch < this.#epoch) return controller.abort();
           this.#epoch = store.epoch;

@@ -16,7 +16,7 @@ export class Watchdog {
   constructor(ping: () => boolean, onSilence: () => void) {
     this.#timer = setInterval(() => {
       if (this.#unanswered >= this.#patience) {
-        // Two slow tabs must not take the node from each other forever.
+        // Two slow tabs must not take the lock from each other forever, before either has started its node.
         this.#patience = Math.min(2 * this.#patience, MOST_PATIENCE);
         this.#unanswered = 0;
         onSilence();
@@ -30,12 +30,27 @@ export class Watchdog {
     this.#unanswered = 0;
   }
 
-  /** Takes note that a node works. */
+  /** Takes note that a node has started. */
   reset(): void {
+    this.#unanswered = 0;
     this.#patience = FIRST_PATIENCE;
   }
 
   end(): void {
     clearInterval(this.#timer);
   }
+}
+
+/**
+ * Calls `act` in a task that does not run while this tab is frozen, and is not delayed while it is hidden.
+ *
+ * Chromium lets a frozen tab take messages from a `BroadcastChannel`, although its store and its timers stand still.
+ */
+export function whenAwake(act: () => void): void {
+  const { port1, port2 } = new MessageChannel();
+  port1.onmessage = () => {
+    port1.close();
+    act();
+  };
+  port2.postMessage(null);
 }
