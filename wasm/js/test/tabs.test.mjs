@@ -142,6 +142,21 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     }
   });
 
+  test("the store itself refuses each write of an earlier holder", async (t) => {
+    const tab = await (await Browser.open(t)).blankTab();
+    assert.deepEqual(await tab.evaluate(async () => {
+      const { FencedStore } = await import("/node_modules/raftbare/dist/service/tabs/fenced-store.js");
+      const lost = [];
+      const stores = [0, 1, 2].map((at) => new FencedStore("fenced", 0, () => lost.push(at)));
+      const put = (at, key) => stores[at].write(new Map([[key, new Uint8Array(1)]])).catch(() => {});
+      await stores[0].open();
+      await put(0, 1);
+      await stores[1].open();
+      await Promise.all([put(0, 2), put(1, 3)]);
+      return { keys: [...(await stores[2].open()).keys()], lost };
+    }), { keys: [1, 3], lost: [0] });
+  });
+
   test("on a phone, only the visible tab runs", async (t) => {
     const browser = await Browser.open(t, { device: { viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true } });
     const first = await browser.tab();
