@@ -19,7 +19,7 @@ const bob = await open("Bob", "invitation");
 console.log(await bob.write("milk")); // [ 'milk' ]
 
 await ann.stop();
-await new Promise((resolve) => bob.subscribe(() => bob.status.condition === "no-majority" && resolve()));
+await new Promise((resolve) => bob.subscribe(() => bob.status.condition === "no-majority" && resolve(undefined)));
 console.log(bob.status.problems[0]); // nobody else answers: changes wait until Ann is back
 
 await bob.recover(); // In a page, only after a warning.
