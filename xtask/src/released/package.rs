@@ -23,13 +23,14 @@ const README_TEST: &str = "readme.test.mjs";
 
 /// The tests for the examples that need servers or a browser, and the files of these examples.
 #[rustfmt::skip]
-const EXAMPLES: [(&str, &[&str]); 6] = [
+const EXAMPLES: [(&str, &[&str]); 7] = [
     ("client.test.mjs", &["poll.html"]),
     ("recipes.test.mjs", &["server.mjs"]),
     ("recipes-browser.test.mjs", &["tabs.html", "tabs.js"]),
     ("ring-browser.test.mjs", &["ring/Ring.jsx", "ring/Ring.svelte", "ring/Ring.vue", "ring/places.js", "ring/ring.css"]),
     ("service-browser.test.mjs", &["list.html"]),
     ("service-node.test.mjs", &["relay.mjs"]),
+    ("ways-servers.test.mjs", &["client.mjs", "servers.mjs"]),
 ];
 
 /// A released check of the files that Vite makes of a program.
@@ -108,7 +109,11 @@ fn install(release: Release, packed: &Path) -> Result<PathBuf> {
     let installed = folder.join("node_modules/raftbare");
     fs::copy(js.join("README.md"), installed.join("README.md"))?;
     if js.join("examples").exists() {
-        fs::copy(js.join("STORAGE.md"), installed.join("STORAGE.md"))?;
+        for page in ["MEMBERS.md", "NETWORK.md", "STORAGE.md"] {
+            if js.join(page).exists() {
+                fs::copy(js.join(page), installed.join(page))?;
+            }
+        }
         copy(&js.join("examples"), &emptied(installed.join("examples"))?)?;
     }
     Ok(folder)
