@@ -257,7 +257,8 @@ fn every_released_file_is_in_a_table() {
         .flat_map(|name| forms(name, &["jsonl", "events.jsonl"]));
     let services = SERVICES.iter().flat_map(|name| forms(name, &["txt"]));
     // `wasm/js/test/service-node.test.mjs` tests these.
-    let npm = forms("0.1.2/npm/folder", &["rows.gz", "txt"]);
+    let npm = ["0.1.2/npm/folder", "0.1.4/npm/member"];
+    let npm = npm.iter().flat_map(|name| forms(name, &["rows.gz", "txt"]));
     let tested: BTreeSet<_> = servers
         .chain(services)
         .chain(forms(VERSIONED, &["backup.gz"]))

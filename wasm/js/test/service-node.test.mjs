@@ -170,3 +170,21 @@ test("a store of version 0.1.2 opens whole, and goes on", { timeout: TIMEOUT }, 
   await second.stop();
   port1.close();
 });
+
+for (const kept of ["0.1.2/npm/folder", "0.1.4/npm/member"]) {
+  test(`a program with a name goes on with the store ${kept}`, { timeout: TIMEOUT }, async () => {
+    const released = join(process.env.RAFTBARE_ROOT, "tests/released", kept);
+    const path = join(newFolder(), "store");
+    mkdirSync(path);
+    writeFileSync(join(path, "rows"), gunzipSync(readFileSync(`${released}.rows.gz`)));
+    let expected = JSON.parse(readFileSync(`${released}.txt`, "utf8"));
+    const machine = { initial: [], apply: (items, text) => [...items, text].slice(-9) };
+    for (const text of ["one more", "after a restart"]) {
+      const service = await Service.start({ name: "list", store: folder(path), machine });
+      assert.deepEqual(await service.read(), expected);
+      expected = machine.apply(expected, text);
+      assert.deepEqual(await service.write(text), expected);
+      await service.stop();
+    }
+  });
+}
