@@ -69,7 +69,8 @@ const LAYERS: &[&[&str]] = &[
         "node::transfer",
         "node::witness",
     ],
-    &["witness::leading", "witness::voter"],
+    &["witness::row", "witness::voter"],
+    &["witness::leading"],
     &["witness"],
     // At the side: forms of the values for links and people. No rule knows of them.
     &["notation", "codec::layout"],

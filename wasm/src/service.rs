@@ -142,7 +142,7 @@ impl RawService {
         self.request(|engine| engine.read(now_ms as u64))
     }
 
-    /// What is needed to manage an open cluster follows in the buffer.
+    /// The data for managing an open cluster follows in the buffer.
     pub fn view(&mut self) -> *const u8 {
         self.result(|member, result| member.view(result))
     }

@@ -105,7 +105,7 @@ export function isHost(page) {
   }));
 }
 
-/** Tells a page that it is in the background. Headless Chromium shows all its pages. */
+/** Makes a page believe that it is in the background. Headless Chromium shows all its pages. */
 export function hide(page, value = true) {
   return page.evaluate((hidden) => void Object.defineProperty(document, "hidden", { value: hidden, configurable: true }), value);
 }

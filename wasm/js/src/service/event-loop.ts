@@ -15,11 +15,11 @@ interface Call<State> {
   reject(error: ServiceError): void;
 }
 
-/** What the owner of a loop can decide. */
+/** The choices of the owner of a loop. */
 export interface Owner {
   /** Is asked before each run. After `false`, nothing is sent or answered until the loop wakes again. */
   mayRun(): boolean;
-  /** Is told why a node has stopped after its start. */
+  /** Gets the reason if a node stops after its start. */
   complain(error: ServiceError): void;
 }
 

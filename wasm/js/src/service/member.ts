@@ -111,7 +111,7 @@ export class Member<State, Command> {
     });
   }
 
-  /** Goes on as the only voter of a new cluster, with the log of this member. What only the others had is lost. */
+  /** Goes on as the only voter of a new cluster, with the log of this member. Changes that it lacks are lost. */
   recover(): Promise<void> {
     const { shelf, version } = this.#host;
     return this.#atNode(async ({ hasLeader, seat }) => {

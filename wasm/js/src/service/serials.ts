@@ -21,7 +21,7 @@ export class Serials {
     return this.#last.get(writer) ?? 0;
   }
 
-  /** Returns whether a command is to be applied: not if it is a repetition, or has overtaken an earlier one. */
+  /** Returns whether a command must be applied: not if it is a repetition, or has overtaken an earlier one. */
   isNext([writer, serial, after]: Mark): boolean {
     const last = this.last(writer);
     return after <= last && last < serial;
@@ -31,7 +31,7 @@ export class Serials {
     this.#last.set(writer, serial);
   }
 
-  /** Returns the number of writers, and each with its serial. No bytes if there are none. */
+  /** Returns the number of writers, and each with its serial. Without writers, it is empty. */
   save(): Uint8Array {
     if (this.#last.size === 0) return new Uint8Array();
     const numbers = [this.#last.size, ...[...this.#last].flat()];

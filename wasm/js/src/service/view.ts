@@ -17,7 +17,7 @@ export interface Seat {
   readonly isOld: boolean;
 }
 
-/** What a node knows of its log and its members. */
+/** A node's knowledge of its log and its members. */
 export interface View {
   readonly id: number;
   /** The identity that first nodes have given to their cluster, or 0. */

@@ -21,7 +21,7 @@ const GATHERING_MS = 2 * BEAT_MS;
 
 /** A connection to another browser. */
 export class RtcLink implements Link {
-  /** The number of the other browser's transport. An invitation has none until it is answered. */
+  /** The number of the other browser's transport. An invitation gets it with its answer. */
   peer: number | undefined;
   wasOpen = false;
   readonly #connection: RTCPeerConnection;

@@ -1,7 +1,7 @@
 import { ServiceError } from "../error.js";
 import type { Position } from "../view.js";
 
-/** What the leader has seen of a member. It tells the others, so that the next leader knows it, too. */
+/** The leader's record of a member. It is sent to the others, so that the next leader has it, too. */
 export interface Person {
   readonly id: number;
   readonly label?: string | undefined;
@@ -19,7 +19,7 @@ export interface Origin extends Position {
 
 /** The cluster of a node. */
 export interface Belonging {
-  /** Its identity, or 0 while there is none. */
+  /** Its identity, or 0 while there is no cluster. */
   readonly cluster: number;
   /** This node begins it, and its log may not say so yet. */
   readonly isFounding: boolean;

@@ -28,7 +28,7 @@ export interface MemberOptions<State, Command> extends Joining {
   readonly onChange: () => void;
 }
 
-/** What a host tells its member. */
+/** The events that a host reports to its member. */
 export interface Events<State, Command> {
   /** The present node has run. */
   ran(): void;

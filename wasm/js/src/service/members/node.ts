@@ -14,7 +14,7 @@ import { type MemberStatus, report } from "./report.js";
 import { Seeking, type Situation } from "./seeking.js";
 import type { Shelf } from "./shelf.js";
 
-/** What the nodes of a member have in common. */
+/** The parts that all nodes of a member share. */
 export interface Home {
   readonly options: Joining;
   /** The version of the program, or 0 if it has no `needsVersion`. */
@@ -58,7 +58,7 @@ export class Node<State, Command> {
     this.loop = new EventLoop(engine, machine, shelf.forNode, transport, () => this.#ran(), owner);
   }
 
-  /** Makes a node from the store, which does not run yet. It has the number `id` if the store has none. */
+  /** Makes a node from the store, which does not run yet. It has the number `id` if the store is empty. */
   static async make<State, Command>(home: Home, machine: MachineState<State, Command>, id: number): Promise<Node<State, Command>> {
     const { shelf, version } = home;
     const engine = await Engine.start(id, [], shelf.rows, version, shelf.belonging.isFounding);

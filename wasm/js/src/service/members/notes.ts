@@ -1,7 +1,7 @@
 import type { Origin, Person } from "./belonging.js";
 import { LONGEST_LABEL, LONGEST_TICKET } from "./options.js";
 
-/** What members tell each other besides the log, as JSON. Notes can get lost, so all of them are repeated. */
+/** A message between members besides the log, as JSON. Notes can get lost, so all of them are repeated. */
 export type Note =
   /** To everybody, from a node that has no leader. */
   | { readonly type: "here" }

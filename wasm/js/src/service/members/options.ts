@@ -10,11 +10,11 @@ export interface Applicant {
   readonly ticket: string | undefined;
 }
 
-/** Who may join a cluster, and who votes. The leader decides, so give all members the same rules. */
+/** The rules for joining a cluster, and for votes. The leader decides, so give all members the same rules. */
 export interface Joining {
-  /** What the others call this member, such as `"Ann's phone"`. At most 100 characters. */
+  /** The name that the others show for this member, such as `"Ann's phone"`. At most 100 characters. */
   readonly label?: string | undefined;
-  /** What this member shows to {@link admit}, such as the code of an invitation. At most 4,096 characters. */
+  /** The text that this member shows to {@link admit}, such as the code of an invitation. At most 4,096 characters. */
   readonly ticket?: string | undefined;
   /** Decides whether a node may join. Without it, all may that can use the transport. */
   readonly admit?: ((applicant: Applicant) => boolean | Promise<boolean>) | undefined;

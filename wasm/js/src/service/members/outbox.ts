@@ -96,7 +96,7 @@ export class Outbox<State, Command> {
     }
   }
 
-  /** Sends the next commands of each writer that has none under way. */
+  /** Sends the next commands of each writer that has no command under way. */
   send(): void {
     const outlet = this.#outlet();
     for (const [writer, queue] of this.#queues) {

@@ -13,7 +13,7 @@ export interface Situation {
 }
 
 const CALL_MS = 400;
-/** What was heard counts for this time. */
+/** A note counts for this time. */
 const FRESH_MS = 3_500;
 /** After this time without a leader, it is not just an election. */
 const PATIENCE_MS = 2_500;

@@ -20,7 +20,7 @@ export interface HostEvents<State, Command> {
   onFailure(error: unknown): void;
 }
 
-/** Serves the guests of a node: executes their calls, and tells them what has changed. */
+/** Serves the guests of a node: executes their calls, and sends them the changes. */
 export class Host<State, Command> {
   readonly #member: Member<State, Command>;
   readonly #desk: Desk<State, Command>;

@@ -44,7 +44,7 @@ export class TabLock {
     }
   }
 
-  /** Takes the lock from its holder. Does nothing if there is none: then the browser is only slow. */
+  /** Takes the lock from its holder. Does nothing without a holder: then the browser is only slow. */
   async steal(): Promise<void> {
     const { held = [] } = await navigator.locks.query();
     if (this.#isHeld || !held.some(({ name }) => name === this.#name)) return;

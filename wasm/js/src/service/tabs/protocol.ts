@@ -23,7 +23,7 @@ export interface Answer<State> {
   readonly failure?: Failure;
 }
 
-/** All that a service shows. */
+/** Everything that a service shows. */
 export interface View<State, Command> {
   readonly state: State;
   readonly status: MemberStatus;

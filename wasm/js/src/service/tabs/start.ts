@@ -5,7 +5,7 @@ import { directLink } from "./direct.js";
 import { Guest, type Link } from "./guest.js";
 import { Tab } from "./tab.js";
 
-/** Starts a service with a name: among the tabs of a browser, or by itself if it has a store. */
+/** Starts a service with a name: among the tabs of a browser, or on its own if it has a store. */
 export async function startGuest<State, Command>(
   options: NamedOptions<State, Command>,
   publish: () => void,
