@@ -10,6 +10,7 @@ use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::buffer::Buffer;
 
+mod alone;
 mod disk;
 mod founding;
 mod items;

@@ -153,7 +153,7 @@ impl Witnesses {
         let call = Message::AppendEntriesCall {
             header,
             commit_index: match row.alone {
-                Alone::Asked => index + LogIndex::new(1),
+                Alone::Asked => LogIndex::new(index.get().saturating_add(1)),
                 _ => node.commit_index().min(index),
             },
             entries: LogEntries::new(position.unwrap_or(LogPosition::ZERO)),

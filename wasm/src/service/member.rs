@@ -11,11 +11,11 @@ use raftbare_service::engine::{
     About, Engine, Error, Options, Output, RequestId, Roster, roster_in_log,
 };
 
+use super::alone::{begin, recover};
 use super::disk::{Disk, Payload};
 use super::founding::Founding;
 use super::items::{Items, Kind, Outcome, Reason};
 use super::machine::Machine;
-use super::open::{begin, recover};
 use super::packet::{Content, Hello, Packet};
 use super::start::{Beginning, Rows, StartError};
 
