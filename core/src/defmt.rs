@@ -339,6 +339,7 @@ impl Format for Problem {
             Self::WitnessAhead { node } => write!(f, "only node {} has all writes", node),
             Self::WitnessForeign { witness } => write!(f, "witness {} is another one", witness),
             Self::WitnessWaits { node } => write!(f, "the witness waits for node {}", node),
+            Self::FetchingDatabase { node } => write!(f, "copies the database of node {}", node),
         }
     }
 }

@@ -13,6 +13,7 @@ use raftbare::{NodeId, Role};
 use crate::random::Random;
 
 mod event;
+mod external;
 mod job;
 mod leaving;
 mod options;
@@ -205,7 +206,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
                 replica::Output::ReadLost(ticket) => run(Event::ReadLost(ticket)),
             }
         }
-        self.has_more |= self.state.can_catch_up();
+        self.has_more |= self.state.can_catch_up(&self.replica);
         self.check_stall()
     }
 

@@ -19,6 +19,7 @@ use crate::raw::RawMachine;
 
 mod comparing;
 mod error;
+mod external;
 mod frame;
 mod healing;
 mod leading;
@@ -36,10 +37,11 @@ mod versions;
 
 pub use crate::check::ADVICE;
 pub use crate::driver::{Done, Fault, Job, Stall, Stop};
-pub use crate::ledger::Written;
+pub use crate::ledger::{LedgerRows, SessionRow, Written};
+pub use crate::machine::External;
 pub use crate::outline::{contrast, describe};
 pub use crate::predecessor::{LastWrite, Predecessor};
-pub use crate::replicated::Replicated;
+pub use crate::replicated::{Replicated, marker};
 pub use crate::roster::{Member, Roster, Standing};
 pub use comparing::Comparing;
 pub use error::{Error, Refused, RequestId};

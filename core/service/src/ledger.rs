@@ -12,6 +12,10 @@ use crate::predecessor::LastWrite;
 use crate::raw::RawMachine;
 use crate::roster::Roster;
 
+mod rows;
+
+pub use rows::{LedgerRows, SessionRow};
+
 /// The cluster time, and the writes that were applied. Equal on all nodes at an index, and part of each snapshot.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 pub(crate) struct Ledger {
@@ -192,7 +196,10 @@ impl Ledger {
                 return Ok(self.write((session, number), open_from, apply)?);
             }
             Entry::Member { member, .. } => self.roster.note(member),
-            Entry::Version { version, .. } => self.agreed.version = version.max(context.version),
+            Entry::Version { version, .. } => {
+                self.agreed.version = version.max(context.version);
+                machine.agree_raw(self.agreed.version);
+            }
             Entry::Expire { before_ms, .. } => self.expire(before_ms),
             _ => {}
         }

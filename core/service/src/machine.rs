@@ -1,8 +1,13 @@
 //! [`StateMachine`] and [`Queries`]: the traits that you implement.
 
+use alloc::boxed::Box;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::any::Any;
+
 use serde::{Serialize, de::DeserializeOwned};
 
-use crate::format;
+use crate::format::{self, FormatError};
 use crate::predecessor::Predecessor;
 
 /// The circumstances of a command. They are the same on every node.
@@ -89,6 +94,9 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     #[doc(hidden)]
     const PREDECESSOR: Option<Predecessor<Self>> = None;
 
+    #[doc(hidden)]
+    const EXTERNAL: Option<External<Self>> = None;
+
     /// Applies a committed command.
     ///
     /// This runs on every node, and again after a restart. A server runs it twice, because it keeps two copies of the
@@ -138,4 +146,22 @@ pub trait Queries: StateMachine {
 
     /// Answers a query.
     fn find(&self, query: Self::Query) -> Self::Found;
+
+    #[doc(hidden)]
+    fn find_or_explain(&self, query: Self::Query) -> Result<Self::Found, String> {
+        Ok(self.find(query))
+    }
 }
+
+/// The functions of a state that is in a database. This interface can change between versions.
+#[derive(Debug)]
+pub struct External<M> {
+    /// Takes the place of [`StateMachine::apply`], because a command can fail there.
+    pub apply: ApplyBytes<M>,
+    /// Runs at the entry with which the cluster agrees on a version.
+    pub agree: fn(&mut M, u32),
+    /// Returns the part of the runtime that looks after the database.
+    pub keeper: fn() -> Box<dyn Any>,
+}
+
+type ApplyBytes<M> = fn(&mut M, &[u8], &Context, &mut Vec<u8>) -> Result<(), FormatError>;

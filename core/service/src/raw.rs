@@ -64,6 +64,11 @@ pub trait RawMachine: 'static {
     }
 
     #[doc(hidden)]
+    fn agree_raw(&mut self, version: u32) {
+        let _ = version;
+    }
+
+    #[doc(hidden)]
     #[must_use]
     fn predecessor_raw() -> Option<Predecessor<Self>>
     where
@@ -80,6 +85,9 @@ impl<M: StateMachine> RawMachine for M {
         context: &Context,
         answer: &mut Vec<u8>,
     ) -> Result<(), FormatError> {
+        if let Some(external) = M::EXTERNAL {
+            return (external.apply)(self, command, context, answer);
+        }
         let command = format::read(command)?;
         format::write(&self.apply(command, context), answer)
     }
@@ -122,6 +130,12 @@ impl<M: StateMachine> RawMachine for M {
 
     fn wake_raw(&mut self, context: &Context) {
         self.wake(context);
+    }
+
+    fn agree_raw(&mut self, version: u32) {
+        if let Some(external) = M::EXTERNAL {
+            (external.agree)(self, version);
+        }
     }
 
     fn predecessor_raw() -> Option<Predecessor<Self>> {

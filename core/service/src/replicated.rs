@@ -4,6 +4,7 @@
 //! |---|---|---|
 //! | `0, 1` | ledger, state | by version 0 of a state machine, until a command is skipped |
 //! | `0, 2` | ledger, [`Agreed`], version of the program, state | otherwise |
+//! | `0, 3` | roster | if the state and the ledger are in a database |
 
 use alloc::vec::Vec;
 
@@ -15,7 +16,7 @@ use crate::driver::ReplicatedState;
 use crate::entry::Entry;
 use crate::fault::Fault;
 use crate::format::{self, FormatError};
-use crate::ledger::{Agreed, Ledger, Written};
+use crate::ledger::{Agreed, Ledger, LedgerRows, Written};
 use crate::machine::StateMachine;
 use crate::predecessor::Predecessor;
 use crate::raw::RawMachine;
@@ -23,6 +24,7 @@ use crate::roster::Roster;
 
 const PLAIN: [u8; 2] = [0, 1];
 const VERSIONED: [u8; 2] = [0, 2];
+const MARKER: [u8; 2] = [0, 3];
 
 /// Number of skipped writes that are remembered.
 const SKIPPED: usize = 256;
@@ -30,7 +32,15 @@ const SKIPPED: usize = 256;
 /// Returns the roster in a snapshot, of which the beginning is enough.
 pub(crate) fn roster_in(snapshot: &[u8]) -> Option<Roster> {
     let ((format, roster), _) = postcard::take_from_bytes(snapshot).ok()?;
-    [PLAIN, VERSIONED].contains(&format).then_some(roster)
+    [PLAIN, VERSIONED, MARKER]
+        .contains(&format)
+        .then_some(roster)
+}
+
+/// Returns the snapshot of a state that is in a database.
+pub fn marker(roster: &Roster) -> Result<Vec<u8>, FormatError> {
+    let mut bytes = MARKER.to_vec();
+    format::write(roster, &mut bytes).map(|()| bytes)
 }
 
 /// Reads the next value of a snapshot.
@@ -57,6 +67,19 @@ impl<M: RawMachine> Replicated<M> {
             ledger: Ledger::default(),
             max_sessions: None,
         }
+    }
+
+    /// Takes a state machine with the ledger that was stored beside it.
+    pub fn from_rows(machine: M, rows: LedgerRows) -> Result<Self, FormatError> {
+        Ok(Self {
+            ledger: Ledger::from_rows(rows)?,
+            ..Self::new(machine)
+        })
+    }
+
+    /// Returns the ledger, with only the sessions that were used at this cluster time or later.
+    pub fn rows(&self, since_ms: u64) -> Result<LedgerRows, FormatError> {
+        self.ledger.rows(since_ms)
     }
 
     /// Limits the number of sessions, in which a state remembers the writes that it has applied.

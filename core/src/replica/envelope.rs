@@ -56,6 +56,14 @@ pub(crate) enum Received<'a> {
     ChunkReply(ChunkReply),
 }
 
+/// Returns the sender and the snapshot, if these bytes are an envelope with a part of a snapshot.
+pub(crate) fn chunk_in(bytes: &[u8], limits: &Limits) -> Option<(NodeId, Snapshot)> {
+    let mut reader = Reader::new(bytes, limits).ok()?;
+    let is_chunk = reader.tag().ok()? == (tag::TRANSFER, transfer::CHUNK);
+    let chunk = is_chunk.then(|| Chunk::read(&mut reader))?.ok()?;
+    Some((chunk.from, chunk.snapshot))
+}
+
 impl<'a> Received<'a> {
     pub(crate) fn decode(bytes: &'a [u8], limits: &Limits) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes, limits)?;

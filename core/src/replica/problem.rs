@@ -116,6 +116,11 @@ pub enum Problem {
         /// A server that runs an older version or does not answer, or a leader without this witness.
         node: NodeId,
     },
+    /// The database of this node is too old for the log, so the node copies that of another member.
+    FetchingDatabase {
+        /// The member.
+        node: NodeId,
+    },
 }
 
 impl fmt::Display for Problem {
@@ -210,6 +215,10 @@ impl fmt::Display for Problem {
             Self::WitnessWaits { node } => write!(
                 f,
                 "the witness waits for node {node}: start that node with raftbare 0.1.4 or newer, and with the same witness"
+            ),
+            Self::FetchingDatabase { node } => write!(
+                f,
+                "this node copies the database of node {node}: wait. Its log shows the progress"
             ),
             Self::NotJoined => f.write_str(
                 "this node is not a member of a cluster yet: start it with `join` and the address of a member",

@@ -3,6 +3,7 @@
 use super::Replica;
 use super::batch::Store;
 use super::chunks::Incoming;
+use super::envelope::chunk_in;
 use super::options::ReplicaOptions;
 use super::payloads::Payload;
 use super::problem::Problem;
@@ -20,6 +21,15 @@ impl<P: Payload> Replica<P> {
     #[must_use]
     pub fn options(&self) -> &ReplicaOptions {
         &self.output.options
+    }
+
+    /// Returns the sender and the snapshot, if this envelope has a part of a snapshot.
+    ///
+    /// If your snapshots only refer to data that is stored elsewhere, hold such an envelope back until this node has that
+    /// data: the replica drops its log when the snapshot is complete.
+    #[must_use]
+    pub fn snapshot_in(&self, envelope: &[u8]) -> Option<(NodeId, Snapshot)> {
+        chunk_in(envelope, &self.output.options.envelope_limits())
     }
 
     /// Returns the payload of the command at this position, if the position is above [`Node::log_start`].

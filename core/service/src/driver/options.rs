@@ -21,6 +21,8 @@ pub struct Options {
     /// Whether the runtime keeps a second copy of the state, for [`Job::SaveCopy`](super::Job::SaveCopy). If not, the driver
     /// encodes the state itself, and does nothing else meanwhile.
     pub has_copy: bool,
+    /// A snapshot is due after this number of bytes of commands. `None`: the larger the state, the later.
+    pub snapshot_bytes: Option<u64>,
     /// Whether a node that cannot read a command goes on voting and storing. If not, or if it is alone, it stops.
     pub keeps_vote: bool,
     /// A runtime whose guard catches panics must also run [`Healing`](crate::engine::Healing).
@@ -38,6 +40,7 @@ impl Options {
             election_ms: 300,
             election_more_ms: None,
             has_copy: false,
+            snapshot_bytes: None,
             keeps_vote: false,
             guard: None,
         }

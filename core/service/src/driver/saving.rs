@@ -67,12 +67,13 @@ impl Saving {
     }
 
     /// Returns whether the commands since the last snapshot, which has this length, have enough bytes for a new one.
-    fn is_due(&self, last: u64, is_ahead: bool) -> bool {
+    fn is_due(&self, last: u64, is_ahead: bool, options: &Options) -> bool {
         let (min, max) = Self::UNSAVED_BYTES;
-        let bytes = match is_ahead {
+        let bytes = match options.snapshot_bytes {
+            Some(bytes) => bytes,
             // Until the version is agreed, the old program can be put back, as long as it can read the snapshot.
-            true => max,
-            false => (last / Self::PART).clamp(min, max),
+            None if is_ahead => max,
+            None => (last / Self::PART).clamp(min, max),
         };
         let more = bytes.saturating_mul(self.delay) / 256;
         self.unsaved_bytes >= bytes.saturating_add(more)
@@ -93,8 +94,9 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     /// Begins a snapshot if it is due.
     pub(super) fn next_snapshot_job(&mut self) -> Option<Job<P>> {
         let last = self.replica.snapshot().map_or(0, Snapshot::len);
+        let is_ahead = self.state().is_ahead();
         let is_due =
-            self.saving.is_due(last, self.state().is_ahead()) || self.replica.wants_snapshot();
+            self.saving.is_due(last, is_ahead, &self.options) || self.replica.wants_snapshot();
         if self.saving.is_busy || !is_due || !self.state.is_current() {
             return None;
         }

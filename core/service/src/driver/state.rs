@@ -17,8 +17,11 @@ pub(super) struct State<S> {
     loading: Loading,
     /// The replica has given out entries that the state lacks. They are taken from the log later.
     is_behind: bool,
-    /// While the state is behind, the index up to which it has all entries.
+    /// While the state is behind, the index up to which it has all entries. That of a database can be ahead of the log.
     last: u64,
+    is_paused: bool,
+    /// The state is behind only because of a pause.
+    is_excused: bool,
     /// The proposals among the entries that it lacks.
     tickets: VecDeque<Ticket>,
     /// The highest index of an [`Event::Applied`]. A state that is rebuilt does not report commands again.
@@ -50,6 +53,8 @@ impl<S: ReplicatedState> State<S> {
             loading: Loading::None,
             is_behind: false,
             last,
+            is_paused: false,
+            is_excused: false,
             tickets: VecDeque::new(),
             reported: last,
             stall: None,
@@ -64,6 +69,22 @@ impl<S: ReplicatedState> State<S> {
         !self.is_behind
     }
 
+    pub(super) fn keeps_up(&self) -> bool {
+        !self.is_behind || self.is_excused
+    }
+
+    pub(super) fn fall_behind(&mut self) {
+        (self.is_behind, self.is_excused) = (true, false);
+    }
+
+    pub(super) fn set_paused<P: Payload>(&mut self, is_paused: bool, replica: &Replica<P>) {
+        self.is_paused = is_paused;
+        if is_paused && !self.is_behind {
+            self.last = replica.applied().get();
+            (self.is_behind, self.is_excused) = (true, true);
+        }
+    }
+
     pub(super) fn is_spoiled(&self) -> bool {
         matches!(self.loading, Loading::Spoiled)
     }
@@ -74,8 +95,9 @@ impl<S: ReplicatedState> State<S> {
     }
 
     /// Returns whether [`catch_up`](Self::catch_up) has work.
-    pub(super) fn can_catch_up(&self) -> bool {
-        self.is_behind && matches!(self.loading, Loading::None) && self.stall.is_none()
+    pub(super) fn can_catch_up<P: Payload>(&self, replica: &Replica<P>) -> bool {
+        let is_free = matches!(self.loading, Loading::None) && self.stall.is_none();
+        self.is_behind && is_free && !self.is_paused && self.last <= replica.applied().get()
     }
 
     /// Returns the index up to which all entries are applied.
@@ -88,8 +110,11 @@ impl<S: ReplicatedState> State<S> {
 
     /// Takes note that a snapshot must take the place of the state. A replica counts it as applied at once.
     pub(super) fn replace_by(&mut self, snapshot: Snapshot) {
-        self.is_behind = true;
-        self.loading = Loading::Wanted(snapshot);
+        self.fall_behind();
+        // A database can have it already.
+        if self.last < snapshot.position().index.get() {
+            self.loading = Loading::Wanted(snapshot);
+        }
     }
 
     /// Returns the snapshot to read, once.
@@ -140,7 +165,7 @@ impl<S: ReplicatedState> State<S> {
         // If the log begins later, the order to load its snapshot is on its way.
         let has_entries = self.last >= replica.node().log().snapshot_position().index.get();
         for _ in 0..max {
-            if !(has_entries && self.can_catch_up()) {
+            if !(has_entries && self.can_catch_up(replica)) {
                 break;
             }
             let next = self.last.saturating_add(1);
@@ -173,8 +198,7 @@ impl<S: ReplicatedState> State<S> {
         self.last = index.saturating_sub(1);
         self.drop_tickets(run);
         let Some(outcome) = self.attempt(index, payload.as_ref()) else {
-            self.is_behind = true;
-            return;
+            return self.fall_behind();
         };
         self.last = index;
         if index > self.reported {

@@ -76,7 +76,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     pub(super) fn takes_commands(&self) -> bool {
         let (version, versions) = (self.version_in_log(), self.machine().versions_raw());
         let is_final = || version >= *versions.end() || self.not_upgraded().next().is_some();
-        self.driver.is_current() && version >= *versions.start() && is_final()
+        self.driver.keeps_up() && version >= *versions.start() && is_final()
     }
 
     /// Returns the version in which the next entry of this leader will be applied.
