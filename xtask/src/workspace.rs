@@ -20,8 +20,7 @@ use std::{
 
 /// The features that tests need. `defmt` is not among them: its logger is at home on a microcontroller, and a program on
 /// this machine only links if it logs nothing.
-const FEATURES: &str =
-    "raftbare-server/tls,raftbare-server/web,raftbare-sim/service,raftbare-wasm/simulator";
+const FEATURES: &str = "raftbare-server/sqlite,raftbare-server/tls,raftbare-server/web,raftbare-sim/service,raftbare-wasm/simulator";
 
 /// `cargo <task>` for all packages.
 pub(crate) fn cargo_all(task: &str) -> Command {

@@ -249,8 +249,10 @@ impl<M: StateMachine + Send> Builder<M> {
     pub async fn start(self) -> Result<Service<M>, Stop> {
         let (id, folder) = (self.id, self.folder.clone());
         let open = move || {
-            let opened = open(id, &folder)?;
-            naming::claim(&folder.join(STORE), M::SERVICE_NAME).map(|()| opened)
+            let (opened, store) = (open(id, &folder)?, folder.join(STORE));
+            let is_empty = opened.1.last_position().index.get() == 0;
+            naming::check_kind(&store, M::EXTERNAL.is_some(), is_empty)?;
+            naming::claim(&store, M::SERVICE_NAME).map(|()| opened)
         };
         start(self.plan(later(open))?).await
     }

@@ -1,6 +1,8 @@
 //! [`Client`]: writes and reads from programs that are no nodes.
 
+use std::any::Any;
 use std::fmt;
+use std::marker::PhantomData;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -53,8 +55,9 @@ use session::Sessions;
 pub struct Client<M> {
     nodes: Nodes,
     sessions: Sessions,
-    /// The last state that has come.
-    state: Mutex<Option<Arc<State<M>>>>,
+    /// The last [`State`] that has come. Without its type, a client can be shared even if the state cannot.
+    state: Mutex<Option<Arc<dyn Any + Send + Sync>>>,
+    machine: PhantomData<fn() -> M>,
     timeout: Duration,
 }
 
@@ -67,7 +70,7 @@ struct State<M> {
     machine: M,
 }
 
-impl<M: StateMachine + Send + Sync> Client<M> {
+impl<M: StateMachine> Client<M> {
     /// Connects to a cluster, of which these are addresses of nodes. One that answers is enough.
     pub async fn connect<A: Into<String>>(
         nodes: impl IntoIterator<Item = A>,
@@ -93,6 +96,7 @@ impl<M: StateMachine + Send + Sync> Client<M> {
             nodes: Nodes::connect(addresses, M::SERVICE_NAME, tls, timeout).await?,
             sessions: Sessions::new(),
             state: Mutex::new(None),
+            machine: PhantomData,
             timeout,
         })
     }
@@ -129,13 +133,16 @@ impl<M: StateMachine + Send + Sync> Client<M> {
             }
         }
     }
+}
 
+impl<M: StateMachine + Send + Sync> Client<M> {
     /// Calls `read` with the state, which contains every write that was acknowledged before.
     ///
     /// If the state has changed since the last call, all of it comes over the network. Above some 100 kB, use
     /// [`query`](Self::query). A state of more than 64 MiB is refused.
     pub async fn read<T>(&self, read: impl FnOnce(&M) -> T) -> Result<T, Error> {
         let known = lock(&self.state).clone();
+        let known = known.and_then(|it| it.downcast::<State<M>>().ok());
         let index = |run| {
             known
                 .as_ref()

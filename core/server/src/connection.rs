@@ -235,10 +235,8 @@ impl<M: StateMachine + Send> Connections<M> {
         loop {
             let question = timeout(IDLE, read_value(&mut stream, max)).await??;
             if let Question::Transfer = question {
-                let (end, spool) = export(&self.inbox, false)
-                    .await
-                    .ok_or(io::ErrorKind::BrokenPipe)??;
-                return transfer::send(&mut stream, end.index.get(), spool).await;
+                let state = export(&self.inbox, false).await;
+                return transfer::send(&mut stream, state.ok_or(io::ErrorKind::BrokenPipe)??).await;
             }
             let reply = self.answer(question, Format::Postcard).await;
             let reply = if is_old {

@@ -128,6 +128,10 @@ impl Stop {
         Self::new(1, text)
     }
 
+    pub(crate) fn no_thread(error: &std::io::Error) -> Self {
+        Self::failed(format!("cannot start a thread: {error}"))
+    }
+
     pub(crate) fn usage(text: impl Into<String>) -> Self {
         Self::new(2, text)
     }

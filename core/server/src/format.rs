@@ -2,11 +2,13 @@
 
 use std::io::{self, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
 
 use raftbare_service::Queries;
 use raftbare_service::engine::read_query;
 use serde::Serialize;
 
+use crate::deadline;
 use crate::encoding::{self, Sink};
 use crate::panics::text_of;
 use crate::protocol::MAX_CONTENT;
@@ -78,13 +80,16 @@ pub(crate) fn find<M: Queries>(state: &M, format: Format, query: &[u8]) -> Resul
     let query = query.map_err(|details| {
         format!("the node cannot read the query{details}: upgrade all nodes before clients send new queries")
     })?;
-    let found = catch_unwind(AssertUnwindSafe(|| state.find(query)));
+    // After two seconds, a client would ask another node.
+    let (time, remedy) = (Duration::from_millis(1_500), "run it through `Service`");
+    let find = || deadline::within(time, remedy, || state.find_or_explain(query));
+    let found = catch_unwind(AssertUnwindSafe(find));
     let found = found.map_err(|panic| {
         format!(
             "`find` has panicked: {}. Correct it, or change the query",
             text_of(&*panic)
         )
-    })?;
+    })???;
     format.encode(&found, "the answer", "ask for one page at a time")
 }
 

@@ -9,6 +9,8 @@ use raftbare::{LogPosition, NodeId};
 use raftbare_service::engine::{Change, Checksum, ClientWrite, Engine, Error, Replicated};
 use tokio::sync::oneshot;
 
+#[cfg(feature = "sqlite")]
+use crate::database::Outgoing;
 use crate::greeting::Refusal;
 use crate::internal::disk::{Payload, Report, StoreTimes};
 use crate::internal::room::Place;
@@ -40,7 +42,8 @@ pub(crate) enum Input<M> {
     Spooled(Box<(NewSnapshot, io::Result<Spool>)>),
     /// The second copy has a new checksum, which took this time.
     Checked(Checksum, Duration),
-    Rescue(Box<Result<Rescue<M>, String>>),
+    /// The keeper of the state has mail.
+    News,
     /// Another thread cannot go on.
     Failed(Stop),
     /// Return metrics.
@@ -52,23 +55,25 @@ pub(crate) enum Input<M> {
     End,
 }
 
-/// A request for the state as a snapshot, with the position of its last entry.
+/// A request for the state.
 pub(crate) struct Export {
     pub(crate) is_for_new_cluster: bool,
-    pub(crate) sender: oneshot::Sender<io::Result<(LogPosition, Spool)>>,
+    pub(crate) sender: oneshot::Sender<io::Result<Exported>>,
 }
 
-/// The state of another member with its index, on its way to this node.
-pub(crate) enum Rescue<M> {
-    Fetched(u64, Spool),
-    Read(u64, Replicated<M>),
+/// The state of a node, for a backup or another node.
+pub(crate) enum Exported {
+    /// With the position of its last entry.
+    Snapshot(LogPosition, Spool),
+    #[cfg(feature = "sqlite")]
+    Database(Outgoing),
 }
 
-/// Returns the state of a node as a snapshot. `None`: the node has stopped.
+/// Returns the state of a node. `None`: the node has stopped.
 pub(crate) async fn export<M>(
     inbox: &Sender<Input<M>>,
     is_for_new_cluster: bool,
-) -> Option<io::Result<(LogPosition, Spool)>> {
+) -> Option<io::Result<Exported>> {
     let (sender, result) = oneshot::channel();
     inbox
         .send(Input::Export(Export {

@@ -41,6 +41,7 @@
 //! - Everyone who reaches a node's port can read and change the state. Protect the ports with a firewall, or use the feature
 //!   `tls`: then all connections are encrypted and need a certificate.
 //! - A node needs up to three times the memory of its state, because it keeps a second copy for queries and snapshots.
+//!   For a larger state, use the module `sqlite`, which has a feature of that name.
 
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
@@ -54,9 +55,13 @@ mod connection;
 mod copy;
 #[doc(hidden)]
 pub mod custom;
+#[cfg(feature = "sqlite")]
+mod database;
+mod deadline;
 mod directory;
 mod encoding;
 mod error;
+mod failed;
 mod format;
 mod greeting;
 mod identity;
@@ -64,9 +69,11 @@ mod input;
 #[doc(hidden)]
 pub mod internal;
 mod joining;
+mod keeper;
 mod line;
 mod lines;
 mod lock;
+mod memory;
 mod metrics;
 mod naming;
 mod network;
@@ -84,6 +91,8 @@ mod restoring;
 mod scout;
 mod service;
 mod serving;
+#[cfg(feature = "sqlite")]
+pub mod sqlite;
 mod start;
 mod status;
 #[cfg(test)]

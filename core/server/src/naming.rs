@@ -1,6 +1,7 @@
 //! The file `service` in a store, with the [name](crate::StateMachine::SERVICE_NAME) of the service that owns the data.
 //!
-//! The store of a service without a name has no such file.
+//! The store of a service without a name has no such file. That of a service with a database also has the empty file
+//! `database`.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -10,6 +11,31 @@ use crate::Stop;
 use crate::internal::replace::replace;
 
 const FILE: &str = "service";
+const DATABASE: &str = "database";
+
+/// Returns whether the state of this store is in a database.
+pub(crate) fn has_database(store: &Path) -> bool {
+    store.join(DATABASE).exists()
+}
+
+#[cfg(feature = "sqlite")]
+pub(crate) fn note_database(store: &Path) -> io::Result<()> {
+    replace(&store.join(DATABASE), &[])
+}
+
+/// Refuses a store whose state is in memory to a program with a database, and the other way round.
+pub(crate) fn check_kind(store: &Path, needs_database: bool, is_empty: bool) -> Result<(), Stop> {
+    let (found, own) = match (has_database(store), needs_database) {
+        (true, false) => ("a database", "memory"),
+        (false, true) if !is_empty => ("memory", "a database"),
+        _ => return Ok(()),
+    };
+    Err(Stop::store(format!(
+        "the store {} belongs to a service with its state in {found}, but this program has it in {own}: choose another \
+         folder. To move the data, send it to a new cluster as commands",
+        store.display()
+    )))
+}
 
 /// Refuses the store of another service. A store without a name gets this one.
 pub(crate) fn claim(store: &Path, name: &str) -> Result<(), Stop> {

@@ -12,12 +12,12 @@ use raftbare_service::engine::{Change, Engine, Output, RequestId};
 use tokio::sync::watch;
 use tracing::info;
 
-use crate::copy::SecondCopy;
 use crate::directory::Directory;
 use crate::greeting::Card;
 use crate::input::{Export, Input, Inside, LastStep, Then};
 use crate::internal::disk::{Disk, Payload};
 use crate::internal::frames::Frame;
+use crate::keeper::Keeper;
 use crate::lines::Lines;
 use crate::metrics::{Kind, Requests, Work, metrics_of};
 use crate::network::Network;
@@ -52,8 +52,8 @@ pub(crate) struct Node<M> {
     pub(crate) started: Instant,
     pub(crate) inbox: Receiver<Input<M>>,
     pub(crate) disk: Disk,
-    pub(crate) copy: SecondCopy<M>,
-    pub(crate) upkeep: Upkeep<M>,
+    pub(crate) keeper: Box<dyn Keeper<M>>,
+    pub(crate) upkeep: Upkeep,
     pub(crate) lines: Lines,
     pub(crate) network: Network,
     pub(crate) directory: Directory,
@@ -130,6 +130,7 @@ impl<M: StateMachine + Send> Node<M> {
         let now_ms = self.now_ms();
         match input {
             Input::Frame(..) | Input::Arriving(_) if self.watching.is_cut() => {}
+            Input::Frame(_, bytes, _) if !self.keeper.admits(&self.engine, &bytes) => {}
             Input::Frame(from, bytes, place) => {
                 self.engine.receive(from, &bytes, now_ms);
                 let node = self.engine.replica().node();
@@ -164,7 +165,7 @@ impl<M: StateMachine + Send> Node<M> {
                 self.work.checksums += time;
                 self.upkeep.comparing.note(&mut self.engine, checksum);
             }
-            Input::Rescue(step) => self.upkeep.rescue(&mut self.engine, *step, now_ms),
+            Input::News => {}
             Input::Failed(stop) => return Err(stop),
             Input::Measure(sender) => {
                 let problems = &self.status.borrow().problems;
@@ -213,7 +214,8 @@ impl<M: StateMachine + Send> Node<M> {
 
     /// Lets the engine do all that is due, and starts the jobs that follow.
     fn turn(&mut self, now_ms: u64) -> Result<(), Stop> {
-        self.upkeep.step(&mut self.engine, &mut self.copy, now_ms);
+        self.keeper.before_turn(&mut self.engine, now_ms)?;
+        self.upkeep.step(&mut self.engine, now_ms);
         let send = |to: NodeId, frame: Frame| {
             if !self.lines.send(to.get(), frame.content()) {
                 self.network.links.send(to.get(), frame);
@@ -241,9 +243,9 @@ impl<M: StateMachine + Send> Node<M> {
         if !self.watching.is_cut() {
             held.into_iter().for_each(|(to, frame)| send(to, frame));
         }
-        self.begin_jobs()?;
+        self.begin_jobs();
         self.begin_exports();
-        self.copy.follow(&self.engine, now_ms);
+        self.keeper.after_turn(&self.engine, now_ms)?;
         // Before the answers, so that a caller finds their effects in the status.
         self.publish(false);
         self.end_calls(answers);
@@ -261,6 +263,7 @@ impl<M: StateMachine + Send> Node<M> {
         let mut problems = problems::of(engine.replica(), self.is_founder, &self.scouted);
         problems.extend(engine.problems().chain(comparing.problems()));
         self.lines.add_problems(engine.replica(), &mut problems);
+        self.keeper.add_problems(&mut problems);
         self.status.send_if_modified(|status| {
             let (before, version) = ((status.role, status.term), status.version);
             let is_changed = status.update(engine, comparing, links, has_new_addresses, problems);

@@ -82,6 +82,10 @@ pub(crate) struct Recovery {
 impl Recovery {
     pub(crate) fn prepare(id: u64, folder: &Path, others: &[u64]) -> Result<Self, Stop> {
         let (store, stored) = open_existing(id, folder)?;
+        #[cfg(feature = "sqlite")]
+        if crate::naming::has_database(&folder.join(STORE)) {
+            crate::database::check_recovery(folder, &stored).map_err(|it| cannot(id, &it))?;
+        }
         Self::of(id, (Box::new(store), stored), others)
     }
 

@@ -8,6 +8,8 @@ use raftbare::{LogPosition, NodeId};
 use raftbare_service::engine::{Member, Standing};
 
 use crate::backup::read;
+#[cfg(feature = "sqlite")]
+use crate::database;
 use crate::internal::folder;
 use crate::internal::store::Payload;
 use crate::internal::store::{LogStore, Store as _, StoreError};
@@ -45,17 +47,29 @@ pub fn restore(file: impl AsRef<Path>, id: u64, folder: impl AsRef<Path>) -> Res
         let file = file.display();
         Stop::store(format!("cannot restore the backup {file}: {reason}"))
     };
-    let bytes = fs::read(file).map_err(|error| cannot(&error))?;
-    let (position, state, service) = read(&bytes).map_err(|reason| cannot(&reason))?;
     let path = folder.join(STORE);
     if fs::symlink_metadata(&path).is_ok() {
         let path = path.display();
         let reason = format!("there is a store already, {path}: choose an empty folder");
         return Err(cannot(&reason));
     }
+    let unfinished = LogStore::unfinished(&path);
+    #[cfg(feature = "sqlite")]
+    if database::is_one(file) {
+        folder::make(folder).map_err(|error| cannot(&error))?;
+        let made = LogStore::make(&path, owner(id), |store| {
+            let restored = database::restore(file, folder)?;
+            naming::note_database(&unfinished)?;
+            naming::write(&unfinished, &restored.service)?;
+            fill(store, id, restored.position, &restored.marker)
+        });
+        return made.map_err(|error| cannot(&error));
+    }
+    let bytes = fs::read(file).map_err(|error| cannot(&error))?;
+    let (position, state, service) = read(&bytes).map_err(|reason| cannot(&reason))?;
     folder::make(folder).map_err(|error| cannot(&error))?;
     let made = LogStore::make(&path, owner(id), |store| {
-        naming::write(&LogStore::unfinished(&path), service)?;
+        naming::write(&unfinished, service)?;
         fill(store, id, position, state)
     });
     made.map_err(|error| cannot(&error))

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use crate::input::{Call, End, Input};
 use crate::internal::room::Room;
 use crate::problems::exclusion;
-use crate::{Error, Problem, Status, Stop};
+use crate::{Error, Problem, Status, Stop, deadline, failed};
 
 mod operations;
 mod queries;
@@ -81,13 +81,14 @@ impl<M: StateMachine + Send> Service<M> {
         drop(command);
         let len = bytes.len();
         let answer = self.call(Call::Write(bytes), len, |end| end.answer);
-        read_answer::<M>(&answer.await?).map_err(Error::unreadable_answer)
+        let answer = failed::open::<M>(answer.await?).map_err(Error::Invalid)?;
+        read_answer::<M>(&answer).map_err(Error::unreadable_answer)
     }
 
     /// Calls `read` with the state, which contains every write that was acknowledged before, at any node.
     ///
     /// `read` runs on the thread of the node: it should be short, and return a part of the state. For longer work, use
-    /// [`query`](Self::query).
+    /// [`query`](Self::query). With a database, `read` runs on another thread, and can take long.
     ///
     /// ```no_run
     /// # use std::collections::BTreeMap;
@@ -108,7 +109,7 @@ impl<M: StateMachine + Send> Service<M> {
         &self,
         read: impl FnOnce(&M) -> T + Send + 'static,
     ) -> Result<T, Error> {
-        self.call(Call::Read, 0, |end| read(end.state)).await
+        self.look(Call::Read, |end| read(end.state)).await
     }
 
     /// Calls `read` with the state that this node has. It can be old, but this works without a majority.
@@ -116,7 +117,7 @@ impl<M: StateMachine + Send> Service<M> {
         &self,
         read: impl FnOnce(&M) -> T + Send + 'static,
     ) -> Result<T, Error> {
-        self.call(Call::Peek, 0, |end| read(end.state)).await
+        self.look(Call::Peek, |end| read(end.state)).await
     }
 
     /// Returns the role of this node, its leader, and the members of the cluster.
@@ -154,6 +155,17 @@ impl<M: StateMachine + Send> Service<M> {
         problem.map_or(Error::TimedOut, |it| Error::Excluded(it.to_string()))
     }
 
+    /// Makes a call that reads. A database is interrupted in time to say so.
+    async fn look<T: Send + 'static>(
+        &self,
+        call: Call,
+        read: impl FnOnce(End<'_, M>) -> T + Send + 'static,
+    ) -> Result<T, Error> {
+        let (time, remedy) = (self.timeout / 10 * 9, "raise `Builder::timeout`");
+        let read = move |end: End<'_, M>| deadline::within(time, remedy, || read(end));
+        self.call(call, 0, read).await?.map_err(Error::Invalid)
+    }
+
     /// Makes a call, and lets the node run `then` with its result.
     async fn call<T: Send + 'static>(
         &self,
@@ -164,10 +176,10 @@ impl<M: StateMachine + Send> Service<M> {
         let (sender, answer) = oneshot::channel();
         let mut is_sent = false;
         let answer = async {
-            let room = if matches!(call, Call::Query { .. }) {
-                &self.queries
-            } else {
-                &self.room
+            let room = match call {
+                Call::Query { .. } => &self.queries,
+                Call::Read | Call::Peek if M::EXTERNAL.is_some() => &self.queries,
+                _ => &self.room,
             };
             let place = room.take(len).await;
             let then = move |result: Result<End<'_, M>, engine::Error>| {

@@ -5,6 +5,7 @@ use raftbare_service::engine::{ClientWrite, Error};
 use tokio::sync::oneshot;
 
 use crate::connection::Connections;
+use crate::failed;
 use crate::format::Format;
 use crate::input::{Call, End, LastStep, visit};
 use crate::problems::exclusion;
@@ -28,8 +29,14 @@ impl<M: StateMachine + Send> Connections<M> {
                     open_from,
                     command,
                 };
-                self.reply(Call::ClientWrite(write), |end| written(end.answer))
-                    .await
+                let answer = |end: End<'_, M>| failed::open::<M>(end.answer);
+                let reply = move |end: End<'_, M>| answer(end).map_or_else(Reply::Invalid, written);
+                self.reply(Call::ClientWrite(write), reply).await
+            }
+            Question::Read { .. } | Question::Watch { .. } if M::EXTERNAL.is_some() => {
+                Reply::Invalid(
+                    "the state is a database, and is not sent as a whole: use a query".into(),
+                )
             }
             Question::Read { known } => self.fresh_state(known, format).await,
             Question::Watch { known } => self.next_state(known, format).await,

@@ -1,7 +1,6 @@
 //! [`start`]: starts the threads of a node, and ends them.
 
 use std::collections::HashMap;
-use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -17,15 +16,16 @@ use tokio::sync::{oneshot, watch};
 use tracing::info;
 
 use crate::connection::Connections;
-use crate::copy::SecondCopy;
 use crate::directory::Directory;
 use crate::identity::{Dialect, Identity};
 use crate::input::Input;
 use crate::internal::disk::Disk;
 use crate::internal::record::{Did, Recorder};
 use crate::joining::{self, join};
+use crate::keeper::{Start, Surroundings};
 use crate::line;
 use crate::lines::Lines;
+use crate::memory::Memory;
 use crate::metrics::{Requests, Work};
 use crate::network::{Addresses, Network};
 use crate::node::Node;
@@ -74,7 +74,7 @@ pub(crate) async fn launch<M: StateMachine + Send>(
         drop(started.send(Ok((service, connections))));
         stop.send_replace(Some(run_to_its_end(node)));
     };
-    thread.spawn(run).map_err(|error| cannot_start(&error))?;
+    thread.spawn(run).map_err(|error| Stop::no_thread(&error))?;
     let started = service.await;
     started.unwrap_or_else(|_| Err(Stop::failed("the start has panicked: this is a bug")))
 }
@@ -203,17 +203,22 @@ fn begin<M: StateMachine + Send>(
         .parent()
         .filter(|_| !folder.is_dir())
         .unwrap_or(&folder);
-    let copy = SecondCopy::start(id, scratch.into(), inbox.clone());
-    let upkeep = Upkeep::new(healing, network.peers.clone(), inbox.clone());
+    let around = Surroundings {
+        id,
+        folder: scratch.into(),
+        peers: network.peers.clone(),
+        inbox: inbox.clone(),
+    };
+    let keeper = keeper_of::<M>()(around, &mut engine)?;
     let report = move |done| drop(inbox.send(Input::Done(Box::new(done))));
     let disk = Disk::start::<Replicated<M>>(id, store, network.links.clone(), report);
     let node = Node {
         engine,
         started: Instant::now(),
         inbox: inputs,
-        disk: disk.map_err(|error| cannot_start(&error))?,
-        copy: copy.map_err(|error| cannot_start(&error))?,
-        upkeep,
+        disk: disk.map_err(|error| Stop::no_thread(&error))?,
+        keeper,
+        upkeep: Upkeep::new(healing),
         lines: Lines::new(witnesses, line::spawner(connections.clone())),
         network,
         directory: Directory::new(roster, last),
@@ -232,8 +237,9 @@ fn begin<M: StateMachine + Send>(
     Ok((node, connections))
 }
 
-fn cannot_start(error: &io::Error) -> Stop {
-    Stop::failed(format!("cannot start a thread: {error}"))
+fn keeper_of<M: StateMachine + Send>() -> Start<M> {
+    let external = M::EXTERNAL.and_then(|it| (it.keeper)().downcast().ok());
+    external.map_or(Memory::start, |it| *it)
 }
 
 /// Runs a node. When this returns, its store and its port are closed.
@@ -243,6 +249,7 @@ fn run_to_its_end<M: StateMachine + Send>(mut node: Node<M>) -> Stop {
         Stop::failed(format!("the state machine has panicked: {text}"))
     });
     node.status.send_modify(Status::stop);
+    node.keeper.close(&mut node.engine);
     drop(node);
     info!(reason = %stop, "the node has stopped");
     stop

@@ -35,6 +35,11 @@ impl<M: StateMachine + Send> Builder<M> {
         options.driver.replica.snapshot_after = 1_000_000;
         // The log since the snapshot is in memory, too.
         options.driver.replica.keep_bytes = 8 << 20;
+        if M::EXTERNAL.is_some() {
+            // The snapshot of a database costs only a sync.
+            options.driver.snapshot_bytes = Some(4 << 20);
+            options.driver.replica.keep_bytes = 4 << 20;
+        }
         // A disk that takes up to a second for an fsync keeps its leader.
         let silent_timeouts = 60;
         options.driver.replica.node.stable_leadership = Some(StableLeadership { silent_timeouts });

@@ -13,7 +13,7 @@ use crate::protocol::{Question, Reply, When};
 /// The bytes of a query.
 type Encoded = Result<Arc<Vec<u8>>, Error>;
 
-impl<M: Queries + Send + Sync> Client<M> {
+impl<M: Queries> Client<M> {
     /// Answers a query from the state with every write that was acknowledged before.
     ///
     /// The nodes need [`Builder::queries`](crate::Builder::queries).
@@ -75,7 +75,7 @@ pub struct WatchQuery<'a, M> {
     when: When,
 }
 
-impl<M: Queries + Send + Sync> WatchQuery<'_, M> {
+impl<M: Queries> WatchQuery<'_, M> {
     /// Returns the fresh answer, and at later calls the next one that differs. Answers in between can be left out.
     ///
     /// After an error you can call this again.

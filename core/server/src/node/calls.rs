@@ -48,8 +48,10 @@ impl<M: StateMachine + Send> Node<M> {
     }
 
     fn end(&mut self, kind: Kind, then: Then<M>, answer: Result<Vec<u8>, Error>) {
-        if matches!(kind, Kind::Query) && answer.is_ok() {
-            return self.copy.show(&self.engine, then);
+        // Every read of a database can take long.
+        let is_read = matches!(kind, Kind::Read) && M::EXTERNAL.is_some();
+        if (is_read || matches!(kind, Kind::Query)) && answer.is_ok() {
+            return self.keeper.show(&self.engine, then);
         }
         let (state, applied) = (self.engine.machine(), self.engine.applied());
         self.last_steps.extend(then(answer.map(|answer| End {

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 
 use super::Service;
 use crate::greeting::Refusal;
-use crate::input::{Call, Input, Inside, export, visit};
+use crate::input::{Call, Exported, Input, Inside, export, visit};
 use crate::metrics::metrics_of_none;
 use crate::{Error, Status, Stop, backup};
 
@@ -59,8 +59,12 @@ impl<M: StateMachine + Send> Service<M> {
         let Some(exported) = export(&self.inbox, true).await else {
             return Err(io::Error::other(Error::Stopped(self.stopped().await)));
         };
-        let (end, state) = exported?;
-        spawn_blocking(move || backup::write(&file, end, &state, M::SERVICE_NAME)).await?
+        let write = move || match exported? {
+            Exported::Snapshot(end, state) => backup::write(&file, end, &state, M::SERVICE_NAME),
+            #[cfg(feature = "sqlite")]
+            Exported::Database(copy) => copy.back_up(&file),
+        };
+        spawn_blocking(write).await?
     }
 
     /// Returns metrics of this node in the text format of Prometheus.

@@ -17,18 +17,18 @@ impl<M: Queries<Query: Send, Found: Send> + Send> Service<M> {
     ///
     /// It runs on the second copy of the state. So it can take long, and delays only other queries and snapshots.
     pub async fn query(&self, query: M::Query) -> Result<M::Found, Error> {
-        self.call(Call::Query { is_fresh: true }, 0, |end| {
-            end.state.find(query)
-        })
-        .await
+        self.find(query, true).await
     }
 
     /// Answers a query from the state that this node has. It can be old, but this works without a majority.
     pub async fn query_old(&self, query: M::Query) -> Result<M::Found, Error> {
-        self.call(Call::Query { is_fresh: false }, 0, |end| {
-            end.state.find(query)
-        })
-        .await
+        self.find(query, false).await
+    }
+
+    async fn find(&self, query: M::Query, is_fresh: bool) -> Result<M::Found, Error> {
+        let call = Call::Query { is_fresh };
+        let found = self.look(call, |end| end.state.find_or_explain(query));
+        found.await?.map_err(Error::Invalid)
     }
 
     /// Returns the answers to a query, as they change.
@@ -37,7 +37,7 @@ impl<M: Queries<Query: Send, Found: Send> + Send> Service<M> {
         M::Query: Clone + Sync,
         M::Found: PartialEq,
     {
-        self.watch(move |state| state.find(query.clone()))
+        self.changes(Arc::new(move |state| state.find_or_explain(query.clone())))
     }
 }
 
@@ -47,20 +47,26 @@ impl<M: StateMachine + Send> Service<M> {
         &self,
         read: impl Fn(&M) -> T + Send + Sync + 'static,
     ) -> Changes<'_, M, T> {
+        self.changes(Arc::new(move |state| Ok(read(state))))
+    }
+
+    fn changes<T>(&self, read: Read<M, T>) -> Changes<'_, M, T> {
         Changes {
             service: self,
-            read: Arc::new(read),
+            read,
             index: 0,
             value: None,
         }
     }
 }
 
+type Read<M, T> = Arc<dyn Fn(&M) -> Result<T, String> + Send + Sync>;
+
 /// A part of the state, as it changes. [`Service::watch`] and [`Service::watch_query`] make it.
 #[must_use = "nothing happens until you call `next`"]
 pub struct Changes<'a, M: StateMachine + Send, T> {
     service: &'a Service<M>,
-    read: Arc<dyn Fn(&M) -> T + Send + Sync>,
+    read: Read<M, T>,
     index: u64,
     value: Option<T>,
 }
@@ -80,10 +86,11 @@ impl<M: StateMachine + Send, T: PartialEq + Send + 'static> Changes<'_, M, T> {
                     .wait_for(|it| it.applied > index || exclusion(it).is_some())
                     .await;
             }
-            let call = self.service.call(Call::Query { is_fresh }, 0, move |end| {
+            let call = self.service.look(Call::Query { is_fresh }, move |end| {
                 (end.applied, read(end.state))
             });
             let (index, value) = call.await?;
+            let value = value.map_err(Error::Invalid)?;
             self.index = index;
             if self.value.as_ref() != Some(&value) {
                 return Ok(self.value.insert(value));

@@ -5,7 +5,7 @@
 //! | `log-*` | the log: one [record](super::record) for each batch, with its [rows](super::rows) |
 //! | `snapshot-INDEX-CHECKSUM` | the snapshot up to this index |
 //! | `own.new`, `received.new` | the next snapshot, as far as it was written or has arrived |
-//! | `service`, `joined` | notes of a service: its name, and that this node has begun to join a cluster |
+//! | `service`, `database`, `joined` | notes of a service: its name, that it has a database, and that this node has begun to join |
 //! | `panicked-INDEX` | a note that this command has ended the process |
 //! | `lock` | nothing: it keeps a second process out |
 

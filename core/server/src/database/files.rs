@@ -1,0 +1,169 @@
+//! [`Files`]: the names of a database in the folder of a node, and the changes of the whole file.
+//!
+//! | File | Content |
+//! |---|---|
+//! | `state.sqlite` | the database; while the node runs and after a crash, also in `state.sqlite-wal` |
+//! | `state.new` | a copy from another node or a backup, as far as it has arrived |
+//! | `state.ready` | a whole copy, which takes the place of the database |
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Read as _, Seek as _, SeekFrom, Write as _};
+use std::path::{Path, PathBuf};
+
+use rusqlite::config::DbConfig;
+use rusqlite::{Connection, OpenFlags};
+
+use super::error::{DatabaseError, Result};
+use crate::internal::folder;
+
+/// The first bytes of every SQLite file.
+pub(super) const MAGIC: &[u8; 16] = b"SQLite format 3\0";
+/// The place of the "write version" in the header. With a value above 2, SQLite only reads the file.
+const WRITE_VERSION: u64 = 18;
+const WRITABLE: u8 = 1;
+const SEALED: u8 = 3;
+
+#[derive(Debug, Clone)]
+pub(crate) struct Files {
+    folder: PathBuf,
+}
+
+impl Files {
+    pub(crate) fn of(folder: &Path) -> Self {
+        // SQLite would take a path that begins with `file:` for an address.
+        let folder = Path::new(".").join(folder);
+        Self { folder }
+    }
+
+    pub(crate) fn database(&self) -> PathBuf {
+        self.folder.join("state.sqlite")
+    }
+
+    pub(crate) fn staged(&self) -> PathBuf {
+        self.folder.join("state.new")
+    }
+
+    fn ready(&self) -> PathBuf {
+        self.folder.join("state.ready")
+    }
+
+    /// Opens or makes the database, and switches its WAL on.
+    pub(crate) fn open(&self) -> Result<Connection> {
+        self.finish_replacing()?;
+        remove(&self.staged())?;
+        let path = self.database();
+        if !path.try_exists()? {
+            remove(&path)?;
+            folder::private_file().create_new(true).open(&path)?;
+        }
+        unseal(&path)?;
+        let connection = connect(&path)?;
+        set_journal(&connection, "wal")?;
+        // This makes the file of the WAL.
+        connection.query_one("PRAGMA schema_version", [], |_| Ok(()))?;
+        folder::sync(&self.folder)?;
+        Ok(connection)
+    }
+
+    /// Puts the staged copy in the place of the database, which must be closed. A crash leaves one of them whole.
+    pub(crate) fn replace(&self) -> io::Result<()> {
+        fs::rename(self.staged(), self.ready())?;
+        self.finish_replacing()
+    }
+
+    pub(super) fn finish_replacing(&self) -> io::Result<()> {
+        if self.ready().try_exists()? {
+            folder::sync(&self.folder)?;
+            // The old WAL would damage the new file.
+            remove(&self.database())?;
+            folder::sync(&self.folder)?;
+            fs::rename(self.ready(), self.database())?;
+        }
+        folder::sync(&self.folder)
+    }
+
+    /// Closes the last connection, and leaves one file that other programs can read, but not change.
+    pub(crate) fn seal(&self, connection: Connection) -> Result<()> {
+        set_journal(&connection, "delete")?;
+        drop(connection);
+        folder::sync(&self.folder)?;
+        Ok(set_write_version(&self.database(), SEALED)?)
+    }
+}
+
+/// Opens a file that exists. The connection makes no checkpoints on its own.
+pub(crate) fn connect(path: &Path) -> rusqlite::Result<Connection> {
+    let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
+    let connection = Connection::open_with_flags(Path::new(".").join(path), flags)?;
+    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
+    connection.pragma_update(None, "wal_autocheckpoint", 0)?;
+    Ok(connection)
+}
+
+pub(crate) fn connect_to_read(path: &Path) -> rusqlite::Result<Connection> {
+    Connection::open_with_flags(
+        path,
+        OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_NO_MUTEX,
+    )
+}
+
+fn set_journal(connection: &Connection, mode: &str) -> Result<()> {
+    let found: String =
+        connection.pragma_update_and_check(None, "journal_mode", mode, |it| it.get(0))?;
+    match found == mode {
+        true => Ok(()),
+        false => Err(DatabaseError::new(format!(
+            "SQLite cannot use the journal mode `{mode}`: put the folder on a local disk"
+        ))),
+    }
+}
+
+/// Moves the WAL of a copy into its file, durably. Returns the open copy.
+pub(super) fn settle(path: &Path) -> Result<Connection> {
+    unseal(path)?;
+    File::options().write(true).open(path)?.sync_all()?;
+    let connection = connect(path)?;
+    set_journal(&connection, "delete")?;
+    Ok(connection)
+}
+
+pub(super) fn wal_of(path: &Path) -> PathBuf {
+    with_ending(path, "-wal")
+}
+
+fn with_ending(path: &Path, ending: &str) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(ending);
+    name.into()
+}
+
+/// Removes a database with its journals, as far as they exist.
+pub(crate) fn remove(path: &Path) -> io::Result<()> {
+    for path in ["", "-wal", "-shm", "-journal"].map(|it| with_ending(path, it)) {
+        // The space is freed when the file is closed.
+        let open = File::open(&path).ok().filter(|_| cfg!(unix));
+        match fs::remove_file(path) {
+            Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
+            _ => open.into_iter().for_each(folder::close_later),
+        }
+    }
+    Ok(())
+}
+
+fn unseal(path: &Path) -> io::Result<()> {
+    let mut header = Vec::new();
+    File::open(path)?
+        .take(WRITE_VERSION + 1)
+        .read_to_end(&mut header)?;
+    match header.starts_with(MAGIC) && header.get(WRITE_VERSION as usize) == Some(&SEALED) {
+        true => set_write_version(path, WRITABLE),
+        false => Ok(()),
+    }
+}
+
+fn set_write_version(path: &Path, version: u8) -> io::Result<()> {
+    let mut file = File::options().write(true).open(path)?;
+    file.seek(SeekFrom::Start(WRITE_VERSION))?;
+    file.write_all(&[version])?;
+    file.sync_data()
+}

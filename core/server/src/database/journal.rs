@@ -1,0 +1,133 @@
+//! [`Journal`]: the WAL of an open database, for the threads that sync it, empty it and copy it.
+
+use std::fs::File;
+use std::io;
+use std::path::Path;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
+use std::thread;
+use std::time::Duration;
+
+use rusqlite::{Connection, Error, ffi};
+
+use super::error::Result;
+use super::files::{connect, wal_of};
+use crate::lock::lock;
+
+/// Numbers of bytes at the beginning of a WAL, and before each page in it.
+pub(super) const HEADER: u64 = 32;
+const FRAME_HEADER: u64 = 24;
+
+/// Drop this after all other connections: on Unix, closing any handle of a file ends all locks that the process has on it.
+#[derive(Debug)]
+pub(crate) struct Journal {
+    /// Locked during a checkpoint.
+    connection: Mutex<Connection>,
+    /// The database and its WAL, for syncs.
+    files: [File; 2],
+    /// The same, for copies.
+    pub(super) readable: [Mutex<File>; 2],
+    frame_len: u64,
+    /// Number of copies that are under way. No checkpoint changes the file meanwhile.
+    pub(super) copies: AtomicUsize,
+    /// Number of those that have not reached the WAL yet.
+    pub(super) bulk_copies: AtomicUsize,
+    pub(super) is_closed: AtomicBool,
+}
+
+/// The numbers of bytes in a WAL.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Fill {
+    pub(crate) len: u64,
+    /// Those that the database lacks.
+    pub(crate) pending: u64,
+}
+
+impl Journal {
+    /// How long commands wait for the readers of the old WAL.
+    const PATIENCE: Duration = Duration::from_millis(50);
+    const ATTEMPTS: usize = 10_000;
+
+    /// Also syncs the database: the last process can have left commits in the page cache only.
+    pub(crate) fn open(path: &Path) -> Result<Self> {
+        let connection = connect(path)?;
+        connection.busy_timeout(Self::PATIENCE)?;
+        let page_len: u64 = connection.pragma_query_value(None, "page_size", |it| it.get(0))?;
+        let open = |path: &Path| File::options().read(true).write(true).open(path);
+        let both = || io::Result::Ok([open(path)?, open(&wal_of(path))?]);
+        let journal = Self {
+            connection: Mutex::new(connection),
+            files: both()?,
+            readable: both()?.map(Mutex::new),
+            frame_len: FRAME_HEADER + page_len,
+            copies: AtomicUsize::new(0),
+            bulk_copies: AtomicUsize::new(0),
+            is_closed: AtomicBool::new(false),
+        };
+        journal.files.iter().try_for_each(File::sync_data)?;
+        Ok(journal)
+    }
+
+    /// Makes all commits durable. SQLite syncs the database itself before it reuses the WAL.
+    pub(crate) fn sync(&self) -> io::Result<()> {
+        self.files[1].sync_data()
+    }
+
+    /// Returns the number of bytes of the database without its WAL.
+    pub(crate) fn database_len(&self) -> u64 {
+        self.files[0].metadata().map_or(0, |it| it.len())
+    }
+
+    /// Returns whether a copy is under way whose end is not in sight.
+    pub(crate) fn has_bulk_copy(&self) -> bool {
+        self.bulk_copies.load(SeqCst) > 0
+    }
+
+    /// Also waits for the end of a checkpoint.
+    pub(crate) fn fill(&self) -> Result<Fill> {
+        Ok(self.run(&lock(&self.connection), "NOOP")?)
+    }
+
+    /// Copies pages into the database, as far as readers allow it. `None`: a copy is under way.
+    pub(crate) fn checkpoint(&self) -> Result<Option<Fill>> {
+        let fill = self.unless_copied("PASSIVE")?;
+        // SQLite would leave that to the last checkpoint, for which commands wait.
+        self.files[0].sync_data()?;
+        Ok(fill)
+    }
+
+    /// Lets the next transaction begin the WAL anew, if the readers end in time. No transaction must write meanwhile.
+    pub(crate) fn restart(&self) -> Result<()> {
+        self.unless_copied("RESTART").map(drop)
+    }
+
+    /// Lets the copies that are under way fail.
+    pub(crate) fn close(&self) {
+        self.is_closed.store(true, SeqCst);
+    }
+
+    fn unless_copied(&self, mode: &str) -> Result<Option<Fill>> {
+        let connection = lock(&self.connection);
+        let is_free = self.copies.load(SeqCst) == 0;
+        Ok(is_free.then(|| self.run(&connection, mode)).transpose()?)
+    }
+
+    fn run(&self, connection: &Connection, mode: &str) -> rusqlite::Result<Fill> {
+        let sql = format!("PRAGMA wal_checkpoint({mode})");
+        for _ in 0..Self::ATTEMPTS {
+            let (_, all, copied): (bool, i64, i64) =
+                connection.query_one(&sql, [], |row| row.try_into())?;
+            // The numbers are negative if SQLite has looked just during a commit.
+            if let (Ok(all), Ok(copied)) = (u64::try_from(all), u64::try_from(copied)) {
+                let [len, pending] =
+                    [all, all.saturating_sub(copied)].map(|it| it * self.frame_len);
+                return Ok(Fill { len, pending });
+            }
+            thread::sleep(Duration::from_millis(1));
+        }
+        Err(Error::SqliteFailure(
+            ffi::Error::new(ffi::SQLITE_BUSY),
+            None,
+        ))
+    }
+}

@@ -1,0 +1,157 @@
+//! [`Outgoing`]: a copy of a running database, for another node or a backup.
+//!
+//! Without checkpoints, the file stays as it is, and the WAL only grows. So both are copied as bytes, at the speed of the
+//! disk. The WAL comes last, and brings the copy close to the present.
+
+use std::fs;
+use std::io::{self, Read as _, Seek as _, SeekFrom};
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::SeqCst;
+use std::time::Duration;
+
+use tokio::io::AsyncWrite;
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
+use tracing::info;
+
+use super::error::{DatabaseError, Result};
+use super::files;
+use super::incoming::{Arrival, DATABASE, PART};
+use super::journal::{HEADER, Journal};
+use crate::internal::folder;
+use crate::internal::frames::{write_long, write_value};
+use crate::internal::replace::temporary;
+use crate::lock::lock;
+
+/// For each frame. Checkpoints wait for a receiver that is stuck.
+const PATIENCE: Duration = Duration::from_secs(30);
+/// How often the copy goes on to the new end of the WAL.
+const ROUNDS: usize = 8;
+
+#[derive(Debug)]
+pub(crate) struct Outgoing {
+    journal: Arc<Journal>,
+    /// The header of the WAL, once the copy has reached it.
+    header: Option<Vec<u8>>,
+    /// The next byte in the present file, and the end of this round.
+    offset: u64,
+    end: u64,
+    rounds: usize,
+}
+
+impl Outgoing {
+    /// The copy has at least the transactions that are committed now.
+    pub(crate) fn new(journal: Arc<Journal>) -> Self {
+        journal.copies.fetch_add(1, SeqCst);
+        journal.bulk_copies.fetch_add(1, SeqCst);
+        Self {
+            journal,
+            header: None,
+            offset: 0,
+            end: 0,
+            rounds: 0,
+        }
+    }
+
+    /// Sends a frame with the length of the file, frames with the file and the WAL, and an empty one.
+    pub(crate) async fn send(self, to: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
+        let (mut copy, len) = self.blocking(Self::begin).await?;
+        info!(len, "sends its database");
+        write_value(to, &(DATABASE, len), PART).await?;
+        loop {
+            let part;
+            (copy, part) = copy.blocking(Self::next).await?;
+            timeout(PATIENCE, write_long(to, [&[], &part, &[]])).await??;
+            if part.is_empty() {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn blocking<T: Send + 'static>(
+        mut self,
+        step: fn(&mut Self) -> Result<T>,
+    ) -> io::Result<(Self, T)> {
+        let result = spawn_blocking(move || step(&mut self).map(|it| (self, it)));
+        result.await?.map_err(io::Error::other)
+    }
+
+    /// Writes the copy as one file, which replaces an older one only when it is whole.
+    pub(crate) fn back_up(self, path: &Path) -> io::Result<()> {
+        let parent = path.parent().unwrap_or(Path::new(""));
+        let new = temporary(parent);
+        let arrival = Arrival::create(&new)?;
+        let written = self.write(arrival).map_err(io::Error::other);
+        if let Err(error) = written.and_then(|()| fs::rename(&new, path)) {
+            let _ = files::remove(&new);
+            return Err(error);
+        }
+        info!(file = %path.display(), "has written a backup");
+        folder::sync(parent)
+    }
+
+    fn write(mut self, mut arrival: Arrival) -> Result<()> {
+        arrival.expect(self.begin()?);
+        while arrival.write(&self.next()?)? {}
+        drop(self);
+        arrival.finish().map(drop)
+    }
+
+    /// Returns the length of the file.
+    fn begin(&mut self) -> Result<u64> {
+        self.journal.fill()?;
+        self.end = self.journal.database_len();
+        Ok(self.end)
+    }
+
+    /// Returns the next bytes of one of the two files. At the end, the result is empty.
+    fn next(&mut self) -> Result<Vec<u8>> {
+        if self.offset == self.end {
+            self.begin_round()?;
+        }
+        let len = (self.end - self.offset).min(PART as u64);
+        let part = self.read(usize::from(self.header.is_some()), self.offset, len)?;
+        self.offset += len;
+        // A WAL whose pages are all in the file can begin anew, once.
+        let is_mixed = len == 0 && self.offset > 0 && self.header != Some(self.read(1, 0, HEADER)?);
+        match is_mixed || self.journal.is_closed.load(SeqCst) {
+            true => Err(DatabaseError::new(
+                "the database has changed during the copy: try again",
+            )),
+            false => Ok(part),
+        }
+    }
+
+    fn begin_round(&mut self) -> Result<()> {
+        let len = self.journal.fill()?.len;
+        if self.header.is_none() {
+            self.header = Some(self.read(1, 0, len.min(HEADER))?);
+            self.journal.bulk_copies.fetch_sub(1, SeqCst);
+            (self.offset, self.end) = (0, 0);
+        }
+        self.rounds += 1;
+        if len > 0 && self.rounds <= ROUNDS {
+            // After a short round, the log is the faster way.
+            let is_short = (HEADER + len).saturating_sub(self.end) < PART as u64;
+            self.rounds = if is_short { ROUNDS } else { self.rounds };
+            self.end = self.end.max(HEADER + len);
+        }
+        Ok(())
+    }
+
+    fn read(&self, file: usize, offset: u64, len: u64) -> io::Result<Vec<u8>> {
+        let (mut file, mut bytes) = (lock(&self.journal.readable[file]), vec![0; len as usize]);
+        file.seek(SeekFrom::Start(offset))?;
+        file.read_exact(&mut bytes).map(|()| bytes)
+    }
+}
+
+impl Drop for Outgoing {
+    fn drop(&mut self) {
+        self.journal.copies.fetch_sub(1, SeqCst);
+        if self.header.is_none() {
+            self.journal.bulk_copies.fetch_sub(1, SeqCst);
+        }
+    }
+}

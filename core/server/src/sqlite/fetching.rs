@@ -1,0 +1,121 @@
+//! [`Fetching`]: copies the database of another member into the staged file, and tries again after a failure.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::thread::{self, JoinHandle};
+
+use raftbare::NodeId;
+use tokio::sync::mpsc::channel;
+use tokio::task::AbortHandle;
+use tracing::{info, warn};
+
+use crate::database::error::Result;
+use crate::database::files;
+use crate::database::incoming::{self, Part};
+use crate::peers::Peers;
+use crate::transfer;
+
+/// The pause after a failure doubles, within these bounds.
+const PAUSE_MS: (u64, u64) = (500, 30_000);
+/// Number of frames between the network and the disk.
+const BUFFERED: usize = 8;
+
+pub(super) struct Fetching {
+    peers: Arc<Peers>,
+    path: PathBuf,
+    running: Option<Transfer>,
+    /// Number of transfers since the last one that was useful.
+    attempts: u32,
+    not_before_ms: u64,
+}
+
+struct Transfer {
+    from: NodeId,
+    network: AbortHandle,
+    disk: JoinHandle<Result<u64>>,
+}
+
+impl Fetching {
+    pub(super) fn new(peers: Arc<Peers>, path: PathBuf) -> Self {
+        Self {
+            peers,
+            path,
+            running: None,
+            attempts: 0,
+            not_before_ms: 0,
+        }
+    }
+
+    /// Returns the member from which a copy is arriving.
+    pub(super) fn donor(&self) -> Option<NodeId> {
+        self.running.as_ref().map(|it| it.from)
+    }
+
+    /// Begins a copy from one of these members, unless one is under way or has just failed.
+    pub(super) fn begin(&mut self, donors: &[NodeId], now_ms: u64) {
+        if donors.is_empty() && now_ms > self.not_before_ms + PAUSE_MS.1 {
+            self.attempts = 0;
+        }
+        if self.running.is_some() || now_ms < self.not_before_ms || donors.is_empty() {
+            return;
+        }
+        let from = donors[self.attempts as usize % donors.len()];
+        info!(%from, "fetches the database of another member");
+        let ((sender, parts), peers, path) =
+            (channel(BUFFERED), self.peers.clone(), self.path.clone());
+        let store = move || incoming::store(parts, &path);
+        let Ok(disk) = thread::Builder::new()
+            .name("raft-fetch".into())
+            .spawn(store)
+        else {
+            return self.back_off(now_ms);
+        };
+        let network = self.peers.links.runtime().spawn(async move {
+            let receive = async {
+                incoming::receive(&mut transfer::ask(&peers, from.get()).await?, &sender).await
+            };
+            if let Err(error) = receive.await {
+                let _ = sender.send(Part::Failed(error)).await;
+            }
+        });
+        self.running = Some(Transfer {
+            from,
+            network: network.abort_handle(),
+            disk,
+        });
+    }
+
+    /// Returns whether the staged file is whole, and has entries after this index.
+    pub(super) fn has_newer(&mut self, index: u64, now_ms: u64) -> bool {
+        let Some(Transfer { from, disk, .. }) = self.running.take_if(|it| it.disk.is_finished())
+        else {
+            return false;
+        };
+        match disk.join() {
+            Ok(Ok(fetched)) if fetched > index => {
+                info!(%from, index = fetched, "has fetched a database");
+                self.attempts = 0;
+                return true;
+            }
+            Ok(Err(reason)) => warn!(%from, %reason, "cannot fetch a database"),
+            _ => info!(%from, "the database of that member is not new enough"),
+        }
+        let _ = files::remove(&self.path);
+        self.back_off(now_ms);
+        false
+    }
+
+    fn back_off(&mut self, now_ms: u64) {
+        self.not_before_ms = now_ms + (PAUSE_MS.0 << self.attempts.min(6)).min(PAUSE_MS.1);
+        self.attempts += 1;
+    }
+
+    /// The network must still be running.
+    pub(super) fn cancel(&mut self) {
+        if let Some(transfer) = self.running.take() {
+            transfer.network.abort();
+            let _ = transfer.disk.join();
+            let _ = files::remove(&self.path);
+        }
+    }
+}

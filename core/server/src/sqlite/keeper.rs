@@ -1,0 +1,238 @@
+//! [`OnDisk`]: the keeper of a state in a SQLite file.
+//!
+//! A snapshot is only a marker, so a node must have a database up to its index before it accepts one. It fetches that first.
+
+use std::io::Write as _;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::mpsc::Sender;
+
+use raftbare::replica::{NewSnapshot, Snapshot};
+use raftbare::{LogPosition, NodeId};
+use raftbare_service::engine::{Done, marker};
+
+use super::database::Database;
+use super::fetching::Fetching;
+use super::open::{self, Host, Open};
+use super::retention::Retention;
+use super::schema;
+use super::state::Sqlite;
+use crate::database::Outgoing;
+use crate::database::error::{DatabaseError, Result};
+use crate::database::files::Files;
+use crate::input::{Export, Exported, Input, Then};
+use crate::internal::disk::Disk;
+use crate::internal::spool::Spool;
+use crate::keeper::{Keeper, Surroundings};
+use crate::{Problem, Stop, naming};
+
+/// A transaction collects commands for this time, unless somebody reads.
+const COMMIT_MS: u64 = 50;
+
+pub(super) struct OnDisk<D> {
+    files: Files,
+    store: Arc<Path>,
+    inbox: Sender<Input<Sqlite<D>>>,
+    /// `None`: the node stops.
+    open: Option<Open<D>>,
+    committed_ms: u64,
+    retention: Retention,
+    fetching: Fetching,
+    /// The last snapshot that was held back: its sender, its index, and the frame.
+    offer: Option<(NodeId, u64, Vec<u8>)>,
+    /// The reads that wait for tables.
+    waiting: Vec<Then<Sqlite<D>>>,
+}
+
+impl<D: Database> OnDisk<D> {
+    pub(super) fn start(
+        around: Surroundings<Sqlite<D>>,
+        engine: &mut Host<D>,
+    ) -> Result<Box<dyn Keeper<Sqlite<D>>>, Stop> {
+        schema::rehearse(D::SCHEMA)?;
+        let files = Files::of(around.folder.parent().unwrap_or(Path::new("")));
+        claim(&around.folder, &files).map_err(stop)?;
+        let open = Open::start(&files, engine, around.inbox.clone()).map_err(stop)?;
+        Ok(Box::new(Self {
+            fetching: Fetching::new(around.peers, files.staged()),
+            files,
+            store: around.folder,
+            inbox: around.inbox,
+            open: Some(open),
+            committed_ms: 0,
+            retention: Retention::default(),
+            offer: None,
+            waiting: Vec::new(),
+        }))
+    }
+
+    fn step(&mut self, engine: &mut Host<D>, now_ms: u64) -> Result<()> {
+        let Some(open) = &mut self.open else {
+            return Ok(());
+        };
+        if engine.is_spoiled() {
+            open.go_back(&self.files, engine)?;
+        }
+        open.read_news(engine)?;
+        let first = engine
+            .replica()
+            .node()
+            .log()
+            .snapshot_position()
+            .index
+            .get();
+        if self
+            .fetching
+            .has_newer(engine.applied().max(first.saturating_sub(1)), now_ms)
+        {
+            self.replace(engine)?;
+        }
+        if let Some((from, _, frame)) = self.offer.take_if(|it| it.1 <= engine.applied()) {
+            engine.receive(from, &frame, now_ms);
+        }
+        let mut donors: Vec<_> = self
+            .offer
+            .iter()
+            .map(|it| it.0)
+            .chain(engine.donors())
+            .collect();
+        if engine.applied() < first {
+            donors.extend(engine.replica().servers());
+            if donors.is_empty() {
+                return Err(DatabaseError::new(
+                    "the database is missing or older than the log: restore a backup",
+                ));
+            }
+        }
+        self.fetching.begin(&donors, now_ms);
+        Ok(())
+    }
+
+    /// Continues with the staged database.
+    fn replace(&mut self, engine: &mut Host<D>) -> Result<()> {
+        open::take_writer(engine);
+        self.waiting
+            .extend(self.open.take().into_iter().flat_map(Open::close));
+        self.files.replace()?;
+        self.open = Some(Open::start(&self.files, engine, self.inbox.clone())?);
+        engine.set_paused(false);
+        Ok(())
+    }
+
+    /// Returns the database with all commands committed, unless it has failed.
+    fn committed(&mut self, engine: &Host<D>) -> Option<&mut Open<D>> {
+        let open = self.open.as_mut()?;
+        open.commit(engine).map(|()| open)
+    }
+}
+
+impl<D: Database> Keeper<Sqlite<D>> for OnDisk<D> {
+    fn admits(&mut self, engine: &Host<D>, frame: &[u8]) -> bool {
+        let Some((from, snapshot)) = engine.replica().snapshot_in(frame) else {
+            return true;
+        };
+        let index = snapshot.position().index.get();
+        // Entries that were applied since the last sync are in the log, and then the replica needs no snapshot.
+        let has_it = index <= engine.applied();
+        if !has_it {
+            self.offer = Some((from, index, frame.to_vec()));
+        }
+        has_it
+    }
+
+    fn before_turn(&mut self, engine: &mut Host<D>, now_ms: u64) -> Result<(), Stop> {
+        self.step(engine, now_ms).map_err(stop)
+    }
+
+    fn after_turn(&mut self, engine: &Host<D>, now_ms: u64) -> Result<(), Stop> {
+        if now_ms >= self.committed_ms + COMMIT_MS {
+            self.committed_ms = now_ms;
+            self.committed(engine);
+        }
+        for then in std::mem::take(&mut self.waiting) {
+            self.show(engine, then);
+        }
+        let writer = &engine.machine().writer;
+        if let Some(checksum) = writer.checksum.take() {
+            let _ = self
+                .inbox
+                .send(Input::Checked(checksum, Default::default()));
+        }
+        writer.failure().cloned().map_or(Ok(()), |it| Err(stop(it)))
+    }
+
+    fn show(&mut self, engine: &Host<D>, then: Then<Sqlite<D>>) {
+        let has_tables = engine.replicated().version() > 0 && !engine.is_rebuilding();
+        match self.committed(engine).filter(|_| has_tables) {
+            Some(open) => open.readers.show(then),
+            None => self.waiting.push(then),
+        }
+    }
+
+    fn save(&mut self, engine: &mut Host<D>, new: NewSnapshot) {
+        let holds = |it: &Open<D>| self.retention.holds(engine.replica(), &it.journal);
+        let (holds, inbox) = (self.open.as_ref().is_none_or(holds), self.inbox.clone());
+        let mut spool = Spool::new(self.store.clone());
+        let bytes = marker(engine.replicated().roster()).unwrap_or_default();
+        let spool = spool.write_all(&bytes).map(|()| spool);
+        match self.committed(engine).filter(|_| !holds) {
+            Some(open) => open
+                .checkpoints
+                .sync(move || drop(inbox.send(Input::Spooled(Box::new((new, spool)))))),
+            None => drop(engine.finish(Done::NotSaved(new))),
+        }
+    }
+
+    /// The database is older than the snapshot, which [`step`](Self::step) finds out, too.
+    fn load(&mut self, _: &Host<D>, _: Snapshot, _: &Disk) {}
+
+    fn export(&mut self, engine: &Host<D>, _: LogPosition, export: Export) {
+        if let Some(open) = self.committed(engine) {
+            let _ = export
+                .sender
+                .send(Ok(Exported::Database(Outgoing::new(open.journal.clone()))));
+        }
+    }
+
+    fn add_problems(&self, problems: &mut Vec<Problem>) {
+        problems.extend(
+            self.fetching
+                .donor()
+                .map(|node| Problem::FetchingDatabase { node }),
+        );
+        if self
+            .open
+            .as_ref()
+            .is_some_and(|it| it.journal.has_bulk_copy())
+        {
+            problems.retain(|it| !matches!(it, Problem::MemberTakesNothing(_)));
+        }
+    }
+
+    fn close(&mut self, engine: &mut Host<D>) {
+        self.fetching.cancel();
+        if let Some(open) = self.open.take() {
+            open::seal(open, &self.files, engine);
+        }
+    }
+}
+
+/// Notes in a new store that it has a database. An older database would let it skip the commands up to its index.
+fn claim(store: &Path, files: &Files) -> Result<()> {
+    if naming::has_database(store) {
+        return Ok(());
+    }
+    let path = files.database();
+    match path.try_exists()? {
+        true => Err(DatabaseError::new(format!(
+            "the database {} has no log: call `restore` with it and an empty folder",
+            path.display()
+        ))),
+        false => Ok(naming::note_database(store)?),
+    }
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
+fn stop(error: DatabaseError) -> Stop {
+    Stop::store(error.to_string())
+}

@@ -1,0 +1,155 @@
+//! Commands that fail, panic, or differ between nodes.
+
+use raftbare_server::sqlite::Sqlite;
+use raftbare_server::{Client, Problem};
+
+use crate::cluster::{Cluster, FOREVER, assert_invalid, names, until};
+use crate::scripts::{NAMES, Scripts, add, script};
+
+#[tokio::test]
+async fn a_command_that_fails_changes_nothing_and_says_why() {
+    let (cluster, [one, two, three]) = Cluster::of().await;
+    let client = Client::<Sqlite<Scripts>>::connect([&cluster.addresses[&2]])
+        .await
+        .unwrap()
+        .with_timeout(FOREVER);
+    assert_eq!(client.write(add("milk")).await, Ok(1));
+    let twice = [add("bread"), add("milk")].concat();
+    assert_invalid(
+        client.write(twice.clone()).await,
+        "UNIQUE constraint failed: items.name",
+    );
+    assert_invalid(
+        one.write(twice).await,
+        "UNIQUE constraint failed: items.name",
+    );
+    assert_eq!(client.write(add("tea")).await, Ok(2));
+    assert_eq!(client.query(NAMES.into()).await.unwrap(), "milk,tea");
+    for node in [&one, &two, &three] {
+        assert_eq!(names(node).await, "milk,tea");
+    }
+}
+
+#[tokio::test]
+async fn statements_that_would_differ_between_nodes_are_refused_by_name() {
+    let (_cluster, [node]) = Cluster::of().await;
+    let rule = "Change the schema only in SCHEMA";
+    for (sql, text) in [
+        ("SELECT random()", "random() differs between nodes"),
+        ("SELECT hex(randomblob(4))", "randomblob() differs"),
+        (
+            "SELECT datetime('NOW')",
+            "datetime('now') differs between nodes: put the time into the command",
+        ),
+        ("SELECT date('n' || 'ow', '+1 day')", "date('now') differs"),
+        ("SELECT unixepoch()", "unixepoch() differs"),
+        ("SELECT unixepoch('subsec')", "unixepoch('subsec') differs"),
+        ("SELECT strftime('%s')", "strftime() differs"),
+        (
+            "SELECT time(0, 'unixepoch', 'localtime')",
+            "time('localtime') differs",
+        ),
+        (
+            "INSERT INTO stamps (note) VALUES ('by default')",
+            "current_timestamp() differs",
+        ),
+        ("SELECT total_changes()", "total_changes() differs"),
+        ("COMMIT", rule),
+        ("RELEASE raftbare", rule),
+        ("PRAGMA page_count", rule),
+        ("DROP TABLE stamps", rule),
+        ("CREATE TEMP TABLE scratch (a)", rule),
+        ("ATTACH ':memory:' AS other", rule),
+        ("SELECT applied FROM raftbare", rule),
+        ("DELETE FROM raftbare_sessions", rule),
+    ] {
+        assert_invalid(
+            node.write([add("lost"), script(&[sql])].concat()).await,
+            text,
+        );
+    }
+    let date = "INSERT INTO items (name) VALUES (datetime(86400, 'unixepoch', '+1 hour'))";
+    assert_eq!(node.write(script(&[date])).await, Ok(1));
+    assert_eq!(names(&node).await, "1970-01-02 01:00:00");
+    node.query("SELECT datetime('now') || random()".into())
+        .await
+        .unwrap();
+}
+
+#[tokio::test]
+async fn a_command_sees_nothing_of_the_statements_before_it() {
+    let (_cluster, [node]) = Cluster::of().await;
+    let note = "INSERT INTO items (name) VALUES (last_insert_rowid() || ' ' || changes())";
+    node.write(script(&["INSERT INTO items (name) VALUES ('a'), ('b')"]))
+        .await
+        .unwrap();
+    node.write(script(&[note, note])).await.unwrap();
+    assert_eq!(names(&node).await, "a,b,0 1,3 1");
+}
+
+#[tokio::test]
+async fn a_command_that_all_nodes_panic_at_is_skipped_with_its_changes() {
+    let (_cluster, nodes) = Cluster::of::<3>().await;
+    let rollback = "?INSERT OR ROLLBACK INTO items (name) VALUES ('before')";
+    let after = "?INSERT INTO items (name) VALUES ('after the rollback')";
+    nodes[0].write(add("before")).await.unwrap();
+    for (number, end) in [script(&["panic at 1 2 3"]), script(&[rollback, after])]
+        .into_iter()
+        .enumerate()
+    {
+        // The first one is in the same transaction.
+        let good = nodes[0].write(add(&number.to_string()));
+        let (good, bad) = tokio::join!(good, nodes[0].write([add("half"), end].concat()));
+        good.unwrap();
+        assert_invalid(bad, "skip");
+    }
+    for node in &nodes {
+        assert_eq!(names(node).await, "before,0,1");
+    }
+}
+
+#[tokio::test]
+async fn a_node_that_panics_alone_takes_the_database_of_another() {
+    let (_cluster, [one, _two, three]) = Cluster::of().await;
+    assert_eq!(
+        one.write([add("milk"), script(&["panic at 3"])].concat())
+            .await,
+        Ok(1)
+    );
+    assert_eq!(one.write(add("tea")).await, Ok(2));
+    assert_eq!(names(&three).await, "milk,tea");
+    assert_eq!(three.write(add("rice")).await, Ok(3));
+}
+
+#[tokio::test]
+async fn rows_that_differ_are_found_although_the_answers_are_equal() {
+    let (_cluster, [one, _two, _three]) = Cluster::of().await;
+    one.write(add("milk")).await.unwrap();
+    let write_until = async |holds: &dyn Fn() -> bool| {
+        let write = async {
+            loop {
+                one.write(Vec::new()).await.unwrap();
+            }
+        };
+        tokio::select! { () = until("the comparison", holds) => {}, () = write => {} }
+    };
+    write_until(&|| one.status().members[1..].iter().all(|it| it.equal_at > 0)).await;
+    one.write(script(&["differ at 2"])).await.unwrap();
+    let index = one.status().applied;
+    let differs =
+        |it: &Problem| matches!(it, Problem::StatesDiffer { node, .. } if node.get() == 2);
+    write_until(&|| {
+        one.status().problems.iter().any(differs) && one.status().members[2].equal_at > index
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn the_tables_wake_up_without_a_command() {
+    let (_cluster, [node]) = Cluster::of().await;
+    node.write(script(&["INSERT INTO alarms VALUES (300), (1e15)"]))
+        .await
+        .unwrap();
+    let mut alarms = node.watch_query("SELECT count(*) FROM alarms".into());
+    while alarms.next().await.unwrap() != "1" {}
+}

@@ -1,0 +1,120 @@
+//! Databases that go to another node, and logs that spare a copy.
+
+use std::fs;
+
+use raftbare_server::{Service, recover, restore};
+
+use crate::cluster::{Cluster, Node, assert_stop, names};
+use crate::scripts::{Scripts, add, script};
+
+#[tokio::test]
+async fn a_new_node_copies_the_database_while_writes_go_on() {
+    let (cluster, [one]) = Cluster::of().await;
+    one.write(script(&[
+        "INSERT INTO items VALUES (1, 'big', zeroblob(5000000))",
+    ]))
+    .await
+    .unwrap();
+    cluster.compact(&one, &[1]).await;
+    let mut count = 1;
+    let write = async {
+        loop {
+            count += 1;
+            assert_eq!(one.write(add(&count.to_string())).await, Ok(count));
+        }
+    };
+    let two: Node = tokio::select! { two = cluster.start(2) => two, () = write => unreachable!() };
+    two.write(add("last")).await.unwrap();
+    assert_eq!(names(&two).await, names(&one).await);
+    assert_eq!(
+        two.query("SELECT length(data) FROM items".into())
+            .await
+            .unwrap(),
+        "5000000"
+    );
+
+    two.shutdown().await.unwrap();
+    let two: Node = cluster.start(2).await;
+    assert_eq!(names(&two).await, names(&one).await);
+}
+
+#[cfg(unix)]
+#[tokio::test]
+async fn a_member_that_was_away_gets_the_log_and_one_without_a_database_a_copy() {
+    let (cluster, [one, two, three]) = Cluster::of().await;
+    one.write(add("milk")).await.unwrap();
+    cluster.compact(&one, &[1, 2, 3]).await;
+    three.shutdown().await.unwrap();
+    // A copy would be another file.
+    let link = cluster.path("link");
+    fs::hard_link(cluster.database(3), &link).unwrap();
+    one.write(add("tea")).await.unwrap();
+    // Only the leader keeps its log.
+    let follower = if two.status().role.is_leader() { 1 } else { 2 };
+    cluster.compact(&one, &[follower]).await;
+    let three: Node = cluster.start(3).await;
+    assert_eq!(names(&three).await, "milk,tea");
+    assert_eq!(
+        std::os::unix::fs::MetadataExt::nlink(&link.metadata().unwrap()),
+        2
+    );
+
+    three.shutdown().await.unwrap();
+    fs::remove_file(cluster.database(3)).unwrap();
+    let three: Node = cluster.start(3).await;
+    assert_eq!(names(&three).await, "milk,tea");
+    assert_eq!(three.write(add("rice")).await, Ok(3));
+}
+
+#[tokio::test]
+async fn a_backup_is_a_sqlite_file_that_begins_a_new_cluster() {
+    let (old, [one, two, _three]) = Cluster::of().await;
+    one.write(add("milk")).await.unwrap();
+    let backup = old.path("backup.sqlite");
+    two.backup(&backup).await.unwrap();
+    one.write(add("too late")).await.unwrap();
+
+    let new = Cluster::new(1);
+    let (bytes, cut) = (fs::read(&backup).unwrap(), old.path("cut.sqlite"));
+    fs::write(&cut, &bytes[..bytes.len() / 2]).unwrap();
+    assert_stop(
+        &restore(&cut, 1, new.path(1)).unwrap_err(),
+        3,
+        "take another backup",
+    );
+    restore(&backup, 1, new.path(1)).unwrap();
+    let first: Node = new.start(1).await;
+    tokio::time::sleep(std::time::Duration::from_secs(3)).await;
+    assert_eq!(first.write(add("tea")).await, Ok(2));
+    assert_eq!(names(&new.start::<Scripts>(2).await).await, "milk,tea");
+}
+
+#[tokio::test]
+async fn the_last_node_goes_on_alone_unless_its_database_is_not_that_of_its_log() {
+    let (cluster, [one, two]) = Cluster::of().await;
+    one.write(add("milk")).await.unwrap();
+    assert_eq!(names(&two).await, "milk");
+    two.shutdown().await.unwrap();
+    one.shutdown().await.unwrap();
+    recover(1, cluster.path(1), &[2]).unwrap();
+    let one: Node = Service::builder(1, cluster.path(1)).start().await.unwrap();
+    for name in 0..10 {
+        one.write(add(&name.to_string())).await.unwrap();
+    }
+    assert!(names(&one).await.starts_with("milk,0,1"));
+    one.shutdown().await.unwrap();
+
+    // As after a crash between a copy and its snapshot.
+    fs::copy(cluster.database(1), cluster.database(2)).unwrap();
+    assert_stop(
+        &recover(2, cluster.path(2), &[1]).unwrap_err(),
+        3,
+        "newer than its log: call `restore`",
+    );
+    restore(cluster.database(2), 2, cluster.path("new")).unwrap();
+    let two: Node = Service::builder(2, cluster.path("new"))
+        .start()
+        .await
+        .unwrap();
+    assert_eq!(two.write(add("tea")).await, Ok(12));
+}

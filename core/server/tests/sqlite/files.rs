@@ -1,0 +1,119 @@
+//! The file of a node, and other programs that open it.
+
+use std::fs;
+
+use raftbare_server::sqlite::rusqlite::Connection;
+use raftbare_server::{Context, Error, StateMachine};
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::{Cluster, Node, assert_stop, names};
+use crate::scripts::{NAMES, Scripts, add};
+
+#[tokio::test]
+async fn other_programs_can_read_the_file_of_a_stopped_node_but_not_change_it() {
+    let (cluster, [node]) = Cluster::of().await;
+    node.write(add("milk")).await.unwrap();
+    node.shutdown().await.unwrap();
+    assert_eq!(
+        cluster.path(1).read_dir().unwrap().count(),
+        2,
+        "the store and one file"
+    );
+
+    let other = Connection::open(cluster.database(1)).unwrap();
+    assert_eq!(
+        other.query_one(NAMES, [], |row| row.get(0)),
+        Ok("milk".to_owned())
+    );
+    let error = other.execute("DELETE FROM items", []).unwrap_err();
+    assert!(error.to_string().contains("readonly"), "{error}");
+    drop(other);
+
+    let node: Node = cluster.start(1).await;
+    assert_eq!(node.write(add("tea")).await, Ok(2));
+}
+
+#[tokio::test]
+async fn a_node_whose_file_is_changed_while_it_runs_stops_and_gets_a_copy() {
+    let (cluster, [one, _two, three]) = Cluster::of().await;
+    one.write(add("milk")).await.unwrap();
+    assert_eq!(names(&three).await, "milk");
+    Connection::open(cluster.database(3))
+        .unwrap()
+        .execute("DELETE FROM items", [])
+        .unwrap();
+    assert_eq!(one.write(add("tea")).await, Ok(2));
+    assert_stop(
+        &three.stopped().await,
+        3,
+        "another program has changed it. If other members are running, delete",
+    );
+    assert!(matches!(
+        three.write(add("lost")).await,
+        Err(Error::Stopped(_))
+    ));
+
+    fs::remove_file(cluster.database(3)).unwrap();
+    assert_eq!(names(&cluster.start::<Scripts>(3).await).await, "milk,tea");
+}
+
+#[derive(Default, Serialize, Deserialize)]
+struct InMemory;
+
+impl StateMachine for InMemory {
+    type Command = ();
+    type Answer = ();
+    const SERVICE_NAME: &str = "scripts";
+
+    fn apply(&mut self, (): (), _: &Context) {}
+}
+
+#[tokio::test]
+async fn a_folder_that_is_not_whole_or_of_another_kind_is_refused() {
+    let (cluster, [node]) = Cluster::of().await;
+    cluster.compact(&node, &[1]).await;
+    node.shutdown().await.unwrap();
+    let stop = cluster.builder::<InMemory>(1).start().await.unwrap_err();
+    assert_stop(
+        &stop,
+        3,
+        "its state in a database, but this program has it in memory",
+    );
+
+    let whole = cluster.path("whole");
+    fs::rename(cluster.database(1), &whole).unwrap();
+    fs::write(
+        cluster.database(1),
+        "not a database, but long enough to have a header",
+    )
+    .unwrap();
+    assert_stop(
+        &cluster.refusal::<Scripts>(1).await,
+        3,
+        "file is not a database",
+    );
+    fs::remove_file(cluster.database(1)).unwrap();
+    assert_stop(
+        &cluster.start::<Scripts>(1).await.stopped().await,
+        3,
+        "missing or older than the log",
+    );
+
+    fs::rename(&whole, cluster.database(1)).unwrap();
+    fs::remove_dir_all(cluster.path(1).join("store")).unwrap();
+    assert_stop(
+        &cluster.refusal::<Scripts>(1).await,
+        3,
+        "has no log: call `restore`",
+    );
+
+    fs::remove_dir_all(cluster.path(1)).unwrap();
+    let node = cluster.builder::<InMemory>(1).start().await.unwrap();
+    node.write(()).await.unwrap();
+    node.shutdown().await.unwrap();
+    assert_stop(
+        &cluster.refusal::<Scripts>(1).await,
+        3,
+        "its state in memory, but this program has it in a database",
+    );
+}

@@ -1,0 +1,14 @@
+//! Services whose state is a SQLite file.
+
+mod cluster;
+mod commands;
+#[path = "../common/mod.rs"]
+mod common;
+mod copies;
+mod files;
+#[path = "../common/log.rs"]
+mod log;
+mod reads;
+mod scripts;
+mod simulated;
+mod steps;

@@ -1,0 +1,95 @@
+//! Reads beside writes, and reads that never end.
+
+use std::sync::mpsc::channel;
+use std::time::Duration;
+
+use raftbare_server::sqlite::Sqlite;
+use raftbare_server::{Client, Service};
+use tokio::sync::oneshot;
+
+use crate::cluster::{Cluster, FOREVER, Node, assert_invalid, names};
+use crate::scripts::{Scripts, add, script};
+
+const ENDLESS: &str =
+    "WITH RECURSIVE up(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM up) SELECT max(n) FROM up";
+
+#[tokio::test]
+async fn a_long_read_sees_one_moment_and_delays_nobody() {
+    let (_cluster, [node]) = Cluster::of().await;
+    let ((begin, begun), (end, ended)) = (oneshot::channel(), channel());
+    let report = node.read(move |db| {
+        let count = || db.query_one("SELECT count(*) FROM items", [], |row| row.get::<_, u64>(0));
+        let first = count();
+        begin.send(()).unwrap();
+        ended.recv().unwrap();
+        (first, count())
+    });
+    let others = async {
+        begun.await.unwrap();
+        node.write(add("milk")).await.unwrap();
+        assert_eq!(names(&node).await, "milk");
+        end.send(()).unwrap();
+    };
+    assert_eq!(tokio::join!(report, others).0, Ok((Ok(0), Ok(0))));
+    let written = node
+        .read(|db| db.execute("DELETE FROM items", []))
+        .await
+        .unwrap();
+    assert!(written.unwrap_err().to_string().contains("readonly"));
+}
+
+#[tokio::test]
+async fn an_endless_query_is_interrupted_with_a_remedy() {
+    let (cluster, [node]) = Cluster::of().await;
+    let client = Client::<Sqlite<Scripts>>::connect([&cluster.addresses[&1]])
+        .await
+        .unwrap()
+        .with_timeout(FOREVER);
+    assert_invalid(
+        client.query(ENDLESS.into()).await,
+        "interrupted after 1.5s: add an index, or run it through `Service`",
+    );
+    assert_invalid(
+        client.query("SELECT 1 FROM missing".into()).await,
+        "no such table: missing",
+    );
+    node.shutdown().await.unwrap();
+
+    let builder = Service::builder(1, cluster.path(1)).timeout(Duration::from_secs(2));
+    let node: Node = builder.start().await.unwrap();
+    // A busy machine can take the rest of the time.
+    let result = loop {
+        match node.query(ENDLESS.into()).await {
+            Err(raftbare_server::Error::TimedOut) => {}
+            result => break result,
+        }
+    };
+    assert_invalid(result, "raise `Builder::timeout`");
+}
+
+#[tokio::test]
+async fn the_wal_is_reused_while_commands_and_reads_go_on() {
+    let (cluster, [node]) = Cluster::of().await;
+    let wal = cluster.path(1).join("state.sqlite-wal");
+    // The number of restarts is in the header.
+    let restarts = || {
+        let mut header = [0; 16];
+        std::io::Read::read_exact(&mut std::fs::File::open(&wal).unwrap(), &mut header).unwrap();
+        header[15]
+    };
+    node.write(add("big")).await.unwrap();
+    let before = restarts();
+    let write = async |mut size: u64| {
+        while restarts() == before {
+            size += 2;
+            let sql = format!("UPDATE items SET data = zeroblob({size})");
+            node.write(script(&[&sql])).await.unwrap();
+            node.query("SELECT length(data) FROM items".into())
+                .await
+                .unwrap();
+            assert!(size < 1_002_000, "the WAL grows without end");
+        }
+    };
+    tokio::join!(write(1_000_000), write(1_000_001));
+    assert_eq!(node.write(add("small")).await, Ok(2));
+}

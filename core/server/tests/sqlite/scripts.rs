@@ -1,0 +1,87 @@
+//! [`Scripts`]: a database whose commands and queries are SQL, so that a test can try any.
+
+use raftbare_server::Context;
+use raftbare_server::sqlite::rusqlite::{Connection, OptionalExtension as _, Result};
+use raftbare_server::sqlite::{Database, DatabaseQueries};
+
+const STEPS: [&str; 3] = [
+    "CREATE TABLE items (id INTEGER PRIMARY KEY, name TEXT UNIQUE, data BLOB);
+     CREATE TABLE stamps (note TEXT, at TEXT DEFAULT CURRENT_TIMESTAMP);
+     CREATE TABLE alarms (at INTEGER PRIMARY KEY) WITHOUT ROWID",
+    "ALTER TABLE items ADD COLUMN stock INTEGER NOT NULL DEFAULT 7 CHECK (stock >= 0)",
+    "CREATE UNIQUE INDEX one_each ON items (data)",
+];
+
+/// The program with the first `VERSION` steps.
+///
+/// A command is a list of statements, and its answer the number of items. The "statements" `panic at 1 3` and
+/// `differ at 2` plant mistakes at these nodes, and one that begins with `?` ignores its error.
+pub(crate) struct Scripts<const VERSION: usize = 1>;
+
+impl<const VERSION: usize> Database for Scripts<VERSION> {
+    type Command = Vec<String>;
+    type Answer = u64;
+    const SERVICE_NAME: &str = "scripts";
+    const SCHEMA: &[&str] = STEPS.split_at(VERSION).0;
+
+    fn apply(tables: &Connection, script: Vec<String>, _: &Context) -> Result<u64> {
+        // The name of a node's thread ends with its number.
+        let thread = std::thread::current();
+        let is_here = |nodes: &str| {
+            thread
+                .name()
+                .is_some_and(|it| it.ends_with(|id| nodes.contains(id)))
+        };
+        for line in script {
+            if let Some(nodes) = line.strip_prefix("panic at ") {
+                assert!(!is_here(nodes), "a planted panic");
+            } else if let Some(nodes) = line.strip_prefix("differ at ") {
+                tables.execute("UPDATE items SET data = ?", [is_here(nodes)])?;
+            } else if let Some(sql) = line.strip_prefix('?') {
+                let _ = tables.execute(sql, []);
+            } else {
+                tables.prepare(&line)?.query([])?.next()?;
+            }
+        }
+        tables.query_one("SELECT count(*) FROM items", [], |row| row.get(0))
+    }
+
+    fn wakes_at(tables: &Connection, _: u32) -> Result<Option<u64>> {
+        tables
+            .query_one("SELECT at FROM alarms LIMIT 1", [], |row| row.get(0))
+            .optional()
+    }
+
+    fn wake(tables: &Connection, context: &Context) -> Result<()> {
+        tables
+            .execute("DELETE FROM alarms WHERE at <= ?", [context.time_ms])
+            .map(drop)
+    }
+}
+
+impl<const VERSION: usize> DatabaseQueries for Scripts<VERSION> {
+    type Query = String;
+    type Found = String;
+
+    fn find(tables: &Connection, sql: String) -> Result<String> {
+        tables.query_one(&format!("SELECT CAST(({sql}) AS TEXT)"), [], |row| {
+            row.get(0)
+        })
+    }
+}
+
+pub(crate) fn script(lines: &[&str]) -> Vec<String> {
+    lines.iter().map(ToString::to_string).collect()
+}
+
+pub(crate) fn add(name: &str) -> Vec<String> {
+    vec![format!("INSERT INTO items (name) VALUES ('{name}')")]
+}
+
+/// A command that takes a megabyte in the log, and changes nothing.
+pub(crate) fn ballast() -> Vec<String> {
+    vec![format!("panic at {}", " ".repeat(1_000_000))]
+}
+
+pub(crate) const NAMES: &str =
+    "SELECT coalesce(group_concat(name), '') FROM (SELECT name FROM items ORDER BY id)";

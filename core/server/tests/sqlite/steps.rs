@@ -1,0 +1,146 @@
+//! Steps of the schema: upgrades, the way back, and steps that fail.
+
+use raftbare_server::sqlite::Database;
+use raftbare_server::sqlite::rusqlite::{Connection, Result};
+use raftbare_server::{Context, Problem};
+
+use crate::cluster::{Cluster, Node, assert_invalid, assert_stop, names, until, until_problem};
+use crate::log::logged;
+use crate::scripts::{Scripts, add, script};
+
+const STOCK: &str = "SELECT sum(stock) FROM items";
+
+#[tokio::test]
+async fn a_step_runs_when_the_last_member_has_it() {
+    let (cluster, [one, two, three]) = Cluster::of().await;
+    one.write(add("milk")).await.unwrap();
+    one.shutdown().await.unwrap();
+    two.shutdown().await.unwrap();
+    let (one, two): (Node<2>, Node<2>) = (cluster.start(1).await, cluster.start(2).await);
+    assert_eq!(one.write(add("tea")).await, Ok(2));
+    assert_invalid(two.query(STOCK.into()).await, "no such column");
+
+    three.shutdown().await.unwrap();
+    let three: Node<2> = cluster.start(3).await;
+    for node in [&one, &two, &three] {
+        until("the agreement", || node.status().version == 2).await;
+        assert_eq!(node.query(STOCK.into()).await.unwrap(), "14");
+    }
+
+    // The old program keeps its vote.
+    three.shutdown().await.unwrap();
+    two.shutdown().await.unwrap();
+    let three: Node<1> = cluster.start(3).await;
+    until_problem(&three, |it| matches!(it, Problem::Outdated { version: 2 })).await;
+    assert_eq!(one.write(add("rice")).await, Ok(3));
+}
+
+/// [`Scripts`] with other steps.
+macro_rules! with_steps {
+    ($name:ident, $($step:expr),+) => {
+        struct $name;
+
+        impl Database for $name {
+            type Command = Vec<String>;
+            type Answer = u64;
+            const SERVICE_NAME: &str = "scripts";
+            const SCHEMA: &[&str] = &[$($step),+];
+
+            fn apply(tables: &Connection, script: Vec<String>, context: &Context) -> Result<u64> {
+                Scripts::<1>::apply(tables, script, context)
+            }
+        }
+    };
+}
+
+const STEPS: &[&str] = Scripts::<2>::SCHEMA;
+
+#[tokio::test]
+async fn wrong_steps_are_refused_at_the_start() {
+    with_steps!(Misspelt, STEPS[0], "CREATE INDEX by_name ON itmes (name)");
+    with_steps!(
+        Deferred,
+        STEPS[0],
+        "CREATE TABLE parts (item REFERENCES items DEFERRABLE INITIALLY DEFERRED)"
+    );
+    with_steps!(Edited, "CREATE TABLE items (id)");
+    let (cluster, [node]) = Cluster::of().await;
+    node.shutdown().await.unwrap();
+    assert_stop(
+        &cluster.refusal::<Misspelt>(1).await,
+        2,
+        "step 2 of SCHEMA has failed: no such table: main.itmes",
+    );
+    assert_stop(
+        &cluster.refusal::<Deferred>(1).await,
+        2,
+        "remove INITIALLY DEFERRED",
+    );
+    assert_stop(
+        &cluster.refusal::<Edited>(1).await,
+        3,
+        "step 1 of SCHEMA has changed since it has run",
+    );
+    assert_eq!(names(&cluster.start::<Scripts>(1).await).await, "");
+}
+
+const EQUAL: &str = "INSERT INTO items (name, data) VALUES ('milk', 1), ('tea', 1)";
+
+#[tokio::test]
+async fn a_step_that_fails_on_the_data_waits_for_a_corrected_program() {
+    with_steps!(
+        Corrected,
+        STEPS[0],
+        STEPS[1],
+        "UPDATE items SET data = id; CREATE UNIQUE INDEX one_each ON items (data)"
+    );
+    let (cluster, [node]) = Cluster::of().await;
+    node.write(script(&[EQUAL])).await.unwrap();
+    node.shutdown().await.unwrap();
+    let node: Node<3> = cluster.start(1).await;
+    until_problem(&node, |it| matches!(it, Problem::CommandPanicked { .. })).await;
+    logged("step 3 of SCHEMA has failed: UNIQUE constraint failed: items.data").await;
+    node.shutdown().await.unwrap();
+
+    let node = cluster
+        .builder::<raftbare_server::sqlite::Sqlite<Corrected>>(1)
+        .start()
+        .await
+        .unwrap();
+    assert_eq!(node.write(add("rice")).await, Ok(3));
+    assert_eq!(node.status().version, 3);
+}
+
+#[tokio::test]
+async fn a_node_at_which_a_step_fails_takes_the_database_of_another() {
+    let (cluster, nodes) = Cluster::of::<3>().await;
+    nodes[0]
+        .write([add("milk"), add("tea")].concat())
+        .await
+        .unwrap();
+    assert_eq!(names(&nodes[2]).await, "milk,tea");
+    // Node 3 gets two rows with equal data, and stops before it notices.
+    Connection::open(cluster.database(3))
+        .unwrap()
+        .execute("UPDATE items SET data = 1", [])
+        .unwrap();
+    for node in nodes.iter().rev() {
+        let _ = node.shutdown().await;
+    }
+    let mut nodes: Vec<Node<3>> = Vec::new();
+    for id in 1..=3 {
+        nodes.push(cluster.start(id).await);
+    }
+    until("the step", || {
+        nodes.iter().all(|it| it.status().version == 3)
+    })
+    .await;
+    assert_eq!(nodes[2].write(add("rice")).await, Ok(3));
+    assert_eq!(
+        nodes[2]
+            .query("SELECT count(data) FROM items".into())
+            .await
+            .unwrap(),
+        "0"
+    );
+}
