@@ -1,6 +1,6 @@
 //! The file `service` in a store, with the [name](crate::StateMachine::SERVICE_NAME) of the service that owns the data.
 //!
-//! The store of a service without a name has no such file. That of a service with a database also has the empty file
+//! The store of a service without a name has no such file. That of a service with a database also has the file
 //! `database`.
 
 use std::fs;
@@ -20,7 +20,7 @@ pub(crate) fn has_database(store: &Path) -> bool {
 
 #[cfg(feature = "sqlite")]
 pub(crate) fn note_database(store: &Path) -> io::Result<()> {
-    replace(&store.join(DATABASE), &[])
+    replace(&store.join(DATABASE), &[b"sqlite"])
 }
 
 /// Refuses a store whose state is in memory to a program with a database, and the other way round.

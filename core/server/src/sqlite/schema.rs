@@ -42,7 +42,8 @@ pub(super) fn rehearse(steps: &[&str]) -> Result<(), Stop> {
             return Err(Stop::usage(failure(number, &error)));
         }
     }
-    Ok(())
+    let failure = writer.failure().map(ToString::to_string);
+    failure.map_or(Ok(()), |it| Err(Stop::failed(it)))
 }
 
 /// Returns the first step that has run with another text. Changes of white space do not count.

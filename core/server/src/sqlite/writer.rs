@@ -30,6 +30,8 @@ pub(super) struct Writer {
     pub(super) sweep: Option<Sweep>,
     /// The newest checksum, until the node takes it.
     pub(super) checksum: Cell<Option<Checksum>>,
+    /// Whether the transaction has the settings for steps.
+    can_spill: Cell<bool>,
     /// Changes when another connection commits.
     data_version: i64,
     /// After this, nothing is applied or committed.
@@ -71,6 +73,7 @@ impl Writer {
             version: 0,
             sweep: None,
             checksum: Cell::new(None),
+            can_spill: Cell::new(false),
             data_version: 0,
             failure: OnceCell::new(),
         }
@@ -96,6 +99,10 @@ impl Writer {
     /// Opens the transaction, unless it is open.
     pub(super) fn begin(&self) -> Option<()> {
         self.attempt(|it| {
+            // After a step that has renamed something, SQLite refuses this within the transaction.
+            if it.is_autocommit() && self.can_spill.take() {
+                it.execute_batch(FOR_COMMANDS)?;
+            }
             if self.is_in_memory() || !it.is_autocommit() {
                 return Ok(());
             }
@@ -125,6 +132,7 @@ impl Writer {
         self.begin()?;
         if mode == Mode::Schema {
             self.attempt(|it| it.execute_batch(FOR_STEPS))?;
+            self.can_spill.set(true);
         }
         self.forget_last_statement()?;
         self.execute("SAVEPOINT raftbare")?;
@@ -138,9 +146,6 @@ impl Writer {
             self.execute("ROLLBACK TO raftbare")?;
         }
         self.execute("RELEASE raftbare")?;
-        if mode == Mode::Schema {
-            self.attempt(|it| it.execute_batch(FOR_COMMANDS))?;
-        }
         Some(result)
     }
 
@@ -162,7 +167,7 @@ impl Writer {
         work: impl FnOnce(&Connection) -> rusqlite::Result<T>,
     ) -> Option<rusqlite::Result<T>> {
         self.attempt(|it| match self.rules.during(mode, || work(it)) {
-            Err(error) if is_local(&error, mode == Mode::Schema) => Err(error),
+            Err(error) if is_local(&error, self.can_spill.get()) => Err(error),
             result => Ok(result),
         })
     }

@@ -1,7 +1,7 @@
 //! Steps of the schema: upgrades, the way back, and steps that fail.
 
-use raftbare_server::sqlite::Database;
 use raftbare_server::sqlite::rusqlite::{Connection, Result};
+use raftbare_server::sqlite::{Database, Sqlite};
 use raftbare_server::{Context, Problem};
 
 use crate::cluster::{Cluster, Node, assert_invalid, assert_stop, names, until, until_problem};
@@ -84,6 +84,32 @@ async fn wrong_steps_are_refused_at_the_start() {
     assert_eq!(names(&cluster.start::<Scripts>(1).await).await, "");
 }
 
+#[tokio::test]
+async fn steps_can_rebuild_tables_that_are_larger_than_the_cache() {
+    with_steps!(
+        Rebuilt,
+        STEPS[0],
+        "CREATE TABLE new (id INTEGER PRIMARY KEY, title TEXT, data BLOB, old);
+         INSERT INTO new SELECT *, 0 FROM items;
+         DROP TABLE items;
+         ALTER TABLE new RENAME TO items",
+        "ALTER TABLE items RENAME COLUMN title TO name; ALTER TABLE items DROP COLUMN old",
+        "",
+        "CREATE VIEW short AS SELECT name FROM items; CREATE VIRTUAL TABLE words USING fts5 (name); ANALYZE"
+    );
+    let (cluster, [node]) = Cluster::of().await;
+    let big = "INSERT INTO items VALUES (1, 'big', zeroblob(20000000))";
+    node.write(script(&[big])).await.unwrap();
+    node.shutdown().await.unwrap();
+    let node = cluster.builder::<Sqlite<Rebuilt>>(1).start().await.unwrap();
+    let index = script(&["INSERT INTO words SELECT name FROM short"]);
+    assert_eq!(node.write([add("tea"), index].concat()).await, Ok(2));
+    let found =
+        node.read(|db| db.query_one("SELECT name FROM words ('tea')", [], |row| row.get(0)));
+    assert_eq!(found.await, Ok(Ok("tea".to_owned())));
+    assert_eq!(node.write(add("rice")).await, Ok(3));
+}
+
 const EQUAL: &str = "INSERT INTO items (name, data) VALUES ('milk', 1), ('tea', 1)";
 
 #[tokio::test]
@@ -103,7 +129,7 @@ async fn a_step_that_fails_on_the_data_waits_for_a_corrected_program() {
     node.shutdown().await.unwrap();
 
     let node = cluster
-        .builder::<raftbare_server::sqlite::Sqlite<Corrected>>(1)
+        .builder::<Sqlite<Corrected>>(1)
         .start()
         .await
         .unwrap();
