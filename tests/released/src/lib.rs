@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`server`] | a store of the key-value server |
 //! | [`service`] | a store of `raftbare-server` |
+//! | [`sqlite`] | the same with a database |
 //! | [`boards`] | a flash image of the firmware with the table of settings |
 //! | [`applications`] | a flash image of an application on a board |
 //! | [`witness_board`] | a flash image of a witness |
@@ -20,5 +21,6 @@ pub mod cluster;
 pub mod files;
 pub mod server;
 pub mod service;
+pub mod sqlite;
 pub mod text;
 pub mod witness_board;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use raftbare_kv::store::Form;
 use raftbare_released::files::{folder, read, released, unpack, unpack_folder, unpack_store};
-use raftbare_released::{applications, boards, server, service, witness_board};
+use raftbare_released::{applications, boards, server, service, sqlite, witness_board};
 use raftbare_sim::notation::{parse_message, parse_node};
 use raftbare_sim::script::Script;
 
@@ -40,6 +40,9 @@ const NEW_SERVERS: &[(&str, u64)] = &[
 /// Stores of `raftbare-server`.
 const SERVICES: &[&str] = &["0.1.1/service/alone", "0.1.4/service/alone", VERSIONED];
 const VERSIONED: &str = "0.1.4/service/versioned";
+
+/// Folders of services with a state in SQLite.
+const DATABASES: &[&str] = &["0.1.4/sqlite/killed"];
 
 /// Flash images of applications on boards.
 const APPLICATIONS: &[&str] = &[
@@ -161,6 +164,24 @@ async fn a_backup_has_the_state_of_its_store() -> anyhow::Result<()> {
     Ok(())
 }
 
+#[tokio::test]
+async fn databases_and_their_backups_are_read_and_go_on() -> anyhow::Result<()> {
+    for name in DATABASES {
+        let (from, copy) = (folder().join(name), tempfile::tempdir()?);
+        let (node, restored) = (copy.path().join("node"), copy.path().join("restored"));
+        unpack_folder(&from.with_extension("store"), &node.join("store"))?;
+        for ending in ["sqlite", "sqlite-wal", "backup"] {
+            let bytes = unpack(&from.with_extension(format!("{ending}.gz")))?;
+            std::fs::write(node.join("state").with_extension(ending), bytes)?;
+        }
+        raftbare_server::restore(node.join("state.backup"), 1, &restored)?;
+        for folder in [node, restored] {
+            compare(&format!("{name}.txt"), &sqlite::describe(&folder).await?);
+        }
+    }
+    Ok(())
+}
+
 #[test]
 fn the_flashes_of_applications_are_read_and_go_on() {
     for name in APPLICATIONS {
@@ -255,6 +276,8 @@ fn every_released_file_is_in_a_table() {
     let recordings = RECORDINGS
         .iter()
         .flat_map(|name| forms(name, &["jsonl", "events.jsonl"]));
+    let endings = ["sqlite.gz", "sqlite-wal.gz", "backup.gz", "txt"];
+    let databases = DATABASES.iter().flat_map(|name| forms(name, &endings));
     let services = SERVICES.iter().flat_map(|name| forms(name, &["txt"]));
     // `wasm/js/test/service-node.test.mjs` tests these.
     let npm = ["0.1.2/npm/folder", "0.1.4/npm/member"];
@@ -265,6 +288,7 @@ fn every_released_file_is_in_a_table() {
         .chain(boards)
         .chain(scenarios)
         .chain(recordings)
+        .chain(databases)
         .chain(npm)
         .collect();
     let there = released().expect("the folder can be read").into_iter();

@@ -10,6 +10,7 @@ mod programs;
 mod scenarios;
 mod server;
 mod service;
+mod sqlite;
 mod wires;
 mod witness_board;
 
@@ -19,13 +20,14 @@ use std::path::Path;
 use anyhow::{Context as _, Result, bail};
 
 /// Everything that a release can write.
-const KINDS: [&str; 7] = [
+const KINDS: [&str; 8] = [
     "applications",
     "boards",
     "recordings",
     "scenarios",
     "server",
     "service",
+    "sqlite",
     "witness-board",
 ];
 
@@ -53,6 +55,9 @@ fn main() -> Result<()> {
         .build()?;
     if is_wanted("service") {
         runtime.block_on(service::write(folder))?;
+    }
+    if is_wanted("sqlite") {
+        runtime.block_on(sqlite::write(folder))?;
     }
     if !["boards", "recordings", "scenarios", "server"]
         .into_iter()
