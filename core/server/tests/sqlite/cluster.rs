@@ -47,7 +47,7 @@ impl Cluster {
         (this, nodes.try_into().unwrap())
     }
 
-    pub(crate) fn path(&self, name: impl ToString) -> PathBuf {
+    pub(crate) fn path(&self, name: impl std::fmt::Display) -> PathBuf {
         self.folder.path().join(name.to_string())
     }
 
