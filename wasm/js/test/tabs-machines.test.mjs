@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { describe, test } from "node:test";
 import { relay } from "raftbare/service/node";
 import { TIMEOUT, until } from "./chromium.mjs";
-import { Browser, freeze, longTest, read, show, site, write } from "./tabs.mjs";
+import { Browser, freeze, longTest, read, show, site, state, write } from "./tabs.mjs";
 import { tool } from "./tools.mjs";
 
 /** Starts a relay. `person(label)` opens a browser with one tab, and `setOnline` cuts or mends its connection. */
@@ -24,10 +24,12 @@ async function group(t, options) {
   });
   const address = await site(t);
   return {
-    async person(label) {
+    async person(label, { quota } = {}) {
       const url = `ws://127.0.0.1:${server.address().port}/${label}`;
       const browser = await Browser.open(t, { address, relay: url, label, ...options });
-      return { browser, tab: await browser.tab() };
+      const tab = await browser.blankTab();
+      if (quota !== undefined) await browser.setQuota(tab, quota);
+      return { browser, tab: await browser.start(tab) };
     },
     setOnline(label, isOnline) {
       offline[isOnline ? "delete" : "add"](`/${label}`);
@@ -88,6 +90,20 @@ describe("machines", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     setOnline("Bob", true);
     assert.deepEqual(await tea, ["milk", "eggs", "rice", "tea"]);
     assert.deepEqual([await read(ann.tab), await pending(second)], [["milk", "eggs", "rice", "tea"], []]);
+  });
+
+  test("a browser whose storage is full shows its last state, and catches up when there is room", async (t) => {
+    const { person } = await group(t);
+    const [ann, bob] = await Promise.all([person("Ann"), person("Bob", { quota: 300_000 })]);
+    await ann.tab.evaluate(() => list.create());
+    await write(bob.tab, "milk");
+    await ann.tab.evaluate(() => list.write(Array.from({ length: 30_000 }, Math.random)).then(() => {}));
+    await until(async () => (await status(bob.tab)).condition === "storage-full");
+    await write(ann.tab, "eggs");
+    assert.deepEqual(await state(bob.tab), ["milk"]);
+    assert.equal((await bob.tab.evaluate(() => outcome(list.read()))).detail, "storage-full");
+    await bob.browser.setQuota(bob.tab, 1e9);
+    await until(() => bob.tab.evaluate(() => list.state.at(-1) === "eggs"));
   });
 
   longTest("the visible tab takes over from a frozen leader, and the other machine goes on", async (t) => {

@@ -82,6 +82,11 @@ export class Browser {
     await session.send(method, { origin: new URL(this.#address).origin, ...parameters });
   }
 
+  /** Lets the site store this number of bytes. */
+  setQuota(page, quotaSize) {
+    return this.manageData(page, "Storage.overrideQuotaForOrigin", { quotaSize });
+  }
+
   clearData(page) {
     return this.manageData(page, "Storage.clearDataForOrigin", { storageTypes: "all" });
   }

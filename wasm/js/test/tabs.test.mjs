@@ -278,21 +278,6 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     assert.deepEqual(await state(await browser.reload(tab)), ["milk", "eggs", "rice"]);
   });
 
-  test("full storage has a sentence and a detail, and loses nothing that was stored", async (t) => {
-    const browser = await Browser.open(t);
-    const tab = await browser.blankTab();
-    await browser.manageData(tab, "Storage.overrideQuotaForOrigin", { quotaSize: 300_000 });
-    await write(await browser.start(tab), "milk");
-    const error = await tab.evaluate(() => outcome(list.write(Array.from({ length: 40_000 }, Math.random))));
-    assert.deepEqual([error.code, error.detail], ["stopped", "storage-full"]);
-    assert.match(error.message, /storage of this device is full/);
-    assert.deepEqual(await tab.evaluate(() => [list.state, list.status.problems]), [["milk"], [error.message]]);
-    const stored = await tab.evaluate(() => list.pending.length);
-    await browser.manageData(tab, "Storage.overrideQuotaForOrigin", { quotaSize: 1e9 });
-    const items = await write(await browser.reload(tab), "eggs");
-    assert.deepEqual([items[0], items.at(-1), items.length], ["milk", "eggs", 2 + stored]);
-  });
-
   test("forbidden storage has a sentence and a detail", async (t) => {
     const sandboxed = await (await Browser.open(t, { address: await site(t, { csp: "sandbox allow-scripts" }) })).blankTab();
     const error = await sandboxed.evaluate(() => outcome(start()));

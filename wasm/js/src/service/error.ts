@@ -20,7 +20,7 @@ export type ServiceErrorCode = "invalid" | "busy" | "timed-out" | "stopped";
  * | `discarded` | `busy` | the command was taken back, and will never be applied |
  * | `pending` | `timed-out`, `stopped` | the command stays in `pending`, and can still be applied: do not send it again |
  * | `unknown` | `timed-out` | the cluster no longer knows whether it has applied the command: look at the state |
- * | `storage-full` | `stopped` | free some space, then start again |
+ * | `storage-full` | `busy`, `stopped` | free some space, then try again; after `stopped`, start again |
  * | `storage-forbidden` | `stopped` | the browser does not let this page store data |
  * | `in-use` | `stopped` | close or reload the other tab that uses the store |
  */

@@ -56,6 +56,11 @@ export class Member<State, Command> {
     return this.#host.node.loop.applied;
   }
 
+  /** Returns the serial of the last command of a writer that the state has. */
+  lastSerial(writer: number): number {
+    return this.#host.node.machine.lastSerial(writer);
+  }
+
   /** Returns the state as bytes, for `MachineState.load` in another tab. */
   save(): Uint8Array<ArrayBuffer> {
     return this.#host.node.machine.save();

@@ -14,9 +14,10 @@ import type { Seeking, Situation } from "./seeking.js";
  * | `refused` | the cluster does not admit it |
  * | `offline` | its transport reaches nobody |
  * | `no-majority` | too many of the members that vote are away |
+ * | `storage-full` | it shows its last state, and goes on when the browser has room again |
  * | `stopped` | it does nothing any longer |
  */
-export type Condition = "ready" | "no-cluster" | "joining" | "refused" | "offline" | "no-majority" | "stopped";
+export type Condition = "ready" | "no-cluster" | "joining" | "refused" | "offline" | "no-majority" | "storage-full" | "stopped";
 
 /** A member of a cluster. */
 export interface Peer {

@@ -1,6 +1,6 @@
 import { type Failure, failureOf } from "../error.js";
 import type { Member } from "../member.js";
-import { type Entry, type Journal, KEEP_MS } from "./journal.js";
+import { type Entry, type Journal, KEEP_MS, pendingOf } from "./journal.js";
 import type { PendingData } from "./pending.js";
 
 /** Most commands that wait at a time. */
@@ -18,6 +18,8 @@ const FORGOTTEN: Failure = {
 export interface Submission<Command> extends Pick<Entry<Command>, "id" | "command" | "writtenAt" | "version"> {
   /** The tab has seen it among the pending commands. */
   readonly wasStored: boolean;
+  /** The tab has sent it to the node of another tab before. */
+  readonly wasElsewhere?: boolean;
 }
 
 export type Outcome<State> = { readonly state: State } | { readonly failure: Failure };
@@ -59,7 +61,7 @@ export class Desk<State, Command> {
     return this.#pending;
   }
 
-  submit({ wasStored, ...written }: Submission<Command>): void {
+  submit({ wasStored, wasElsewhere: _, ...written }: Submission<Command>): void {
     const known = this.#journal.entries.get(written.id);
     if (known !== undefined) return this.#repeatOutcome(known);
     const isForgotten = wasStored || Date.now() - written.writtenAt > KEEP_MS;
@@ -129,9 +131,10 @@ export class Desk<State, Command> {
     this.#journal.save().then(act).catch(this.#events.onFailure);
   }
 
-  #show({ id, command, writtenAt, status, failure }: Entry<Command>): void {
-    if (status === "done" || status === "discarded") return this.#hide(id);
-    this.#shown.set(id, { id, command, writtenAt, status, problem: failure?.message });
+  #show(entry: Entry<Command>): void {
+    const pending = pendingOf(entry);
+    if (pending === undefined) return this.#hide(entry.id);
+    this.#shown.set(entry.id, pending);
     this.#change();
   }
 

@@ -1,5 +1,6 @@
 import { type Failure, ServiceError } from "../error.js";
 import { RELOAD } from "../versions.js";
+import type { PendingData } from "./pending.js";
 import { FIRST_KEY, type SplitStore } from "./split-store.js";
 
 const FORMAT = 1;
@@ -94,6 +95,11 @@ export class Journal<Command> {
 /** Returns whether an entry is only kept for its tab. */
 export function isOver({ status }: Entry<unknown>): boolean {
   return status === "done" || status === "discarded";
+}
+
+/** Returns an entry as tabs show it, unless it is over. */
+export function pendingOf<Command>({ id, command, writtenAt, status, failure }: Entry<Command>): PendingData<Command> | undefined {
+  return status === "done" || status === "discarded" ? undefined : { id, command, writtenAt, status, problem: failure?.message };
 }
 
 function randomWriter(): number {

@@ -15,6 +15,7 @@ export class Calls<State, Command> {
   readonly guest = crypto.getRandomValues(new BigUint64Array(1))[0]!.toString(36);
   readonly #open = new Map<string, Open<State, Command>>();
   #count = 0;
+  #tab: string | undefined;
   #queue: Request<Command>[] = [];
   #send: (requests: readonly Request<Command>[]) => void = () => {};
 
@@ -22,7 +23,12 @@ export class Calls<State, Command> {
     return this.#open.size === 0;
   }
 
-  connect(send: (requests: readonly Request<Command>[]) => void): void {
+  /** Turns to a new host, which runs in the tab of the guest `tab`. */
+  connect(tab: string, send: (requests: readonly Request<Command>[]) => void): void {
+    for (const open of this.#open.values()) {
+      if (open.call.type === "write" && tab !== this.#tab) open.call = { ...open.call, wasElsewhere: true };
+    }
+    this.#tab = tab;
     this.#send = send;
     this.#queue = [];
     this.#post({ type: "poll", acknowledged: [] });

@@ -14,7 +14,7 @@ export function directLink<State, Command>(
     options,
     controller,
     send: (_, frame) => guest.receive(frame),
-    onReady: (host) => guest.connect((requests) => host.receive(guest.id, requests)),
+    onReady: (host) => guest.connect(guest.id, (requests) => host.receive(guest.id, requests)),
   });
   ended.catch((error: unknown) => guest.fail(storageError(error)));
   return {

@@ -1,5 +1,6 @@
 import { ROWS, commit, openDatabase, putRows, readRows, result } from "../database.js";
 import type { Changes } from "../items.js";
+import { FIRST_KEY } from "../pending/split-store.js";
 import type { Store } from "../store.js";
 
 /** The table with the newest epoch under the key `NEWEST`, and with each epoch that has ended as a key. */
@@ -7,6 +8,10 @@ const FENCE = "fence";
 const NEWEST = "newest";
 /** No tab stays frozen for a year. */
 const KEEP_MS = 365 * 24 * 60 * 60 * 1_000;
+/** The key under which {@link FencedStore.hasRoom} tries a write. */
+const PROBE = "probe";
+/** The most bytes that `getRandomValues` fills at once. */
+const MOST_RANDOM = 65_536;
 
 /**
  * The store that the tabs of a browser share. Each tab that opens it begins a new epoch, and the tab before it can no longer
@@ -19,9 +24,17 @@ export class FencedStore implements Store {
   readonly #onLost: () => void;
   #database!: IDBDatabase;
   #epoch: number;
+  readonly #isReadOnly: boolean;
+  /** The size of the node's rows in the write that has failed. The node needs this much room to go on. */
+  failedBytes = 0;
 
-  /** The epoch will be above `knownEpoch`. `onLost` is called when another tab has the store, or the data is cleared. */
-  constructor(name: string, knownEpoch: number, onLost: () => void) {
+  /**
+   * The epoch will be above `knownEpoch`. `onLost` is called when another tab has the store, or the data is cleared.
+   *
+   * A store that `isReadOnly` opens without any write: it does not store its epoch, and ends no other one.
+   */
+  constructor(name: string, knownEpoch: number, onLost: () => void, isReadOnly = false) {
+    this.#isReadOnly = isReadOnly;
     this.#name = name;
     this.#epoch = knownEpoch;
     this.#onLost = onLost;
@@ -49,9 +62,11 @@ export class FencedStore implements Store {
     request.onsuccess = () => {
       const last = request.result ?? 0;
       this.#epoch = Math.max(last + 1, this.#epoch + 1, Date.now());
-      fence.delete(IDBKeyRange.upperBound(last - KEEP_MS));
-      fence.put(true, last);
-      fence.put(this.#epoch, NEWEST);
+      if (!this.#isReadOnly) {
+        fence.delete(IDBKeyRange.upperBound(last - KEEP_MS));
+        fence.put(true, last);
+        fence.put(this.#epoch, NEWEST);
+      }
       fence.transaction.commit();
     };
   }
@@ -63,7 +78,22 @@ export class FencedStore implements Store {
       transaction.objectStore(FENCE).delete(this.#epoch);
       putRows(transaction, changes);
       transaction.commit();
-    }).catch((error: unknown) => this.#explain(error));
+    }).catch(async (error: unknown) => {
+      this.failedBytes = [...changes].reduce((sum, [key, row]) => sum + (key > FIRST_KEY ? row?.length ?? 0 : 0), 0);
+      await this.check();
+      throw error;
+    });
+  }
+
+  /** Returns whether the browser would store this number of bytes. */
+  hasRoom(bytes: number): Promise<boolean> {
+    const noise = new Uint8Array(bytes); // Browsers compress what they store.
+    for (let at = 0; at < bytes; at += MOST_RANDOM) crypto.getRandomValues(noise.subarray(at, at + MOST_RANDOM));
+    return commit(this.#database, [FENCE], (transaction) => {
+      transaction.objectStore(FENCE).put(noise, PROBE);
+      transaction.objectStore(FENCE).delete(PROBE);
+      transaction.commit();
+    }).then(() => true, () => false);
   }
 
   /** Calls `onLost` and throws if this epoch has ended. */
@@ -84,12 +114,7 @@ export class FencedStore implements Store {
     }
   }
 
-  async #explain(error: unknown): Promise<never> {
-    await this.check();
-    throw error;
-  }
-
   async close(): Promise<void> {
-    this.#database.close();
+    this.#database?.close();
   }
 }

@@ -63,9 +63,9 @@ export class Guest<State, Command> implements Backend<State, Command> {
     return this.#status === undefined || !this.#calls.isEmpty;
   }
 
-  /** Turns to a new host. */
-  connect(send: (requests: readonly Request<Command>[]) => void): void {
-    this.#calls.connect(send);
+  /** Turns to a new host, which runs in the tab of the guest `tab`. */
+  connect(tab: string, send: (requests: readonly Request<Command>[]) => void): void {
+    this.#calls.connect(tab, send);
   }
 
   receive({ state = this.#stateOfHost, status = this.status, pending, applied, answers }: Frame<State, Command>): void {

@@ -2,14 +2,14 @@ import { ServiceError, reason } from "../error.js";
 import { plain } from "../json.js";
 import type { NamedOptions } from "../options.js";
 import { storageError } from "../storage-error.js";
-import { FencedStore } from "./fenced-store.js";
+import type { FencedStore } from "./fenced-store.js";
 import { findFormerStores } from "./former.js";
 import type { Guest, Link } from "./guest.js";
-import type { Host } from "./host.js";
 import { TabLock } from "./lock.js";
 import { ALL, HOST, type Message, Post } from "./post.js";
 import { type Frame, mapStates } from "./protocol.js";
-import { STOP, runTenure } from "./tenure.js";
+import { runShifts } from "./shifts.js";
+import { type Reception, STOP, type Tenure } from "./tenure.js";
 import { Watchdog, whenAwake } from "./watchdog.js";
 
 const OUTDATED = "Another tab runs a newer version of this page. Reload this one.";
@@ -26,8 +26,9 @@ export class Tab<State, Command> implements Link {
   readonly #watchdog: Watchdog;
   /** The epoch of the newest host. Earlier hosts are ignored. */
   #epoch = 0;
-  #tenure: AbortController | undefined;
-  #hosted: { readonly host: Host<State, Command>; readonly epoch: number } | undefined;
+  /** Gives the lock up. */
+  #holding: AbortController | undefined;
+  #hosted: { readonly host: Reception<State, Command>; readonly epoch: number } | undefined;
   #isEnded = false;
 
   constructor(options: NamedOptions<State, Command>, guest: Guest<State, Command>) {
@@ -40,7 +41,7 @@ export class Tab<State, Command> implements Link {
     });
     this.#endListening = [ALL, guest.id].map((address) => this.#post.listen(address));
     this.#post.send(ALL, { type: "hello" });
-    this.#lock = new TabLock(this.#name, (tenure) => this.#hold(tenure));
+    this.#lock = new TabLock(this.#name, (holding) => this.#hold(holding));
     this.#lock.released.catch((error: unknown) => this.#fail(error));
     this.#watchdog = new Watchdog(() => this.#ping(), () => this.#lock.steal().catch((error: unknown) => this.#fail(error)));
   }
@@ -67,17 +68,17 @@ export class Tab<State, Command> implements Link {
         if (message.epoch === hosted?.epoch) hosted.host.receive(from, message.requests);
         return;
       case "here":
-        return this.#hear(message.epoch);
+        return this.#hear(from, message.epoch);
       case "frame":
         if (message.epoch === this.#epoch) this.#show(message.frame);
     }
   }
 
-  #hear(epoch: number): void {
+  #hear(from: string, epoch: number): void {
     if (epoch === 0 || epoch >= this.#epoch) this.#watchdog.hear();
     if (epoch <= this.#epoch) return;
     this.#epoch = epoch;
-    this.#guest.connect((requests) => this.#post.send(HOST, { type: "requests", epoch, requests }));
+    this.#guest.connect(from, (requests) => this.#post.send(HOST, { type: "requests", epoch, requests }));
   }
 
   #show(frame: Frame<unknown, Command>): void {
@@ -91,35 +92,39 @@ export class Tab<State, Command> implements Link {
     }
   }
 
-  async #hold(controller: AbortController): Promise<void> {
-    const { name, machine } = this.#options;
-    const guest = this.#guest;
-    const store = new FencedStore(this.#name, this.#epoch, () => controller.abort());
+  async #hold(holding: AbortController): Promise<void> {
     const endListening = this.#post.listen(HOST);
-    this.#tenure = controller;
+    this.#holding = holding;
     try {
-      await runTenure({
-        options: { ...this.#options, store, formerStores: this.#options.formerStores ?? await findFormerStores(name) },
-        controller,
-        fence: () => store.check(),
-        send: (to, frame) => {
-          const { epoch } = store;
-          if (to !== guest.id) this.#post.send(to, { type: "frame", epoch, frame: mapStates(frame, machine.save ?? ((it) => it)) });
-          else if (epoch === this.#epoch) guest.receive(frame);
-        },
-        onReady: (host) => {
-          this.#hosted = { host, epoch: store.epoch };
-          this.#watchdog.reset();
-          this.#post.send(ALL, { type: "here", epoch: store.epoch });
-          if (store.epoch < this.#epoch) return controller.abort();
-          this.#epoch = store.epoch;
-          return guest.connect((requests) => host.receive(guest.id, requests));
-        },
-      });
+      await runShifts(this.#name, holding, () => this.#epoch, (store, controller) => this.#tenure(store, controller, holding));
     } finally {
-      this.#tenure = this.#hosted = undefined;
+      this.#holding = undefined;
       endListening();
     }
+  }
+
+  async #tenure(store: FencedStore, controller: AbortController, holding: AbortController): Promise<Tenure<State, Command>> {
+    const { name, machine } = this.#options;
+    const guest = this.#guest;
+    controller.signal.addEventListener("abort", () => { this.#hosted = undefined; });
+    return {
+      options: { ...this.#options, store, formerStores: this.#options.formerStores ?? await findFormerStores(name) },
+      controller,
+      fence: () => store.check(),
+      send: (to, frame) => {
+        const { epoch } = store;
+        if (to !== guest.id) this.#post.send(to, { type: "frame", epoch, frame: mapStates(frame, machine.save ?? ((it) => it)) });
+        else if (epoch === this.#epoch) guest.receive(frame);
+      },
+      onReady: (host) => {
+        this.#hosted = { host, epoch: store.epoch };
+        this.#watchdog.reset();
+        this.#post.send(ALL, { type: "here", epoch: store.epoch });
+        if (store.epoch < this.#epoch) return holding.abort();
+        this.#epoch = store.epoch;
+        return guest.connect(guest.id, (requests) => host.receive(guest.id, requests));
+      },
+    };
   }
 
   #fail(error: unknown): void {
@@ -133,7 +138,7 @@ export class Tab<State, Command> implements Link {
       this.#endListening.forEach((end) => end());
       this.#post.send(HOST, { type: "bye" });
       this.#lock.end();
-      this.#tenure?.abort(STOP);
+      this.#holding?.abort(STOP);
     }
     return this.#lock.released;
   }

@@ -10,13 +10,16 @@ import { Host, type HostEvents } from "./host.js";
 /** The reason with which to abort a tenure, so that the node hands over to the others first. */
 export const STOP = "stop";
 
+/** A host, as its tab uses it. */
+export type Reception<State, Command> = Pick<Host<State, Command>, "receive" | "dismiss">;
+
 export interface Tenure<State, Command> extends Pick<HostEvents<State, Command>, "send"> {
   readonly options: NamedOptions<State, Command> & { readonly store: Store };
   /** Ends the tenure. */
   readonly controller: AbortController;
   /** Rejects if another tab has taken the store. */
   readonly fence?: () => Promise<void>;
-  onReady(host: Host<State, Command>): void;
+  onReady(host: Reception<State, Command>): void;
 }
 
 /** Runs a node with its host until the controller is aborted, and closes the store. Rejects if the node fails before that. */

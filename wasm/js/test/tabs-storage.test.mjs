@@ -1,0 +1,77 @@
+// The store of the tabs in Chromium: when it is full, and when a released version has written it.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, test } from "node:test";
+import { gunzipSync } from "node:zlib";
+import { TIMEOUT, until } from "./chromium.mjs";
+import { Browser, freeze, hide, longTest, read, show, state, write } from "./tabs.mjs";
+
+const QUOTA = 300_000;
+
+/** Writes a command of about this size, which cannot be compressed much. */
+const writeNoise = (tab, bytes) => tab.evaluate((length) => outcome(list.write(Array.from({ length }, Math.random))), bytes / 20);
+const reach = (tab, condition) => until(async () => await tab.evaluate(() => list.status.condition) === condition);
+const codes = ({ code, detail }) => [code, detail];
+
+/** Opens a browser with little room, and a tab that has written "milk". */
+async function cramped(t) {
+  const browser = await Browser.open(t);
+  const tab = await browser.blankTab();
+  await browser.setQuota(tab, QUOTA);
+  await write(await browser.start(tab), "milk");
+  return { browser, tab };
+}
+
+/** Takes all room away. Chromium asks for the quota again only when a write is larger than the room that it remembers. */
+async function fill(browser, tab) {
+  await browser.setQuota(tab, 1);
+  return writeNoise(tab, 2 * QUOTA);
+}
+
+describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
+  test("with full storage, all tabs show the state and refuse changes, and go on when there is room", async (t) => {
+    const { browser, tab } = await cramped(t);
+    const other = await browser.tab();
+    const error = await fill(browser, other);
+    assert.deepEqual(codes(error), ["busy", "storage-full"]);
+    assert.match(error.message, /storage of this device is full/);
+    await reach(tab, "storage-full");
+    assert.match(await tab.evaluate(() => list.status.problems[0]), /Free some space/);
+    await other.close();
+    assert.deepEqual([await state(await browser.reload(tab)), await read(tab)], [["milk"], ["milk"]]);
+    const late = await browser.tab();
+    assert.deepEqual([await read(late), codes(await write(late, "eggs"))], [["milk"], ["busy", "storage-full"]]);
+    await browser.setQuota(tab, 1e9);
+    await reach(late, "ready");
+    assert.deepEqual(await write(late, "rice"), ["milk", "rice"]);
+    await show([tab], "milk", "rice");
+  });
+
+  longTest("a command that is too large for the room is refused, and smaller ones follow", async (t) => {
+    const { tab } = await cramped(t);
+    assert.deepEqual(codes(await writeNoise(tab, 2 * QUOTA)), ["busy", "storage-full"]);
+    await reach(tab, "ready");
+    assert.deepEqual(await write(tab, "eggs"), ["milk", "eggs"]);
+  });
+
+  test("a command that is stored, but does not fit into the log, is applied once when there is room", async (t) => {
+    const { browser, tab } = await cramped(t);
+    assert.deepEqual(codes(await writeNoise(tab, 0.7 * QUOTA)), ["timed-out", "pending"]);
+    assert.deepEqual(await tab.evaluate(() => [list.state, list.pending.length]), [["milk"], 1]);
+    await browser.setQuota(tab, 1e9);
+    await reach(tab, "ready");
+    const items = await write(tab, "eggs");
+    assert.deepEqual([items[0], items.length, await tab.evaluate(() => list.pending)], ["milk", 3, []]);
+  });
+
+  longTest("a command that a frozen tab can still store is not reported as refused", async (t) => {
+    const { browser, tab } = await cramped(t);
+    const other = await browser.tab();
+    await fill(browser, tab);
+    await hide(other); // So it takes over only after its call.
+    await freeze(tab);
+    assert.deepEqual(codes(await write(other, "eggs")), ["timed-out", "unknown"]);
+    assert.deepEqual(codes(await write(other, "rice")), ["busy", "storage-full"]);
+  });
+});
