@@ -259,6 +259,8 @@ fn every_released_file_is_in_a_table() {
     // `wasm/js/test/service-node.test.mjs` tests these.
     let npm = ["0.1.2/npm/folder", "0.1.4/npm/member"];
     let npm = npm.iter().flat_map(|name| forms(name, &["rows.gz", "txt"]));
+    // And `wasm/js/test/tabs-storage.test.mjs` these.
+    let npm = npm.chain(forms("0.1.4/npm/tabs", &["json.gz", "txt"]));
     let tested: BTreeSet<_> = servers
         .chain(services)
         .chain(forms(VERSIONED, &["backup.gz"]))

@@ -29,6 +29,19 @@ async function fill(browser, tab) {
   return writeNoise(tab, 2 * QUOTA);
 }
 
+/** In a page, makes a database from its JSON, in which bytes are arrays. */
+function restore(json) {
+  const { name, version, tables } = JSON.parse(json);
+  const opening = indexedDB.open(name, version);
+  opening.onupgradeneeded = () => {
+    for (const [tableName, rows] of Object.entries(tables)) {
+      const table = opening.result.createObjectStore(tableName);
+      for (const [key, value] of rows) table.put(Array.isArray(value) ? Uint8Array.from(value) : value, key);
+    }
+  };
+  return new Promise((resolve) => { opening.onsuccess = () => resolve(opening.result.close()); });
+}
+
 describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
   test("with full storage, all tabs show the state and refuse changes, and go on when there is room", async (t) => {
     const { browser, tab } = await cramped(t);
@@ -73,5 +86,17 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     await freeze(tab);
     assert.deepEqual(codes(await write(other, "eggs")), ["timed-out", "unknown"]);
     assert.deepEqual(codes(await write(other, "rice")), ["busy", "storage-full"]);
+  });
+
+  test("the store of version 0.1.4 opens, and each of its pending commands is applied once", async (t) => {
+    const kept = join(process.env.RAFTBARE_ROOT, "tests/released/0.1.4/npm/tabs");
+    const expected = JSON.parse(readFileSync(`${kept}.txt`, "utf8"));
+    const browser = await Browser.open(t);
+    const tab = await browser.blankTab();
+    await tab.evaluate(restore, `${gunzipSync(readFileSync(`${kept}.json.gz`))}`);
+    await tab.evaluate(() => { machine.apply = (items, text) => [...items, text].slice(-9); });
+    await show([await browser.start(tab)], ...expected.state);
+    assert.deepEqual(await tab.evaluate(() => list.pending.map(({ command, status }) => [command, status])), expected.pending);
+    assert.deepEqual(await write(tab, "one more"), [...expected.state.slice(1), "one more"]);
   });
 });
