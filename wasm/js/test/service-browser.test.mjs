@@ -54,7 +54,8 @@ test("the first example is short, and its list is in all tabs", { timeout: TIMEO
   assert.deepEqual(errors, []);
 });
 
-test("the second example shares its list between two browsers, also after a time offline", { timeout: TIMEOUT }, async (t) => {
+/** Starts the server of the second example. Returns it, a function that starts it again, and what `example` returns. */
+async function sharedList(t) {
   const place = mkdtempSync(join(here, "relay-"));
   const port = await freePort();
   const program = readFileSync(join(process.env.RAFTBARE_JS, "examples/relay.mjs"), "utf8");
@@ -65,8 +66,35 @@ test("the second example shares its list between two browsers, also after a time
     t.after(() => server.kill());
     return server;
   };
-  const server = startServer();
-  const { openIn, errors } = await example(t, "shared-list.html", `#${port}`);
+  return { server: startServer(), startServer, ...await example(t, "shared-list.html", `#${port}`) };
+}
+
+test("the second example goes on whoever leaves, and a newcomer can write at once", { timeout: TIMEOUT }, async (t) => {
+  const { openIn, errors } = await sharedList(t);
+  const items = [];
+  const pages = [];
+  const addFrom = async (page, text) => {
+    items.push(text);
+    await add(page, text);
+    await show(pages, ...items);
+  };
+  const come = async (name) => {
+    pages.push(await openIn(await newContext(t)));
+    await addFrom(pages.at(-1), name);
+  };
+  for (const name of ["Ann", "Bob", "Dan"]) await come(name);
+  await pages.splice(1, 1)[0].context().close();
+  await come("Cem");
+  while (pages.length > 0) {
+    await addFrom(pages.at(-1), `${pages.length} left`);
+    await pages.shift().context().close();
+  }
+  await come("Eve");
+  assert.deepEqual(errors, []);
+});
+
+test("the second example shares its list between two browsers, also after a time offline", { timeout: TIMEOUT }, async (t) => {
+  const { server, startServer, openIn, errors } = await sharedList(t);
   const pages = [await openIn(await newContext(t)), await openIn(await newContext(t))];
   await add(pages[0], "milk");
   await show(pages, "milk");
