@@ -180,6 +180,22 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     assert.deepEqual(await state(await browser.reload(tabs[0])), ["eggs"]);
   });
 
+  test("a tab goes on when the data is cleared amid writes", async (t) => {
+    const browser = await Browser.open(t);
+    const tab = await browser.tab();
+    for (const round of numbers(3)) {
+      await write(tab, round);
+      await tab.evaluate(() => {
+        const { id } = list.status;
+        const unlessForgotten = (error) => error.detail === "unknown" || Promise.reject(error);
+        globalThis.writing = (async () => { while (list.status.id === id) await list.write("old").catch(unlessForgotten); })();
+      });
+      await browser.clearData(tab);
+      await tab.evaluate(() => writing);
+    }
+    assert.equal((await write(tab, "milk")).at(-1), "milk");
+  });
+
   test("a newer program takes over, and older tabs learn that they are outdated", async (t) => {
     const browser = await Browser.open(t);
     const old = [await browser.tab(), await browser.tab()];

@@ -23,6 +23,8 @@ export class FencedStore implements Store {
   readonly #name: string;
   readonly #onLost: () => void;
   #database!: IDBDatabase;
+  /** Each ends the waiting for a transaction. */
+  readonly #waiting = new Set<(error: Error) => void>();
   #epoch: number;
   readonly #isReadOnly: boolean;
   /** The size of the node's rows in the write that has failed. The node needs this much room to go on. */
@@ -47,14 +49,26 @@ export class FencedStore implements Store {
   async open(): Promise<Map<number, Uint8Array>> {
     const database = await openDatabase(this.#name, [ROWS, FENCE]);
     this.#database = database;
-    database.onclose = database.onversionchange = this.#onLost;
+    database.onversionchange = this.#onLost;
+    database.onclose = () => {
+      this.#onLost();
+      this.#waiting.forEach((reject) => reject(new Error("the browser has closed the store")));
+    };
     try {
-      await commit(database, [FENCE], (transaction) => this.#beginEpoch(transaction.objectStore(FENCE)));
-      return await readRows(database);
+      await this.#whileOpen(commit(database, [FENCE], (transaction) => this.#beginEpoch(transaction.objectStore(FENCE))));
+      return await this.#whileOpen(readRows(database));
     } catch (error) {
       database.close();
       throw error;
     }
+  }
+
+  /** Rejects when the data is cleared. Chromium never ends a transaction that has begun while it closes the database. */
+  #whileOpen<T>(work: Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.add(reject);
+      void work.then(resolve, reject).then(() => this.#waiting.delete(reject));
+    });
   }
 
   #beginEpoch(fence: IDBObjectStore): void {
@@ -72,13 +86,13 @@ export class FencedStore implements Store {
   }
 
   write(changes: Changes): Promise<void> {
-    return commit(this.#database, [ROWS, FENCE], (transaction) => {
+    return this.#whileOpen(commit(this.#database, [ROWS, FENCE], (transaction) => {
       // `add` fails if this epoch has ended. A check in a callback would block all tabs if this one froze before it.
       transaction.objectStore(FENCE).add(true, this.#epoch);
       transaction.objectStore(FENCE).delete(this.#epoch);
       putRows(transaction, changes);
       transaction.commit();
-    }).catch(async (error: unknown) => {
+    })).catch(async (error: unknown) => {
       this.failedBytes = [...changes].reduce((sum, [key, row]) => sum + (key > FIRST_KEY ? row?.length ?? 0 : 0), 0);
       await this.check();
       throw error;
@@ -108,13 +122,13 @@ export class FencedStore implements Store {
       const fence = this.#database.transaction(FENCE).objectStore(FENCE);
       const newest = result<unknown>(fence.get(NEWEST));
       fence.transaction.commit();
-      return (await newest) === this.#epoch;
+      return (await this.#whileOpen(newest)) === this.#epoch;
     } catch {
       return false; // The browser has closed the database. The next holder opens it again, or learns why it cannot.
     }
   }
 
   async close(): Promise<void> {
-    this.#database?.close();
+    this.#database?.close(); // It can have failed to open.
   }
 }
