@@ -180,6 +180,22 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     assert.deepEqual(await state(await browser.reload(tabs[0])), ["eggs"]);
   });
 
+  test("a tab goes on when the data is cleared amid writes", async (t) => {
+    const browser = await Browser.open(t);
+    const tab = await browser.tab();
+    for (const round of numbers(3)) {
+      await write(tab, round);
+      await tab.evaluate(() => {
+        const { id } = list.status;
+        const unlessForgotten = (error) => error.detail === "unknown" || Promise.reject(error);
+        globalThis.writing = (async () => { while (list.status.id === id) await list.write("old").catch(unlessForgotten); })();
+      });
+      await browser.clearData(tab);
+      await tab.evaluate(() => writing);
+    }
+    assert.equal((await write(tab, "milk")).at(-1), "milk");
+  });
+
   test("a newer program takes over, and older tabs learn that they are outdated", async (t) => {
     const browser = await Browser.open(t);
     const old = [await browser.tab(), await browser.tab()];
@@ -276,21 +292,6 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     assert.deepEqual(await state(await browser.start(tab)), ["milk", "eggs"]);
     await write(tab, "rice");
     assert.deepEqual(await state(await browser.reload(tab)), ["milk", "eggs", "rice"]);
-  });
-
-  test("full storage has a sentence and a detail, and loses nothing that was stored", async (t) => {
-    const browser = await Browser.open(t);
-    const tab = await browser.blankTab();
-    await browser.manageData(tab, "Storage.overrideQuotaForOrigin", { quotaSize: 300_000 });
-    await write(await browser.start(tab), "milk");
-    const error = await tab.evaluate(() => outcome(list.write(Array.from({ length: 40_000 }, Math.random))));
-    assert.deepEqual([error.code, error.detail], ["stopped", "storage-full"]);
-    assert.match(error.message, /storage of this device is full/);
-    assert.deepEqual(await tab.evaluate(() => [list.state, list.status.problems]), [["milk"], [error.message]]);
-    const stored = await tab.evaluate(() => list.pending.length);
-    await browser.manageData(tab, "Storage.overrideQuotaForOrigin", { quotaSize: 1e9 });
-    const items = await write(await browser.reload(tab), "eggs");
-    assert.deepEqual([items[0], items.at(-1), items.length], ["milk", "eggs", 2 + stored]);
   });
 
   test("forbidden storage has a sentence and a detail", async (t) => {

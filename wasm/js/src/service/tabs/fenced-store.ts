@@ -1,5 +1,6 @@
 import { ROWS, commit, openDatabase, putRows, readRows, result } from "../database.js";
 import type { Changes } from "../items.js";
+import { FIRST_KEY } from "../pending/split-store.js";
 import type { Store } from "../store.js";
 
 /** The table with the newest epoch under the key `NEWEST`, and with each epoch that has ended as a key. */
@@ -7,6 +8,10 @@ const FENCE = "fence";
 const NEWEST = "newest";
 /** No tab stays frozen for a year. */
 const KEEP_MS = 365 * 24 * 60 * 60 * 1_000;
+/** The key under which {@link FencedStore.hasRoom} tries a write. */
+const PROBE = "probe";
+/** The most bytes that `getRandomValues` fills at once. */
+const MOST_RANDOM = 65_536;
 
 /**
  * The store that the tabs of a browser share. Each tab that opens it begins a new epoch, and the tab before it can no longer
@@ -18,10 +23,20 @@ export class FencedStore implements Store {
   readonly #name: string;
   readonly #onLost: () => void;
   #database!: IDBDatabase;
+  /** Each ends the waiting for a transaction. */
+  readonly #waiting = new Set<(error: Error) => void>();
   #epoch: number;
+  readonly #isReadOnly: boolean;
+  /** The size of the node's rows in the write that has failed. The node needs this much room to go on. */
+  failedBytes = 0;
 
-  /** The epoch will be above `knownEpoch`. `onLost` is called when another tab has the store, or the data is cleared. */
-  constructor(name: string, knownEpoch: number, onLost: () => void) {
+  /**
+   * The epoch will be above `knownEpoch`. `onLost` is called when another tab has the store, or the data is cleared.
+   *
+   * A store that `isReadOnly` opens without any write: it does not store its epoch, and ends no other one.
+   */
+  constructor(name: string, knownEpoch: number, onLost: () => void, isReadOnly = false) {
+    this.#isReadOnly = isReadOnly;
     this.#name = name;
     this.#epoch = knownEpoch;
     this.#onLost = onLost;
@@ -34,14 +49,26 @@ export class FencedStore implements Store {
   async open(): Promise<Map<number, Uint8Array>> {
     const database = await openDatabase(this.#name, [ROWS, FENCE]);
     this.#database = database;
-    database.onclose = database.onversionchange = this.#onLost;
+    database.onversionchange = this.#onLost;
+    database.onclose = () => {
+      this.#onLost();
+      this.#waiting.forEach((reject) => reject(new Error("the browser has closed the store")));
+    };
     try {
-      await commit(database, [FENCE], (transaction) => this.#beginEpoch(transaction.objectStore(FENCE)));
-      return await readRows(database);
+      await this.#whileOpen(commit(database, [FENCE], (transaction) => this.#beginEpoch(transaction.objectStore(FENCE))));
+      return await this.#whileOpen(readRows(database));
     } catch (error) {
       database.close();
       throw error;
     }
+  }
+
+  /** Rejects when the data is cleared. Chromium never ends a transaction that has begun while it closes the database. */
+  #whileOpen<T>(work: Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.add(reject);
+      void work.then(resolve, reject).then(() => this.#waiting.delete(reject));
+    });
   }
 
   #beginEpoch(fence: IDBObjectStore): void {
@@ -49,21 +76,38 @@ export class FencedStore implements Store {
     request.onsuccess = () => {
       const last = request.result ?? 0;
       this.#epoch = Math.max(last + 1, this.#epoch + 1, Date.now());
-      fence.delete(IDBKeyRange.upperBound(last - KEEP_MS));
-      fence.put(true, last);
-      fence.put(this.#epoch, NEWEST);
+      if (!this.#isReadOnly) {
+        fence.delete(IDBKeyRange.upperBound(last - KEEP_MS));
+        fence.put(true, last);
+        fence.put(this.#epoch, NEWEST);
+      }
       fence.transaction.commit();
     };
   }
 
   write(changes: Changes): Promise<void> {
-    return commit(this.#database, [ROWS, FENCE], (transaction) => {
+    return this.#whileOpen(commit(this.#database, [ROWS, FENCE], (transaction) => {
       // `add` fails if this epoch has ended. A check in a callback would block all tabs if this one froze before it.
       transaction.objectStore(FENCE).add(true, this.#epoch);
       transaction.objectStore(FENCE).delete(this.#epoch);
       putRows(transaction, changes);
       transaction.commit();
-    }).catch((error: unknown) => this.#explain(error));
+    })).catch(async (error: unknown) => {
+      this.failedBytes = [...changes].reduce((sum, [key, row]) => sum + (key > FIRST_KEY ? row?.length ?? 0 : 0), 0);
+      await this.check();
+      throw error;
+    });
+  }
+
+  /** Returns whether the browser would store this number of bytes. */
+  hasRoom(bytes: number): Promise<boolean> {
+    const noise = new Uint8Array(bytes); // Browsers compress what they store.
+    for (let at = 0; at < bytes; at += MOST_RANDOM) crypto.getRandomValues(noise.subarray(at, at + MOST_RANDOM));
+    return commit(this.#database, [FENCE], (transaction) => {
+      transaction.objectStore(FENCE).put(noise, PROBE);
+      transaction.objectStore(FENCE).delete(PROBE);
+      transaction.commit();
+    }).then(() => true, () => false);
   }
 
   /** Calls `onLost` and throws if this epoch has ended. */
@@ -78,18 +122,13 @@ export class FencedStore implements Store {
       const fence = this.#database.transaction(FENCE).objectStore(FENCE);
       const newest = result<unknown>(fence.get(NEWEST));
       fence.transaction.commit();
-      return (await newest) === this.#epoch;
+      return (await this.#whileOpen(newest)) === this.#epoch;
     } catch {
       return false; // The browser has closed the database. The next holder opens it again, or learns why it cannot.
     }
   }
 
-  async #explain(error: unknown): Promise<never> {
-    await this.check();
-    throw error;
-  }
-
   async close(): Promise<void> {
-    this.#database.close();
+    this.#database?.close(); // It can have failed to open.
   }
 }
