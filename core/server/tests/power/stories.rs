@@ -1,0 +1,84 @@
+//! The work that a node does while its file operations are recorded.
+
+use crate::cluster::{Cluster, FOR_LOG, FOR_WAL, SMALL, Size};
+
+/// A node without others. Nobody can replace what it loses.
+pub(crate) async fn alone() -> Cluster {
+    let mut cluster = Cluster::start(1, Some(1)).await;
+    cluster.chapter("small writes");
+    cluster.write(20, SMALL).await;
+
+    cluster.chapter("the log is dropped");
+    cluster.write(6, FOR_LOG).await;
+
+    // The next process finds commits that only the page cache has.
+    cluster.chapter("a kill before the WAL is synced");
+    kill_before(&mut cluster, "S state.sqlite-wal", FOR_LOG).await;
+    cluster.write(6, FOR_LOG).await;
+
+    cluster.chapter("a checkpoint");
+    cluster.write(24, FOR_WAL).await;
+    cluster.write(5, FOR_LOG).await;
+
+    cluster.chapter("a kill in a checkpoint");
+    kill_before(&mut cluster, "S state.sqlite", FOR_WAL).await;
+    cluster.write(5, FOR_LOG).await;
+
+    cluster.chapter("a shutdown");
+    cluster.write(5, SMALL).await;
+    cluster.node(1).shut_down().await.unwrap();
+
+    cluster.chapter("a schema step");
+    cluster.node(1).upgrade();
+    cluster.node(1).start();
+    cluster.write(5, SMALL).await;
+
+    cluster.chapter("a kill between writes");
+    cluster.node(1).kill().await;
+    cluster.node(1).start();
+    cluster.write(10, FOR_LOG).await;
+    cluster.node(1).shut_down().await.unwrap();
+    cluster
+}
+
+/// Node 3 of three misses writes twice, and replaces its database with that of the leader.
+pub(crate) async fn member() -> Cluster {
+    let mut cluster = Cluster::start(3, Some(3)).await;
+    cluster.lead(1).await;
+    cluster.chapter("a follower");
+    cluster.node(2).shut_down().await.unwrap();
+    cluster.write(10, SMALL).await;
+    cluster.write(2, FOR_LOG).await;
+
+    miss_writes(&mut cluster, 1, 2).await;
+    cluster.chapter("a fetch");
+    cluster.node(3).start();
+    cluster.write(5, SMALL).await;
+
+    miss_writes(&mut cluster, 2, 1).await;
+    cluster.chapter("a kill in a swap");
+    cluster.node(3).start();
+    kill_before(&mut cluster, "R state.sqlite", SMALL).await;
+    cluster.write(5, FOR_LOG).await;
+    cluster.node(3).shut_down().await.unwrap();
+    cluster
+}
+
+/// Kills node 3, and writes without it. A leader keeps its log for node 3, so the other node takes over.
+async fn miss_writes(cluster: &mut Cluster, leader: u64, other: u64) {
+    cluster.node(3).kill().await;
+    cluster.node(other).start();
+    cluster.lead(leader).await;
+    cluster.write(1, FOR_WAL).await;
+    cluster.write(10, FOR_LOG).await;
+    cluster.lead(other).await;
+    cluster.node(leader).shut_down().await.unwrap();
+}
+
+/// Writes until the recorded node is killed right before a call, as `shim.c` names it. Then the node starts again.
+async fn kill_before(cluster: &mut Cluster, call: &str, size: Size) {
+    let id = cluster.recorded;
+    cluster.node(id).set_fault(&format!("0 {call}"));
+    let (status, output) = cluster.write_until_end_of(id, size).await;
+    assert_eq!(status.code(), None, "{output}");
+}
