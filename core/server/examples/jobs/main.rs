@@ -1,13 +1,19 @@
 //! A job queue with leases and a status page. Run `cargo run -p raftbare-server --example jobs node 1`, and the same with 2
 //! and 3 in other terminals. Open <http://127.0.0.1:7211>. Then run it with `add TEXT…`, and with `work`.
+//!
+//! To keep the jobs in SQLite, run all nodes with `--features sqlite --example jobs -- node 1 --sqlite`.
 
 mod queue;
+#[cfg(feature = "sqlite")]
+mod tables;
 
 use std::error::Error;
 use std::sync::Arc;
 
 use queue::{Command, Jobs};
-use raftbare_server::{Client, Service};
+#[cfg(feature = "sqlite")]
+use raftbare_server::sqlite::Sqlite;
+use raftbare_server::{Client, Queries, Service};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -15,20 +21,33 @@ const NODES: [&str; 3] = ["127.0.0.1:7201", "127.0.0.1:7202", "127.0.0.1:7203"];
 
 type Outcome = Result<(), Box<dyn Error + Send + Sync>>;
 
+/// The queue in memory, or in SQLite.
+trait Queue: Queries<Query = (u64, usize), Found = (usize, Vec<(u64, String)>)> + Send {}
+
+impl Queue for Jobs {}
+#[cfg(feature = "sqlite")]
+impl Queue for Sqlite<tables::JobTables> {}
+
 #[tokio::main]
 async fn main() -> Outcome {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match &arguments[..] {
-        [what, id] if what == "node" => node(id.parse()?).await,
+        [what, id] if what == "node" => node::<Jobs>(id.parse()?, "jobs").await,
+        #[cfg(feature = "sqlite")]
+        [what, id, flag] if what == "node" && flag == "--sqlite" => {
+            node::<Sqlite<tables::JobTables>>(id.parse()?, "jobs-sqlite").await
+        }
+        #[cfg(not(feature = "sqlite"))]
+        [.., flag] if flag == "--sqlite" => Err("build with `--features sqlite`".into()),
         [what, texts @ ..] if what == "add" => add(texts).await,
         [what] if what == "work" => work().await,
-        _ => Err("usage: jobs node 1|2|3, jobs add TEXT…, or jobs work".into()),
+        _ => Err("usage: jobs node 1|2|3 [--sqlite], jobs add TEXT…, or jobs work".into()),
     }
 }
 
-async fn node(id: u64) -> Outcome {
+async fn node<Q: Queue>(id: u64, name: &str) -> Outcome {
     tracing_subscriber::fmt::init();
-    let builder = Service::<Jobs>::builder(id, format!("jobs-{id}")).queries();
+    let builder = Service::<Q>::builder(id, format!("{name}-{id}")).queries();
     let jobs = Arc::new(builder.first_nodes((1..).zip(NODES)).start().await?);
     let listener = TcpListener::bind(format!("127.0.0.1:{}", 7210 + id)).await?;
     loop {
@@ -39,7 +58,7 @@ async fn node(id: u64) -> Outcome {
     }
 }
 
-async fn page(jobs: Arc<Service<Jobs>>, mut visitor: TcpStream) -> Outcome {
+async fn page(jobs: Arc<Service<impl Queue>>, mut visitor: TcpStream) -> Outcome {
     let mut request = BufReader::new(&mut visitor).lines();
     while request.next_line().await?.is_some_and(|it| !it.is_empty()) {}
     let status = jobs.status();
