@@ -9,6 +9,7 @@ use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
 use crate::nodes::Nodes;
+use crate::pairs::PairLoad;
 use crate::program::{PATIENCE, Program};
 
 #[derive(Default)]
@@ -17,6 +18,7 @@ pub(crate) struct Kv {
 }
 
 impl Program for Kv {
+    type Load = PairLoad<true>;
     const NAME: &str = "raftbare-kv";
     const IS_KV: bool = true;
     const NODES: u64 = 5;

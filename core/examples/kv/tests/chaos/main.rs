@@ -6,11 +6,18 @@
 mod checker;
 mod client;
 mod clients;
+mod jobs;
 mod kv;
 mod nodes;
+mod pairs;
 mod program;
+#[path = "../../../../server/examples/jobs/queue.rs"]
+mod queue;
 mod random;
 mod service;
+mod sightings;
+#[path = "../../../../server/examples/jobs/tables.rs"]
+mod tables;
 mod witness;
 mod witnessed;
 
@@ -18,42 +25,62 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use raftbare_kv::pairs::Write;
+use raftbare_kv::pairs::Pairs;
 use raftbare_kv::wires::Wire;
+use raftbare_server::sqlite::Sqlite;
 use rustix::process::Signal;
 use tokio::time::sleep;
 
-use client::Client;
 use nodes::Nodes;
-use program::{PATIENCE, Program};
+use program::{Load, PATIENCE, Program};
 use random::Random;
+use service::Plain;
+use tables::JobTables;
 
-/// A run goes on until each of these has happened this often.
-const LEAST: [(&str, usize); 8] = [
-    ("kills", 50),
-    ("stops", 2),
-    ("cuts in both directions", 1),
-    ("cuts in one direction", 2),
-    ("moves", 2),
-    ("additions", 2),
-    ("removals", 1),
-    ("loaded snapshots", 3),
-];
+/// A run goes on for some seconds, and then until each of these has happened this often.
+type Least = (u64, &'static [(&'static str, usize)]);
 
-/// Number of pairs that are always there, and their bytes, so that a snapshot has several chunks.
-const BALLAST: (usize, usize) = (20, 2_000);
+const FULL: Least = (
+    45,
+    &[
+        ("kills", 50),
+        ("stops", 2),
+        ("cuts in both directions", 1),
+        ("cuts in one direction", 2),
+        ("moves", 2),
+        ("additions", 2),
+        ("removals", 1),
+        ("loaded states", 3),
+    ],
+);
+const BRIEF: Least = (0, &[("kills", 6), ("additions", 1), ("loaded states", 1)]);
+
+/// After this number of troubles, a change of the members can finish in peace. A copy of a large state needs that.
+const MAX_CHANGE_AGE: usize = 15;
 
 #[tokio::test]
 async fn a_service_survives() {
     match std::env::var(service::SETTINGS) {
-        Ok(settings) => service::run_node(&settings).await,
-        Err(_) => run(service::Plain::default()).await,
+        Ok(settings) => service::run_node::<Pairs>(&settings).await,
+        Err(_) => run(Plain::<Pairs>::new(None), FULL).await,
     }
 }
 
 #[tokio::test]
+async fn the_job_queue_on_sqlite_survives() {
+    if let Ok(settings) = std::env::var(service::SETTINGS) {
+        return service::run_node::<Sqlite<JobTables>>(&settings).await;
+    }
+    let is_set = |variable| std::env::var_os(variable).is_some();
+    let is_long = is_set("RAFTBARE_LONG") || is_set("RAFTBARE_CHAOS_SECONDS");
+    let backup = std::env::var_os(jobs::BACKUP).map(Into::into);
+    let program = Plain::<Sqlite<JobTables>>::new(backup);
+    run(program, if is_long { FULL } else { BRIEF }).await;
+}
+
+#[tokio::test]
 async fn the_key_value_server_survives() {
-    run(kv::Kv::default()).await;
+    run(kv::Kv::default(), FULL).await;
 }
 
 #[tokio::test]
@@ -70,10 +97,10 @@ fn number(variable: &str, default: u64) -> u64 {
     std::env::var(variable).map_or(default, |it| it.parse().expect("a number"))
 }
 
-async fn run<P: Program>(program: P) {
+async fn run<P: Program>(program: P, (seconds, least): Least) {
     let (seed, seconds) = (
         number("RAFTBARE_CHAOS_SEED", 1),
-        number("RAFTBARE_CHAOS_SECONDS", 45),
+        number("RAFTBARE_CHAOS_SECONDS", seconds),
     );
     // After a failure they stay, to be looked at.
     let dir = tempfile::tempdir().unwrap().keep();
@@ -83,7 +110,7 @@ async fn run<P: Program>(program: P) {
         dir.display()
     );
     Chaos::new(program, &dir, seed)
-        .run(Duration::from_secs(seconds))
+        .run(Duration::from_secs(seconds), least)
         .await;
     std::fs::remove_dir_all(dir).unwrap();
 }
@@ -93,6 +120,8 @@ struct Chaos<P> {
     nodes: Nodes,
     random: Random,
     counts: BTreeMap<&'static str, usize>,
+    /// Number of troubles since the present change of the members began.
+    change_age: usize,
 }
 
 impl<P: Program> Chaos<P> {
@@ -104,23 +133,17 @@ impl<P: Program> Chaos<P> {
             nodes,
             random: Random::new(seed),
             counts: BTreeMap::new(),
+            change_age: 0,
         }
     }
 
-    async fn run(mut self, length: Duration) {
+    async fn run(mut self, length: Duration, least: &[(&str, usize)]) {
         self.start(&self.nodes.ids());
-        let mut client = Client::new(P::IS_KV, self.nodes.addresses(), PATIENCE);
-        for number in 0..BALLAST.0 {
-            let (key, value) = (format!("ballast {number}"), "x".repeat(BALLAST.1));
-            client
-                .write(Write::Put { key, value })
-                .await
-                .expect("nothing is broken yet");
-        }
+        let mut clients = P::Load::prepare(self.nodes.addresses()).await;
         self.program.expect_agreement(&mut self.nodes).await;
-        let clients = clients::start(P::IS_KV, &self.nodes.addresses(), &mut self.random);
+        clients.start(&mut self.random);
         let (begun, mut minutes) = (Instant::now(), 0);
-        while begun.elapsed() < length || !self.is_enough() {
+        while begun.elapsed() < length || !self.is_enough(least) {
             assert!(
                 begun.elapsed() < length + 5 * PATIENCE,
                 "too little has succeeded: {:?}",
@@ -138,8 +161,7 @@ impl<P: Program> Chaos<P> {
             }
         }
         self.heal().await;
-        client.leave();
-        let seen = clients.end(&mut client).await;
+        let seen = clients.end().await;
         self.program.expect_agreement(&mut self.nodes).await;
         println!(
             "{}, {} s: {:?}; {seen}",
@@ -149,10 +171,10 @@ impl<P: Program> Chaos<P> {
         );
     }
 
-    fn is_enough(&mut self) -> bool {
+    fn is_enough(&mut self, least: &[(&str, usize)]) -> bool {
         self.counts
-            .insert("loaded snapshots", self.nodes.loaded_snapshots());
-        LEAST
+            .insert("loaded states", self.nodes.count_in_logs(P::LOADED));
+        least
             .iter()
             .all(|(what, least)| self.counts.get(what) >= Some(least))
     }
@@ -164,7 +186,12 @@ impl<P: Program> Chaos<P> {
     /// Does something bad, and makes most of it good again.
     async fn trouble(&mut self) {
         let choice = self.random.below(1 << 20);
+        self.change_age += 1;
+        if self.change_age > MAX_CHANGE_AGE {
+            self.heal().await;
+        }
         if !self.is_changing().await {
+            self.change_age = 0;
             self.program.begin_change(&mut self.nodes, choice);
         }
         let ids = self.nodes.ids();

@@ -8,7 +8,6 @@ use std::{fs, io};
 
 use raftbare_kv::processes::free_ports;
 use raftbare_kv::wires::{Wire, Wires};
-use raftbare_server::internal::disk::SNAPSHOT_LOADED;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::{TcpListener, TcpStream};
@@ -154,10 +153,10 @@ impl Nodes {
         self.dir.join(format!("node-{id}.log"))
     }
 
-    /// How often a node has loaded a snapshot: at its start, or because it came from the leader.
-    pub(crate) fn loaded_snapshots(&self) -> usize {
+    /// Returns how often the logs of all nodes have this text.
+    pub(crate) fn count_in_logs(&self, text: &str) -> usize {
         let logs = (1..).map(|id| self.log(id)).take_while(|it| !it.is_empty());
-        logs.map(|it| it.matches(SNAPSHOT_LOADED).count()).sum()
+        logs.map(|it| it.matches(text).count()).sum()
     }
 }
 

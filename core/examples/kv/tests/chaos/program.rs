@@ -2,19 +2,39 @@
 
 use std::time::Duration;
 
+use raftbare_server::internal::disk::SNAPSHOT_LOADED;
 use tokio::process::Command;
 
+use crate::client::Addresses;
 use crate::nodes::Nodes;
+use crate::random::Random;
 
 /// How long a healed cluster may take. The machine may be busy.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
 
+/// The clients of a program, and the checks of their answers.
+pub(crate) trait Load {
+    /// Makes the first writes, before anything is broken.
+    async fn prepare(addresses: Addresses) -> Self;
+
+    fn start(&mut self, random: &mut Random);
+
+    fn counts(&self) -> String;
+
+    /// Ends the clients, checks everything that they have seen, and returns a summary.
+    async fn end(self) -> String;
+}
+
 pub(crate) trait Program {
+    type Load: Load;
     const NAME: &str;
-    /// Whether clients use the protocol of the key-value server.
+    /// Whether this is the key-value server.
     const IS_KV: bool;
     /// Number of processes at the beginning. The first three create the cluster.
     const NODES: u64;
+
+    /// The line in the log of a node that takes a whole state.
+    const LOADED: &str = SNAPSHOT_LOADED;
 
     fn command(&self, nodes: &Nodes, id: u64) -> Command;
 

@@ -1,27 +1,43 @@
 //! [`Plain`]: a program that uses only the documented interface of [`Service`]. Its nodes are processes of this test.
 
 use std::collections::BTreeSet;
+use std::marker::PhantomData;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use raftbare_kv::pairs::Pairs;
-use raftbare_kv::protocol::encode;
-use raftbare_server::internal::checksum::checksum;
-use raftbare_server::{Service, Stop};
+use raftbare_server::{Builder, Problem, Service, StateMachine, Stop, restore};
 use serde::{Deserialize, Serialize};
 use tokio::process::Command;
 use tokio::runtime::Handle;
-use tokio::time::sleep;
+use tokio::sync::Mutex;
+use tokio::time::{sleep, timeout};
 
 use crate::nodes::Nodes;
-use crate::program::{PATIENCE, Program};
+use crate::program::{Load, PATIENCE, Program};
 
 /// The environment variable that makes a process a node.
 pub(crate) const SETTINGS: &str = "RAFTBARE_CHAOS_NODE";
 
 /// The line in the log of a node whose start has returned.
 const STARTED: &str = "the start has returned";
+
+/// The state of a service.
+pub(crate) trait State: StateMachine + Send {
+    type Load: Load;
+    const NAME: &str;
+    /// The test that calls [`run_node`] for this state.
+    const TEST: &str;
+    /// As [`Program::LOADED`].
+    const LOADED: &str;
+
+    fn configure(builder: Builder<Self>) -> Builder<Self> {
+        builder
+    }
+
+    /// `None`: the read was interrupted.
+    fn checksum(&self) -> Option<u64>;
+}
 
 #[derive(Serialize, Deserialize)]
 struct Settings {
@@ -31,14 +47,15 @@ struct Settings {
     listen: String,
     first_nodes: Vec<(u64, String)>,
     join: Option<String>,
+    backup: Option<PathBuf>,
 }
 
-pub(crate) async fn run_node(settings: &str) {
+pub(crate) async fn run_node<S: State>(settings: &str) {
     tracing_subscriber::fmt()
         .with_ansi(false)
         .with_writer(std::io::stderr)
         .init();
-    let stop = node(serde_json::from_str(settings).unwrap())
+    let stop = node::<S>(serde_json::from_str(settings).unwrap())
         .await
         .unwrap_or_else(|it| it);
     eprintln!("error: {stop}");
@@ -46,8 +63,11 @@ pub(crate) async fn run_node(settings: &str) {
 }
 
 /// Runs until the input ends. The line `remove ID` removes a node, and any other is answered with a checksum of the state.
-async fn node(it: Settings) -> Result<Stop, Stop> {
-    let builder = Service::<Pairs>::builder(it.id, it.folder)
+async fn node<S: State>(it: Settings) -> Result<Stop, Stop> {
+    if let Some(backup) = it.backup {
+        restore(backup, it.id, &it.folder)?;
+    }
+    let builder = S::configure(Service::builder(it.id, it.folder))
         .address(it.address)
         .listen(it.listen);
     let builder = match it.join {
@@ -57,28 +77,43 @@ async fn node(it: Settings) -> Result<Stop, Stop> {
     let service = Arc::new(builder.start().await?);
     eprintln!("{STARTED}");
     let (runtime, shared) = (Handle::current(), service.clone());
+    // The checksum of a large state takes long, and the test asks often.
+    let reading = Arc::new(Mutex::new(()));
     std::thread::spawn(move || {
         for line in std::io::stdin().lines().map_while(Result::ok) {
-            let service = shared.clone();
+            let (service, reading) = (shared.clone(), reading.clone());
             // After an error, the test asks again.
             runtime.spawn(async move {
-                match line.strip_prefix("remove ") {
-                    Some(id) => service.remove_node(id.parse().unwrap()).await,
-                    None => {
-                        service
-                            .read(move |it| tracing::info!("{line}{}.", checksum(&encode(it))))
-                            .await
-                    }
+                if let Some(id) = line.strip_prefix("remove ") {
+                    let _ = service.remove_node(id.parse().unwrap()).await;
+                } else if let Ok(turn) = reading.try_lock_owned() {
+                    let read = move |state: &S| {
+                        state.checksum().inspect(|it| tracing::info!("{line}{it}."));
+                        drop(turn);
+                    };
+                    let _ = service.read(read).await;
                 }
             });
         }
         std::process::exit(0);
     });
-    Ok(service.stopped().await)
+    loop {
+        if let Ok(stop) = timeout(Duration::from_millis(100), service.stopped()).await {
+            return Ok(stop);
+        }
+        for problem in service.status().problems {
+            assert!(
+                !matches!(problem, Problem::StatesDiffer { .. }),
+                "{problem}"
+            );
+        }
+    }
 }
 
-#[derive(Default)]
-pub(crate) struct Plain {
+pub(crate) struct Plain<S> {
+    state: PhantomData<S>,
+    /// Node 1 begins with this backup, and the others join it.
+    backup: Option<PathBuf>,
     change: Option<Change>,
     /// Number of nodes that have begun to join.
     added: u64,
@@ -94,16 +129,33 @@ enum Change {
     Remove(u64),
 }
 
-impl Program for Plain {
-    const NAME: &str = "Service";
+impl<S> Plain<S> {
+    pub(crate) fn new(backup: Option<PathBuf>) -> Self {
+        Self {
+            state: PhantomData,
+            backup,
+            change: None,
+            added: 0,
+            agreements: 0,
+            turn: 0,
+        }
+    }
+}
+
+impl<S: State> Program for Plain<S> {
+    type Load = S::Load;
+    const NAME: &str = S::NAME;
+    const LOADED: &str = S::LOADED;
     const IS_KV: bool = false;
     const NODES: u64 = 3;
 
     fn command(&self, nodes: &Nodes, id: u64) -> Command {
         let ids = nodes.ids();
+        let backup = self.backup.as_ref().filter(|_| self.agreements == 0);
+        let joins = self.change == Some(Change::Add(id)) || (backup.is_some() && id > 1);
         let first_nodes = ids
             .iter()
-            .filter(|_| self.agreements == 0)
+            .filter(|_| self.agreements == 0 && backup.is_none())
             .map(|&id| (id, nodes.door(id)));
         let settings = Settings {
             id,
@@ -111,10 +163,11 @@ impl Program for Plain {
             address: nodes.door(id),
             listen: nodes.address(id),
             first_nodes: first_nodes.collect(),
-            join: (self.change == Some(Change::Add(id))).then(|| nodes.door(ids[0])),
+            join: joins.then(|| nodes.door(ids[0])),
+            backup: backup.filter(|_| id == 1).cloned(),
         };
         let mut command = Command::new(std::env::current_exe().unwrap());
-        command.args(["--exact", "a_service_survives", "--nocapture"]);
+        command.args(["--exact", S::TEST, "--nocapture"]);
         command.env(SETTINGS, serde_json::to_string(&settings).unwrap());
         command
     }
@@ -183,6 +236,7 @@ impl Program for Plain {
                         .and_then(|it| Some(it.1.split_once('.')?.0.to_owned())),
                 );
             }
+            assert_eq!(nodes.ended(), None, "a node has ended on its own");
             if checksums.len() == 1 && !checksums.contains(&None) {
                 return;
             }
