@@ -69,13 +69,20 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
   });
 
   test("a command that is stored, but does not fit into the log, is applied once when there is room", async (t) => {
-    const { browser, tab } = await cramped(t);
-    assert.deepEqual(codes(await writeNoise(tab, 0.7 * QUOTA)), ["timed-out", "pending"]);
-    assert.deepEqual(await tab.evaluate(() => [list.state, list.pending.length]), [["milk"], 1]);
-    await browser.setQuota(tab, 1e9);
-    await reach(tab, "ready");
-    const items = await write(tab, "eggs");
-    assert.deepEqual([items[0], items.length, await tab.evaluate(() => list.pending)], ["milk", 3, []]);
+    // Chromium only estimates the room. If it refuses the command itself, that must never be applied.
+    for (let attempt = 0; attempt < 3; attempt += 1) {
+      const { browser, tab } = await cramped(t);
+      const outcome = codes(await writeNoise(tab, 0.7 * QUOTA));
+      const kept = outcome[0] === "busy" ? 0 : 1;
+      assert.deepEqual(outcome, kept ? ["timed-out", "pending"] : ["busy", "storage-full"]);
+      assert.deepEqual(await tab.evaluate(() => [list.state, list.pending.length]), [["milk"], kept]);
+      await browser.setQuota(tab, 1e9);
+      await reach(tab, "ready");
+      const items = await write(tab, "eggs");
+      assert.deepEqual([items[0], items.length, await tab.evaluate(() => list.pending)], ["milk", 2 + kept, []]);
+      if (kept) return;
+    }
+    assert.fail("the command was never stored");
   });
 
   longTest("a command that a frozen tab can still store is not reported as refused", async (t) => {
