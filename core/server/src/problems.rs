@@ -43,6 +43,7 @@ pub(crate) fn exclusion(status: &Status) -> Option<Problem> {
     problems().find(|it| {
         is_stall(it)
             || matches!(it, Problem::LostData | Problem::NotJoined)
+            || (!status.has_vote && matches!(it, Problem::FetchingDatabase { .. }))
             || (has_no_majority && is_refusal(it))
     })
 }

@@ -2,7 +2,9 @@
 
 use std::fs::File;
 use std::io::{self, Write as _};
+use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
+use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use tokio::io::AsyncRead;
@@ -22,8 +24,8 @@ pub(super) const PART: usize = 1 << 20;
 pub(super) const DATABASE: u64 = u64::MAX;
 /// For each frame.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// The sync of the log waits for at most this number of bytes.
-const UNSYNCED: u64 = 32 << 20;
+/// A sync begins after this number of bytes. That of the log can wait behind it.
+const UNSYNCED: u64 = 16 << 20;
 const PROGRESS: Duration = Duration::from_secs(5);
 
 /// A step of a transfer, from the network to the disk.
@@ -80,6 +82,8 @@ pub(super) struct Arrival {
     len: u64,
     written: u64,
     synced: u64,
+    /// The disk writes some bytes while the next ones arrive.
+    sync: Option<JoinHandle<io::Result<()>>>,
     shown: Instant,
 }
 
@@ -91,6 +95,7 @@ impl Arrival {
             len: 0,
             written: 0,
             synced: 0,
+            sync: None,
             shown: Instant::now(),
         })
     }
@@ -107,7 +112,9 @@ impl Arrival {
         self.file.write_all(bytes)?;
         self.written += bytes.len() as u64;
         if self.written - self.synced >= UNSYNCED {
-            self.file.sync_data()?;
+            self.end_sync()?;
+            let file = self.file.try_clone()?;
+            self.sync = Some(thread::Builder::new().spawn(move || file.sync_data())?);
             self.synced = self.written;
         }
         if self.shown.elapsed() >= PROGRESS {
@@ -122,9 +129,15 @@ impl Arrival {
     }
 
     /// Leaves one durable file, and returns its index.
-    pub(super) fn finish(self) -> Result<u64> {
+    pub(super) fn finish(mut self) -> Result<u64> {
+        self.end_sync()?;
         drop(self.file);
         Ok(books::applied(&files::settle(&self.path)?)?)
+    }
+
+    fn end_sync(&mut self) -> io::Result<()> {
+        let result = self.sync.take().map_or(Ok(Ok(())), JoinHandle::join);
+        result.unwrap_or_else(|panic| resume_unwind(panic))
     }
 }
 

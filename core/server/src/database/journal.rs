@@ -78,6 +78,10 @@ impl Journal {
         self.files[0].metadata().map_or(0, |it| it.len())
     }
 
+    pub(crate) fn has_copy(&self) -> bool {
+        self.copies.load(SeqCst) > 0
+    }
+
     /// Returns whether a copy is under way whose end is not in sight.
     pub(crate) fn has_bulk_copy(&self) -> bool {
         self.bulk_copies.load(SeqCst) > 0
@@ -108,7 +112,7 @@ impl Journal {
 
     fn unless_copied(&self, mode: &str) -> Result<Option<Fill>> {
         let connection = lock(&self.connection);
-        let is_free = self.copies.load(SeqCst) == 0;
+        let is_free = !self.has_copy();
         Ok(is_free.then(|| self.run(&connection, mode)).transpose()?)
     }
 

@@ -28,6 +28,8 @@ use crate::{Problem, Stop, naming};
 
 /// A transaction collects commands for this time, unless somebody reads.
 const COMMIT_MS: u64 = 50;
+/// A member that has got a copy takes no entries until it has synced it, which can take this time.
+const SETTLE_MS: u64 = 60_000;
 
 pub(super) struct OnDisk<D> {
     files: Files,
@@ -37,6 +39,8 @@ pub(super) struct OnDisk<D> {
     open: Option<Open<D>>,
     committed_ms: u64,
     retention: Retention,
+    /// When this node last gave out a copy, if that was lately.
+    gave_ms: Option<u64>,
     fetching: Fetching,
     /// The last snapshot that was held back: its sender, its index, and the frame.
     offer: Option<(NodeId, u64, Vec<u8>)>,
@@ -61,6 +65,7 @@ impl<D: Database> OnDisk<D> {
             open: Some(open),
             committed_ms: 0,
             retention: Retention::default(),
+            gave_ms: None,
             offer: None,
             waiting: Vec::new(),
         }))
@@ -74,6 +79,8 @@ impl<D: Database> OnDisk<D> {
             open.go_back(&self.files, engine)?;
         }
         open.read_news(engine)?;
+        let lately = self.gave_ms.filter(|it| now_ms < it + SETTLE_MS);
+        self.gave_ms = open.journal.has_copy().then_some(now_ms).or(lately);
         let first = engine
             .replica()
             .node()
@@ -195,16 +202,11 @@ impl<D: Database> Keeper<Sqlite<D>> for OnDisk<D> {
     }
 
     fn add_problems(&self, problems: &mut Vec<Problem>) {
-        problems.extend(
-            self.fetching
-                .donor()
-                .map(|node| Problem::FetchingDatabase { node }),
-        );
-        if self
-            .open
-            .as_ref()
-            .is_some_and(|it| it.journal.has_bulk_copy())
-        {
+        if let Some(node) = self.fetching.donor() {
+            problems.retain(|it| *it != Problem::NotJoined);
+            problems.push(Problem::FetchingDatabase { node });
+        }
+        if self.gave_ms.is_some() {
             problems.retain(|it| !matches!(it, Problem::MemberTakesNothing(_)));
         }
     }
