@@ -1,5 +1,6 @@
 //! `cargo xtask bench`: this crate next to others of its shape, in times and in instructions; with `--servers`, the key-value
-//! server next to etcd. `cargo xtask limits`: that its instructions stay within their limits.
+//! server next to etcd; with `--sqlite` and `--sizes`, replicated SQLite.
+//! `cargo xtask limits`: that its instructions stay within their limits.
 //!
 //! Times are ratios within one run, and tell something only on an idle machine. Instructions are exact, but for the
 //! standard library of the toolchain, and that the others share; so the limits are shares of what the published crate
@@ -8,7 +9,7 @@
 use crate::callgrind::Bench;
 use crate::{
     process::{cargo, program, run, target_dir},
-    say,
+    say, sqlite_bench,
 };
 use anyhow::{Result, ensure};
 use clap::Args;
@@ -18,17 +19,25 @@ use std::path::PathBuf;
 #[derive(Debug, Args)]
 pub(crate) struct Options {
     /// Compare the key-value server with etcd, which must be installed. It takes about 4 minutes
-    #[arg(long)]
+    #[arg(long, group = "nodes")]
     servers: bool,
-    /// More for the comparison of the servers: `-- --help` explains it
-    #[arg(last = true, requires = "servers")]
+    /// Compare replicated SQLite with hiqlite, on Linux. It takes about 5 minutes, after a long build with Rust 1.95
+    #[arg(long, group = "nodes")]
+    sqlite: bool,
+    /// Run the job queue on SQLite with 20 million jobs, on Linux. It takes about 20 minutes, and 40 GB of disk
+    #[arg(long, group = "nodes")]
+    sizes: bool,
+    /// More for `--servers`, `--sqlite` or `--sizes`: `-- --help` explains it
+    #[arg(last = true, requires = "nodes")]
     arguments: Vec<OsString>,
 }
 
 pub(crate) fn run_with(options: &Options) -> Result<()> {
-    match options.servers {
-        true => servers(&options.arguments),
-        false => run_all(),
+    match options {
+        Options { servers: true, .. } => servers(&options.arguments),
+        Options { sqlite: true, .. } => sqlite_bench::compare(&options.arguments),
+        Options { sizes: true, .. } => sqlite_bench::sizes(&options.arguments),
+        _ => run_all(),
     }
 }
 

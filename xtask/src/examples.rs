@@ -2,7 +2,7 @@
 
 use crate::{
     process::{self, root, run_and_read, target_dir},
-    workspace,
+    shop, workspace,
 };
 use anyhow::{Context, Result, bail};
 use std::{fs, path::Path, process::Command};
@@ -14,6 +14,7 @@ pub(crate) fn run() -> Result<()> {
     three_nodes(&mut example("raftbare", "three_nodes")?)?;
     counter(&mut example("raftbare", "counter")?)?;
     cluster(&target_dir().join("cluster-example"))?;
+    shop::run(&target_dir().join("shop-example"))?;
     process::run(&mut example("raftbare-sim", "your_integration")?)
 }
 

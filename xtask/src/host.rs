@@ -3,6 +3,7 @@
 use crate::{
     kv,
     process::{ask, cargo, compile, program, run, target_dir},
+    sqlite_bench,
     workspace::{self, cargo_all},
 };
 use anyhow::{Result, bail};
@@ -43,7 +44,12 @@ const EMBEDDED: [&str; 1] = ["raftbare-embedded"];
 pub(crate) fn fmt() -> Result<()> {
     require("fmt", "rustfmt", "rustfmt-web")?;
     run(cargo().args(["fmt", "--all", "--check"]))?;
-    for other in [BENCH, BENCH_SERVERS] {
+    for other in [
+        BENCH,
+        BENCH_SERVERS,
+        sqlite_bench::OURS,
+        sqlite_bench::HIQLITE,
+    ] {
         run(cargo().arg("fmt").args(other).arg("--check"))?;
     }
     run(program("rustfmt")
@@ -69,16 +75,19 @@ pub(crate) fn clippy() -> Result<()> {
     )
 }
 
-/// Lints the comparison of servers, which has many dependencies of its own.
+/// Lints the comparisons of servers, which have many dependencies of their own.
 pub(crate) fn bench_lint() -> Result<()> {
-    compile(
-        cargo()
-            .args(["clippy", "--locked"])
-            .args(BENCH_SERVERS)
-            .arg("--target-dir")
-            .arg(target_dir())
-            .args(["--", "-D", "warnings"]),
-    )
+    for workspace in [BENCH_SERVERS, sqlite_bench::OURS, sqlite_bench::HIQLITE] {
+        compile(
+            cargo()
+                .args(["clippy", "--locked"])
+                .args(workspace)
+                .arg("--target-dir")
+                .arg(target_dir())
+                .args(["--", "-D", "warnings"]),
+        )?;
+    }
+    Ok(())
 }
 
 /// Builds the documentation of the libraries as their readers and as their authors see it.

@@ -37,6 +37,8 @@ mod release;
 mod released;
 mod say;
 mod search;
+mod shop;
+mod sqlite_bench;
 mod stamps;
 mod steps;
 mod targets;
@@ -138,7 +140,7 @@ enum Task {
     /// Check the limits for instructions, counted by valgrind
     #[command(alias = "gates")]
     Limits,
-    /// Compare times and instructions with other Raft crates, or the key-value server with etcd
+    /// Compare times and instructions with other Raft crates, or servers with etcd and hiqlite
     Bench(bench::Options),
     /// Test the servers with killed processes, cut connections and power failures
     Kv,

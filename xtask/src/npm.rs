@@ -261,6 +261,10 @@ fn test(packed: &Path, browser: &Path) -> Result<()> {
             "RAFTBARE_POLL",
             workspace::example("raftbare-server", "poll")?,
         )
+        .env(
+            "RAFTBARE_SHOP",
+            workspace::example("raftbare-server", "shop")?,
+        )
         .env("RAFTBARE_MOST_GZIP", most_gzip()?.to_string()))
 }
 

@@ -39,7 +39,7 @@ pub(crate) fn blocks<'a>(page: &'a str, language: &str) -> impl Iterator<Item = 
 }
 
 /// Returns a port after which six are free. No outgoing connection gets them: systems give those higher ones.
-fn free_port() -> Result<u16> {
+pub(crate) fn free_port() -> Result<u16> {
     let first = u16::try_from(10_000 + process::id() % 20_000)?;
     let is_free = |port: &u16| {
         let mut next = (1..=6).map(|more| TcpListener::bind(("127.0.0.1", port + more)));
@@ -52,8 +52,8 @@ fn free_port() -> Result<u16> {
 }
 
 /// A running node.
-struct Node {
-    process: Child,
+pub(crate) struct Node {
+    pub(crate) process: Child,
     output: BufReader<ChildStdout>,
 }
 
@@ -65,7 +65,7 @@ impl Drop for Node {
 }
 
 impl Node {
-    fn start(command: &mut Command) -> Result<Self> {
+    pub(crate) fn start(command: &mut Command) -> Result<Self> {
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut process = command.spawn()?;
         let output = process.stdout.take().context("no output")?;
@@ -80,7 +80,7 @@ impl Node {
         Ok([self.line()?, self.line()?])
     }
 
-    fn line(&mut self) -> Result<String> {
+    pub(crate) fn line(&mut self) -> Result<String> {
         let mut line = String::new();
         self.output.read_line(&mut line)?;
         Ok(line.trim_end().to_owned())

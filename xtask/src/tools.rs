@@ -22,6 +22,8 @@ pub(crate) enum Tool {
     Node,
     /// The emulator of the boards.
     Qemu,
+    /// The program `sqlite3`.
+    Sqlite,
     Valgrind,
     Wine,
 }
@@ -69,6 +71,11 @@ impl Tool {
                 is_installed("qemu-system-arm"),
                 "qemu-system-arm",
                 "qemu-system-arm is missing: install QEMU for Arm (Debian: qemu-system-arm, Homebrew: qemu)",
+            ),
+            Self::Sqlite => by_package(
+                is_installed("sqlite3"),
+                "sqlite3",
+                "sqlite3 is missing: install it (on Debian: `apt-get install sqlite3`)",
             ),
             Self::Valgrind => by_package(
                 is_installed("valgrind"),

@@ -1,0 +1,32 @@
+//! The disk without its page cache.
+
+use std::fs::{self, File};
+use std::io::{self, BufReader};
+use std::path::Path;
+use std::time::Instant;
+
+use anyhow::Result;
+use rustix::fs::{Advice, fadvise};
+
+/// Drops a file from the page cache, or all files of a folder.
+pub(crate) fn evict(path: &Path) -> Result<()> {
+    if path.is_dir() {
+        return fs::read_dir(path)?.try_for_each(|it| evict(&it?.path()));
+    }
+    let file = File::open(path)?;
+    file.sync_all()?;
+    Ok(fadvise(&file, 0, None, Advice::DontNeed)?)
+}
+
+/// Returns the seconds for a plain copy of a file: from the disk, until the fsync has returned.
+pub(crate) fn copy_seconds(file: &Path, dir: &Path) -> Result<f64> {
+    evict(file)?;
+    let mut copy = tempfile::tempfile_in(dir)?;
+    let begun = Instant::now();
+    // Through a trait object, the bytes are copied even on a file system that could share them.
+    let mut source =
+        BufReader::with_capacity(1 << 20, Box::new(File::open(file)?) as Box<dyn io::Read>);
+    io::copy(&mut source, &mut copy)?;
+    copy.sync_all()?;
+    Ok(begun.elapsed().as_secs_f64())
+}

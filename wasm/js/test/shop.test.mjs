@@ -1,0 +1,44 @@
+// The page of `core/server/examples/shop`, on three processes of that example.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import test from "node:test";
+import { TIMEOUT, newContext, until } from "./chromium.mjs";
+import { here, serve } from "./tools.mjs";
+
+/** Returns the first of six free ports. No outgoing connection gets them: systems give those higher ones. */
+async function sixPorts(first) {
+  const probes = [0, 1, 2, 3, 4, 5].map((more) => createServer().listen(first + more, "127.0.0.1"));
+  const results = await Promise.allSettled(probes.map((probe) => once(probe, "listening")));
+  await Promise.all(probes.map((probe) => new Promise((resolve) => { probe.close(resolve); })));
+  return results.every(({ status }) => status === "fulfilled") ? first : sixPorts(first + 6);
+}
+
+test("two pages buy the last lamps, and go on without a node", { timeout: TIMEOUT }, async (t) => {
+  const html = readFileSync(join(process.env.RAFTBARE_ROOT, "core/server/examples/shop/shop.html"), "utf8");
+  const website = await serve(t, here, { pages: { "/shop.html": html, "/favicon.ico": "" } });
+  const [first, folder] = [await sixPorts(26_100 + (process.pid % 100) * 6), mkdtempSync(join(here, "shop-"))];
+  const env = { ...process.env, SHOP_PORT: `${first}`, SHOP_WEBSITE: website, TMPDIR: folder, TEMP: folder };
+  const nodes = ["1", "2", "3"].map((id) => spawn(process.env.RAFTBARE_SHOP, [id], { env, stdio: ["ignore", "pipe", "inherit"] }));
+  t.after(() => nodes.forEach((node) => node.kill("SIGKILL")));
+  await Promise.all(nodes.map((node) => once(node.stdout, "data")));
+
+  const context = await newContext(t);
+  const [ada, bob] = [await context.newPage(), await context.newPage()];
+  for (const page of [ada, bob]) await page.goto(`${website}/shop.html#${first}`);
+  await bob.getByLabel("Your name").fill("Bob");
+  const press = (page, name) => page.getByRole("row", { name: "Lamp" }).getByRole("button", { name }).click();
+  const shows = (page, text) => until(async () => text.test(await page.locator("body").innerText()));
+
+  await press(ada, "Buy");
+  await shows(bob, /Lamp\s+€24.50\s+1 in stock/);
+  nodes[0].kill("SIGKILL");
+  await press(bob, "Buy");
+  await shows(ada, /0 in stock[^]*Ada\s+1 ordered\s+€24.50\s+Bob\s+1 ordered/);
+  await press(ada, "Buy");
+  await shows(ada, /Sold out/);
+  await press(ada, "Restock");
+  await shows(bob, /5 in stock/);
+});
