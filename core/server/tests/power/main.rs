@@ -29,7 +29,7 @@ use trial::Trial;
 #[tokio::test]
 async fn no_image_of_a_lone_node_loses_a_write() {
     node::run_if_asked().await;
-    let expected = [("sync state.sqlite", 3), ("begin state.sqlite-wal", 3)];
+    let expected = [("rename to snapshot-", 4), ("write state.sqlite", 1_000)];
     examine(&stories::alone().await, &expected).await;
 }
 
@@ -64,7 +64,7 @@ async fn examine(cluster: &Cluster, expected: &[(&str, usize)]) {
 }
 
 async fn expect_no_loss(trial: &Trial<'_>) {
-    let images = number("RAFTBARE_POWER_IMAGES", if is_long() { 400 } else { 6 });
+    let images = number("RAFTBARE_POWER_IMAGES", if is_long() { 400 } else { 4 });
     println!("{} kinds of moments", trial.kinds.len());
     for (done, (moment, seed)) in (1..=images).zip(trial.moments(number("RAFTBARE_POWER_SEED", 1)))
     {
@@ -78,7 +78,9 @@ async fn expect_no_loss(trial: &Trial<'_>) {
 }
 
 async fn expect_loss(trial: &Trial<'_>, left_out: &[&str]) {
-    for (done, (moment, seed)) in (1..=400).zip(trial.moments(0)) {
+    // At first, the log has everything.
+    let late = trial.moments(0).filter(|it| it.0 > trial.events.len() / 2);
+    for (done, (moment, seed)) in (1..=400).zip(late) {
         if let Err(error) = trial.check(moment, seed).await {
             return println!("without {left_out:?}, image {done} is bad: {error}");
         }

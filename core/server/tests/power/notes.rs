@@ -58,12 +58,18 @@ fn blob(number: u32, len: u32) -> Vec<u8> {
 }
 
 /// Checks the database of a stopped node. Returns the numbers of its commands, in their order.
-pub(crate) fn inspect(folder: &Path) -> Result<Vec<u32>, Box<dyn Error>> {
+pub(crate) fn inspect(folder: &Path, is_new: bool) -> Result<Vec<u32>, Box<dyn Error>> {
     let file = folder.join("state.sqlite");
     let tables = Connection::open_with_flags(file, OpenFlags::SQLITE_OPEN_READ_ONLY)?;
     let verdict: String = tables.query_row("PRAGMA integrity_check", [], |row| row.get(0))?;
     if verdict != "ok" {
         return Err(format!("the database is damaged: {verdict}").into());
+    }
+    let has_index = tables
+        .prepare("SELECT 1 FROM notes INDEXED BY notes_by_number WHERE number = 1")
+        .is_ok();
+    if [has_index, tables.column_exists(None, "notes", "is_old")?] != [is_new; 2] {
+        return Err("the tables are not those of the program".into());
     }
     let mut notes = tables.prepare("SELECT number, len FROM notes ORDER BY place")?;
     let notes = notes.query_map([], |row| row.try_into())?;

@@ -1,5 +1,9 @@
 //! The work that a node does while its file operations are recorded.
 
+use std::fs::File;
+use std::io::Read as _;
+use std::path::Path;
+
 use crate::cluster::{Cluster, FOR_LOG, FOR_WAL, SMALL, Size};
 
 /// A node without others. Nobody can replace what it loses.
@@ -17,7 +21,12 @@ pub(crate) async fn alone() -> Cluster {
     cluster.write(6, FOR_LOG).await;
 
     cluster.chapter("a checkpoint");
-    cluster.write(24, FOR_WAL).await;
+    let wal = cluster.node(1).folder().join("state.sqlite-wal");
+    let first = header_of(&wal);
+    while header_of(&wal) == first {
+        assert!(cluster.written < 500, "the WAL is never reused");
+        cluster.write(1, FOR_WAL).await;
+    }
     cluster.write(5, FOR_LOG).await;
 
     cluster.chapter("a kill in a checkpoint");
@@ -39,6 +48,13 @@ pub(crate) async fn alone() -> Cluster {
     cluster.write(10, FOR_LOG).await;
     cluster.node(1).shut_down().await.unwrap();
     cluster
+}
+
+/// It changes when SQLite reuses the WAL from its beginning.
+fn header_of(wal: &Path) -> [u8; 32] {
+    let mut header = [0; 32];
+    File::open(wal).unwrap().read_exact(&mut header).unwrap();
+    header
 }
 
 /// Node 3 of three misses writes twice, and replaces its database with that of the leader.

@@ -15,7 +15,7 @@ use crate::record::Event;
 
 pub(crate) struct Trial<'a> {
     cluster: &'a Cluster,
-    events: Vec<Event<'a>>,
+    pub(crate) events: Vec<Event<'a>>,
     /// The moments between the events, by their descriptions. Each kind gets the same number of images, even a rare one.
     pub(crate) kinds: BTreeMap<String, Vec<usize>>,
 }
@@ -80,7 +80,7 @@ impl<'a> Trial<'a> {
         let count = answer.map_err(|it| format!("no write: {it}\n{}", node.output()))?;
         node.shut_down().await?;
 
-        let numbers = inspect(node.folder())?;
+        let numbers = inspect(node.folder(), true)?;
         let promised = self.mark(moment).map_or(0, |it| it.promised);
         if count <= promised || !(1..count).chain([AFTERWARDS]).eq(numbers.iter().copied()) {
             return Err(format!("{promised} writes were acknowledged; found {numbers:?}").into());
