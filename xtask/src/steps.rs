@@ -19,6 +19,8 @@ pub(crate) struct Step {
     pub(crate) after: &'static [&'static str],
     /// Whether its tests wait for real time. Then no other such step runs beside it.
     pub(crate) is_live: bool,
+    /// Whether only a long run has it.
+    pub(crate) is_long: bool,
     /// The areas that it reads. `None`: all.
     pub(crate) areas: Option<&'static [Area]>,
     pub(crate) tools: &'static [Tool],
@@ -36,6 +38,7 @@ impl Step {
             run,
             after: &[],
             is_live: false,
+            is_long: false,
             areas: None,
             tools: &[],
         }
@@ -44,6 +47,13 @@ impl Step {
     const fn live(self) -> Self {
         Self {
             is_live: true,
+            ..self
+        }
+    }
+
+    const fn long(self) -> Self {
+        Self {
+            is_long: true,
             ..self
         }
     }
@@ -105,7 +115,7 @@ pub(crate) const STEPS: &[Step] = &[
     Step::new("released-npm", "released JavaScript programs", released::npm)
         .live().after(&["pack"]).with(&[History, Cross, Node, Browser]).reads(&[Npm, Released, Server, Service, Simulator]),
     Step::new("examples", "example programs", examples::run)
-        .live().after(&["build"]).reads(&[Kv, Readme, Server, Service, Simulator]),
+        .live().after(&["build"]).with(&[Sqlite]).reads(&[Kv, Readme, Server, Service, Simulator]),
     Step::new("chips", "firmware for the chips without an emulator", firmware::other_chips)
         .after(&["images"]).with(&[Cross]).reads(&[Boards, Embedded, Service]),
     Step::new("released-boards", "released firmware, in emulators", released::boards)
@@ -122,8 +132,8 @@ pub(crate) const STEPS: &[Step] = &[
         .after(&["images"]).with(&[Cross, Node]).reads(&[Boards, Embedded, Service]),
     Step::new("package", "programs with the packaged crates", package::run)
         .after(&["chips"]).with(&[Cross]).reads(&[Readme, Server, Service]),
-    Step::new("bench-lint", "lints of the comparison with other servers", host::bench_lint)
-        .reads(&[Bench, Kv, Server, Service]),
+    Step::new("bench-lint", "lints of the comparisons with other servers; only with --long", host::bench_lint)
+        .long().reads(&[Bench, Kv, Server, Service]),
     Step::new("limits", "limits for instructions", bench::check_limits)
         .with(&[Valgrind]).reads(&[Bench]),
     Step::new("panics", "panics, code and stack on a microcontroller", panics::run_all)
