@@ -140,8 +140,13 @@ impl Cluster {
         let line = serde_json::to_string(&order)? + "\n";
         let report = async {
             node.orders.write_all(line.as_bytes()).await?;
-            let report = timeout(PATIENCE, node.reports.next_line()).await??;
-            anyhow::Ok(serde_json::from_str(&report.context("it has ended")?)?)
+            // hiqlite prints lines of its own, too.
+            while let Some(line) = timeout(PATIENCE, node.reports.next_line()).await?? {
+                if let Ok(report) = serde_json::from_str(&line) {
+                    return Ok(report);
+                }
+            }
+            bail!("its process has ended")
         };
         report.await.with_context(|| {
             let log = fs::read_to_string(self.log_of(id)).unwrap_or_default();
