@@ -122,7 +122,7 @@ impl Cluster {
     pub(crate) async fn write(&mut self, count: u32, size: Size) {
         for _ in 0..count {
             let answer = self.client.write(note(self.written + 1, size)).await;
-            self.acknowledge(answer);
+            self.acknowledge(&answer);
         }
     }
 
@@ -142,7 +142,7 @@ impl Cluster {
                 answer = self.client.write(note(self.written + 1, size)) => answer,
                 never = watch => never,
             };
-            self.acknowledge(answer);
+            self.acknowledge(&answer);
             if let Some(end) = end {
                 return end;
             }
@@ -154,11 +154,11 @@ impl Cluster {
         self.nodes.values().filter(|it| it.is_running()).count() == self.nodes.len() / 2 + 1
     }
 
-    fn acknowledge(&mut self, answer: Result<u32, raftbare_server::Error>) {
+    fn acknowledge(&mut self, answer: &Result<u32, raftbare_server::Error>) {
         self.written += 1;
         let written = self.written;
         let outputs = || self.nodes.values().map(Node::output).collect::<Vec<_>>();
-        assert_eq!(answer, Ok(written), "{}", outputs().join("\n"));
+        assert_eq!(*answer, Ok(written), "{}", outputs().join("\n"));
         if self.has_bare_majority() && self.nodes.get(&self.recorded).is_some_and(Node::is_running)
         {
             self.mark(|it| it.promised = written);
