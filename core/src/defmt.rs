@@ -8,7 +8,7 @@ use alloc::collections::BTreeSet;
 use defmt::{Format, Formatter, write};
 
 use crate::codec::{DecodeError, DecodeProblem, Limits, NoRoom};
-use crate::replica::{Problem, ReadTicket, Refusal, Snapshot, StoredError, Ticket};
+use crate::replica::{Problem, ReadTicket, Refusal, Snapshot, StoredError, Ticket, Trouble};
 use crate::witness::{Answer, Record, Witness, Witnesses};
 use crate::{
     Action, Actions, ClusterConfig, CommitStatus, Event, Log, LogEntries, LogEntry, LogIndex,
@@ -340,7 +340,15 @@ impl Format for Problem {
             Self::WitnessForeign { witness } => write!(f, "witness {} is another one", witness),
             Self::WitnessWaits { node } => write!(f, "the witness waits for node {}", node),
             Self::FetchingDatabase { node } => write!(f, "copies the database of node {}", node),
+            Self::Troubled { node, trouble } => write!(f, "node {} {}", node, trouble),
+            Self::LinkLost { from, to } => write!(f, "node {} does not hear node {}", to, from),
         }
+    }
+}
+
+impl Format for Trouble {
+    fn format(&self, f: Formatter<'_>) {
+        write!(f, "{=str}", self.0);
     }
 }
 

@@ -198,7 +198,7 @@ pub use envelope::Envelope;
 pub use options::ReplicaOptions;
 pub use outputs::{Output, Outputs};
 pub use payloads::Payload;
-pub use problem::Problem;
+pub use problem::{Problem, Trouble};
 pub use snapshot::{NewSnapshot, Snapshot};
 pub use stored::{STATE_KEY, Stored, StoredError};
 pub use tickets::{ReadTicket, Refusal, Refused, Ticket};

@@ -114,6 +114,11 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         self.state.applied(&self.replica)
     }
 
+    /// Returns when the store got the batch that it is writing.
+    pub(crate) fn batch_began_ms(&self) -> Option<u64> {
+        self.pace.began_ms
+    }
+
     /// Returns whether the next turn begins with a timeout.
     pub fn is_timer_due(&self, now_ms: u64) -> bool {
         let node = self.replica.node();

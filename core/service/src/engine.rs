@@ -19,6 +19,7 @@ use crate::raw::RawMachine;
 
 mod comparing;
 mod error;
+mod explaining;
 mod external;
 mod frame;
 mod healing;
@@ -45,6 +46,7 @@ pub use crate::replicated::{Replicated, marker};
 pub use crate::roster::{Member, Roster, Standing};
 pub use comparing::Comparing;
 pub use error::{Error, Refused, RequestId};
+pub use explaining::{Cause, Explaining, History, LeaderChange, Times};
 pub use frame::Packet;
 pub use healing::Healing;
 pub use members::{About, Change};

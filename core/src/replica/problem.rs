@@ -121,6 +121,57 @@ pub enum Problem {
         /// The member.
         node: NodeId,
     },
+    /// A node works badly. Servers report this and the next problem at that node, and at the leader.
+    Troubled {
+        /// This node, or a member that it leads.
+        node: NodeId,
+        /// The kind of trouble.
+        trouble: Trouble,
+    },
+    /// Two nodes are running, but the messages of one do not reach the other.
+    LinkLost {
+        /// The sender.
+        from: NodeId,
+        /// The receiver.
+        to: NodeId,
+    },
+}
+
+/// The kind of [`Problem::Troubled`]. Each is a constant, so that firmware does not contain the texts.
+///
+/// ```
+/// use raftbare::NodeId;
+/// use raftbare::replica::{Problem, Trouble};
+///
+/// let problem = Problem::Troubled { node: NodeId::new(3), trouble: Trouble::SLOW_DISK };
+/// assert!(problem.to_string().starts_with("node 3 needs over 500 ms for a write: "));
+/// ```
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct Trouble(pub(crate) &'static str);
+
+impl Trouble {
+    /// The disk has been writing one batch for more than 3 s.
+    pub const STALLED_DISK: Self =
+        Self("does not finish a write: check its disk, then restart the node");
+    /// A recent batch took more than 500 ms.
+    pub const SLOW_DISK: Self = Self(
+        "needs over 500 ms for a write: give it a faster disk, or move other work off that disk",
+    );
+    /// The process has recently stood still for more than 500 ms.
+    pub const PAUSED: Self = Self(
+        "stood still for over 500 ms: look for a stop signal, a debugger, swapping, or a paused virtual machine",
+    );
+    /// The node has recently waited for a processor for more than 500 ms.
+    pub const STARVED: Self = Self(
+        "waited over 500 ms for a processor: move other work off its machine, or raise its priority",
+    );
+    /// A recent call has kept the thread of the node for more than 500 ms.
+    pub const BUSY: Self =
+        Self("was busy for over 500 ms in one call: shorten `apply` and reads, or use a query");
+    /// The node answers, but lacks entries that the leader has had for more than 5 s.
+    pub const LAGGING: Self = Self(
+        "is over 5 s behind the leader: if it does not catch up, give it a faster disk or link, or write less",
+    );
 }
 
 impl fmt::Display for Problem {
@@ -219,6 +270,11 @@ impl fmt::Display for Problem {
             Self::FetchingDatabase { node } => write!(
                 f,
                 "this node copies the database of node {node}: wait. Its log shows the progress"
+            ),
+            Self::Troubled { node, trouble } => write!(f, "node {node} {}", trouble.0),
+            Self::LinkLost { from, to } => write!(
+                f,
+                "node {to} does not hear node {from}: check the network, the firewall and the address"
             ),
             Self::NotJoined => f.write_str(
                 "this node is not a member of a cluster yet: start it with `join` and the address of a member",

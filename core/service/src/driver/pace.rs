@@ -5,7 +5,7 @@
 pub(super) struct Pace {
     now_ms: u64,
     /// When the present batch began.
-    began_ms: Option<u64>,
+    pub(super) began_ms: Option<u64>,
     store_ms: u64,
 }
 

@@ -1,0 +1,111 @@
+//! [`Diary`]: what has lately happened to this process: standstills, and long writes of its disk.
+//!
+//! Its clock stands still with the process. So a node that was paused does not blame its disk or its links.
+
+use super::change::Cause;
+
+/// Totals that a runtime measures since the start of the process. They must be at most 50 ms old.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Times {
+    /// How long the thread of the node was ready to run, and had no processor. 0 if the system does not tell.
+    pub queued_ms: u64,
+    /// How long another thread of the process has seen time pass, without the gaps in which it stood still.
+    pub process_ms: u64,
+}
+
+/// The last time that something took long.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Spell {
+    len_ms: u64,
+    end_ms: u64,
+}
+
+impl Spell {
+    pub(super) fn until(end_ms: u64, len_ms: u64) -> Self {
+        Self { len_ms, end_ms }
+    }
+
+    /// Returns its length if it has ended within this time before now, or else 0.
+    pub(super) fn within(self, window_ms: u64, now_ms: u64) -> u64 {
+        match now_ms.saturating_sub(self.end_ms) <= window_ms {
+            true => self.len_ms,
+            false => 0,
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Diary {
+    /// The time for which the node was awake.
+    pub(super) now_ms: u64,
+    /// The time of the process and the totals, at the last step.
+    last: (u64, Times),
+    /// One for each of [`Self::STANDSTILLS`]. Those that follow each other closely are added up.
+    standstills: [Spell; 3],
+    /// When the disk began its batch: in the time of the process, and in that of the diary.
+    batch: Option<(u64, u64)>,
+    slow_batch: Spell,
+}
+
+impl Diary {
+    /// A node takes a step at least this often.
+    const STEP_MS: u64 = 100;
+    const STANDSTILLS: [Cause; 3] = [Cause::Starvation, Cause::Busy, Cause::Pause];
+    const SLOW_BATCH_MS: u64 = 500;
+
+    pub(super) fn new(now_ms: u64) -> Self {
+        Self {
+            last: (now_ms, Times::default()),
+            ..Self::default()
+        }
+    }
+
+    /// Returns the time of the process at which the next step is due, if it can wait this long after the last one.
+    pub(super) fn deadline(&self, wait_ms: u64) -> u64 {
+        self.last.0.saturating_add(wait_ms.min(Self::STEP_MS))
+    }
+
+    /// Notes the time since the last step, and since when the disk is writing its batch.
+    pub(super) fn step(&mut self, now_ms: u64, times: Times, batch_ms: Option<u64>) {
+        let (last_ms, before) = core::mem::replace(&mut self.last, (now_ms, times));
+        let gap_ms = now_ms.saturating_sub(last_ms);
+        self.batch = batch_ms.map(|began_ms| {
+            let same = self.batch.filter(|it| it.0 == began_ms);
+            same.unwrap_or((began_ms, self.now_ms))
+        });
+        if gap_ms <= 2 * Self::STEP_MS {
+            self.now_ms = self.now_ms.saturating_add(gap_ms);
+        } else {
+            self.now_ms = self.now_ms.saturating_add(Self::STEP_MS / 2);
+            let fills = |new: u64, old| new.saturating_sub(old) >= gap_ms / 2;
+            let [starved, busy, paused] = &mut self.standstills;
+            let spell = match fills(times.queued_ms, before.queued_ms) {
+                true => starved,
+                false if fills(times.process_ms, before.process_ms) => busy,
+                false => paused,
+            };
+            let earlier_ms = spell.within(2 * Self::STEP_MS, self.now_ms);
+            *spell = Spell::until(self.now_ms, earlier_ms.saturating_add(gap_ms));
+        }
+        if self.writing_ms() >= Self::SLOW_BATCH_MS {
+            self.slow_batch = Spell::until(self.now_ms, self.writing_ms());
+        }
+    }
+
+    /// Returns how long the disk has been writing its present batch.
+    pub(super) fn writing_ms(&self) -> u64 {
+        self.batch.map_or(0, |it| self.now_ms.saturating_sub(it.1))
+    }
+
+    /// Returns the time for the last slow batch within this window, or 0.
+    pub(super) fn slow_batch_ms(&self, window_ms: u64) -> u64 {
+        self.slow_batch.within(window_ms, self.now_ms)
+    }
+
+    /// Returns the length and the kind of the longest standstill within this window. The length is 0 if there was none.
+    pub(super) fn standstill(&self, window_ms: u64) -> (u64, Cause) {
+        let lens = self.standstills.map(|it| it.within(window_ms, self.now_ms));
+        let longest = lens.into_iter().zip(Self::STANDSTILLS).max();
+        longest.unwrap_or((0, Cause::Pause))
+    }
+}

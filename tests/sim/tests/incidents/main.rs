@@ -1,0 +1,13 @@
+//! Incidents in simulated clusters: the nodes must name the cause of each change of the leader, and each lasting trouble.
+//!
+//! `cargo test -p raftbare-sim --features service --test incidents -- --nocapture` prints the table of causes and hits.
+#![cfg(feature = "service")]
+
+extern crate alloc;
+
+mod causes;
+mod cluster;
+#[expect(dead_code, reason = "no snapshot is taken here")]
+#[path = "../../src/service/disk.rs"]
+mod disk;
+mod troubles;
