@@ -63,6 +63,7 @@ mod encoding;
 mod error;
 mod failed;
 mod format;
+mod gauges;
 mod greeting;
 mod identity;
 mod input;
@@ -110,7 +111,8 @@ pub use error::{Error, Stop};
 #[cfg(feature = "tls")]
 pub use internal::tls::Tls;
 pub use raftbare::Role;
-pub use raftbare::replica::Problem;
+pub use raftbare::replica::{Problem, Trouble};
+pub use raftbare_service::engine::{Cause, LeaderChange};
 pub use raftbare_service::{Context, Difference, Queries, StateMachine, check, decode};
 pub use recovery::{last_entry, recover, recover_without_witness};
 pub use restoring::restore;

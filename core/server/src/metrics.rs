@@ -6,7 +6,7 @@ use std::time::Duration;
 use raftbare::Role;
 use raftbare::replica::{Problem, Snapshot};
 use raftbare_service::StateMachine;
-use raftbare_service::engine::Engine;
+use raftbare_service::engine::{Cause, Engine, History};
 
 use crate::input::Call;
 use crate::internal::disk::{Payload, StoreTimes};
@@ -27,6 +27,7 @@ pub(crate) fn metrics_of<M: StateMachine>(
     times: &StoreTimes,
     work: &Work,
     problems: &[Problem],
+    history: &History,
 ) -> String {
     let replica = engine.replica();
     let (raft, snapshot) = (replica.node(), replica.snapshot());
@@ -101,6 +102,7 @@ pub(crate) fn metrics_of<M: StateMachine>(
     let help = "Number of requests at this node that have ended.";
     text.family("requests_total", "counter", help, &requests);
     write_store_times(times, &mut text);
+    write_leader_changes(history, &mut text);
     text.0
 }
 
@@ -142,6 +144,17 @@ impl Requests {
     pub(crate) fn note(&mut self, kind: Kind, is_answered: bool) {
         self.0[kind as usize][usize::from(is_answered)] += 1;
     }
+}
+
+/// A counter must never fall, so a change is counted only when its cause is final.
+fn write_leader_changes(history: &History, text: &mut Text) {
+    let count = |&(cause, label)| (format!("cause=\"{label}\""), history.count(cause));
+    let counts: Vec<_> = Cause::LABELS.iter().map(count).collect();
+    let help = "Number of changes of the leader, by cause.";
+    text.family("leader_changes_total", "counter", help, &counts);
+    let help = "Number of recent changes of the leader whose cause is unknown so far.";
+    let open = history.changes().filter(|it| it.cause.is_none());
+    text.gauge("unexplained_leader_changes", help, open.count());
 }
 
 fn write_store_times(times: &StoreTimes, text: &mut Text) {

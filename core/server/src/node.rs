@@ -8,15 +8,17 @@ use std::time::{Duration, Instant};
 use raftbare::{NodeId, Role};
 use raftbare_service::StateMachine;
 use raftbare_service::driver::Leaving;
-use raftbare_service::engine::{Change, Engine, Output, RequestId};
+use raftbare_service::engine::{Change, Engine, Explaining, Output, RequestId};
 use tokio::sync::watch;
 use tracing::info;
 
 use crate::directory::Directory;
+use crate::gauges::Gauges;
 use crate::greeting::Card;
 use crate::input::{Export, Input, Inside, LastStep, Then};
 use crate::internal::disk::{Disk, Payload};
 use crate::internal::frames::Frame;
+use crate::internal::record::Did;
 use crate::keeper::Keeper;
 use crate::lines::Lines;
 use crate::metrics::{Kind, Requests, Work, metrics_of};
@@ -54,6 +56,8 @@ pub(crate) struct Node<M> {
     pub(crate) disk: Disk,
     pub(crate) keeper: Box<dyn Keeper<M>>,
     pub(crate) upkeep: Upkeep,
+    pub(crate) explaining: Explaining,
+    pub(crate) gauges: Gauges,
     pub(crate) lines: Lines,
     pub(crate) network: Network,
     pub(crate) directory: Directory,
@@ -87,8 +91,8 @@ impl<M: StateMachine + Send> Node<M> {
 
     fn round(&mut self) -> Result<(), Stop> {
         let now_ms = self.now_ms();
-        let wait_ms = self.engine.deadline(now_ms).saturating_sub(now_ms);
-        let mut wait = Duration::from_millis(wait_ms);
+        let end_ms = self.engine.deadline(now_ms).min(self.explaining.deadline());
+        let mut wait = Duration::from_millis(end_ms.saturating_sub(now_ms));
         if self.leaving.is_some() {
             wait = wait.min(LEAVING);
         }
@@ -130,14 +134,20 @@ impl<M: StateMachine + Send> Node<M> {
         let now_ms = self.now_ms();
         match input {
             Input::Frame(..) | Input::Arriving(_) if self.watching.is_cut() => {}
-            Input::Frame(_, bytes, _) if !self.keeper.admits(&self.engine, &bytes) => {}
+            Input::Frame(from, bytes, _) if !self.keeper.admits(&self.engine, &bytes) => {
+                self.explaining.hear(from, &bytes);
+            }
             Input::Frame(from, bytes, place) => {
+                self.explaining.hear(from, &bytes);
                 self.engine.receive(from, &bytes, now_ms);
                 let node = self.engine.replica().node();
                 self.watching.note(|it| it.note_receive(node, &bytes));
                 drop(place);
             }
-            Input::Arriving(from) => self.engine.replica_mut().handle_partial_envelope(from),
+            Input::Arriving(from) => {
+                self.explaining.hear(from, &[]);
+                self.engine.replica_mut().handle_partial_envelope(from);
+            }
             Input::Call(call, then) if self.leaving.is_none() => self.begin(call, then, now_ms),
             Input::Calls(calls) if self.leaving.is_none() => {
                 let begin = |(call, then)| self.begin(call, then, now_ms);
@@ -175,6 +185,7 @@ impl<M: StateMachine + Send> Node<M> {
                     self.disk.times(),
                     &self.work,
                     problems,
+                    self.explaining.history(),
                 );
                 let _ = sender.send(metrics);
             }
@@ -185,6 +196,7 @@ impl<M: StateMachine + Send> Node<M> {
                 store_times: self.disk.times(),
             }),
             Input::ShutDown => {
+                self.explaining.note_shutdown();
                 self.leaving
                     .get_or_insert_with(|| Leaving::new(now_ms, ELECTION_MS));
             }
@@ -214,6 +226,8 @@ impl<M: StateMachine + Send> Node<M> {
 
     /// Lets the engine do all that is due, and starts the jobs that follow.
     fn turn(&mut self, now_ms: u64) -> Result<(), Stop> {
+        let times = self.gauges.read(now_ms);
+        let news = self.explaining.step(&mut self.engine, now_ms, times);
         self.keeper.before_turn(&mut self.engine, now_ms)?;
         self.upkeep.step(&mut self.engine, now_ms);
         let send = |to: NodeId, frame: Frame| {
@@ -240,6 +254,11 @@ impl<M: StateMachine + Send> Node<M> {
         let node = self.engine.replica().node();
         self.watching
             .note(|it| it.note_turn(node, is_timeout, &held));
+        if let Some(sentence) = news.map(|it| it.to_string()) {
+            info!("{sentence}");
+            self.watching
+                .note(|it| it.note(node, Did::Note, Some(&sentence)));
+        }
         if !self.watching.is_cut() {
             held.into_iter().for_each(|(to, frame)| send(to, frame));
         }
@@ -262,11 +281,13 @@ impl<M: StateMachine + Send> Node<M> {
         let comparing = &self.upkeep.comparing;
         let mut problems = problems::of(engine.replica(), self.is_founder, &self.scouted);
         problems.extend(engine.problems().chain(comparing.problems()));
+        problems.extend(self.explaining.problems());
         self.lines.add_problems(engine.replica(), &mut problems);
         self.keeper.add_problems(&mut problems);
         self.status.send_if_modified(|status| {
             let (before, version) = ((status.role, status.term), status.version);
-            let is_changed = status.update(engine, comparing, links, has_new_addresses, problems);
+            let is_changed = status.update(engine, comparing, links, has_new_addresses, problems)
+                | status.update_changes(self.explaining.history());
             let (role, term) = (status.role, status.term);
             if before != (role, term) && (role == Role::Leader || before.0 == Role::Leader) {
                 info!(%role, term, "the role of this node has changed");

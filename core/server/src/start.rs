@@ -11,12 +11,15 @@ use std::time::{Duration, Instant};
 use raftbare::NodeId;
 use raftbare::replica::Snapshot;
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{About, Engine, Healing, Options, Replicated, roster_in_log};
+use raftbare_service::engine::{
+    About, Engine, Explaining, Healing, Options, Replicated, roster_in_log,
+};
 use tokio::sync::{oneshot, watch};
 use tracing::info;
 
 use crate::connection::Connections;
 use crate::directory::Directory;
+use crate::gauges::Gauges;
 use crate::identity::{Dialect, Identity};
 use crate::input::Input;
 use crate::internal::disk::Disk;
@@ -177,6 +180,8 @@ fn begin<M: StateMachine + Send>(
     watching.find_watcher()?;
     watching.note(|it| it.note(node, Did::Start, None));
     let is_new = node.config().unique_nodes().next().is_none() && !joining::has_begun(&folder);
+    // Before a node that is alone takes the lead.
+    let explaining = Explaining::new(node, 0);
     let last = node.log().last_position().index.get();
     if is_new && nodes.is_empty() && addresses.join.is_none() && dialect.is_none() {
         engine.found(&[NodeId::new(id)]);
@@ -219,6 +224,8 @@ fn begin<M: StateMachine + Send>(
         disk: disk.map_err(|error| Stop::no_thread(&error))?,
         keeper,
         upkeep: Upkeep::new(healing),
+        explaining,
+        gauges: Gauges::start(network.links.runtime()),
         lines: Lines::new(witnesses, line::spawner(connections.clone())),
         network,
         directory: Directory::new(roster, last),

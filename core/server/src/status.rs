@@ -3,7 +3,7 @@
 use raftbare::replica::{Payload, Problem};
 use raftbare::{NodeId, Role};
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Comparing, Engine};
+use raftbare_service::engine::{Comparing, Engine, History, LeaderChange};
 
 use crate::internal::links::Links;
 use crate::lines::Lines;
@@ -28,6 +28,8 @@ pub struct Status {
     ///
     /// The text of each problem says what to do. [`Problem::NoLeader`] is normal for a moment, during an election.
     pub problems: Vec<Problem>,
+    /// The last eight changes of the leader, oldest first. The text of each is one sentence that says why.
+    pub leader_changes: Vec<LeaderChange>,
     /// Whether this node is a voter, and no longer on its way to become one.
     pub(crate) has_vote: bool,
 }
@@ -62,6 +64,7 @@ impl Status {
             version: 0,
             members: Vec::new(),
             problems: vec![Problem::NoLeader],
+            leader_changes: Vec::new(),
             has_vote: false,
         }
     }
@@ -129,6 +132,15 @@ impl Status {
         let has_same_problems = problems == self.problems;
         self.problems = problems;
         old != new || !is_same || !has_same_problems
+    }
+
+    /// Takes over the changes of the leader. Returns whether there is news.
+    pub(crate) fn update_changes(&mut self, history: &History) -> bool {
+        let is_same = history.changes().eq(self.leader_changes.iter().copied());
+        if !is_same {
+            self.leader_changes = history.changes().collect();
+        }
+        !is_same
     }
 
     /// Takes note that the node has stopped.
