@@ -69,6 +69,8 @@ test.each(DEVICES)("the leader dies, and another one takes over: %s", (_, option
       await expect.poll(async () => (await roles(page))[first]).toBe("down");
       await press(page, first, "Start");
       await expect.poll(async () => (await roles(page))[first], { timeout: 60_000 }).toBe("follower");
+      const why = bar.getByText("Last change").locator("..");
+      await expect.poll(() => why.textContent(), { timeout: 60_000 }).toContain(`node ${first} ended without a handover`);
       expect(await seriousProblems(page)).toEqual([]);
     },
     { address, isPaused: false },

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Incoming, Live } from "../src/engine/live.js";
+import { Incoming, Live, lastLeaderChange } from "../src/engine/live.js";
 import { notesBefore } from "../src/model/describe.js";
 
 const start = (node: number, at: number): string =>
@@ -20,6 +20,20 @@ test("lines come in pieces and in another order, and a late one does not go back
   incoming.push(`{"at":1500000,"node":2,"did":"crash"}\n{"cut":[1]}\n`, 1_200);
   expect(incoming.take(1_400).map(({ did, at }) => [did, at])).toEqual([["crash", 1_000_000]]);
   expect(incoming.cut).toEqual(new Set([1]));
+});
+
+test("the sentence about the last change of the leader stays, and is only replaced by a better one", () => {
+  const after = (known: string, ...texts: string[]): string => {
+    const incoming = new Incoming();
+    for (const text of texts) incoming.push(`${JSON.stringify({ at: 1, node: 2, did: "note", text })}\n`, 0);
+    return lastLeaderChange(known, incoming.take(1_000));
+  };
+  const first = "node 1 leads in term 1: the cluster is new";
+  const open = "node 2 took over in term 10: node 1 has not said why, so the cause is unknown so far";
+  const whole = "node 2 took over in term 10: node 1 handed over, because it was shut down";
+  expect(after("", "cut off from the others")).toBe("");
+  expect(after("", first, open, "connected again")).toBe(open);
+  expect(after(open, whole, open, first)).toBe(whole);
 });
 
 test("a running cluster grows while its past is looked at, and shows messages for a while", () => {

@@ -51,6 +51,22 @@ export class Live extends Playback {
   }
 }
 
+/** The term in a server's sentence about a change of the leader; 0 for any other text. */
+function termOfChange(text: string): number {
+  return Number(/^node \d+ (?:took over|leads|leads again) in term (\d+): /.exec(text)?.[1] ?? 0);
+}
+
+/** The sentence about the last change of the leader: the `known` one, or a newer or more complete one in the events. */
+export function lastLeaderChange(known: string, events: readonly Event[]): string {
+  let last = known;
+  for (const { did, text } of events) {
+    if (did !== "note") continue;
+    const gain = termOfChange(text) - termOfChange(last);
+    if (gain > 0 || (gain === 0 && last.endsWith("unknown so far"))) last = text;
+  }
+  return last;
+}
+
 /** The lines of a running cluster, as they come in. */
 export class Incoming {
   /** The nodes that are cut off. */

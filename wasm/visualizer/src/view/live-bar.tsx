@@ -1,5 +1,5 @@
 import { boards, connectBoard } from "./boards.js";
-import { type Act, follow, isFollowing, press } from "./live.js";
+import { type Act, follow, isFollowing, leaderChange, press } from "./live.js";
 import { recording, timeline, view, watchRecording } from "./store.js";
 
 const NAMES: Readonly<Record<Act, string>> = {
@@ -51,6 +51,11 @@ function Servers() {
       {view.value.ids.map((id) => (
         <Buttons key={id} id={id} />
       ))}
+      {leaderChange.value !== "" && (
+        <p aria-live="polite">
+          <b>Last change</b>: {leaderChange.value}.
+        </p>
+      )}
     </>
   );
 }

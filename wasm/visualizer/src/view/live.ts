@@ -1,5 +1,5 @@
 import { batch, effect, signal } from "@preact/signals";
-import { Incoming, Live } from "../engine/live.js";
+import { Incoming, Live, lastLeaderChange } from "../engine/live.js";
 import type { Event } from "../engine/recording.js";
 import { notesBefore } from "../model/describe.js";
 import { changed, isPlaying, message, recording, speed, watchRecording } from "./store.js";
@@ -20,6 +20,9 @@ const SILENT = "The cluster does not answer. Is its program still running?";
 
 /** Whether the picture goes with the cluster. If not, the past is looked at. */
 export const isFollowing = signal(false);
+
+/** The sentence in which the servers explain the last change of their leader. */
+export const leaderChange = signal("");
 
 let token = "";
 
@@ -94,6 +97,7 @@ class Connection {
   /** Shows what is new. Returns whether there can be more. */
   #show(): boolean {
     const events = this.#incoming.take(performance.now());
+    leaderChange.value = lastLeaderChange(leaderChange.value, events);
     if (this.#live !== undefined) grow(this.#live, events);
     else if (events.length > 0) this.#begin(events);
     const live = this.#live;
