@@ -1,6 +1,6 @@
 //! The areas of the repository. A step runs again when a file has changed in one of its areas, or outside of all areas.
 
-/// A part of the repository that only some steps read. The core, the tasks and the lock file are in no area.
+/// A part of the repository that only some steps read. The core, the rules, the tasks and the lock file are in no area.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Area {
     Bench,

@@ -21,16 +21,18 @@ const BENCH: [&str; 2] = ["--manifest-path", "tests/bench/Cargo.toml"];
 const BENCH_SERVERS: [&str; 2] = ["--manifest-path", "tests/bench/servers/Cargo.toml"];
 
 /// Libraries whose features are off by default.
-const LIBRARIES: [&str; 4] = [
+const LIBRARIES: [&str; 5] = [
     "raftbare",
     "raftbare-embedded",
+    "raftbare-rules",
     "raftbare-server",
     "raftbare-sim",
 ];
 
 /// Libraries with documentation for users.
-const DOCUMENTED: [&str; 4] = [
+const DOCUMENTED: [&str; 5] = [
     "raftbare",
+    "raftbare-rules",
     "raftbare-server",
     "raftbare-service",
     "raftbare-sim",

@@ -38,7 +38,12 @@ impl Module {
     }
 }
 
-const OWN: [&str; 3] = ["raftbare", "raftbare-sim", "raftbare-wasm"];
+const OWN: [&str; 4] = [
+    "raftbare",
+    "raftbare-rules",
+    "raftbare-sim",
+    "raftbare-wasm",
+];
 
 const MODULES: [Module; 4] = [
     Module {

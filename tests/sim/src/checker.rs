@@ -1,7 +1,7 @@
 //! Raft's guarantees (figure 3), and what an integration must keep, checked after every step.
 //!
 //! The checker sees servers and messages from outside, remembers what was true, and compares. It costs what
-//! has changed, not what there is.
+//! has changed, not what there is. The rules of the paper are those of [`raftbare_rules::rules`].
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -11,6 +11,7 @@ use alloc::vec::Vec;
 use raftbare::{
     CommitStatus, Log, LogEntries, LogEntry, LogIndex, LogPosition, Node, NodeId, ReadStatus, Term,
 };
+use raftbare_rules::rules;
 
 use crate::integration::{Durable, Integration};
 use crate::state::State;
@@ -44,6 +45,25 @@ struct Seen {
     leading: Option<(Term, LogPosition)>,
     /// The highest term ever stored.
     stored_term: Option<Term>,
+    /// The end of its log.
+    end: Option<LogPosition>,
+    /// Its latest vote: the term, the candidate, and the end of its own log when it decided.
+    vote: Option<(Term, NodeId, LogPosition)>,
+}
+
+impl Seen {
+    /// Remembers the log on which a new vote is based. That log can change before the vote is sent.
+    fn note_vote(&mut self, node: &Node) {
+        let (term, end) = (node.current_term(), node.log().last_position());
+        let before = self.end.replace(end);
+        if let Some(candidate) = node.voted_for()
+            && self.vote.is_none_or(|it| (it.0, it.1) != (term, candidate))
+        {
+            // A vote from before the start was based on an unknown log.
+            let end = before.map_or(LogPosition::ZERO, |before| before.min(end));
+            self.vote = Some((term, candidate, end));
+        }
+    }
 }
 
 /// Remembers what was true.
@@ -52,6 +72,8 @@ pub struct Checker {
     leaders: BTreeMap<Term, NodeId>,
     /// The vote of each server in each term.
     votes: BTreeMap<(Term, NodeId), NodeId>,
+    /// The end of the log with which each candidate has asked for votes in each term.
+    candidates: BTreeMap<(Term, NodeId), LogPosition>,
     /// Every entry that was ever stored, with the term of the entry before it.
     stored: BTreeMap<(LogIndex, Term), (Term, Content)>,
     /// Number of entries that were committed before the checker started.
@@ -121,16 +143,12 @@ impl Checker {
     /// Term and commit index of one life never go back.
     fn check_never_back(&mut self, node: &Node, commit_index: LogIndex) -> Verdict {
         let seen = self.seen.entry(node.id()).or_default();
-        if seen
-            .current_term
-            .is_some_and(|term| node.current_term() < term)
-        {
-            return violation("Term never goes back", format!("{node}"));
-        }
-        if seen.commit_index.is_some_and(|index| commit_index < index) {
-            return violation("Commit index never goes back", format!("{node}"));
-        }
-        seen.current_term = Some(node.current_term());
+        let term = node.current_term();
+        rules::term_never_goes_back(seen.current_term.unwrap_or(term), term, node)?;
+        let before = seen.commit_index.unwrap_or(commit_index);
+        rules::commit_never_goes_back(before, commit_index, node)?;
+        seen.current_term = Some(term);
+        seen.note_vote(node);
         Ok(())
     }
 
@@ -155,23 +173,9 @@ impl Checker {
         if index.get() <= self.begun_after {
             return Ok(());
         }
-        let Some(term) = node.log().entries().get_term(index) else {
-            return violation(
-                "State Machine Safety",
-                format!("index {index} is not in the log of {node}"),
-            );
-        };
-        let position = LogPosition { term, index };
-        let known = self.committed_at(index);
-        match known {
-            Some(known) if known.position == position => Ok(()),
-            Some(known) => violation(
-                "State Machine Safety",
-                format!(
-                    "{} and {position} are both committed, the latter on {node}",
-                    known.position
-                ),
-            ),
+        let position = rules::commits_own_entry(index, node.log().entries().get_term(index), node)?;
+        match self.committed_at(index) {
+            Some(known) => rules::state_machine_safety(known.position, position, node),
             None if index != self.commit_index() + LogIndex::new(1) => violation(
                 "State Machine Safety",
                 format!(
@@ -225,13 +229,9 @@ impl Checker {
             .iter()
             .filter_map(|(id, seen)| Some((id, seen.leading?)));
         for (id, (term, end)) in later {
-            if term > node.current_term() && end.index < position.index {
-                return violation(
-                    "Leader Completeness",
-                    format!(
-                        "{id} leads term {term} up to {end} without {position}, committed on {node}"
-                    ),
-                );
+            if term > node.current_term() {
+                let leader = format_args!("{id}, which leads term {term} up to {end},");
+                rules::leader_completeness((position, node.current_term()), &end, &leader)?;
             }
         }
         Ok(())
@@ -251,65 +251,21 @@ impl Checker {
         }
         let before = seen.leading.replace((term, end));
         match before {
-            Some((led, old_end)) if led == term => Self::check_leader_append_only(node, old_end),
-            _ => {
-                self.check_election_safety(node)?;
-                self.check_leader_completeness(node)
+            Some((led, old_end)) if led == term => {
+                rules::leader_append_only(old_end, node.log().entries(), node)
             }
+            _ => self.check_new_leader(node),
         }
     }
 
-    /// Election Safety: at most one leader in a term (§5.2).
-    fn check_election_safety(&mut self, node: &Node) -> Verdict {
-        match self.leaders.insert(node.current_term(), node.id()) {
-            Some(other) if other != node.id() => violation(
-                "Election Safety",
-                format!(
-                    "{other} and {} lead term {}",
-                    node.id(),
-                    node.current_term()
-                ),
-            ),
-            _ => Ok(()),
-        }
-    }
-
-    /// Leader Append-Only: a leader never overwrites or deletes entries (§5.3).
-    fn check_leader_append_only(node: &Node, old_end: LogPosition) -> Verdict {
-        let log = node.log();
-        let is_kept =
-            log.entries().contains(old_end) || log.snapshot_position().index > old_end.index;
-        if !is_kept || log.last_position().index < old_end.index {
-            return violation(
-                "Leader Append-Only",
-                format!("{old_end} is gone from {node}"),
-            );
-        }
-        Ok(())
-    }
-
-    /// Leader Completeness: what was committed in an earlier term is in the leader's log (§5.4). Leaders of
-    /// earlier terms are not bound.
-    fn check_leader_completeness(&self, node: &Node) -> Verdict {
-        let earlier = self
-            .committed
-            .iter()
-            .rev()
-            .find(|entry| entry.in_term < node.current_term());
-        let Some(last) = earlier else { return Ok(()) };
-        let log = node.log();
-        if log.entries().contains(last.position)
-            || last.position.index < log.snapshot_position().index
-        {
-            return Ok(());
-        }
-        violation(
-            "Leader Completeness",
-            format!(
-                "{} was committed in term {}, and {node} lacks it",
-                last.position, last.in_term
-            ),
-        )
+    /// Compares a new leader with the leader of its term, and with the last commit of an earlier term.
+    fn check_new_leader(&mut self, node: &Node) -> Verdict {
+        let (term, id) = (node.current_term(), node.id());
+        rules::election_safety(term, self.leaders.insert(term, id).unwrap_or(id), id)?;
+        let earlier = self.committed.iter().rfind(|entry| entry.in_term < term);
+        earlier.map_or(Ok(()), |last| {
+            rules::leader_completeness((last.position, last.in_term), node.log().entries(), node)
+        })
     }
 
     /// Log Matching: two logs with the same position are identical up to it (§5.3). Checked where entries
@@ -342,12 +298,7 @@ impl Checker {
                 .stored
                 .entry((position.index, position.term))
                 .or_insert_with(|| content.clone());
-            if *known != content {
-                return violation(
-                    "Log Matching",
-                    format!("{position} is {known:?} and {content:?}"),
-                );
-            }
+            rules::log_matching(position, &*known, &content)?;
             prev_term = position.term;
         }
         Ok(())

@@ -28,7 +28,6 @@ pub mod flaw;
 pub mod hardware;
 pub mod integration;
 pub mod network;
-pub mod notation;
 pub mod options;
 pub mod random;
 pub mod replica;
@@ -40,10 +39,11 @@ pub mod simulation;
 pub mod state;
 pub mod trace;
 pub mod traffic;
-pub mod violation;
 pub mod write;
 
 #[doc(hidden)]
 pub use earlier_names::{late, medium};
+#[doc(inline)]
+pub use raftbare_rules::{notation, violation};
 #[cfg(feature = "service")]
 pub use service::simulate;

@@ -107,6 +107,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
+use raftbare_rules::text;
+
 use crate::violation::Violation;
 
 mod drain;
@@ -118,7 +120,6 @@ mod parse;
 mod record;
 mod recorded;
 mod suggest;
-mod text;
 mod verb;
 mod witnesses;
 mod witnessing;
@@ -127,8 +128,8 @@ mod writes;
 
 pub use event::Event;
 pub use mail::{Flying, Sent};
+pub use raftbare_rules::text::{Error, read};
 pub use recorded::{Did, Recorded};
-pub use text::{Error, read};
 pub use verb::{Fact, Ids, Links, Messages, Stored, Verb, Which};
 pub use world::World;
 

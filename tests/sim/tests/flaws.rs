@@ -76,3 +76,12 @@ fn a_world_in_which_nothing_happens_any_more_is_not_waited_for() {
     );
     assert_eq!(simulation.next_event(), None);
 }
+
+/// The bug is found where it happens, and not only if it leads to a leader without a committed entry.
+#[test]
+fn a_vote_for_an_older_log_is_found_at_the_vote() {
+    let flaw = Flaw::ComparesOnlyIndexes;
+    let found = (0..SEEDS).filter_map(|seed| run(seed, options(seed, flaw), Some(flaw)).1);
+    let properties = Vec::from_iter(found.take(3).map(|violation| violation.property));
+    assert_eq!(properties, ["Election Restriction"; 3]);
+}

@@ -1,15 +1,14 @@
-//! The part of the checker that looks at what leaves: nothing is promised that is not stored.
+//! The part of the checker that looks at what leaves: votes, and other promises.
 
-use alloc::format;
+use raftbare::{Message, MessageKind, NodeId, Term};
+use raftbare_rules::rules::{self, Stored};
 
-use raftbare::{Message, NodeId, Term};
-
-use super::{Checker, Verdict, violation};
+use super::{Checker, Verdict};
 use crate::integration::Durable;
 
 impl Checker {
-    /// Persist before send: what a message promises is on the sender's disk (figure 2, "updated on stable
-    /// storage before responding"). And one vote per term (§5.2).
+    /// Checks a message that leaves: its promises are on the sender's disk (figure 2), and a vote is the only one of its term
+    /// (§5.2) and goes to a log that is up-to-date (§5.4.1).
     pub fn check_sent(
         &mut self,
         from: NodeId,
@@ -17,61 +16,51 @@ impl Checker {
         durable: &Durable<'_>,
         message: &Message,
     ) -> Verdict {
-        let fail = |what: &str| {
-            violation(
-                "Persist before send",
-                format!("{what}: {from} sends {message}"),
-            )
+        let term = message.term();
+        let stored = Stored {
+            term: durable.current_term,
+            vote: durable.voted_for,
+            log: &*durable.entries,
         };
-        if message.kind().is_pre_vote() {
-            return Ok(()); // It promises nothing, and is of a term that may never come.
-        }
-        if durable.current_term < message.term() {
-            return fail("the term is not stored");
-        }
-        let vote_of_term = (durable.current_term == message.term()).then_some(durable.voted_for);
-        match message {
-            Message::RequestVoteCall { .. } => {
-                if vote_of_term.is_some_and(|vote| vote != Some(from)) {
-                    return fail("the own vote is not stored");
+        let leader = || self.leaders.get(&term).copied();
+        rules::persist_before_send((from, to), message, &stored, leader)?;
+        match *message {
+            _ if message.kind().is_pre_vote() => Ok(()),
+            Message::RequestVoteCall { last_position, .. } => {
+                if message.kind() != MessageKind::CampaignNow {
+                    self.candidates.insert((term, from), last_position);
                 }
-                self.note_vote(message.term(), from, from)
+                self.check_one_vote(term, from, from)
             }
             Message::RequestVoteReply {
                 vote_granted: true, ..
             } => {
-                // Once the leader of the term is known, the stored vote names it: nobody else can win.
-                let names_leader =
-                    |vote: Option<NodeId>| vote == self.leaders.get(&message.term()).copied();
-                if vote_of_term.is_some_and(|vote| vote != Some(to) && !names_leader(vote)) {
-                    return fail("the vote is not stored");
-                }
-                self.note_vote(message.term(), from, to)
+                self.check_one_vote(term, from, to)?;
+                self.check_logs_of_vote(term, from, to)
             }
-            Message::AppendEntriesReply { last_position, .. } => {
-                let is_stored = durable.entries.contains(*last_position)
-                    || last_position.index < durable.entries.prev_position().index;
-                if is_stored {
-                    Ok(())
-                } else {
-                    fail("the acknowledged entries are not stored")
-                }
-            }
-            Message::RequestVoteReply { .. } | Message::AppendEntriesCall { .. } => Ok(()),
+            _ => Ok(()),
         }
     }
 
-    /// One vote per term and server, also across restarts (§5.2). A second vote for the established leader of the term
-    /// does not count.
-    fn note_vote(&mut self, term: Term, voter: NodeId, candidate: NodeId) -> Verdict {
+    /// A second vote for the established leader of the term does not count.
+    fn check_one_vote(&mut self, term: Term, voter: NodeId, candidate: NodeId) -> Verdict {
         if self.leaders.get(&term) == Some(&candidate) {
             return Ok(());
         }
-        match self.votes.insert((term, voter), candidate) {
-            Some(other) if other != candidate => violation(
-                "One vote per term",
-                format!("{voter} votes for {other} and {candidate} in term {term}"),
-            ),
+        let first = self.votes.insert((term, voter), candidate);
+        rules::one_vote_per_term(term, voter, first.unwrap_or(candidate), candidate)
+    }
+
+    /// Compares the log that the candidate has named with the log of the voter at the time of its decision.
+    fn check_logs_of_vote(&self, term: Term, voter: NodeId, candidate: NodeId) -> Verdict {
+        let vote = self.seen.get(&voter).and_then(|seen| seen.vote);
+        let vote = vote.filter(|it| (it.0, it.1) == (term, candidate));
+        match (vote, self.candidates.get(&(term, candidate))) {
+            // A follower also takes the leader of its term as its vote, without a look at the logs.
+            _ if self.leaders.get(&term) == Some(&candidate) => Ok(()),
+            (Some((_, _, own)), Some(&last)) => {
+                rules::election_restriction(term, (voter, own), (candidate, last))
+            }
             _ => Ok(()),
         }
     }

@@ -14,7 +14,7 @@ use raftbare::{
 
 /// The state of a node, as printed in the notation.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NodeLine {
+pub struct NodeLine<L = Log> {
     /// Its identifier.
     pub id: NodeId,
     /// Its role.
@@ -26,7 +26,7 @@ pub struct NodeLine {
     /// Its commit index.
     pub commit_index: LogIndex,
     /// Its log.
-    pub log: Log,
+    pub log: L,
 }
 
 /// `3/17` or `invalid`.
@@ -90,7 +90,8 @@ pub fn parse_node(text: &str) -> Result<NodeLine, String> {
 }
 
 /// Parses `text`, all of it.
-pub(crate) fn whole<'a, T>(
+#[doc(hidden)]
+pub fn whole<'a, T>(
     text: &'a str,
     parse: impl FnOnce(&mut Parser<'a>) -> Result<T, String>,
 ) -> Result<T, String> {
@@ -102,33 +103,34 @@ pub(crate) fn whole<'a, T>(
     }
 }
 
-/// A line, and what of it is not read yet.
+/// A line, and what of it is not read yet. The language of scenarios is built on it.
+#[doc(hidden)]
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Parser<'a> {
+pub struct Parser<'a> {
     text: &'a str,
     rest: &'a str,
 }
 
 impl<'a> Parser<'a> {
     /// At the start of `text`.
-    pub(crate) fn new(text: &'a str) -> Self {
+    pub fn new(text: &'a str) -> Self {
         Self { text, rest: text }
     }
 
     /// Whether all is read.
-    pub(crate) fn is_at_end(&self) -> bool {
+    pub fn is_at_end(&self) -> bool {
         self.rest.is_empty()
     }
 
     /// Takes what comes before the next space.
-    pub(crate) fn word(&mut self) -> &'a str {
+    pub fn word(&mut self) -> &'a str {
         let end = self.rest.find(' ').unwrap_or(self.rest.len());
         let (word, rest) = self.rest.split_at(end);
         self.rest = rest;
         word
     }
 
-    pub(crate) fn fail<T>(&self, expected: &str) -> Result<T, String> {
+    pub fn fail<T>(&self, expected: &str) -> Result<T, String> {
         let read = &self.text[..self.text.len() - self.rest.len()];
         let column = read.chars().count() + 1;
         Err(format!(
@@ -138,7 +140,7 @@ impl<'a> Parser<'a> {
     }
 
     /// Takes `token` if it stands here.
-    pub(crate) fn takes(&mut self, token: &str) -> bool {
+    pub fn takes(&mut self, token: &str) -> bool {
         match self.rest.strip_prefix(token) {
             Some(rest) => {
                 self.rest = rest;
@@ -148,7 +150,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    pub(crate) fn expect(&mut self, token: &str) -> Result<(), String> {
+    pub fn expect(&mut self, token: &str) -> Result<(), String> {
         match self.takes(token) {
             true => Ok(()),
             false => self.fail(&format!("{token:?}")),
@@ -166,7 +168,7 @@ impl<'a> Parser<'a> {
         self.fail(&words.join(" or "))
     }
 
-    pub(crate) fn number(&mut self) -> Result<u64, String> {
+    pub fn number(&mut self) -> Result<u64, String> {
         let end = self
             .rest
             .find(|c: char| !c.is_ascii_digit())
@@ -182,15 +184,15 @@ impl<'a> Parser<'a> {
         }
     }
 
-    pub(crate) fn id(&mut self) -> Result<NodeId, String> {
+    pub fn id(&mut self) -> Result<NodeId, String> {
         self.number().map(NodeId::new)
     }
 
-    pub(crate) fn index(&mut self) -> Result<LogIndex, String> {
+    pub fn index(&mut self) -> Result<LogIndex, String> {
         self.number().map(LogIndex::new)
     }
 
-    pub(crate) fn position(&mut self) -> Result<LogPosition, String> {
+    pub fn position(&mut self) -> Result<LogPosition, String> {
         if self.takes("invalid") {
             return Ok(LogPosition::INVALID);
         }
@@ -200,7 +202,7 @@ impl<'a> Parser<'a> {
         Ok(LogPosition { term, index })
     }
 
-    pub(crate) fn set(&mut self) -> Result<BTreeSet<NodeId>, String> {
+    pub fn set(&mut self) -> Result<BTreeSet<NodeId>, String> {
         let mut set = BTreeSet::new();
         self.expect("{")?;
         if self.takes("}") {
@@ -215,7 +217,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    pub(crate) fn config(&mut self) -> Result<ClusterConfig, String> {
+    pub fn config(&mut self) -> Result<ClusterConfig, String> {
         let mut config = ClusterConfig::new();
         config.voters = self.set()?;
         if self.takes("->") {
@@ -242,25 +244,29 @@ impl<'a> Parser<'a> {
         Ok(LogEntry::ClusterConfig(config))
     }
 
-    pub(crate) fn entries(&mut self) -> Result<LogEntries, String> {
+    pub fn entries(&mut self) -> Result<LogEntries, String> {
         let mut entries = LogEntries::new(self.position()?);
+        self.items(|entry, count| entries.extend(core::iter::repeat_n(entry, count as usize)))?;
+        Ok(entries)
+    }
+
+    /// Takes `[term(4) cmd*2]`, and passes on each entry with the number of its repetitions.
+    pub(crate) fn items(&mut self, mut take: impl FnMut(LogEntry, u64)) -> Result<(), String> {
         self.expect("[")?;
         if self.takes("]") {
-            return Ok(entries);
+            return Ok(());
         }
         loop {
             if self.takes("cmd*") {
                 match self.number()? {
-                    count @ 2..=10_000_000 => {
-                        entries.extend((0..count).map(|_| LogEntry::Command));
-                    }
+                    count @ 2..=10_000_000 => take(LogEntry::Command, count),
                     _ => return self.fail("from 2 to ten million commands"),
                 }
             } else {
-                entries.push(self.entry()?);
+                take(self.entry()?, 1);
             }
             if self.takes("]") {
-                return Ok(entries);
+                return Ok(());
             }
             self.expect(" ")?;
         }
@@ -275,7 +281,7 @@ impl<'a> Parser<'a> {
         Ok(MessageHeader { from, term, seqno })
     }
 
-    pub(crate) fn message(&mut self) -> Result<Message, String> {
+    pub fn message(&mut self) -> Result<Message, String> {
         let mut header = self.header()?;
         // The kind of a vote is in its name, and in its number it stands above the lower 50 bits.
         let kinds = [" PreVote", " TransferVote", " CampaignNow"].into_iter();
@@ -357,7 +363,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    pub(crate) fn role(&mut self) -> Result<Role, String> {
+    pub fn role(&mut self) -> Result<Role, String> {
         self.one_of(&[
             ("follower", Role::Follower),
             ("candidate", Role::Candidate),
@@ -365,7 +371,7 @@ impl<'a> Parser<'a> {
         ])
     }
 
-    pub(crate) fn status(&mut self) -> Result<CommitStatus, String> {
+    pub fn status(&mut self) -> Result<CommitStatus, String> {
         self.one_of(&[
             ("in-progress", CommitStatus::InProgress),
             ("committed", CommitStatus::Committed),
@@ -374,7 +380,7 @@ impl<'a> Parser<'a> {
         ])
     }
 
-    pub(crate) fn read(&mut self) -> Result<ReadStatus, String> {
+    pub fn read(&mut self) -> Result<ReadStatus, String> {
         if self.takes("ready(") {
             let index = self.index()?;
             self.expect(")")?;
@@ -383,7 +389,7 @@ impl<'a> Parser<'a> {
         self.one_of(&[("pending", ReadStatus::Pending), ("lost", ReadStatus::Lost)])
     }
 
-    pub(crate) fn log(&mut self) -> Result<Log, String> {
+    pub fn log(&mut self) -> Result<Log, String> {
         self.expect("snapshot ")?;
         let config = self.config()?;
         self.expect(" log ")?;
@@ -392,6 +398,14 @@ impl<'a> Parser<'a> {
     }
 
     fn node(&mut self) -> Result<NodeLine, String> {
+        self.node_with(Self::log)
+    }
+
+    /// Takes the state of a node, with another form of its log.
+    pub(crate) fn node_with<L>(
+        &mut self,
+        log: impl FnOnce(&mut Self) -> Result<L, String>,
+    ) -> Result<NodeLine<L>, String> {
         let id = self.id()?;
         self.expect(" ")?;
         let role = self.role()?;
@@ -405,7 +419,7 @@ impl<'a> Parser<'a> {
         self.expect(" commit ")?;
         let commit_index = self.index()?;
         self.expect(" ")?;
-        let log = self.log()?;
+        let log = log(self)?;
         Ok(NodeLine {
             id,
             role,

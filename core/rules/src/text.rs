@@ -26,7 +26,7 @@ impl fmt::Display for Error {
 /// whitespace, and every line ends with `\n`. The error names the first line in another encoding.
 ///
 /// ```
-/// use raftbare_sim::script::read;
+/// use raftbare_rules::text::read;
 ///
 /// assert_eq!(read(b"\xef\xbb\xbfstart 1 \r\ncreate 1 {1}"), Ok("start 1\ncreate 1 {1}\n".into()));
 /// assert_eq!(read(b"\xff\xfes\0h\0o\0w\0"), Ok("show\n".into()));
@@ -35,6 +35,15 @@ impl fmt::Display for Error {
 pub fn read(bytes: &[u8]) -> Result<String, Error> {
     let text = decode(bytes)?;
     Ok(lines(&text).map(|line| line.into_owned() + "\n").collect())
+}
+
+/// Decodes a file that can be cut off or damaged. Bytes that are no characters become U+FFFD.
+#[must_use]
+pub fn decode_lossy(bytes: &[u8]) -> Cow<'_, str> {
+    let whole = &bytes[..bytes.len() & !1];
+    let cut = || decode(whole).ok().filter(|it| matches!(it, Cow::Owned(_)));
+    let text = decode(bytes).ok().or_else(cut);
+    text.unwrap_or_else(|| String::from_utf8_lossy(bytes))
 }
 
 fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Error> {
@@ -88,7 +97,7 @@ fn line_end(text: &str) -> char {
 }
 
 /// The lines without byte-order marks and trailing whitespace. Files that were joined have marks in the middle.
-pub(super) fn lines(text: &str) -> impl Iterator<Item = Cow<'_, str>> {
+pub fn lines(text: &str) -> impl Iterator<Item = Cow<'_, str>> {
     text.split_terminator(line_end(text)).map(|line| {
         let line = line.trim_start_matches('\u{feff}').trim_end();
         let is_comment = line.starts_with('#') && !line.starts_with("#:");
