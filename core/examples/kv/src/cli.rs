@@ -14,6 +14,9 @@ use tracing::level_filters::LevelFilter;
 const EXIT_CODES: &str = "Exit codes: 0 success, 1 the command failed, 2 wrong usage, \
                           3 the store cannot be used";
 
+const CHECK_EXIT_CODES: &str =
+    "Exit codes: 0 no rule is broken, 1 a rule is broken, 2 wrong usage or nothing to check";
+
 #[derive(Debug, Parser)]
 #[command(name = "raftbare-kv", version, about = "A durable replicated key-value server", after_help = EXIT_CODES)]
 pub(crate) struct Cli {
@@ -45,7 +48,7 @@ pub(crate) enum Command {
         /// Kill the leader at this interval
         #[arg(long, value_name = "SECONDS")]
         kill_every: Option<u64>,
-        /// Record each node to node-ID.jsonl in that folder. For the visualizer, join the files with `cat`
+        /// Record each node to node-ID.jsonl in that folder, for `check`. For the visualizer, join the files with `cat`
         #[arg(long)]
         record: bool,
         /// Show the nodes in the browser, too. There you can kill them and cut them off. The first time, this builds the
@@ -91,7 +94,7 @@ pub(crate) enum Command {
         /// Exit when standard input closes, so that the node stops with its parent process
         #[arg(long)]
         stop_with_stdin: bool,
-        /// Record this node to node-ID.jsonl in that folder, for the visualizer
+        /// Record this node to node-ID.jsonl in that folder, for `check` and the visualizer
         #[arg(long)]
         record: bool,
         /// Write the recording to standard output
@@ -199,6 +202,13 @@ pub(crate) enum Command {
     Status {
         #[command(flatten)]
         peers: Peers,
+    },
+    /// Check recordings against the rules of the Raft paper, and name the step that breaks one
+    #[command(after_help = CHECK_EXIT_CODES)]
+    Check {
+        /// The recordings of all nodes of one cluster, separate or joined; a folder with them; or `-` for standard input
+        #[arg(required = true)]
+        files: Vec<PathBuf>,
     },
     /// Measure commits per second and latency of three nodes on this machine
     Bench {

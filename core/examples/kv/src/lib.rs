@@ -15,10 +15,12 @@
 //! | `processes.rs`, `cluster.rs`, `table.rs` | three processes, and a table of them |
 //! | `watch.rs`, `watch/`, `wires.rs` | the same in the browser: what the nodes do, and how to kill them and cut them off |
 //! | `watched.rs` | that page for any other service |
+//! | `check.rs` | recordings, compared with the rules of the paper |
 //! | `bench.rs`, `growth.rs` | commits per second and latency, and how they change as the data grow |
 //! | `main.rs`, `cli.rs`, `lists.rs`, `output.rs`, `failure.rs` | the command line: arguments, output, exit codes |
 
 pub mod bench;
+pub mod check;
 pub mod client;
 pub mod cluster;
 pub mod failure;

@@ -14,7 +14,7 @@ use raftbare_kv::client::report;
 use raftbare_kv::failure::Failure;
 use raftbare_kv::output::print_line;
 use raftbare_kv::pairs::{Outcome, Write};
-use raftbare_kv::{bench, cluster, growth, lists, recovery, server, watched, witness};
+use raftbare_kv::{bench, check, cluster, growth, lists, recovery, server, watched, witness};
 
 fn main() -> ExitCode {
     let cli = Cli::parse_from(lists::join_cut(std::env::args_os()));
@@ -187,6 +187,7 @@ async fn run(command: Command) -> Result<(), Failure> {
             ))
         }
         Command::Status { peers } => show_status(&peers.by_id()?).await,
+        Command::Check { files } => check::run(&files),
         Command::Bench { dir, seconds, keys } => {
             let dir = dir.unwrap_or_else(std::env::temp_dir);
             match keys {

@@ -35,7 +35,7 @@ impl Nodes {
             .insert(id, command.stderr(Stdio::piped()).spawn().unwrap());
     }
 
-    fn kill(&mut self, id: u64) {
+    pub(crate) fn kill(&mut self, id: u64) {
         let mut child = self.children.remove(&id).unwrap();
         child.kill().unwrap();
         child.wait().unwrap();
