@@ -25,8 +25,8 @@ use std::{
 };
 
 use crate::{
-    process::{cargo, root, run as run_command, target_dir},
-    say,
+    process::{cargo, program, root, run as run_command, target_dir},
+    recordings, say, workspace,
 };
 
 #[derive(Debug, Args)]
@@ -153,11 +153,30 @@ pub(crate) fn tests() -> Result<()> {
     let mut files: Vec<PathBuf> = files.into_iter().map(|file| file.path()).collect();
     files.sort();
     ensure!(!files.is_empty(), "there are no scripts");
+    files.iter().try_for_each(|script| play_and_check(script))
+}
+
+/// Runs a script, and checks the traffic on its wires against the rules of the paper.
+fn play_and_check(script: &Path) -> Result<()> {
+    let folder = target_dir().join("recordings");
+    fs::create_dir_all(&folder)?;
+    let file = folder.join(script.file_name().context("a script has no name")?);
+    let (wires, recording) = (file.with_extension("wires"), file.with_extension("jsonl"));
     let mut cluster = emulator::cluster()?;
-    for file in files {
-        cluster.arg("--script").arg(file);
-    }
-    run_command(&mut cluster)
+    run_command(
+        cluster
+            .arg("--script")
+            .arg(script)
+            .arg("--wires")
+            .arg(&wires),
+    )?;
+    let mut decoder = program(workspace::example("raftbare-embedded", "decode")?);
+    run_command(
+        decoder
+            .stdin(File::open(wires)?)
+            .stdout(File::create(&recording)?),
+    )?;
+    recordings::check(&recording)
 }
 
 /// Builds the witness for QEMU, and returns its file.

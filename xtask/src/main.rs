@@ -33,6 +33,7 @@ mod pico;
 mod prepare;
 mod process;
 mod readme;
+mod recordings;
 mod release;
 mod released;
 mod say;

@@ -6,7 +6,7 @@ use crate::{
     firmware, javascript, npm,
     once::make_once,
     process::{program, root, run as run_command, target_dir},
-    say, workspace,
+    recordings, say, workspace,
 };
 use anyhow::{Context, Result, bail};
 use clap::Args;
@@ -55,7 +55,8 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     )
 }
 
-/// Checks types and functions, and the page in a browser. Rust then replays the scenarios that were saved there.
+/// Checks types and functions, and the page in a browser. Rust then checks the recording and replays the
+/// scenarios that were saved there.
 pub(crate) fn test() -> Result<()> {
     javascript::require_node()?;
     let (build, _) = built()?;
@@ -75,6 +76,7 @@ pub(crate) fn test() -> Result<()> {
             .args(others)
             .env("RAFTBARE_SCENARIOS", &scenarios),
     )?;
+    recordings::check(&scenarios.join("recording.jsonl"))?;
     play(&scenarios)
 }
 
@@ -117,7 +119,8 @@ fn built() -> Result<(PathBuf, PathBuf)> {
 /// Replays the scenarios that the browser tests have saved. The results must be equal.
 fn play(scenarios: &Path) -> Result<()> {
     let files = fs::read_dir(scenarios).context("the browser tests have saved no scenarios")?;
-    let files: Vec<PathBuf> = files.flatten().map(|file| file.path()).collect();
+    let mut files: Vec<PathBuf> = files.flatten().map(|file| file.path()).collect();
+    files.retain(|file| file.extension().is_some_and(|it| it == "txt"));
     if files.len() < 5 {
         bail!(
             "the browser tests have saved only {} scenarios",

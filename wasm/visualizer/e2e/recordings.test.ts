@@ -1,9 +1,20 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Page } from "playwright-core";
 import { expect, test } from "vitest";
-import { DESKTOP, PHONE, downloadBy, leader, roles, seriousProblems, shownTime, visit, withBrowser } from "./tools.js";
+import {
+  DESKTOP,
+  PHONE,
+  downloadBy,
+  leader,
+  roles,
+  seriousProblems,
+  shownTime,
+  variable,
+  visit,
+  withBrowser,
+} from "./tools.js";
 
 withBrowser();
 
@@ -50,6 +61,10 @@ test.each([
     const end = await shownTime(page);
     const { file, text } = await exported(page, "JSON lines");
     expect(file).toBe("recording.jsonl");
+    // `raftbare-kv check` reads it afterwards.
+    const kept = variable("RAFTBARE_SCENARIOS");
+    mkdirSync(kept, { recursive: true });
+    writeFileSync(join(kept, file), text);
     const events = text
       .trimEnd()
       .split("\n")
