@@ -11,7 +11,7 @@ use super::leader::Leader;
 use super::leaders::Leaders;
 use super::life::Life;
 use super::outline::Outline;
-use super::step::{Did, Step};
+use super::step::{Did, State, Step};
 use super::voter::{Voter, Votes};
 
 /// Checks the steps of each node, in their order.
@@ -23,20 +23,26 @@ pub(super) fn audit<'a>(nodes: &[&'a [Step<'a>]]) -> Findings<'a> {
     let mut voters = Vec::from_iter(nodes.iter().map(|steps| Voter::new(steps, &leaders)));
     for (&steps, voter) in nodes.iter().zip(&mut voters) {
         let (mut life, mut leader) = (Life::default(), Leader::default());
+        let mut known: Option<&State> = None;
         for step in steps {
             voter.take(step, &mut votes, &mut findings);
             leader.take(step, &mut findings);
             life.take(step, &mut findings);
             if let Did::Send(_, Message::AppendEntriesCall { entries: sent, .. }) = &step.did {
                 let sent = Outline::of(sent);
-                entries.take(step, &sent, &mut findings);
+                entries.take(step, &sent.runs, &mut findings);
                 commits.take_call(step, &sent, &mut findings);
             }
             if let Some(now) = &step.now {
+                // A state repeats the log, whose committed part has been checked.
+                let new = known.map_or(&*now.log.runs, |it| {
+                    now.log.runs_beyond(&it.log, it.commit_index)
+                });
                 if life.is_lasting(now) {
-                    entries.take(step, &now.log, &mut findings);
+                    entries.take(step, new, &mut findings);
+                    known = Some(now);
                 }
-                commits.take_state(step, now, &mut findings);
+                commits.take_state(step, now, new, &mut findings);
             }
         }
     }

@@ -7,7 +7,7 @@ use raftbare::{LogIndex, LogPosition, Message, Term};
 
 use super::findings::Findings;
 use super::leaders::Leaders;
-use super::outline::Outline;
+use super::outline::{Outline, Run};
 use super::step::{State, Step, candidacy};
 use crate::positions::Positions;
 use crate::rule::Rule;
@@ -29,12 +29,13 @@ impl<'a> Commits<'a> {
         &mut self,
         step: &'a Step<'a>,
         now: &State,
+        new: &[Run],
         findings: &mut Findings<'a>,
     ) {
         // The position of a witness is not committed.
         if now.commit_index >= now.log.first().index {
             let leads = now.role.is_leader().then_some(now.term);
-            self.take(step, &now.log, now.commit_index, leads, findings);
+            self.take(step, (&now.log, new), now.commit_index, leads, findings);
         }
     }
 
@@ -56,15 +57,15 @@ impl<'a> Commits<'a> {
         let is_request = sent.runs.is_empty() && commit_index > sent.last().index;
         if commit_index >= sent.first().index && !is_request {
             let index = commit_index.min(sent.last().index);
-            self.take(step, sent, index, Some(header.term), findings);
+            self.take(step, (sent, &sent.runs), index, Some(header.term), findings);
         }
     }
 
-    /// The entries of `log` up to `index` are committed.
+    /// The entries of `log` up to `index` are committed. Its runs before the `new` runs are known.
     fn take(
         &mut self,
         step: &'a Step<'a>,
-        log: &Outline,
+        (log, new): (&Outline, &[Run]),
         index: LogIndex,
         leads: Option<Term>,
         findings: &mut Findings<'a>,
@@ -75,7 +76,7 @@ impl<'a> Commits<'a> {
                 return findings.note(Rule::StateMachineSafety, step, step, Err(violation));
             }
         };
-        let runs = log.runs.iter().take_while(|run| run.last.index <= index);
+        let runs = new.iter().take_while(|run| run.last.index <= index);
         let new_terms = runs.filter(|run| run.prev.term != run.last.term);
         let borders = new_terms.flat_map(|run| [run.prev, run.last]);
         for position in borders.chain([log.first(), last]) {

@@ -6,7 +6,7 @@ use core::fmt;
 use raftbare::{LogEntry, LogIndex, LogPosition, Term};
 
 use super::findings::Findings;
-use super::outline::{Outline, Run};
+use super::outline::Run;
 use super::step::Step;
 use crate::rule::Rule;
 use crate::rules::log_matching;
@@ -34,8 +34,8 @@ struct Known<'a> {
 pub(super) struct Entries<'a>(BTreeMap<LogPosition, Known<'a>>);
 
 impl<'a> Entries<'a> {
-    pub(super) fn take(&mut self, step: &'a Step<'a>, log: &Outline, findings: &mut Findings<'a>) {
-        for run in &log.runs {
+    pub(super) fn take(&mut self, step: &'a Step<'a>, runs: &[Run], findings: &mut Findings<'a>) {
+        for run in runs {
             self.take_run(step, run, findings);
         }
     }

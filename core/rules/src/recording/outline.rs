@@ -9,7 +9,7 @@ use crate::notation::Parser;
 use crate::positions::Positions;
 
 /// One entry that is no command, or several commands in a row.
-#[derive(Debug)]
+#[derive(Debug, PartialEq)]
 pub(super) struct Run {
     /// The position before the run.
     pub(super) prev: LogPosition,
@@ -43,6 +43,7 @@ impl Outline {
         parser.expect(" log ")?;
         let mut outline = Self::new(config, parser.position()?);
         parser.items(|entry, count| outline.push(entry, count))?;
+        outline.runs.shrink_to_fit();
         Ok(outline)
     }
 
@@ -67,6 +68,13 @@ impl Outline {
             Some(run) if run.entry == LogEntry::Command && run.entry == entry => run.last = last,
             _ => self.runs.push(Run { prev, last, entry }),
         }
+    }
+
+    /// The runs after those that `earlier` has, too, up to `index`.
+    pub(super) fn runs_beyond(&self, earlier: &Self, index: LogIndex) -> &[Run] {
+        let pairs = self.runs.iter().zip(&earlier.runs);
+        let common = pairs.take_while(|(own, other)| own == other && own.last.index <= index);
+        &self.runs[common.count()..]
     }
 
     pub(super) fn term_at(&self, index: LogIndex) -> Option<Term> {

@@ -95,7 +95,10 @@ fn nodes_with_random_options_and_faults_raise_no_alarm() {
 fn replicas_with_random_faults_raise_no_alarm() {
     for seed in seeds() {
         let mut options = Options::with_random_faults(&mut Random::new(!seed));
-        let manner = Manner::of_seed(seed);
+        // As in all runtimes. With synchronous storage, a node counts a batch before the disk has it.
+        let is_asynchronous = |it: &Manner| it.options.node.asynchronous_storage;
+        let mut manners = (seed * 100..).map(Manner::of_seed);
+        let manner = manners.find(is_asynchronous).unwrap();
         options.transfers = manner.transfers;
         let start = |id| ReplicaServer::<Vec<u8>>::new(id, manner.clone(), seed, None);
         assert_no_alarm(seed, record(seed, options, start));
