@@ -1,4 +1,4 @@
-//! [`LeaderChange`]: one change of the leader, its cause, and the sentence that tells both.
+//! [`LeaderChange`]: one change of the leader, its cause, and the sentence that names both.
 
 use core::fmt;
 
@@ -20,7 +20,7 @@ pub struct LeaderChange {
     pub(super) former_term: u64,
     /// How long the new leader heard nothing from the former one: 0 if it kept hearing it, `None` if it cannot tell.
     pub silence_ms: Option<u64>,
-    /// `None` until the former leader has told the others what happened.
+    /// `None` until the former leader has reported what happened.
     pub cause: Option<Cause>,
     /// How long the cause lasted at the former leader, or 0 if it has no duration.
     pub duration_ms: u64,

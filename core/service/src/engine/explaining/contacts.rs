@@ -1,4 +1,4 @@
-//! [`Contacts`]: when this node has heard the others, and what they have told it. All times are those of the diary.
+//! [`Contacts`]: when this node has heard the others, and what they have reported. All times are those of the diary.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

@@ -1,4 +1,4 @@
-//! [`Pulse`]: the frame in which a server tells the others how it is, five times a second.
+//! [`Pulse`]: the frame in which a server reports its condition to the others, five times a second.
 
 use alloc::vec::Vec;
 
