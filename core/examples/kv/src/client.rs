@@ -10,6 +10,7 @@ use tokio::io::BufReader;
 use tokio::time::{sleep, timeout};
 
 use crate::failure::Failure;
+use crate::findings::Findings;
 use crate::pairs::{Outcome, Write};
 use crate::protocol::{About, Answer, Hello, Request, Status};
 use crate::transport::{connect, read_frame, write_value};
@@ -220,7 +221,7 @@ impl Client {
 async fn talk(
     stream: &mut BufReader<Stream>,
     request: &Request,
-) -> io::Result<(Answer, Option<About>, Witnesses)> {
+) -> io::Result<(Answer, Option<About>, Findings)> {
     let talk = async {
         write_value(stream, request).await?;
         let frame = read_frame(stream).await?;
@@ -228,8 +229,8 @@ async fn talk(
             |_| io::Error::new(io::ErrorKind::InvalidData, "a frame holds something else");
         let (answer, rest) = postcard::take_from_bytes(&frame).map_err(invalid)?;
         let (about, rest) = postcard::take_from_bytes(rest).ok().unzip();
-        let witnesses = rest.and_then(|it| postcard::from_bytes(it).ok());
-        Ok((answer, about, witnesses.unwrap_or_default()))
+        let findings = rest.and_then(|it| postcard::from_bytes(it).ok());
+        Ok((answer, about, findings.unwrap_or_default()))
     };
     let late = |_| io::Error::new(io::ErrorKind::TimedOut, "no answer in time");
     timeout(ANSWER, talk).await.map_err(late)?
@@ -248,8 +249,14 @@ pub(crate) async fn inspect(address: &str) -> io::Result<(Status, Option<About>)
 
 /// As [`status`], with the node's report about witnesses.
 pub async fn report(address: &str) -> io::Result<(Status, Witnesses)> {
-    let (status, _, witnesses) = ask_status(address).await?;
-    Ok((status, witnesses))
+    let (status, findings) = findings(address).await?;
+    Ok((status, findings.witnesses))
+}
+
+/// As [`status`], with all findings of the node.
+pub async fn findings(address: &str) -> io::Result<(Status, Findings)> {
+    let (status, _, findings) = ask_status(address).await?;
+    Ok((status, findings))
 }
 
 /// Returns whether the node at this address answers, and its cluster has the format of version 0.1.4.
@@ -257,10 +264,10 @@ pub async fn has_new_format(address: &str) -> bool {
     matches!(inspect(address).await, Ok((_, Some(about))) if about.cluster.is_some())
 }
 
-async fn ask_status(address: &str) -> io::Result<(Status, Option<About>, Witnesses)> {
+async fn ask_status(address: &str) -> io::Result<(Status, Option<About>, Findings)> {
     let mut stream = buffered(connect(address, &Hello::Client).await?);
     match talk(&mut stream, &Request::Status).await? {
-        (Answer::Status(status), about, witnesses) => Ok((*status, about, witnesses)),
+        (Answer::Status(status), about, findings) => Ok((*status, about, findings)),
         (other, ..) => Err(io::Error::other(format!("unexpected: {other:?}"))),
     }
 }

@@ -59,7 +59,8 @@ pub async fn run(options: Options) -> Result<(), Failure> {
         )?;
     }
     print_line(
-        "`kill -9` one of the processes: it is started again. Ctrl-C stops all. In another terminal:",
+        "`kill -9` one of the processes: it is started again. Or pause the leader with `kill -STOP`, and `kill -CONT` it.\n\
+         Ctrl-C stops all. In another terminal:",
     )?;
     print_line(format_args!(
         "  cargo run -p raftbare-kv -- put color red --peers {}",
@@ -178,6 +179,8 @@ struct Show {
     /// The nodes that are down, and until when. `None`: until somebody starts them in the browser.
     down: BTreeMap<u64, Option<Instant>>,
     news: String,
+    /// The sentences about recent changes of the leader that were printed, with their terms.
+    told: BTreeSet<(u64, String)>,
     /// How many lines the last table had.
     lines: usize,
 }
@@ -193,6 +196,7 @@ impl Show {
             killed: BTreeSet::new(),
             down: BTreeMap::new(),
             news: String::new(),
+            told: BTreeSet::new(),
             lines: 0,
         }
     }
@@ -214,12 +218,21 @@ impl Show {
                 // Up to the first line of the last table, and over it.
                 text += &format!("\x1b[{}A\x1b[J", self.lines);
             }
+            text += &self.tell(&table.leader_changes);
             let elapsed = self.begun.elapsed().as_secs();
             let table = table.text(|id| self.processes.process_id(id), elapsed, &self.news);
             self.lines = table.lines().count();
             text += &table;
             print(text)?;
         }
+    }
+
+    /// Returns the sentences that are new. They stay above the table, so they can be longer than its lines.
+    fn tell(&mut self, changes: &[(u64, String)]) -> String {
+        let oldest = changes.first().map_or(0, |it| it.0);
+        self.told.retain(|it| it.0 >= oldest);
+        let new = changes.iter().filter(|it| self.told.insert((*it).clone()));
+        new.map(|it| format!("\n{}\n", it.1)).collect()
     }
 
     /// Starts what was killed again, after a while. A node that has ended for a reason of its own is the end.

@@ -9,6 +9,7 @@ use raftbare_server::custom::{Access, Dialect, Incoming};
 use raftbare_server::{Problem, Role};
 use tokio::time::timeout;
 
+use crate::findings::Findings;
 use crate::founding::Founders;
 use crate::leading::not_leader;
 use crate::protocol::{About, Answer, Hello, Request, Welcome, encode};
@@ -161,12 +162,11 @@ impl Front {
                     cluster: self.cluster().await,
                     ..self.about
                 };
-                let witnesses = Witnesses::of(
-                    &self.node.status().borrow(),
-                    self.witness.as_ref(),
-                    about.cluster.is_some(),
-                );
-                write_value(&mut stream, &(answer, about, witnesses)).await?;
+                let status = self.node.status().borrow().clone();
+                let witnesses =
+                    Witnesses::of(&status, self.witness.as_ref(), about.cluster.is_some());
+                let findings = Findings::of(&status, witnesses);
+                write_value(&mut stream, &(answer, about, findings)).await?;
             } else {
                 write_value(&mut stream, &answer).await?;
             }

@@ -11,6 +11,7 @@
 //! | `front.rs`, `requests.rs`, `leading.rs` | these messages, turned into calls of the service |
 //! | `founding.rs`, `members.rs`, `recovery.rs` | `--create-cluster`, `add-node`, `remove-node`, `transfer`, `recover` |
 //! | `witness.rs`, `witnesses.rs` | the process of a witness, and the report of a server about its witnesses |
+//! | `findings.rs` | the report of a server about its problems and the changes of the leader |
 //! | `v1/` | the log, the files and the nodes of versions up to 0.1.3 |
 //! | `processes.rs`, `cluster.rs`, `table.rs` | three processes, and a table of them |
 //! | `watch.rs`, `watch/`, `wires.rs` | the same in the browser: what the nodes do, and how to kill them and cut them off |
@@ -24,6 +25,7 @@ pub mod check;
 pub mod client;
 pub mod cluster;
 pub mod failure;
+pub mod findings;
 mod founding;
 mod front;
 pub mod growth;

@@ -10,7 +10,7 @@ use std::process::ExitCode;
 
 use clap::Parser as _;
 use cli::{Cli, Command, Peers};
-use raftbare_kv::client::report;
+use raftbare_kv::client::findings;
 use raftbare_kv::failure::Failure;
 use raftbare_kv::output::print_line;
 use raftbare_kv::pairs::{Outcome, Write};
@@ -211,7 +211,7 @@ async fn do_write(peers: &Peers, write: Write) -> Result<(), Failure> {
 async fn show_status(peers: &BTreeMap<u64, String>) -> Result<(), Failure> {
     let (mut answers, mut nobody) = (0, "no node answers");
     for (id, address) in peers {
-        match report(address).await {
+        match findings(address).await {
             Err(error) if witness::has_answered(&error) => {
                 nobody = "no server answers";
                 let state = witness::describe(address).await;
@@ -220,9 +220,9 @@ async fn show_status(peers: &BTreeMap<u64, String>) -> Result<(), Failure> {
             Err(error) => print_line(format_args!(
                 "node {id} at {address} does not answer: {error}"
             ))?,
-            Ok((status, witnesses)) => {
+            Ok((status, findings)) => {
                 answers += 1;
-                print_line(format_args!("node {id} at {address}: {status}{witnesses}"))?;
+                print_line(format_args!("node {id} at {address}: {status}{findings}"))?;
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::client::report;
+use crate::client::findings;
 use crate::processes::Processes;
 use crate::protocol::Status;
 use crate::witness::{self, Stored};
@@ -16,6 +16,8 @@ pub(crate) struct Table {
     witness: Option<(u64, Option<Stored>)>,
     /// The state of the witness, from the server that knows most.
     state: Option<State>,
+    /// The sentences about changes of the leader, with their terms, from the leader.
+    pub(crate) leader_changes: Vec<(u64, String)>,
 }
 
 impl Table {
@@ -23,12 +25,15 @@ impl Table {
     pub(crate) async fn ask(processes: &Processes) -> Self {
         let mut table = Self::default();
         for (&id, address) in &processes.peers {
-            let (status, witnesses) = report(address).await.ok().unzip();
+            let (status, found) = findings(address).await.ok().unzip();
+            let found = found.unwrap_or_default();
             let leads = status.as_ref().is_some_and(|it| it.role == "leader");
             if leads || table.state.is_none_or(|it| it == State::Votes) {
-                table.state = witnesses
-                    .and_then(|it| Some(it.all.first()?.state))
-                    .or(table.state);
+                let witness = found.witnesses.all.first();
+                table.state = witness.map(|it| it.state).or(table.state);
+            }
+            if leads {
+                table.leader_changes = found.leader_changes;
             }
             table.statuses.insert(id, status);
         }
@@ -155,9 +160,9 @@ mod tests {
     fn the_table_tells_when_the_cluster_depends_on_one_server() {
         let rows = |state| {
             rows(&Table {
-                statuses: BTreeMap::new(),
                 witness: Some((3, Some(Stored::Position { term: 7, index: 9 }))),
                 state: Some(state),
+                ..Table::default()
             })
         };
         assert_eq!(rows(State::Rests), ["3 - witness 7 no commands; rests"]);

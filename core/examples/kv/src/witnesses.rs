@@ -10,7 +10,7 @@ use crate::failure::explain;
 pub(crate) const NEEDS_NEW_FORMAT: &str = "a witness needs the format of version 0.1.4: start all servers with that version or \
                                            a later one, and without --keep-old-format and --store redb";
 
-/// Ends the frame of a status. Versions up to 0.1.3 neither send nor read it.
+/// The witnesses of a cluster, as one server sees them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Witnesses {
     pub all: Vec<Witness>,

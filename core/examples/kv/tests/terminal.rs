@@ -121,6 +121,33 @@ fn a_second_signal_ends_a_cluster_and_its_nodes() {
     assert!(is_free);
 }
 
+/// The user pauses the leader in the table until another one appears, and repeats that until a line explains it.
+#[test]
+fn a_cluster_says_that_its_leader_stood_still() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut command = Command::new(KV);
+    command.args(["cluster", "--port", "0", "--seconds", "120", "--dir"]);
+    let mut cluster = Process::start(command.arg(dir.path()).stdout(Stdio::piped()));
+    let output = BufReader::new(cluster.0.stdout.take().unwrap()).lines();
+    let (mut paused, mut calm_tables) = (None, 1);
+    let found = output.map_while(Result::ok).find(|line| {
+        if let [_, process, "leader", ..] = line.split_whitespace().collect::<Vec<_>>()[..] {
+            let process: u32 = process.parse().unwrap();
+            if let Some(former) = paused.take_if(|it| *it != process) {
+                send(former, Signal::CONT);
+                calm_tables = 5;
+            } else if calm_tables > 0 {
+                calm_tables -= 1;
+            } else {
+                send(*paused.insert(process), Signal::STOP);
+            }
+        }
+        line.contains(" took over in term ") && line.contains(" stood still for ")
+    });
+    paused.into_iter().for_each(|it| send(it, Signal::CONT));
+    assert!(found.is_some());
+}
+
 /// The stores of a benchmark do not stay on the disk that was measured.
 #[test]
 fn an_interrupted_benchmark_cleans_up() {

@@ -84,6 +84,8 @@ fn a_node_serves_stops_and_comes_back() {
     assert_eq!(code, Some(0));
     assert!(text.contains("leader in term 1"), "{text}");
     assert!(text.contains("voters [1]"), "{text}");
+    let why = "\n  node 1 leads in term 1: the cluster is new";
+    assert!(text.contains(why), "{text}");
     let long = "x".repeat(40_000);
     let (code, _, error) = nodes.client(&["put", "color", &long]);
     assert_eq!(code, Some(1));
