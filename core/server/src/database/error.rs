@@ -9,7 +9,7 @@ use rusqlite::{ErrorCode, ffi};
 use crate::opening::failure;
 
 const REPLACE: &str = "If other members are running, delete the files `state.sqlite*` in the folder of this node, and start \
-     it again: it copies their database. Otherwise, restore a backup";
+     it again: it copies their database. Otherwise, restore a backup. A disk that fails can look the same: check it first";
 
 pub(crate) type Result<T, E = DatabaseError> = std::result::Result<T, E>;
 

@@ -124,7 +124,10 @@ impl Outgoing {
     }
 
     fn begin_round(&mut self) -> Result<()> {
-        let len = self.journal.fill()?.len;
+        let fill = self.journal.fill()?;
+        // If the file has all pages, the WAL is not needed, and the next commit would overwrite it.
+        let is_needed = fill.pending > 0 || self.header.is_some();
+        let len = if is_needed { fill.len } else { 0 };
         if self.header.is_none() {
             self.header = Some(self.read(1, 0, len.min(HEADER))?);
             self.journal.bulk_copies.fetch_sub(1, SeqCst);

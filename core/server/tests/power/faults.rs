@@ -10,7 +10,8 @@ type Fault = (Errno, &'static str, Size, &'static str);
 
 const FAULTS: [Fault; 6] = [
     (Errno::NOSPC, "W state.sqlite-wal", SMALL, "Free some space"),
-    (Errno::IO, "G state.sqlite*", FOR_WAL, "cannot be used"),
+    // SQLite reports some failed reads as damage, and others as errors of the disk.
+    (Errno::IO, "G state.sqlite*", FOR_WAL, "disk"),
     (Errno::IO, "S state.sqlite-wal", FOR_LOG, "restart the"),
     (Errno::IO, "W state.sqlite-wal", FOR_WAL, "I/O error"),
     (Errno::NOSPC, "W state.sqlite", FOR_WAL, "Free some space"),
