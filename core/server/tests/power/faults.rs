@@ -6,12 +6,15 @@ use crate::cluster::{Cluster, FOR_LOG, FOR_WAL, SMALL, Size};
 use crate::notes::inspect;
 
 /// The error, the call as `shim.c` names it, commands that lead to this call, and words of the node's last sentence.
+/// `|` separates the words of two sentences that are both right.
 type Fault = (Errno, &'static str, Size, &'static str);
+
+/// SQLite reports some failed reads as damage, and others as errors of the disk.
+const FAILED_READ: &str = "cannot be used: database disk image is malformed|SQLite: disk I/O error";
 
 const FAULTS: [Fault; 6] = [
     (Errno::NOSPC, "W state.sqlite-wal", SMALL, "Free some space"),
-    // SQLite reports some failed reads as damage, and others as errors of the disk.
-    (Errno::IO, "G state.sqlite*", FOR_WAL, "disk"),
+    (Errno::IO, "G state.sqlite*", FOR_WAL, FAILED_READ),
     (Errno::IO, "S state.sqlite-wal", FOR_LOG, "restart the"),
     (Errno::IO, "W state.sqlite-wal", FOR_WAL, "I/O error"),
     (Errno::NOSPC, "W state.sqlite", FOR_WAL, "Free some space"),
@@ -40,7 +43,8 @@ async fn fail(nodes: u64) {
         let (status, output) = cluster.write_until_end_of(1, *size).await;
         assert_eq!(status.code(), Some(3), "{fault}:\n{output}");
         let sentence = output.rsplit_once("error: ").unwrap().1;
-        assert!(sentence.contains(words), "{fault}:\n{output}");
+        let is_right = words.split('|').any(|it| sentence.contains(it));
+        assert!(is_right, "{fault}:\n{output}");
         cluster.write(3, SMALL).await;
         if !cluster.node(1).is_running() {
             cluster.node(1).start();
