@@ -18,6 +18,8 @@ pub(crate) type Result<T, E = DatabaseError> = std::result::Result<T, E>;
 pub(crate) enum DatabaseError {
     /// The content of the file is wrong, in this way.
     Damaged(String),
+    /// A copy has not arrived, for this reason.
+    Interrupted(String),
     Other(String),
 }
 
@@ -102,7 +104,7 @@ impl fmt::Display for DatabaseError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Damaged(what) => write!(f, "the database cannot be used: {what}. {REPLACE}"),
-            Self::Other(text) => f.write_str(text),
+            Self::Interrupted(text) | Self::Other(text) => f.write_str(text),
         }
     }
 }

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use tracing::info;
 
 use super::books;
-use super::error::{DatabaseError, Result};
+use super::error::{DatabaseError::Interrupted, Result};
 use super::files;
 use crate::internal::folder;
 use crate::internal::frames::{read_frame, read_value};
@@ -67,8 +67,8 @@ pub(crate) fn store(mut parts: Receiver<Part>, path: &Path) -> Result<u64> {
             Some(Part::Begin(len)) => arrival.expect(len),
             Some(Part::Bytes(bytes)) if arrival.write(&bytes)? => {}
             Some(Part::Bytes(_)) => return arrival.finish(),
-            Some(Part::Failed(error)) => return Err(DatabaseError::new(error.to_string())),
-            None => return Err(DatabaseError::new("this node stops")),
+            Some(Part::Failed(error)) => return Err(Interrupted(error.to_string())),
+            None => return Err(Interrupted("this node stops".into())),
         }
     }
 }
@@ -113,8 +113,9 @@ impl Arrival {
         self.written += bytes.len() as u64;
         if self.written - self.synced >= UNSYNCED {
             self.end_sync()?;
-            let file = self.file.try_clone()?;
-            self.sync = Some(thread::Builder::new().spawn(move || file.sync_data())?);
+            let (file, len) = (self.file.try_clone()?, self.written);
+            let sync = move || file.sync_data().map(|()| uncache(&file, len));
+            self.sync = Some(thread::Builder::new().spawn(sync)?);
             self.synced = self.written;
         }
         if self.shown.elapsed() >= PROGRESS {
@@ -139,6 +140,13 @@ impl Arrival {
         let result = self.sync.take().map_or(Ok(Ok(())), JoinHandle::join);
         result.unwrap_or_else(|panic| resume_unwind(panic))
     }
+}
+
+/// Drops the first bytes of a file from the page cache. The next ones reuse that memory, which is faster, and evict nothing.
+fn uncache(file: &File, len: u64) {
+    #[cfg(target_os = "linux")]
+    let _ = rustix::fs::fadvise(file, 0, len.try_into().ok(), rustix::fs::Advice::DontNeed);
+    let _ = (file, len);
 }
 
 fn create(path: &Path) -> io::Result<File> {

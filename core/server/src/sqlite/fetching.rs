@@ -9,7 +9,7 @@ use tokio::sync::mpsc::channel;
 use tokio::task::AbortHandle;
 use tracing::{info, warn};
 
-use crate::database::error::Result;
+use crate::database::error::{DatabaseError, Result};
 use crate::database::files;
 use crate::database::incoming::{self, Part};
 use crate::peers::Peers;
@@ -85,24 +85,30 @@ impl Fetching {
         });
     }
 
-    /// Returns whether the staged file is whole, and has entries after this index.
-    pub(super) fn has_newer(&mut self, index: u64, now_ms: u64) -> bool {
+    /// Returns whether the staged file is whole, and has entries after this index. An error is one of this node's disk.
+    pub(super) fn has_newer(&mut self, index: u64, now_ms: u64) -> Result<bool> {
         let Some(Transfer { from, disk, .. }) = self.running.take_if(|it| it.disk.is_finished())
         else {
-            return false;
+            return Ok(false);
         };
         match disk.join() {
             Ok(Ok(fetched)) if fetched > index => {
                 info!(%from, index = fetched, "has fetched a database");
                 self.attempts = 0;
-                return true;
+                return Ok(true);
+            }
+            // Each further attempt would fill the disk again, and hold back the checkpoints of that member.
+            Ok(Err(DatabaseError::Other(reason))) => {
+                let _ = files::remove(&self.path);
+                let text = format!("cannot copy the database of node {from}: {reason}");
+                return Err(DatabaseError::new(text));
             }
             Ok(Err(reason)) => warn!(%from, %reason, "cannot fetch a database"),
             _ => info!(%from, "the database of that member is not new enough"),
         }
         let _ = files::remove(&self.path);
         self.back_off(now_ms);
-        false
+        Ok(false)
     }
 
     fn back_off(&mut self, now_ms: u64) {

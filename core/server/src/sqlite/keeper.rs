@@ -90,7 +90,7 @@ impl<D: Database> OnDisk<D> {
             .get();
         if self
             .fetching
-            .has_newer(engine.applied().max(first.saturating_sub(1)), now_ms)
+            .has_newer(engine.applied().max(first.saturating_sub(1)), now_ms)?
         {
             self.replace(engine)?;
         }

@@ -1,8 +1,13 @@
 //! A full or broken disk under the database of one node.
 
+use std::fs;
+use std::path::Path;
+
 use rustix::io::Errno;
+use tokio::time::timeout;
 
 use crate::cluster::{Cluster, FOR_LOG, FOR_WAL, SMALL, Size};
+use crate::node::PATIENCE;
 use crate::notes::inspect;
 
 /// The error, the call as `shim.c` names it, commands that lead to this call, and words of the node's last sentence.
@@ -31,6 +36,45 @@ async fn a_lone_node_whose_database_fails_stops_and_continues_later() {
     fail(1).await;
 }
 
+#[tokio::test]
+async fn a_node_whose_disk_fills_up_during_a_fetch_stops_and_frees_the_space() {
+    let mut cluster = Cluster::start(3, None).await;
+    cluster.lead(1).await;
+    // Without its database and the beginning of its log, node 3 needs a copy.
+    let folder = cluster.node(3).folder().to_owned();
+    while !has_file(&folder.join("store"), is_later_snapshot) {
+        assert!(cluster.written < 100, "node 3 keeps its log");
+        cluster.write(1, FOR_LOG).await;
+    }
+    cluster.node(3).shut_down().await.unwrap();
+    fs::remove_file(folder.join("state.sqlite")).unwrap();
+
+    for call in ["W state.new", "W state.new-wal", "S state.new"] {
+        let fault = format!("{} {call}", Errno::NOSPC.raw_os_error());
+        cluster.node(3).start_with(Some(&fault));
+        cluster.write(3, SMALL).await;
+        let status = timeout(PATIENCE, cluster.node(3).ended()).await;
+        let output = cluster.node(3).output();
+        assert_eq!(status.map(|it| it.code()), Ok(Some(3)), "{output}");
+        let sentence = output.rsplit_once("error: ").unwrap().1;
+        let words = ["cannot copy the database of node", "Free some space"];
+        assert!(words.iter().all(|it| sentence.contains(it)), "{output}");
+        assert!(!has_file(&folder, |it| it.starts_with("state.new")));
+    }
+    cluster.node(3).start();
+    expect_all_writes(cluster).await;
+}
+
+fn has_file(folder: &Path, is_wanted: fn(&str) -> bool) -> bool {
+    let mut files = folder.read_dir().unwrap().flatten();
+    files.any(|it| is_wanted(&it.file_name().to_string_lossy()))
+}
+
+fn is_later_snapshot(name: &str) -> bool {
+    let index = |it: &str| it.split('-').next()?.parse::<u64>().ok();
+    name.strip_prefix("snapshot-").and_then(index) > Some(1)
+}
+
 /// Node 1 leads and has the faults. `Cluster` checks each answer that the client gets.
 async fn fail(nodes: u64) {
     let mut cluster = Cluster::start(nodes, None).await;
@@ -50,6 +94,10 @@ async fn fail(nodes: u64) {
             cluster.node(1).start();
         }
     }
+    expect_all_writes(cluster).await;
+}
+
+async fn expect_all_writes(mut cluster: Cluster) {
     cluster.lead(1).await;
     for node in cluster.nodes.values_mut() {
         node.shut_down().await.unwrap();

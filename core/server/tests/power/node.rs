@@ -100,8 +100,13 @@ impl Node {
 
     /// Starts a process without a fault.
     pub(crate) fn start(&mut self) {
+        self.start_with(None);
+    }
+
+    pub(crate) fn start_with(&mut self, fault: Option<&str>) {
         let home = self.home.path();
         let _ = fs::remove_file(home.join("fault"));
+        fault.inspect(|it| self.set_fault(it));
         let mut command = Command::new(std::env::current_exe().unwrap());
         command
             .args(["--exact", HOST, "--nocapture"])
