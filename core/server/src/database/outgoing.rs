@@ -158,3 +158,35 @@ impl Drop for Outgoing {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_checkpoint_does_not_change_the_file_under_a_copy() -> Result<()> {
+        let folder = tempfile::tempdir()?;
+        let files = files::Files::of(folder.path());
+        let tables = files.open()?;
+        tables.execute_batch("CREATE TABLE raftbare AS SELECT 0 AS applied, NULL AS bytes")?;
+        let journal = Arc::new(Journal::open(&files.database())?);
+        let write = |index: u8| {
+            let sql = "UPDATE raftbare SET applied = ?, bytes = ?";
+            tables.execute(sql, (index, vec![index; 2 * PART]))?;
+            journal.checkpoint()
+        };
+        write(1)?;
+
+        let mut copy = Outgoing::new(journal.clone());
+        let mut arrival = Arrival::create(&files.staged())?;
+        arrival.expect(copy.begin()?);
+        arrival.write(&copy.next()?)?;
+        write(2)?;
+        while arrival.write(&copy.next()?)? {}
+        assert_eq!(arrival.finish()?, 2);
+        let copied = files::connect(&files.staged())?;
+        let bytes: Vec<u8> = copied.query_one("SELECT bytes FROM raftbare", [], |it| it.get(0))?;
+        assert!(bytes == vec![2; 2 * PART], "the copy mixes two states");
+        Ok(())
+    }
+}
