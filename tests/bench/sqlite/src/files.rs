@@ -18,15 +18,17 @@ pub(crate) fn evict(path: &Path) -> Result<()> {
     Ok(fadvise(&file, 0, None, Advice::DontNeed)?)
 }
 
-/// Returns the seconds for a plain copy of a file: from the disk, until the fsync has returned.
-pub(crate) fn copy_seconds(file: &Path, dir: &Path) -> Result<f64> {
+/// Describes the speed of a plain copy of a file: from the disk, until the fsync has returned.
+pub(crate) fn copy(file: &Path, dir: &Path, at_start: impl FnOnce()) -> Result<String> {
     evict(file)?;
     let mut copy = tempfile::tempfile_in(dir)?;
+    at_start();
     let begun = Instant::now();
     // Through a trait object, the bytes are copied even on a file system that could share them.
     let mut source =
         BufReader::with_capacity(1 << 20, Box::new(File::open(file)?) as Box<dyn io::Read>);
-    io::copy(&mut source, &mut copy)?;
+    let megabytes = io::copy(&mut source, &mut copy)? as f64 / 1e6;
     copy.sync_all()?;
-    Ok(begun.elapsed().as_secs_f64())
+    let seconds = begun.elapsed().as_secs_f64();
+    Ok(format!("{seconds:.1} s, {:.0} MB/s", megabytes / seconds))
 }

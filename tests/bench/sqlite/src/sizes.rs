@@ -10,7 +10,7 @@ use tokio::task::block_in_place;
 use tokio::time::sleep;
 
 use crate::cluster::Cluster;
-use crate::files::{copy_seconds, evict};
+use crate::files::{copy, evict};
 use crate::orders::{Load, Until, Work, address};
 use crate::queue::Jobs;
 use crate::traffic::{CLIENTS, Traffic};
@@ -62,14 +62,13 @@ pub(crate) async fn run(options: &Options, port: u64, dir: &Path) -> Result<()> 
         let file = run.database(1);
         let megabytes = fs::metadata(&file)?.len() as f64 / 1e6;
         println!("| the database | {jobs} jobs, {megabytes:.0} MB |");
-        let seconds = copy_seconds(&file, folder)?;
-        println!(
-            "| a plain copy with fsync | {seconds:.1} s, {:.0} MB/s |",
-            megabytes / seconds
-        );
+        let speed = copy(&file, folder, || ())?;
+        println!("| a plain copy with fsync | {speed} |");
         run.restart_cold("the only node", 1).await?;
 
         let mut traffic = Traffic::start(&address(port, 1)).await?;
+        let speed = block_in_place(|| copy(&file, folder, || drop(traffic.lap())))?;
+        println!("| the same under load | {speed}; {} |", traffic.lap());
         run.join(next, &mut traffic).await?;
         run.join(next + 1, &mut traffic).await?;
         run.kill_leaders(options.kills, &mut traffic).await?;
