@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
-import { DESKTOP, roles, seriousProblems, variable, visit, withBrowser } from "./tools.js";
+import { DESKTOP, open, roles, problems, variable, visit, withBrowser } from "./tools.js";
 
 withBrowser();
 
@@ -105,6 +105,8 @@ test("boards are watched by their consoles, and the cable of the leader is pulle
   await visit(DESKTOP, async (page) => {
     await page.addInitScript(fakeSerial);
     await page.reload();
+    await page.getByRole("navigation", { name: "Drawers" }).waitFor();
+    await open(page, ["Files"]);
     const unplug = await plugIn(page, cluster);
     await page.getByRole("button", { name: "Connect a board" }).click();
     const another = page.getByRole("button", { name: "Connect another board" });
@@ -119,7 +121,7 @@ test("boards are watched by their consoles, and the cable of the leader is pulle
     await expect.poll(async () => Object.values(await roles(page)), { timeout: 60_000 }).toContain("leader");
     cluster.powerOn(leader);
     await expect.poll(() => role(leader.id), { timeout: 60_000 }).toBe("follower");
-    expect(await seriousProblems(page)).toEqual([]);
+    expect(await problems(page)).toEqual([]);
     await unplug();
   });
 });

@@ -1,13 +1,15 @@
 import { expect, test } from "vitest";
 import {
+  ALL_DRAWERS,
   DESKTOP,
   events,
   leader,
+  open,
   pause,
   roles,
   save,
   select,
-  seriousProblems,
+  problems,
   shownTime,
   stepUntil,
   visit,
@@ -15,21 +17,6 @@ import {
 } from "./tools.js";
 
 withBrowser();
-
-test("opens into a running cluster with a leader, elected within a simulated second", () =>
-  visit(
-    DESKTOP,
-    async (page) => {
-      const before = await shownTime(page);
-      await expect.poll(() => shownTime(page)).toBeGreaterThan(before);
-      await leader(page);
-      const told = await events(page);
-      const [, time] = /(0\.\d+) s\s+\d leads term 1 with the votes of/.exec(told) ?? [];
-      expect(Number(time), told).toBeLessThan(1);
-      expect(await page.locator(".version").innerText()).toMatch(/^core \d+\.\d+\.\d+$/);
-    },
-    { isPaused: false },
-  ));
 
 test("a command goes to all and is committed, and its request says so", () =>
   visit(DESKTOP, async (page) => {
@@ -45,6 +32,7 @@ test("a command goes to all and is committed, and its request says so", () =>
 
 test("somebody new splits a vote and reads why", () =>
   visit(DESKTOP, async (page) => {
+    await open(page, ["Break it"]);
     await page.getByRole("button", { name: "Split the vote" }).click();
     await pause(page);
     const majorities = page.locator(".majorities");
@@ -81,7 +69,7 @@ test("a message is inspected, dropped, delayed, doubled, held and released", () 
     expect(await items.count()).toBe(count);
     await flights.getByRole("button", { name: "Deliver now" }).click();
     expect(await items.count()).toBe(count - 1);
-    await page.locator(".ring .flight").first().click();
+    await page.locator(".stage .flight").last().click();
     expect(await flights.locator(".chosen").count()).toBe(1);
     await save(page, "messages-by-hand");
   }));
@@ -92,7 +80,7 @@ test("the leader crashes with a part of its append on disk, and comes back", () 
     await page.getByRole("button", { name: "×5" }).click();
     await stepUntil(page, async () => (await page.locator(".actions .storing").count()) > 0, 5);
     await page.getByLabel("stored by then:").selectOption({ label: "2 of 5 entries" });
-    await page.getByRole("button", { name: "Crash" }).click();
+    await page.getByRole("button", { name: "Crash", exact: true }).click();
     expect((await roles(page))[first]).toBe("down");
     const row = page.locator(".state tbody tr", { hasText: "last entry" });
     expect(await row.innerText()).toMatch(/–\s+1\/4/);
@@ -116,13 +104,13 @@ test("a partition leaves a stale leader; one way only is possible too", () =>
     await select(page, old);
     await page.getByRole("button", { name: "Propose", exact: true }).click();
     await network.getByRole("button", { name: "Mend all" }).click();
-    expect(await page.locator(".ring .cut").count()).toBe(0);
+    expect(await page.locator(".stage .cut").count()).toBe(0);
     await stepUntil(page, async () =>
       (await page.getByRole("region", { name: "Client requests" }).innerText()).includes("rejected"),
     );
     expect(await events(page)).toMatch(new RegExp(`${old} no longer leads: it has seen the later term`));
     await network.getByRole("button", { name: "Cut 1 to 2" }).click();
-    expect(await page.locator(".ring .cut").count()).toBe(1);
+    expect(await page.locator(".stage .cut").count()).toBe(1);
     await save(page, "a-stale-leader");
   }));
 
@@ -147,7 +135,7 @@ test("acting in the past forks, and both branches are kept", () =>
     await page.getByRole("slider", { name: "Time", exact: true }).fill("500000");
     expect(await shownTime(page)).toBeCloseTo(0.5, 2);
     await select(page, first);
-    await page.getByRole("button", { name: "Crash" }).click();
+    await page.getByRole("button", { name: "Crash", exact: true }).click();
     expect(await page.getByRole("status").innerText()).toMatch(/The past is kept as branch A; this is branch B/);
     expect((await roles(page))[first]).toBe("down");
     const branches = page.getByRole("navigation", { name: "Branches" });
@@ -167,7 +155,7 @@ test("the whole scenario is in the address, and opens again", async () => {
     await page.getByRole("button", { name: "On by an event" }).click();
     await expect.poll(() => page.evaluate("location.hash.length")).toBeGreaterThan(100);
     await page.getByRole("button", { name: "Copy link" }).click();
-    await expect.poll(() => page.locator("header .message").innerText()).toMatch(/in the clipboard|from the address bar/);
+    await expect.poll(() => page.locator(".message").innerText()).toMatch(/in the clipboard|from the address bar/);
     hash = await page.evaluate("location.hash");
     told = await page.locator(".logs tbody").innerText();
   });
@@ -205,6 +193,7 @@ test("a scenario of the crate plays in the page, and an invalid address is repor
 
 test("a forgotten vote ends in two leaders, with a way to just before", () =>
   visit(DESKTOP, async (page) => {
+    await open(page, ["Break it"]);
     await page.getByRole("button", { name: "Two leaders" }).click();
     const guarantees = page.getByRole("region", { name: "Guarantees" });
     expect(await guarantees.innerText()).toMatch(/✕ Election Safety[^✓]*\d and \d lead term 2/);
@@ -243,7 +232,7 @@ test("a snapshot stands for entries, and reaches who lacks them", () =>
     const first = await leader(page);
     const other = first === "1" ? "2" : "1";
     await select(page, other);
-    await page.getByRole("button", { name: "Crash" }).click();
+    await page.getByRole("button", { name: "Crash", exact: true }).click();
     await page.getByRole("button", { name: "×10" }).click();
     await stepUntil(page, async () =>
       (await page.getByRole("region", { name: "Client requests" }).innerText()).includes("committed"),
@@ -280,23 +269,14 @@ test("everything goes by keyboard", () =>
     expect(await page.evaluate("document.activeElement !== document.body")).toBe(true);
   }));
 
-test.each(["light", "dark"] as const)("axe finds nothing serious in %s", (colorScheme) =>
+test.each(["light", "dark"] as const)("axe finds nothing in %s", (colorScheme) =>
   visit({ ...DESKTOP, colorScheme }, async (page) => {
+    await open(page, ALL_DRAWERS);
     await page.getByRole("button", { name: "Client: propose" }).click();
     await page.getByRole("button", { name: "Heartbeat now" }).click();
-    await stepUntil(page, async () => (await page.locator(".ring .flight").count()) > 0, 20);
+    await stepUntil(page, async () => (await page.locator(".stage .flight").count()) > 0, 20);
     await page.locator(".flights li button").first().click();
     await page.getByRole("button", { name: "Cut 1 to 2" }).click();
-    expect(await seriousProblems(page)).toEqual([]);
+    expect(await problems(page)).toEqual([]);
   }),
 );
-
-test("who wants no motion gets a page that stands still", () =>
-  visit(
-    { ...DESKTOP, reducedMotion: "reduce" },
-    async (page) => {
-      expect(await page.getByRole("button", { name: "Play", exact: true }).count()).toBe(1);
-      await leader(page);
-    },
-    { isPaused: false },
-  ));

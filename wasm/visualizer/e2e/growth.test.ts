@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { DESKTOP, IS_LONG, leader, visit, withBrowser } from "./tools.js";
+import { ALL_DRAWERS, DESKTOP, IS_LONG, leader, open, visit, withBrowser } from "./tools.js";
 
 withBrowser();
 
@@ -11,6 +11,7 @@ const MOST_BYTES = IS_LONG ? 4_000_000 : 2_000_000;
 
 test(`${MINUTES} simulated minutes leave no nodes, listeners or memory behind`, () =>
   visit(DESKTOP, async (page) => {
+    await open(page, ALL_DRAWERS);
     const session = await page.context().newCDPSession(page);
     const measure = async (): Promise<{ nodes: number; listeners: number; bytes: number }> => {
       await session.send("HeapProfiler.collectGarbage");

@@ -9,7 +9,7 @@ import {
   roles,
   save,
   select,
-  seriousProblems,
+  problems,
   stepUntil,
   visit,
   withBrowser,
@@ -36,13 +36,13 @@ test.each(DEVICES)("on %s: with stable leadership who is cut off asks, and its t
     await select(page, other);
     const panel = page.locator(".node-panel h2");
     await stepUntil(page, async () => (await panel.innerText()).includes("pre-candidate"));
-    expect(await page.locator(".ring .node.pre-candidate .role").innerHTML()).toContain("pre-candidate");
+    expect(await page.locator(".stage .node.pre-candidate .role").innerHTML()).toContain("pre-candidate");
     expect(await events(page)).toContain(`${other} asks who would vote for it in term 2`);
     await network(page).getByRole("button", { name: "Mend all" }).click();
     await stepUntil(page, async () => (await roles(page))[other] === "follower");
     expect(await leader(page)).toBe(first);
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(device.viewport.width);
-    expect(await seriousProblems(page)).toEqual([]);
+    expect(await problems(page)).toEqual([]);
     await save(page, `stable-leadership-on-${name.replaceAll(" ", "-")}`);
   }),
 );

@@ -1,7 +1,7 @@
 import type { Page } from "playwright-core";
 import { describe, expect, test } from "vitest";
 import { LESSONS } from "../src/lessons/index.js";
-import { DESKTOP, IS_LONG, PHONE, leader, roles, save, select, seriousProblems, visit, withBrowser } from "./tools.js";
+import { DESKTOP, IS_LONG, PHONE, leader, open, roles, save, select, problems, visit, withBrowser } from "./tools.js";
 
 withBrowser();
 
@@ -17,8 +17,11 @@ async function cutLeaderOff(page: Page): Promise<void> {
   await network.getByRole("button", { name: "Split off" }).click();
 }
 
+const switchOn = (id: number) => (page: Page) => button(page, `Switch node ${id} on`).click();
+
 /** How somebody does the exercise of each lesson. */
 const SOLUTIONS: Readonly<Record<string, (page: Page) => Promise<void>>> = {
+  agreement: switchOn(1),
   async election(page) {
     await select(page, 3);
     await button(page, "Time out now").click();
@@ -30,14 +33,8 @@ const SOLUTIONS: Readonly<Record<string, (page: Page) => Promise<void>>> = {
       await button(page, "Time out now").click();
     }
   },
-  async replication(page) {
-    await select(page, 3);
-    await button(page, "Restart from disk").click();
-  },
-  async "log-repair"(page) {
-    await select(page, 7);
-    await button(page, "Restart from disk").click();
-  },
+  replication: switchOn(3),
+  "log-repair": switchOn(7),
   async "figure-8"(page) {
     const flights = page.getByRole("region", { name: "Messages in flight" });
     const calls = flights.getByRole("listitem").filter({ hasText: "AppendEntriesCall" });
@@ -63,14 +60,14 @@ const SOLUTIONS: Readonly<Record<string, (page: Page) => Promise<void>>> = {
     await button(page, "Freeze the disk").click();
   },
   async witness(page) {
-    await select(page, 3);
+    await open(page, ["Logs"]);
+    await button(page, "Show node 3").click();
     expect(await page.getByRole("region", { name: "Selected node" }).innerText()).toContain("position 2/6");
-    expect(await page.locator(".ring .node.witness .role").allTextContents()).toEqual(["witness", "position 2/6"]);
+    expect(await page.locator(".stage .node.witness :is(.role, .detail)").allTextContents()).toEqual(["witness", "position 2/6"]);
     const row = page.locator(".logs tbody tr").last();
     expect([await row.locator(".position").count(), await row.locator(".entry, .snapshot").count()]).toEqual([1, 0]);
-    await select(page, 1);
-    await button(page, "Crash").click();
-    await button(page, "Client: propose").click();
+    await button(page, "Switch node 1 off").click();
+    await button(page, "Let the client send a command").click();
   },
 };
 
@@ -81,17 +78,20 @@ async function finish(page: Page, name: string): Promise<void> {
   expect(await panel.getByRole("heading").innerText()).toContain(title);
   const seen = new Set<string>();
   for (const _ of steps) {
-    seen.add(await panel.locator(".caption").innerText());
+    seen.add(await panel.locator(".says").innerText());
     await button(page, "Next").click();
   }
   expect(seen.size).toBe(steps.length);
   expect(await panel.innerText()).toContain(`${steps.length + 1} of ${steps.length + 1}`);
   await panel.getByText("How?").click();
-  expect(await panel.innerText()).toContain(exercise.hint);
+  expect((await panel.innerText()).replaceAll("\u00A0", " ")).toContain(exercise.more);
+  // On a phone, the drawer for the exercise waits for a tap.
+  const opener = panel.getByRole("button", { name: /^Show/, expanded: false });
+  if ((await opener.count()) > 0) await opener.click();
   expect(await panel.getByText("Done!").count()).toBe(0);
   await SOLUTIONS[name]!(page);
   await page.getByLabel("Speed").selectOption("0.5");
-  if ((await panel.getByText("Done!").count()) === 0) await button(page, "Play").click();
+  if ((await button(page, "Play").count()) > 0) await button(page, "Play").click();
   await panel.getByText("Done!").waitFor();
   expect(await panel.innerText()).toContain(exercise.done);
 }
@@ -104,9 +104,10 @@ describe("on a desktop", () => {
       DESKTOP,
       async (page) => {
         await finish(page, name);
+        await open(page, ["Files"]);
         await save(page, `lesson-${name}`);
       },
-      { hash: `#lesson=${name}` },
+      { hash: `#lesson=${name}`, drawers: [] },
     ),
   );
 });
@@ -121,7 +122,7 @@ describe("on a phone", () => {
         await finish(page, name);
         expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(390);
       },
-      { hash: `#lesson=${name}` },
+      { hash: `#lesson=${name}`, drawers: [] },
     ),
   );
 });
@@ -135,7 +136,7 @@ test("somebody new finds the lessons, and goes from one to the next", () =>
     expect(await page.evaluate("location.hash")).toBe("#lesson=election");
     await finish(page, "election");
     await button(page, /^Next lesson/).click();
-    await expect.poll(() => page.evaluate("location.hash")).toBe("#lesson=split-vote");
+    await expect.poll(() => page.evaluate("location.hash")).toBe("#lesson=replication");
     await button(page, "Learn").click();
     expect(await list.getByRole("button", { name: /Electing a leader/ }).innerText()).toContain("✓ done");
     await button(page, "Leave the lesson").click();
@@ -206,9 +207,9 @@ test("a word is explained on request, and the code is that of the core", () =>
       await page.keyboard.press("Escape");
       expect(await page.locator(".meaning:popover-open").count()).toBe(0);
       await button(page, "Next").click();
-      await page.getByText("The code:").click();
+      await button(page, "The code").click();
       const { excerpt, lines } = LESSONS.find(({ name }) => name === "election")!.steps[1]!.code!;
-      const code = page.locator(".lesson .code");
+      const code = page.locator(".code");
       expect(await code.innerText()).toContain(`${excerpt.file}, from line ${excerpt.lines[0]!.number}`);
       const shown = await code.locator("pre").innerText();
       expect(shown.trim()).toBe(excerpt.lines.map(({ text }) => text).join("\n"));
@@ -220,14 +221,14 @@ test("a word is explained on request, and the code is that of the core", () =>
 test.each([
   ["a desktop in light", { ...DESKTOP, colorScheme: "light" }],
   ["a phone in dark", { ...PHONE, colorScheme: "dark" }],
-] as const)("axe finds nothing serious on %s", (_, options) =>
+] as const)("axe finds nothing on %s", (_, options) =>
   visit(
     options,
     async (page) => {
       await button(page, "Learn").click();
       await button(page, "Next").click();
-      await page.getByText("The code:").click();
-      expect(await seriousProblems(page)).toEqual([]);
+      await button(page, "The code").click();
+      expect(await problems(page)).toEqual([]);
     },
     { hash: "#lesson=replication" },
   ),

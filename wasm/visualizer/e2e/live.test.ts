@@ -1,37 +1,18 @@
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import type { Page } from "playwright-core";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
-import { DEVICES, DESKTOP, leader, pause, roles, seriousProblems, variable, visit, withBrowser } from "./tools.js";
+import { startServers } from "./servers.js";
+import { SCREENS, hiddenAfter } from "./sight.js";
+import { DEVICES, DESKTOP, leader, pause, roles, problems, variable, visit, withBrowser } from "./tools.js";
 
 withBrowser();
 
 const folder = mkdtempSync(join(tmpdir(), "raftbare-live-"));
 let address = "";
 
-/** Starts `raftbare-kv`. Returns the address of its page, and a function that stops it. */
-async function start(...options: string[]): Promise<[string, () => Promise<unknown>]> {
-  const env = { ...process.env, TMPDIR: folder };
-  const child = spawn(variable("RAFTBARE_KV"), options, { env, stdio: ["ignore", "pipe", "inherit"] });
-  const ended = once(child, "exit");
-  let found = "";
-  for await (const line of createInterface({ input: child.stdout })) {
-    found = /http:\S+#watch\S+/.exec(line)?.[0] ?? "";
-    if (found !== "") break;
-  }
-  // It must not stop at a full pipe.
-  child.stdout.resume();
-  expect(found).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/#watch=\w+$/);
-  const stop = (): Promise<unknown> => {
-    child.kill("SIGINT");
-    return ended;
-  };
-  return [found, stop];
-}
+const start = (...options: string[]) => startServers(folder, ...options);
 
 beforeAll(async () => {
   const [found, stop] = await start("cluster", "--watch", "--port", "0", "--dir", folder);
@@ -44,7 +25,7 @@ beforeAll(async () => {
 
 /** Presses a button with the keyboard. */
 function press(page: Page, node: string, name: string): Promise<void> {
-  return page.getByRole("group", { name: `Node ${node}` }).getByRole("button", { name, exact: true }).press("Enter");
+  return page.getByRole("group", { name: `Node ${node}`, exact: true }).getByRole("button", { name, exact: true }).press("Enter");
 }
 
 /** Waits until one of the others leads. */
@@ -53,6 +34,13 @@ async function nextLeader(page: Page, old: string): Promise<string> {
   const next = async () => (await others()).find(([, role]) => role === "leader")?.[0];
   await expect.poll(next, { timeout: 60_000 }).toBeDefined();
   return (await next())!;
+}
+
+async function expectAllInSight(page: Page): Promise<void> {
+  for (const [width, height] of SCREENS) {
+    await page.setViewportSize({ width, height });
+    expect(await hiddenAfter(page), `${width} by ${height}`).toEqual([]);
+  }
 }
 
 test.each(DEVICES)("the leader dies, and another one takes over: %s", (_, options) =>
@@ -71,9 +59,10 @@ test.each(DEVICES)("the leader dies, and another one takes over: %s", (_, option
       await expect.poll(async () => (await roles(page))[first], { timeout: 60_000 }).toBe("follower");
       const why = bar.getByText("Last change").locator("..");
       await expect.poll(() => why.textContent(), { timeout: 60_000 }).toContain(`node ${first} ended without a handover`);
-      expect(await seriousProblems(page)).toEqual([]);
+      expect(await problems(page)).toEqual([]);
+      if (options === DESKTOP) await expectAllInSight(page);
     },
-    { address, isPaused: false },
+    { address, isPaused: false, drawers: [] },
   ),
 );
 
@@ -113,7 +102,7 @@ test("a witness stands in for a server, and the page says when that server must 
       const status = page.getByRole("status", { name: "Witness" });
       const says = (text: string) => expect.poll(() => status.innerText(), { timeout: 60_000 }).toContain(text);
       await says("Witness 3 rests");
-      expect(await page.locator(".ring .node.witness .id").textContent()).toBe("3");
+      expect(await page.locator(".stage .node.witness .id").textContent()).toBe("3");
       const first = await nextLeader(page, "");
       await press(page, first, "Kill");
       const second = await nextLeader(page, first);
@@ -121,11 +110,12 @@ test("a witness stands in for a server, and the page says when that server must 
       await press(page, second, "Kill");
       await press(page, first, "Start");
       await says(`Server ${first} must wait for ${second}`);
-      expect(await seriousProblems(page)).toEqual([]);
+      expect(await problems(page)).toEqual([]);
+      await expectAllInSight(page);
       await press(page, second, "Start");
       await says("Witness 3 rests");
     },
-    { address: own, isPaused: false },
+    { address: own, isPaused: false, drawers: [] },
   );
 });
 

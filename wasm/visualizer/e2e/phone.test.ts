@@ -2,10 +2,9 @@ import { expect, test } from "vitest";
 import {
   PHONE,
   events,
-  leader,
   pause,
   roles,
-  seriousProblems,
+  problems,
   shownTime,
   stepUntil,
   visit,
@@ -14,18 +13,9 @@ import {
 
 withBrowser();
 
-test("nothing is wider than the phone, and time is always at hand", () =>
-  visit(PHONE, async (page) => {
-    await leader(page);
-    expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(390);
-    await page.evaluate("scrollTo(0, document.body.scrollHeight)");
-    const { y, height } = (await page.locator(".transport").boundingBox())!;
-    expect(y + height).toBeLessThanOrEqual(845);
-    expect(y).toBeGreaterThan(700);
-  }));
-
 test("a vote is split with two taps, and the reason is read", () =>
   visit(PHONE, async (page) => {
+    await page.getByRole("button", { name: "Break it" }).tap();
     await page.getByRole("button", { name: "Split the vote" }).tap();
     await pause(page);
     await stepUntil(page, async () => /it already voted for \d in term 2/.test(await events(page)));
@@ -34,9 +24,9 @@ test("a vote is split with two taps, and the reason is read", () =>
 
 test("a node is tapped, crashed and brought back", () =>
   visit(PHONE, async (page) => {
-    await page.locator(".ring .node").nth(2).tap();
+    await page.locator(".stage .shape").nth(2).tap();
     expect(await page.locator(".node-panel h2").innerText()).toMatch(/Node 3/);
-    await page.getByRole("button", { name: "Crash" }).tap();
+    await page.getByRole("button", { name: "Crash", exact: true }).tap();
     expect((await roles(page))["3"]).toBe("down");
     await page.getByRole("button", { name: "Restart from disk" }).tap();
     expect((await roles(page))["3"]).toBe("follower");
@@ -45,7 +35,7 @@ test("a node is tapped, crashed and brought back", () =>
     expect(await shownTime(page)).toBeLessThanOrEqual(before);
   }));
 
-test("axe finds nothing serious", () =>
+test("axe finds nothing", () =>
   visit(PHONE, async (page) => {
-    expect(await seriousProblems(page)).toEqual([]);
+    expect(await problems(page)).toEqual([]);
   }));

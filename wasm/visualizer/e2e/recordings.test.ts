@@ -8,8 +8,9 @@ import {
   PHONE,
   downloadBy,
   leader,
+  open,
   roles,
-  seriousProblems,
+  problems,
   shownTime,
   variable,
   visit,
@@ -31,7 +32,7 @@ async function act(page: Page): Promise<void> {
   for (let step = 0; step < 20; step += 1) await page.getByRole("button", { name: "On by an event" }).click();
   const other = first === "1" ? "2" : "1";
   await page.getByRole("group", { name: "Select a node" }).getByRole("button", { name: other, exact: true }).click();
-  await page.getByRole("button", { name: "Crash" }).click();
+  await page.getByRole("button", { name: "Crash", exact: true }).click();
   for (let step = 0; step < 10; step += 1) await page.getByRole("button", { name: "On by an event" }).click();
 }
 
@@ -56,6 +57,7 @@ test.each([
   ["phone", PHONE],
 ])("a run is exported, and watched again: the same picture: %s", (device, options) =>
   visit(options, async (page) => {
+    await open(page, ["Diagram"]);
     await act(page);
     const before = await picture(page);
     const end = await shownTime(page);
@@ -96,7 +98,7 @@ test.each([
     await page.locator("h1").click();
     await page.keyboard.press("c");
     expect(await page.getByRole("status").innerText()).toMatch(/A recording can be watched, not changed/);
-    expect(await seriousProblems(page)).toEqual([]);
+    expect(await problems(page)).toEqual([]);
     await bar.getByRole("button", { name: "Back to the simulation" }).click();
     expect(await picture(page)).toEqual(before);
     expect(await propose.isEnabled()).toBe(true);
@@ -161,7 +163,7 @@ test("a log for ShiViz has its regular expression and clocks", () =>
   }));
 
 test.each([
-  ["SVG of the ring", "ring.svg", />★ leader</],
+  ["SVG of the stage", "stage.svg", />leader</],
   ["SVG of space-time", "space-time.svg", />t1 leader</],
 ])("%s opens alone", (name, file, content) =>
   visit(DESKTOP, async (page) => {

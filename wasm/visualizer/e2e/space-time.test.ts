@@ -1,9 +1,11 @@
 import { type Page } from "playwright-core";
 import { expect, test } from "vitest";
-import { DESKTOP, PHONE, leader, seriousProblems, shownTime, stepUntil, visit, withBrowser } from "./tools.js";
+import { DESKTOP, PHONE, leader, problems, shownTime, stepUntil, visit as visitPage, withBrowser } from "./tools.js";
 
 withBrowser();
 
+const visit: typeof visitPage = (options, journey) =>
+  visitPage(options, journey, { drawers: ["Node", "Events", "Messages", "Diagram"] });
 const diagram = (page: Page) => page.getByRole("region", { name: "Space-time", exact: true });
 const strip = (page: Page) => diagram(page).getByRole("group", { name: /^Space-time diagram/ });
 const caption = (page: Page) => diagram(page).locator(".caption");
@@ -37,19 +39,19 @@ test.each([
     const drawn = await strip(page).locator("svg text").allTextContents();
     expect(drawn).toEqual(expect.arrayContaining(["lost", "late", "×2"]));
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(options.viewport.width);
-    expect(await seriousProblems(page)).toEqual([]);
+    expect(await problems(page)).toEqual([]);
   }),
 );
 
-test("what is pointed at stands out here and in the ring, and a click goes there", () =>
+test("what is pointed at stands out here and on the stage, and a click goes there", () =>
   visit(DESKTOP, async (page) => {
     const end = await shownTime(page);
     await strip(page).scrollIntoViewIfNeeded();
     const box = (await strip(page).locator("svg").boundingBox())!;
-    expect(await page.locator(".ring .pointed-at").count()).toBe(0);
+    expect(await page.locator(".stage .pointed-at").count()).toBe(0);
     // Somewhere on the way down a message is passed.
     let y = box.y + 20;
-    const isPointing = async (): Promise<boolean> => (await page.locator(".ring line.pointed-at").count()) === 1;
+    const isPointing = async (): Promise<boolean> => (await page.locator(".stage path.pointed-at").count()) === 1;
     for (; y < box.y + 340 && !(await isPointing()); y += 3) await page.mouse.move(box.x + box.width * 0.4, y);
     expect(await isPointing()).toBe(true);
     expect(await caption(page).innerText()).toMatch(/^[\d.]+ s: \d to \d: .*\(sent at /);
@@ -60,13 +62,13 @@ test("what is pointed at stands out here and in the ring, and a click goes there
     expect(there).toBeLessThan(end);
     expect(await caption(page).innerText()).toContain(`${there.toFixed(3)} s: `);
     await page.mouse.move(5, 5);
-    expect(await page.locator(".ring .pointed-at").count()).toBe(0);
+    expect(await page.locator(".stage .pointed-at").count()).toBe(0);
   }));
 
-test("a message that is pointed at in the ring stands out in the diagram", () =>
+test("a message that is pointed at on the stage stands out in the diagram", () =>
   visit(DESKTOP, async (page) => {
-    await stepUntil(page, async () => (await page.locator(".ring .flight").count()) > 0, 40);
-    await page.locator(".ring .flight").first().hover();
+    await stepUntil(page, async () => (await page.locator(".stage .flight").count()) > 0, 40);
+    await page.locator(".stage .flight").last().hover();
     await expect.poll(() => strip(page).locator('polyline[stroke="var(--accent)"][stroke-width="3"]').count()).toBe(1);
     expect(await caption(page).innerText()).toMatch(/lost or under way|arrived at|lost at/);
   }));
@@ -81,16 +83,16 @@ test.each([
     // While there are none, the list says so, without a button.
     const buttons = flights.getByRole("listitem").getByRole("button");
     await stepUntil(page, async () => (await buttons.count()) > 0, 20);
-    expect(await page.locator(".ring .pointed-at").count()).toBe(0);
+    expect(await page.locator(".stage .pointed-at").count()).toBe(0);
     const height = (): Promise<number> => page.evaluate("document.documentElement.scrollHeight");
     const before = await height();
     await buttons.first().focus();
-    await expect.poll(() => page.locator(".ring line.pointed-at").count()).toBe(1);
+    await expect.poll(() => page.locator(".stage path.pointed-at").count()).toBe(1);
     expect(await height()).toBe(before);
     await page.getByRole("log").getByRole("button").first().focus();
     await expect.poll(() => caption(page).innerText()).toMatch(/knows up to index|leads term|\d to \d/);
     await page.getByRole("button", { name: "Play", exact: true }).focus();
-    await expect.poll(() => page.locator(".ring .pointed-at").count()).toBe(0);
+    await expect.poll(() => page.locator(".stage .pointed-at").count()).toBe(0);
   }),
 );
 

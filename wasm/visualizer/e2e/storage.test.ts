@@ -9,7 +9,7 @@ import {
   roles,
   save,
   select,
-  seriousProblems,
+  problems,
   stepUntil,
   visit,
   withBrowser,
@@ -26,7 +26,7 @@ const stick = (page: Page) => page.getByRole("button", { name: "Freeze the disk"
 const onTheWay = (page: Page) => page.getByRole("list", { name: "Writes in progress" });
 const unsaid = (page: Page) => page.getByRole("list", { name: "Held back until stored" });
 const eventsOf = (page: Page) => page.getByRole("list", { name: "Events of this node" });
-const nodeOf = (page: Page, id: string) => page.locator(".ring .node").nth(Number(id) - 1);
+const nodeOf = (page: Page, id: string) => page.locator(".stage .node").nth(Number(id) - 1);
 const drum = (page: Page, id: string) => nodeOf(page, id).locator(".drum");
 const rowOf = (page: Page, id: string) => page.locator(".logs tbody tr").nth(Number(id) - 1);
 const matchOf = (page: Page, id: string) => rowOf(page, id).locator(".number").nth(1);
@@ -47,14 +47,14 @@ test.each(DEVICES)("on %s: one sees what is on its way to a disk, and what is no
     expect(await onTheWay(page).innerText()).toBe("entry 3");
     expect(await unsaid(page).innerText()).toBe("that it has entry 3");
     expect(await drum(page, other).getAttribute("class")).toMatch(/busy stuck/);
-    expect(await page.locator("svg.ring").getAttribute("aria-label")).toMatch(
+    expect(await page.locator("svg.stage").getAttribute("aria-label")).toMatch(
       new RegExp(`${other} is follower in term 1, 1 pending write, its disk frozen`),
     );
     // The others have stored it: it is committed without the disk that is stuck.
     await stepUntil(page, async () => (await events(page)).includes(`${first} commits up to index 3`));
     expect(await unsaid(page).innerText()).toBe("that it has entry 3");
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(device.viewport.width);
-    expect(await seriousProblems(page)).toEqual([]);
+    expect(await problems(page)).toEqual([]);
     await stick(page).click();
     await stepUntil(page, async () => (await onTheWay(page).innerText()) === "nothing");
     expect(await unsaid(page).innerText()).toBe("nothing");
@@ -73,7 +73,7 @@ test("a crash loses what was on its way to the disk, or a part of it", () =>
     await page.getByRole("button", { name: "×10" }).click();
     await stepUntil(page, async () => (await onTheWay(page).innerText()) === "entries 3 to 12");
     await page.getByLabel(/stored by then/).selectOption({ label: "5 of 10 entries" });
-    await page.getByRole("button", { name: "Crash" }).click();
+    await page.getByRole("button", { name: "Crash", exact: true }).click();
     expect((await roles(page))[other]).toBe("down");
     expect(await events(page)).toContain(`${other} crashed: data that was not stored is lost, including a pending write`);
     const row = page.locator(".state tr", { hasText: "last entry" });
@@ -90,17 +90,17 @@ test.each(DEVICES)("on %s: a follower whose disk lost data is rejected, and the 
     await proposeAtLeader(page);
     await stepUntil(page, async () => (await matchOf(page, other).innerText()) === "3");
     await select(page, other);
-    await page.getByRole("button", { name: "Crash" }).click();
+    await page.getByRole("button", { name: "Crash", exact: true }).click();
     await page.getByRole("button", { name: "… without its last entry" }).click();
     expect(await events(page)).toContain(`${other} came back from a disk whose log ends at 1/2`);
     const refusal = `${first} rejects ${other}, which has lost entries`;
     await stepUntil(page, async () => (await events(page)).includes(refusal));
     expect(await page.locator(".node-panel h2").innerText()).toContain(`${first} rejects it`);
-    expect(await nodeOf(page, other).locator(".role").innerHTML()).toContain("follower, rejected");
+    expect(await nodeOf(page, other).locator(".detail").innerHTML()).toBe("term 1, rejected");
     await select(page, first);
     expect(await eventsOf(page).innerText()).toMatch(new RegExp(`${other}.* lost`));
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(device.viewport.width);
-    expect(await seriousProblems(page)).toEqual([]);
+    expect(await problems(page)).toEqual([]);
     await save(page, `a-lost-tail-on-${name.replaceAll(" ", "-")}`);
   }),
 );

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { type Browser, type Download, type Locator, type Page, chromium } from "playwright-core";
 import { afterAll, beforeAll, expect } from "vitest";
+import { type DrawerName, HANDLES } from "../src/view/drawer-state.js";
 
 export function variable(name: string): string {
   const value = process.env[name];
@@ -29,10 +30,10 @@ export const IS_LONG = process.env["RAFTBARE_LONG"] !== undefined;
 let browser: Browser;
 
 /** Starts the browser before the tests of a file. */
-export function withBrowser(): void {
+export function withBrowser({ isOptimising = IS_LONG } = {}): void {
   beforeAll(async () => {
     // These pages live for seconds, so optimising their code takes longer than it saves.
-    const quick = IS_LONG ? "" : " --max-optimized-bytecode-size=0 --no-maglev --liftoff-only";
+    const quick = isOptimising ? "" : " --max-optimized-bytecode-size=0 --no-maglev --liftoff-only";
     // Root may start no sandbox, and a container has little shared memory.
     const args = ["--disable-dev-shm-usage", "--disable-gpu", `--js-flags=--expose-gc${quick}`];
     if (process.getuid?.() === 0) args.push("--no-sandbox");
@@ -43,15 +44,22 @@ export function withBrowser(): void {
 
 type Options = Parameters<Browser["newContext"]>[0];
 
-/** Opens the page, which stands still at once, and takes part in `visit`; fails on any error that the page shows. */
+export const ALL_DRAWERS = HANDLES;
+const USUAL_DRAWERS = HANDLES.filter((name) => name !== "Diagram" && name !== "Break it");
+
+interface Beginning {
+  /** By default, a calm cluster of five. */
+  readonly hash?: string;
+  readonly isPaused?: boolean;
+  readonly address?: string;
+  readonly drawers?: readonly DrawerName[];
+}
+
+/** Opens the page and its drawers, and makes a journey. Fails on any error that the page shows. */
 export async function visit(
   options: Options,
   journey: (page: Page) => Promise<void>,
-  {
-    hash = "",
-    isPaused = true,
-    address = ADDRESS,
-  }: { readonly hash?: string; readonly isPaused?: boolean; readonly address?: string } = {},
+  { address, hash = address ? "" : "#cluster=5", isPaused = true, drawers = USUAL_DRAWERS }: Beginning = {},
 ): Promise<void> {
   const context = await browser.newContext({ acceptDownloads: true, ...options });
   const page = await context.newPage();
@@ -59,14 +67,32 @@ export async function visit(
   page.on("pageerror", (error) => errors.push(String(error)));
   page.on("console", (entry) => ["error", "warning"].includes(entry.type()) && errors.push(entry.text()));
   try {
-    await page.goto(address + hash);
-    await page.locator(".ring .node").first().waitFor();
+    await page.goto((address ?? ADDRESS) + hash);
+    await page.locator(".stage .node").first().waitFor();
     if (isPaused) await pause(page);
+    await open(page, drawers);
     await journey(page);
     expect(errors).toEqual([]);
   } finally {
     await context.close();
   }
+}
+
+/** Opens drawers, and waits until the stage has made room for them. */
+export async function open(page: Page, names: readonly string[]): Promise<void> {
+  await page.locator('.handles [aria-expanded="false"]').evaluateAll(async (handles: HTMLElement[], names) => {
+    for (const handle of handles) if (names.includes(handle.textContent!)) handle.click();
+    for (const _ of [1, 2]) await new Promise(requestAnimationFrame);
+  }, names);
+}
+
+/** Follows a link within the page. */
+export async function goTo(page: Page, hash: string): Promise<void> {
+  await page.evaluate(async (hash) => {
+    location.hash = hash;
+    await new Promise((resolve) => addEventListener("hashchange", resolve, { once: true }));
+    await new Promise(requestAnimationFrame);
+  }, hash);
 }
 
 export async function pause(page: Page): Promise<void> {
@@ -81,7 +107,7 @@ export async function shownTime(page: Page): Promise<number> {
 
 /** The roles in the picture, by node. */
 export async function roles(page: Page): Promise<Record<string, string>> {
-  const nodes = page.locator(".ring .node");
+  const nodes = page.locator(".stage .node");
   const found = await nodes.evaluateAll((all) =>
     all.map((node) => [
       node.querySelector(".id")!.textContent!,
@@ -101,7 +127,8 @@ export async function leader(page: Page): Promise<string> {
 export async function stepUntil(page: Page, isSo: () => Promise<boolean>, most = 400): Promise<void> {
   for (let steps = 0; steps < most; steps += 1) {
     if (await isSo()) return;
-    await page.getByRole("button", { name: "On by an event" }).click();
+    // A click of the mouse would take several times as long.
+    await page.locator('[aria-label="On by an event"]').dispatchEvent("click");
   }
   throw new Error(`not so after ${most} events: ${isSo}`);
 }
@@ -142,15 +169,14 @@ export async function save(page: Page, name: string): Promise<string> {
   return text;
 }
 
-/** Serious problems that axe has found. */
-export async function seriousProblems(page: Page): Promise<string[]> {
+/** All problems that axe finds, also minor ones. */
+export async function problems(page: Page): Promise<string[]> {
   const source = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
   await page.evaluate(source);
   const { violations } = await page.evaluate<{
-    violations: { id: string; impact: string; nodes: { html: string; failureSummary: string }[] }[];
+    violations: { id: string; nodes: { html: string; failureSummary: string }[] }[];
   }>("axe.run(document, { resultTypes: ['violations'] })");
-  const serious = violations.filter(({ impact }) => impact === "serious" || impact === "critical");
-  return serious.map(
+  return violations.map(
     ({ id, nodes }) => `${id}: ${nodes.map(({ html, failureSummary }) => `${html} ${failureSummary}`).join("\n")}`,
   );
 }

@@ -7,6 +7,7 @@ import { GLOSSARY } from "../src/lessons/glossary.js";
 import { LESSONS } from "../src/lessons/index.js";
 import { stepsOf } from "../src/lessons/lesson.js";
 import { playLesson } from "../src/lessons/play.js";
+import { stageTable } from "../src/model/stage.js";
 import { picture } from "./tools.js";
 
 describe.each(LESSONS)("the lesson $name", (lesson) => {
@@ -57,17 +58,29 @@ describe.each(LESSONS)("the lesson $name", (lesson) => {
     }
   });
 
-  test("explains its words, in short sentences", () => {
-    for (const { caption } of steps) {
-      for (const [, marked = ""] of caption.matchAll(/\[\[(.*?)\]\]/g)) {
+  test("says one short sentence in each step, and explains its words", () => {
+    for (const { says, more } of steps) {
+      for (const [, marked = ""] of `${says} ${more}`.matchAll(/\[\[(.*?)\]\]/g)) {
         expect(GLOSSARY).toHaveProperty([marked.split("|").at(-1)!]);
       }
-      const plain = caption.replaceAll(/\[\[(?:([^|\]]*)\|?[^\]]*)\]\]/g, "$1");
-      for (const sentence of plain.split(/[.?!:;] /)) {
-        expect(sentence.split(" ").length, sentence).toBeLessThan(30);
-      }
+      const plain = says.replaceAll(/\[\[([^|\]]*)[^\]]*\]\]/g, "$1");
+      expect(plain).toMatch(/^[^.?!]{20,84}[.?]$/);
     }
   });
+});
+
+test.each([
+  ["agreement", ["- - -", "- - -", "- - -", "7 - -", "7 7 7", "- 7 7", "- 8 8", "- 8 -"]],
+  ["replication", ["- - - - -", "- - - - -", "- - - - -", "- - - - 7", "7 7 7 7 7", "- - 8 8 8", "- - - 8 8"]],
+  ["snapshots", ["- - -", "9 9 -", "9 9 -", "9 9 -", "9 9 -", "9 9 9"]],
+])("after each step of %s, the nodes have the values that it names", (name, values) => {
+  const { run, marks } = playLesson(LESSONS.find((lesson) => lesson.name === name)!);
+  const shown = marks.slice(0, -1).map(({ lines, time }) => {
+    run.seek(lines, time);
+    const { rows } = stageTable(run.servers, run.moment, false);
+    return rows.map(({ value }) => value?.replace("x = ", "") ?? "-").join(" ");
+  });
+  expect(shown).toEqual(values);
 });
 
 test("the lesson on disks shows what it says: what is on disks is counted, whosever they are", () => {

@@ -4,7 +4,6 @@ import { progress } from "../src/engine/flight.js";
 import { guarantees } from "../src/model/guarantees.js";
 import { logTable } from "../src/model/log.js";
 import { membership, presentConfig, questions } from "../src/model/majorities.js";
-import { arc, nodePlace, onTheWay, polygon, SIZE } from "../src/model/ring.js";
 import { crashChoices, flightKind, payloadText } from "../src/model/words.js";
 
 function played(script: string): ScriptWorld {
@@ -14,36 +13,6 @@ function played(script: string): ScriptWorld {
 }
 
 const NONE: ReadonlyMap<string, number> = new Map();
-
-describe("the ring", () => {
-  test("begins on top, goes clockwise, and has room for all", () => {
-    expect(nodePlace(0, 5).y).toBeLessThan(nodePlace(1, 5).y);
-    expect(nodePlace(1, 5).x).toBeGreaterThan(SIZE / 2);
-    for (let count = 1; count <= 9; count += 1) {
-      const places = Array.from({ length: count }, (_, at) => nodePlace(at, count));
-      for (const { x, y } of places) expect(Math.min(x, y, SIZE - x, SIZE - y)).toBeGreaterThan(80);
-      for (const [at, one] of places.entries()) {
-        for (const other of places.slice(at + 1))
-          expect(Math.hypot(one.x - other.x, one.y - other.y)).toBeGreaterThan(120);
-      }
-    }
-  });
-
-  test("keeps what goes and what comes apart", () => {
-    const [one, other] = [nodePlace(0, 3), nodePlace(1, 3)];
-    const [there, back] = [onTheWay(one, other, 0.5, 40), onTheWay(other, one, 0.5, 40)];
-    expect(Math.hypot(there.x - back.x, there.y - back.y)).toBeCloseTo(18, 5);
-    const start = onTheWay(one, other, 0, 40);
-    expect(Math.hypot(start.x - one.x, start.y - one.y)).toBeCloseTo(Math.hypot(40, 9), 5);
-  });
-
-  test("draws arcs and polygons", () => {
-    expect(arc({ x: 0, y: 0 }, 10, 0)).toBe("");
-    expect(arc({ x: 0, y: 0 }, 10, 0.25)).toBe("M 0 -10 A 10 10 0 0 1 10 0");
-    expect(arc({ x: 0, y: 0 }, 10, 0.75)).toBe("M 0 -10 A 10 10 0 1 1 -10 0");
-    expect(polygon({ x: 0, y: 0 }, 10, 4)).toBe("0,-10 10,0 0,10 -10,0");
-  });
-});
 
 describe("the log table", () => {
   const diverged = played(

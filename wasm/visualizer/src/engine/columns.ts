@@ -55,6 +55,8 @@ export class Grown<C extends Column> {
 /** How many texts are looked for before one is kept anew. */
 const MOST_RECENT = 256;
 
+const [ENCODER, DECODER] = [new TextEncoder(), new TextDecoder()];
+
 /** Texts as bytes, one after the other. */
 export class Texts {
   #bytes = new Uint8Array(1 << 12);
@@ -65,7 +67,7 @@ export class Texts {
   push(text: string): number {
     const known = this.#recent.get(text);
     if (known !== undefined) return known;
-    const bytes = new TextEncoder().encode(text);
+    const bytes = ENCODER.encode(text);
     const place = this.#length;
     while (place + 4 + bytes.length > this.#bytes.length) {
       const grown = new Uint8Array(2 * this.#bytes.length);
@@ -82,7 +84,7 @@ export class Texts {
 
   at(place: number): string {
     const length = new DataView(this.#bytes.buffer).getUint32(place);
-    return new TextDecoder().decode(this.#bytes.subarray(place + 4, place + 4 + length));
+    return DECODER.decode(this.#bytes.subarray(place + 4, place + 4 + length));
   }
 
   fork(): Texts {

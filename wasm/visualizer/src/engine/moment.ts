@@ -9,6 +9,14 @@ export interface Request {
   /** The position in the log; `undefined` if the node has rejected the request. */
   readonly position: { readonly term: bigint; readonly index: bigint } | undefined;
   readonly status: CommitStatus | "refused";
+  /** When it got this status. */
+  readonly since: number;
+}
+
+/** A committed command whose text is known. */
+export interface Decided {
+  readonly index: number;
+  readonly command: string;
 }
 
 /** A text about an event. */
@@ -55,6 +63,8 @@ export interface Story {
   /** The next index of each follower, by `leader>follower`: where the newest call ended. */
   next: Map<string, number>;
   requests: readonly Request[];
+  /** In the order of the log. */
+  decided: readonly Decided[];
   notes: readonly Note[];
   done: Map<number, readonly Done[]>;
   /** Events that nodes with the option `events` have reported, the newest last. */
@@ -80,6 +90,7 @@ export const NO_STORY: Story = {
   ballots: new Map(),
   next: new Map(),
   requests: [],
+  decided: [],
   notes: [],
   done: new Map(),
   nodeEvents: new Map(),

@@ -37,6 +37,7 @@ interface Cached {
 export class Playback implements Timeline {
   readonly trace = new Trace();
   readonly broken = [];
+  readonly outgoing = [];
   readonly #events: Event[] = [];
   readonly #describe: Describer;
   readonly #idle = idle();

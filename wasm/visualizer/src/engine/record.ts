@@ -38,6 +38,7 @@ export function noteRequest(moment: Moment, line: string, node: number, ends: re
       at: moment.now,
       position,
       status: position === undefined ? "refused" : "in-progress",
+      since: moment.now,
     };
     moment.requests = newest(moment.requests, request, MOST_REQUESTS);
   }
@@ -77,7 +78,7 @@ export function refreshRequests(moment: Moment, before: Moment["outline"]): void
     if (position === undefined || isOver || !hasMoved(node)) return request;
     const now = moment.world.getCommitStatus(BigInt(node), position);
     if (now === status) return request;
-    const moved = { ...request, status: now };
+    const moved = { ...request, status: now, since: moment.now };
     ended.push(moved);
     return moved;
   });

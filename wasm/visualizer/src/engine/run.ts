@@ -1,4 +1,5 @@
 import { Cluster, type ServerState } from "raftbare/simulator";
+import { type Outgoing, knownOutgoing, nextCommands, propose, tripTime } from "./client.js";
 import { type Moment, type Story, momentOf } from "./moment.js";
 import { isEvent } from "./steps.js";
 import { observe } from "./story.js";
@@ -9,6 +10,8 @@ import { Trace } from "./trace.js";
 export class Run implements Timeline {
   readonly cluster: Cluster<Story>;
   readonly trace: Trace;
+  /** Commands that the client has sent, and that have not yet become lines. */
+  #sent: readonly Outgoing[] = [];
 
   /** Without arguments, a run without nodes. The cluster must be observed by {@link observe} with the same trace. */
   constructor(trace = new Trace(), cluster = new Cluster({ nodes: 0 }, observe(trace))) {
@@ -41,6 +44,11 @@ export class Run implements Timeline {
     return this.cluster.state.world.servers;
   }
 
+  get outgoing(): readonly Outgoing[] {
+    const sentUntil = this.cluster.time + tripTime(this.cluster.state);
+    return [...knownOutgoing(this.cluster), ...this.#sent.filter(({ arrivesAt }) => arrivesAt <= sentUntil)];
+  }
+
   get length(): number {
     return this.history.length;
   }
@@ -67,11 +75,38 @@ export class Run implements Timeline {
     for (const line of lines) this.cluster.act(line);
   }
 
+  /** The next `count` commands of the client. */
+  nextCommands(count = 1): string[] {
+    return nextCommands([...this.cluster.state.commands.values(), ...this.#sent.map(({ command }) => command)], count);
+  }
+
+  /** Lets a node get commands now. */
+  propose(node: number, commands: readonly string[]): void {
+    propose(this.cluster, node, commands);
+  }
+
+  /** Lets the client send a command, which takes its time to arrive. */
+  send(to: number, command: string): void {
+    this.#sent = [...this.#sent, { to, command, arrivesAt: this.cluster.time + tripTime(this.cluster.state) }];
+  }
+
+  /** Runs up to the arrival of the client's next command, if that is due until a time. Returns whether it is. */
+  #deliverUntil(time: number): boolean {
+    const [first, ...others] = this.#sent;
+    if (first === undefined || first.arrivesAt > time) return false;
+    this.#sent = others;
+    this.cluster.runUntil(first.arrivesAt);
+    const isUp = this.cluster.state.outline.get(first.to) !== undefined;
+    if (isUp && this.isAtEnd) this.propose(first.to, [first.command]);
+    return true;
+  }
+
   step(): boolean {
-    return this.cluster.step() !== undefined;
+    return this.#deliverUntil(this.nextAt ?? Infinity) || this.cluster.step() !== undefined;
   }
 
   runTo(wanted: number): void {
+    while (this.#deliverUntil(wanted));
     this.cluster.runUntil(wanted);
   }
 

@@ -1,4 +1,5 @@
 import type { ClusterState, Flight, Observer, ScriptEvent, Step } from "raftbare/simulator";
+import { noteDecided } from "./client.js";
 import { type Moment, NO_STORY, type Story, momentOf } from "./moment.js";
 import { narrate } from "./narrate.js";
 import { note } from "./notes.js";
@@ -13,7 +14,8 @@ export function observe(trace: Trace): Observer<Story> {
 
 /** The story after a step. */
 function afterStep(story: Story, step: Step, state: Readonly<ClusterState>): Story {
-  if (step.line.startsWith("#") || step.line === "") return story;
+  const isCommand = step.line.startsWith("#: command");
+  if (!isCommand && (step.line.startsWith("#") || step.line === "")) return story;
   const copy: Story = {
     ...story,
     counts: { ...story.counts },
@@ -25,9 +27,13 @@ function afterStep(story: Story, step: Step, state: Readonly<ClusterState>): Sto
   // Everything is noted at the line that was played, not at the next one.
   const moment = momentOf(state, copy);
   moment.lines = step.place;
-  follow(moment, step);
-  const { counts, ballots, next, requests, notes, done, nodeEvents, records, flaw } = moment;
-  return { counts, ballots, next, requests, notes, done, nodeEvents, records, flaw };
+  if (!isCommand) follow(moment, step);
+  for (const [id, node] of moment.outline) {
+    // A node alone can have committed a command before its text is known.
+    if (isCommand || node?.commitIndex !== step.before.outline.get(id)?.commitIndex) noteDecided(moment, id);
+  }
+  const { counts, ballots, next, requests, decided, notes, done, nodeEvents, records, flaw } = moment;
+  return { counts, ballots, next, requests, decided, notes, done, nodeEvents, records, flaw };
 }
 
 function follow(moment: Moment, step: Step): void {

@@ -1,4 +1,5 @@
 import type { Broken, ServerState } from "raftbare/simulator";
+import type { Outgoing } from "./client.js";
 import type { Moment } from "./moment.js";
 import type { Trace } from "./trace.js";
 
@@ -10,6 +11,8 @@ export interface Timeline {
   /** The shown moment. */
   readonly moment: Shown;
   readonly servers: readonly ServerState[];
+  /** The commands that are on their way from the client. */
+  readonly outgoing: readonly Outgoing[];
   /** The known steps of the nodes. */
   readonly trace: Trace;
   /** How many lines are known, and when the last of them is. */

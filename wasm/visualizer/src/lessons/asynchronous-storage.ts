@@ -3,8 +3,8 @@ import propose from "core:node/leader.rs/propose";
 import acknowledge from "core:node/storage.rs/acknowledge";
 import persisted from "core:node/storage.rs/handle_log_persisted";
 import take from "core:unstored_writes.rs/take_acknowledgement";
-import { newCluster } from "../engine/acts.js";
 import type { Moment } from "../engine/moment.js";
+import { answer, cluster, crash, freezeDisk, options, restart, send, settings, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
 import { allAre, has, node } from "./when.js";
 
@@ -19,113 +19,93 @@ export const asynchronousStorage: Lesson = {
   section: "§5.3, thesis §10.2.1",
   steps: [
     {
-      caption:
-        "Three [[nodes|node]], and node 1 is the [[leader]]. Each has a [[disk]], and disks are slow. Sometimes one " +
-        "takes a second for a write that took a millisecond before. This lesson is about what a node may do meanwhile.",
-      plot: [...newCluster(3, { seed: 11 }), has("leader", 1), 120_000],
+      says: "What can a [[node]] do while its [[disk]] is writing?",
+      more: "Disks are slow. Sometimes one takes a second for a write that took a millisecond before.",
+      plot: [cluster(3, { seed: 11 }), until(has("leader", 1)), wait(80)],
       nodes: [1],
     },
     {
-      caption:
-        "The safe way is to do nothing. Node 1 gets a [[command]], and its disk is stuck. All else must wait until " +
-        "the [[entry]] is stored, even the [[heartbeats|heartbeat]]. So the others hear nothing, and elect node 2.",
-      plot: ["#: stick 1", "propose 1", has("leader", 2)],
+      says: "A [[leader]] that waits for a frozen disk sends no [[heartbeats|heartbeat]], and is replaced.",
+      more: "Node 1 gets a [[command]], and does nothing else until the [[entry]] is stored. That is safe, but the others elect node 2.",
+      plot: [freezeDisk(1), send(1, "x = 7"), until(has("leader", 2))],
       nodes: [1, 2],
       speed: 0.05,
     },
     {
-      caption:
-        "So there is an option, “[[asynchronous storage]]”, which is switched on for all nodes now. A drum at each node " +
-        "counts what is on its way to the disk. The disk of node 1 works again. But from now on, all disks take 40 " +
-        "milliseconds for a write.",
-      plot: ["#: unstick 1", "options * asynchronous", "#: disk 40000", 160_000],
+      says: "With [[asynchronous storage]], a node keeps working while its disk writes.",
+      more: "All nodes have this option now, and a drum counts the pending writes of each. The disk of node 1 works again, but every write takes 40 ms.",
+      plot: [freezeDisk(1, false), options({ asynchronousStorage: true }), settings({ disk: 40_000 }), wait(160)],
       nodes: [2],
-      part: "options",
+      drawer: "Setup",
       speed: 0.05,
     },
     {
-      caption:
-        "Node 2 gets a command. It gives the entry to its disk, and sends it to the others at the same time. It may: " +
-        "sending an entry does not say that it is stored.",
-      plot: ["propose 2", 8_000],
+      says: "The leader sends a new entry to its disk and to the others at the same time.",
+      more: "That is safe: sending an entry does not say that it is stored.",
+      plot: [send(2, "x = 8"), wait(8)],
       nodes: [2],
-      part: "flights",
+      drawer: "Messages",
       speed: 0.005,
       code: { excerpt: propose, lines: ["self.append(entry)", "prepare_broadcast"] },
     },
     {
-      caption:
-        "The [[followers|follower]] have the entry in memory, and do not answer yet. An answer is a promise to have the " +
-        "entry, and a crash would break it now. So the answer is held back. The panel of the node shows it.",
-      plot: [14_000],
+      says: "The [[followers|follower]] have the entry in memory, but hold back their answers.",
+      more: "An answer promises that the entry survives a crash, which is not yet true.",
+      plot: [wait(14)],
       nodes: [1, 3],
-      part: "node-panel",
+      drawer: "Node",
       speed: 0.005,
       code: { excerpt: acknowledge, lines: ["unstored.hold_acknowledgement"] },
     },
     {
-      caption:
-        "The disk of node 2 was the first to begin, and is the first to report. Only now does the leader count itself: " +
-        "one of three. Nobody counts what is not on a disk, and the leader is no exception.",
-      plot: [hasStored(2, 5), 2_000],
+      says: "The leader, too, counts for the entry only when its own disk has reported.",
+      more: "Its disk began first, and finishes first: one of three.",
+      plot: [until(hasStored(2, 5)), wait(2)],
       nodes: [2],
-      part: "majorities",
       speed: 0.01,
       code: { excerpt: commit, lines: ["self.durable_index()"] },
     },
     {
-      caption:
-        "The other disks report, and the answers leave. With the first of them two of three have stored the entry: it " +
-        "is [[committed|commit]]. All disks were at work at the same time, and nobody stood still.",
-      plot: [allAre("committed")],
+      says: "The other disks report, the answers leave, and the entry is [[committed|commit]].",
+      more: "All disks worked at the same time, and no node stood still.",
+      plot: [until(allAre("committed")), answer],
       nodes: [1, 3],
-      part: "majorities",
       speed: 0.01,
       code: { excerpt: persisted, lines: ["release_acknowledgement", "advance_commit_index"] },
     },
     {
-      caption:
-        "Now the disk of the leader is stuck, and there is one more command. Its heartbeats go on. Nodes 1 and 3 store " +
-        "the entry, and they are a [[majority]]. So it is committed, though the leader itself has not stored it.",
-      plot: ["#: stick 2", "propose 2", allAre("committed"), 60_000],
+      says: "Even with a frozen disk, the leader commits what both followers have stored.",
+      more: "Its heartbeats go on, and nodes 1 and 3 are a [[majority]].",
+      plot: [freezeDisk(2), send(2, "x = 9"), until(allAre("committed")), wait(60)],
       nodes: [2],
-      part: "majorities",
       speed: 0.05,
       code: { excerpt: commit, lines: ["self.durable_index()"] },
     },
     {
-      caption:
-        "The leader crashes. Its last entry was on the way to the disk, and is lost there. But node 2 was never counted for " +
-        "it. Those that were counted have it, and any new leader needs one of their [[votes|vote]]: node 1 leads.",
-      plot: ["crash 2", "#: unstick 2", has("leader", 1)],
+      says: "The leader crashes and loses x = 9, but the nodes that were counted still have it.",
+      more: "Any new leader needs the [[vote]] of one of them. Node 1 takes over.",
+      plot: [crash(2), freezeDisk(2, false), until(has("leader", 1))],
       nodes: [2, 1],
-      part: "logs",
       speed: 0.05,
       code: { excerpt: take, lines: ["position.index <= self.durable"] },
     },
     {
-      caption:
-        "Node 2 comes back with what its disk has. It has said nothing that was not stored, so there is no word to break. " +
-        "The new leader sends it the entry again. Nothing that anybody has answered for was lost.",
-      plot: ["restart 2", hasStored(2, 7), 20_000],
+      says: "Node 2 returns, and gets the entry again: no promise was broken.",
+      more: "It never acknowledged anything that its disk did not have.",
+      plot: [restart(2), until(hasStored(2, 7)), wait(20)],
       nodes: [2],
-      part: "logs",
       speed: 0.05,
     },
   ],
   exercise: {
-    caption:
-      "Your turn. The disks of nodes 2 and 3 are stuck, and there is a new command. All three nodes have it in memory, " +
-      "but only one has stored it. Get it committed.",
-    hint: "Choose node 2 or 3, and press “Freeze the disk” once more to let it go. Then press Play.",
-    plot: ["#: stick 2", "#: stick 3", "propose 1", 80_000],
+    says: "Your turn: two disks are frozen, and x = 10 waits, so get it committed.",
+    more: "Click on node 2 or 3, and press “Freeze the disk” to let it go on. Then press Play.",
+    plot: [freezeDisk(2), freezeDisk(3), send(1, "x = 10"), wait(80)],
     nodes: [3],
-    part: "node-panel",
+    drawer: "Node",
     speed: 0.05,
     code: { excerpt: acknowledge, lines: ["unstored.hold_acknowledgement"] },
     isDone: allAre("committed"),
-    done:
-      "Committed: two of three disks have it. The last one may take as long as it likes. When it reports, its node " +
-      "answers, too.",
+    done: "Two of three disks have it. The last one can take as long as it likes.",
   },
 };

@@ -4,7 +4,7 @@ import standForElection from "core:node/candidate.rs/stand_for_election";
 import follow from "core:node/follower.rs/handle_append_entries_call";
 import vote from "core:node/follower.rs/handle_request_vote_call";
 import heedTerm from "core:node/term.rs/heeds_term";
-import { newCluster } from "../engine/acts.js";
+import { cluster, crash, restart, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
 import { follows, has } from "./when.js";
 
@@ -14,80 +14,71 @@ export const election: Lesson = {
   section: "§5.2",
   steps: [
     {
-      caption:
-        "Five computers, called [[nodes|node]], want to act as one. So that this goes fast, they choose one of them " +
-        "to decide: the [[leader]]. They have just been switched on. All of them are [[followers|follower]].",
-      plot: newCluster(5, { seed: 11 }),
+      says: "Five [[nodes|node]] have just started, and need a [[leader]].",
+      more: "All of them begin as [[followers|follower]]. The ring around each is its [[timer]], whose length is random.",
+      plot: [cluster(5, { seed: 11 }), wait(1)],
     },
     {
-      caption:
-        "The arc around each node is its [[timer]]. It runs down; how long it takes is chosen by chance. Node 5 is " +
-        "the first whose timer runs out. It has heard no leader, so it becomes a [[candidate]]: it wants to lead.",
-      plot: [has("candidate")],
+      says: "The timer of node 5 runs out first, so it becomes a [[candidate]].",
+      more: "It has heard no leader in time, and now tries to become the leader itself.",
+      plot: [until(has("candidate", 5))],
       nodes: [5],
       speed: 0.05,
       code: { excerpt: startElection, lines: ["RoleState::Candidate("] },
     },
     {
-      caption:
-        "With it begins [[term]] 1. A term is a time with at most one leader, and each has a number. Node 5 votes " +
-        "for itself, writes that on its [[disk]], and asks all others for their [[votes|vote]]: the diamonds.",
-      plot: [12_000],
+      says: "The candidate begins [[term]] 1, and asks the others for their [[votes|vote]].",
+      more: "A term is a time with at most one leader, and each term has a number. Node 5 votes for itself, and first writes that to its [[disk]].",
+      plot: [wait(12)],
       nodes: [5],
       speed: 0.005,
       code: { excerpt: standForElection, lines: ["votes.insert(self.id)", "call_for_votes"] },
     },
     {
-      caption:
-        "A node has one vote in each term, and gives it to the first that asks. It writes its vote on its disk before " +
-        "it answers: a node that forgot its vote in a crash could vote twice.",
-      plot: [14_000],
+      says: "Each node has one vote in a term, and gives it to the first that asks.",
+      more: "It stores its vote before it answers: a node that forgot its vote in a crash could vote twice.",
+      plot: [wait(14)],
       nodes: [1, 2, 3, 4],
       speed: 0.005,
       code: { excerpt: vote, lines: ["let is_free", "set_voted_for"] },
     },
     {
-      caption:
-        "Three of five are a [[majority]]. Any two majorities have a node in common, and that node votes only once. " +
-        "So no term has two leaders. With the third vote, node 5 leads: a double circle.",
-      plot: [has("leader")],
+      says: "Three of five votes are a [[majority]]: node 5 is the leader.",
+      more: "Any two majorities have a node in common, and that node votes only once. So no term has two leaders.",
+      plot: [until(has("leader", 5))],
       nodes: [5],
-      part: "majorities",
       speed: 0.005,
       code: { excerpt: countVotes, lines: ["are_majority", "become_leader"] },
     },
     {
-      caption:
-        "The leader reports to the others again and again. This is its [[heartbeat]]. A node that hears it " +
-        "restarts its timer. While heartbeats come, nobody else wants to lead.",
-      plot: [110_000],
+      says: "The leader sends [[heartbeats|heartbeat]], and each one resets a timer.",
+      more: "While heartbeats arrive, no timer runs out, and no other node starts an election.",
+      plot: [wait(110)],
       nodes: [1, 2, 3, 4],
       code: { excerpt: follow, lines: ["set_election_timeout = true"] },
     },
     {
-      caption:
-        "Now the leader crashes. There are no more heartbeats, timers run out, and the first to notice begins the next " +
-        "term. It does not matter what happened to node 5: its silence is enough.",
-      plot: ["crash 5", has("leader")],
+      says: "The leader crashes, a timer runs out, and term 2 gets a new leader.",
+      more: "The others need not know what has happened to node 5: its silence is enough.",
+      plot: [crash(5), until(has("leader"))],
       nodes: [5],
       speed: 0.05,
     },
     {
-      caption:
-        "Node 5 comes back from its disk and hears of term 2. A higher term always wins: node 5 is a follower now. " +
-        "This one rule keeps old leaders from doing harm.",
-      plot: ["restart 5", follows(5, 2), 20_000],
+      says: "Node 5 returns and hears of term 2: the higher term always wins.",
+      more: "It is a follower now. This one rule keeps old leaders from doing harm.",
+      plot: [restart(5), until(follows(5, 2)), wait(20)],
       nodes: [5],
       code: { excerpt: heedTerm, lines: ["msg.term() > self.current_term", "become_follower"] },
     },
   ],
   exercise: {
-    caption: "Your turn: make node 3 the leader.",
-    hint: "Choose node 3, in the picture or by its button, and press “Time out now”. Then press Play, and it asks for votes.",
+    says: "Your turn: make node 3 the leader.",
+    more: "Click on node 3, and press “Time out now”. Then press Play, and it asks for votes.",
     nodes: [3],
-    part: "node-panel",
+    drawer: "Node",
     code: { excerpt: startElection, lines: ["self.enter_term(", "RoleState::Candidate("] },
     isDone: has("leader", 3),
-    done: "Node 3 leads. It began a higher term than all before, a majority voted for it, and the old leader will follow it.",
+    done: "Node 3 began a higher term, and a majority voted for it.",
   },
 };

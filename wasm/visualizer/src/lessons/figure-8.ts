@@ -4,11 +4,9 @@ import commit from "core:node/leader.rs/commit_index_of";
 import repair from "core:node/leader.rs/repair_follower";
 import becomeLeader from "core:node.rs/become_leader";
 import type { Moment } from "../engine/moment.js";
+import { crash, fromDisks, hold, lose, loseAll, release, restart, settings, timeOut, truncate, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
 import { commits, has, node } from "./when.js";
-
-/** No timer fires early, and the leader rarely repeats itself. */
-const PATIENT = ["#: seed 8", "#: heartbeat 1000000", "#: election 20000000 30000000"];
 
 /** The calls with entries that are on their way from node 1 to another. */
 function calls(moment: Moment, id: number) {
@@ -31,104 +29,81 @@ export const figure8: Lesson = {
   section: "§5.4.2, figure 8",
   steps: [
     {
-      caption:
-        "A puzzle. Node 1 led [[term]] 2. Its [[entry]] of that term came to node 2 only; then it crashed. Node 5 led " +
-        "term 3 with the [[votes|vote]] of 3 and 4, which lacked that entry. It wrote an entry of its own at the same " +
-        "place, and crashed, too.",
+      says: "Two [[leaders|leader]] have crashed, and left different [[entries|entry]] at index 2.",
+      more: "The entry of node 1, from [[term]] 2, reached only node 2. Then node 5 led term 3 with the [[votes|vote]] of 3 and 4, and wrote its own entry there.",
       plot: [
-        ...PATIENT,
-        "manual 1,2,3,4,5",
-        "restart 1,2 t3 vote - snapshot {1,2,3,4,5} log 0/0[term(1) term(2)]",
-        "restart 3,4 t3 vote 5 snapshot {1,2,3,4,5} log 0/0[term(1)]",
-        "restart 5 t3 vote 5 snapshot {1,2,3,4,5} log 0/0[term(1) term(3)]",
-        "crash 5",
-        10_000,
+        // No timer fires early, and the leader rarely repeats itself.
+        settings({ seed: 8, heartbeat: 1_000_000, election: [20_000_000, 30_000_000] }),
+        fromDisks([
+          { term: 3, log: [1, 2] },
+          { term: 3, log: [1, 2] },
+          { term: 3, vote: 5, log: [1] },
+          { term: 3, vote: 5, log: [1] },
+          { term: 3, vote: 5, log: [1, 3] },
+        ]),
+        crash(5),
+        wait(10),
       ],
       nodes: [1, 5],
-      part: "logs",
     },
     {
-      caption:
-        "Node 1 is back, and wins the election for term 4. As every new [[leader]] does, it adds an entry of its own " +
-        "term to its [[log]], and begins to send it.",
-      plot: ["timeout 1", has("leader", 1), (moment) => calls(moment, 2).length === 1],
+      says: "Node 1 is back, and wins the election for term 4.",
+      more: "Like every new leader, it adds an entry of its own term to its [[log]], and begins to send it.",
+      plot: [timeOut(1), until(has("leader", 1), (moment) => calls(moment, 2).length === 1)],
       nodes: [1],
-      part: "logs",
       speed: 0.01,
       code: { excerpt: becomeLeader, lines: ["EntryRef::Term"] },
     },
     {
-      caption:
-        "The network is slow, and lets through only a part. Node 3 has the old entry of term 2 now. The new one, of term " +
-        "4, is still on its way (‖ means that it waits). So the old entry is on three of five: a [[majority]].",
+      says: "The old entry of term 2 reaches node 3, so a [[majority]] has it.",
+      more: "The network is slow. The new entry, of term 4, is still on its way to nodes 2 and 3.",
       plot: [
-        "lose 1->4,5",
-        "truncate 0 1->2",
-        (moment) => calls(moment, 3).some(({ text }) => text.includes("prev 1/1[term(2)")),
-        "truncate 1 1->3",
-        (moment) => calls(moment, 2).length > 0,
-        "hold 1->2",
-        (moment) => matches(moment, 3) && calls(moment, 3).length > 0,
-        "hold 1->3",
+        lose(1, 4, 5),
+        truncate(1, 2, 0),
+        until((moment) => calls(moment, 3).some(({ text }) => text.includes("prev 1/1[term(2)"))),
+        truncate(1, 3, 1),
+        until((moment) => calls(moment, 2).length > 0),
+        hold(1, 2),
+        until((moment) => matches(moment, 3) && calls(moment, 3).length > 0),
+        hold(1, 3),
       ],
       nodes: [1, 2, 3],
-      part: "logs",
       speed: 0.01,
       code: { excerpt: repair, lines: ["Repair::Entries", "available.since(position)"] },
     },
     {
-      caption:
-        "Look at the column “match”: node 1 knows of this majority. Still, it does not call the entry " +
-        "[[committed|commit]]. A leader counts only entries of its own term. Why so careful?",
+      says: "Why does node 1 still not [[commit]] the entry of term 2?",
+      more: "It knows of the majority: see the column “match” under “Logs”. But a leader only counts entries of its own term.",
       nodes: [1],
-      part: "logs",
+      drawer: "Logs",
       code: { excerpt: commit, lines: ["index < leader.term_start()", "=> self.commit_index,"] },
     },
     {
-      caption:
-        "This is why. Node 1 crashes, and its messages are lost. Node 5 comes back. At its second try, in term 5, " +
-        "nodes 2, 3 and 4 vote for it: its last entry is of term 3, theirs is of term 2 or 1. So its log counts as newer.",
-      plot: [
-        "crash 1",
-        "release 1->2,3",
-        "lose",
-        "restart 5",
-        10_000,
-        "timeout 5",
-        30_000,
-        "timeout 5",
-        has("leader", 5),
-      ],
+      says: "If node 1 crashes now, node 5 can still win, because its last term is later.",
+      more: "At its second try, nodes 2, 3 and 4 vote for it. Its last entry is of term 3, and theirs are of term 2 or 1.",
+      plot: [crash(1), release(1, 2, 3), loseAll, restart(5), wait(10), timeOut(5), wait(30), timeOut(5), until(has("leader", 5))],
       nodes: [5],
       speed: 0.025,
       code: { excerpt: vote, lines: ["is_up_to_date"] },
     },
     {
-      caption:
-        "The new leader replaces the entry of term 2, though a majority had it. Had node 1 promised it to a client, " +
-        "that promise would be broken now. It has not: that was its care.",
-      plot: [lastTerms(5n, 2, 3, 4)],
+      says: "The new leader overwrites the entry of term 2, although a majority had it.",
+      more: "If node 1 had promised that entry to a [[client]], the promise would now be broken.",
+      plot: [until(lastTerms(5n, 2, 3, 4))],
       nodes: [2, 3, 4],
-      part: "logs",
       speed: 0.01,
       code: { excerpt: takeOver, lines: ["log.overwrite"] },
     },
   ],
   exercise: {
-    caption:
-      "Your turn. We are back at the moment when the entry of term 4 was on its way to nodes 2 and 3. Save the old " +
-      "entry: let the new one arrive.",
-    hint:
-      "Under “Messages in flight” choose one of the two messages from node 1, and press “Release”. Do the same with " +
-      "the other one. Then press Play.",
+    says: "Your turn, back before the crash: save the old entry by letting the new one arrive.",
+    more: "Under “Messages”, choose each of the two messages from node 1, and press “Release”. Then press Play.",
     from: 3,
     nodes: [1],
-    part: "flights",
+    drawer: "Messages",
     speed: 0.01,
     code: { excerpt: commit, lines: ["index < leader.term_start()", "self.commit_index.max(index)"] },
     isDone: commits(1, 3),
-    done:
-      "The entry of term 4 is on a majority, so it is committed, and all before it with it. Node 5 can no longer " +
-      "win: three nodes have a later term in their logs than it has. Crash node 1, bring back node 5, and try.",
+    done: "Term 4 commits all entries before it, and node 5 can no longer win.",
   },
 };

@@ -1,3 +1,4 @@
+import { agreement } from "./agreement.js";
 import { asynchronousStorage } from "./asynchronous-storage.js";
 import { election } from "./election.js";
 import { figure8 } from "./figure-8.js";
@@ -13,12 +14,13 @@ import { witness } from "./witness.js";
 
 /** In the order in which they are best read. */
 export const LESSONS: readonly Lesson[] = [
+  agreement,
   election,
-  splitVote,
   replication,
+  splitVote,
+  partition,
   logRepair,
   figure8,
-  partition,
   jointConsensus,
   snapshots,
   stableLeadership,

@@ -2,10 +2,10 @@ import majority from "core:quorum.rs/is_majority";
 import leave from "core:node/leader.rs/leave_joint_consensus";
 import followConfig from "core:node/leader.rs/follow_committed_config";
 import propose from "core:node/leader.rs/propose";
-import { newCluster } from "../engine/acts.js";
 import type { Moment } from "../engine/moment.js";
+import { changeVoters, cluster, crash, send, start, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { allAre, has, node, who } from "./when.js";
+import { allHave, has, node, reach, who } from "./when.js";
 
 /** The voters as the leader sees them; empty without a leader, and while the change is under way. */
 function voters(moment: Moment): string {
@@ -21,74 +21,63 @@ export const jointConsensus: Lesson = {
   section: "§6",
   steps: [
     {
-      caption:
-        "Three [[nodes|node]] work together. Two of them, 2 and 3, will be replaced by new machines, 4 and 5. All the " +
-        "while the [[cluster]] must go on working.",
-      plot: [...newCluster(3, { seed: 5 }), has("leader", 1), 60_000, "start 4,5", 60_000],
-      nodes: [1, 2, 3],
-      part: "cluster",
+      says: "[[Nodes|node]] 4 and 5 will replace nodes 2 and 3 while the [[cluster]] keeps working.",
+      more: "The new machines are running, but are no members yet.",
+      plot: [cluster(3, { seed: 5 }), until(has("leader", 1)), wait(60), start(4, 5), wait(60)],
+      nodes: [4, 5],
+      drawer: "Setup",
     },
     {
-      caption:
-        "Why not tell each node the new list? They would not hear of it at the same moment. For a while 2 and 3 would " +
-        "be a [[majority]] of the old list, and 4 and 5 one of the new list. Each pair could elect its own [[leader]].",
+      says: "Simply switching lists could give two [[leaders|leader]]: one by 2 and 3, one by 4 and 5.",
+      more: "Nodes do not hear of a change at the same moment. For a while, 2 and 3 would be a [[majority]] of the old list, and 4 and 5 one of the new list.",
       nodes: [2, 3, 4, 5],
     },
     {
-      caption:
-        "So there is a step in between, [[joint consensus]]. The leader writes both lists in its [[log]]. A node uses a " +
-        "list as soon as it is in its log. Now every decision needs two majorities, old and new. Both are drawn here.",
-      plot: ["config 1 {1,2,3}->{1,4,5}", 20_000],
+      says: "So the leader first writes both lists, and every decision needs both majorities.",
+      more: "This is [[joint consensus]]. A node uses a list as soon as it is in its [[log]]. Both majorities are counted below the nodes.",
+      plot: [changeVoters(1, [1, 2, 3], [1, 4, 5]), wait(20)],
       nodes: [1],
-      part: "majorities",
       speed: 0.01,
       code: { excerpt: majority, lines: ["is_majority_of(&config.voters)", "is_majority_of(&config.new_voters)"] },
     },
     {
-      caption:
-        "The new nodes know nothing yet. The leader sends them all they lack, just as it does for any other " +
-        "[[follower]].",
-      plot: [(moment) => [4, 5].every((id) => Number(node(moment, id)?.log.lastPosition.index) >= 3)],
+      says: "The leader sends the new nodes its whole log.",
+      more: "It treats them like any other [[follower]] that lacks entries.",
+      plot: [until(reach(3, 4, 5))],
       nodes: [4, 5],
-      part: "logs",
       speed: 0.01,
       code: { excerpt: propose, lines: ["leader.set_config"] },
     },
     {
-      caption:
-        "Both majorities have the entry: it is [[committed|commit]]. From now on neither list can decide without the " +
-        "other. So the leader moves on to the new list alone.",
-      plot: [(moment) => node(moment, 1)?.log.latestConfig.isJointConsensus === false],
+      says: "Once both majorities have the joint entry, the leader writes the new list alone.",
+      more: "The joint entry is [[committed|commit]]. From now on, the old list cannot decide without the new one.",
+      plot: [until((moment) => node(moment, 1)?.log.latestConfig.isJointConsensus === false)],
       nodes: [1],
-      part: "majorities",
       speed: 0.01,
       code: { excerpt: followConfig, lines: ["is_joint_consensus()", "leave_joint_consensus"] },
     },
     {
-      caption:
-        "As soon as that entry is committed, too, by a majority of the new list, the change is complete. Nodes 2 and 3 " +
-        "are no longer members.",
-      plot: [(moment) => voters(moment) === "1,4,5", 60_000],
+      says: "When a majority of the new list has that entry, the change is complete.",
+      more: "Nodes 2 and 3 are no longer members.",
+      plot: [until((moment) => voters(moment) === "1,4,5"), wait(60)],
       nodes: [2, 3],
-      part: "cluster",
+      drawer: "Setup",
       code: { excerpt: leave, lines: ["to_final", "self.propose"] },
     },
     {
-      caption:
-        "They can be switched off. The next [[command]] is committed without them, by 1, 4 and 5. Nobody outside has " +
-        "noticed anything.",
-      plot: ["crash 2", "crash 3", "propose 1 1", allAre("committed"), 20_000],
+      says: "The old nodes are switched off, and the next [[command]] is committed without them.",
+      more: "The [[client]] has noticed nothing of the change.",
+      plot: [crash(2, 3), send(1, "x = 7"), until(allHave("x = 7"))],
       nodes: [1, 4, 5],
-      part: "requests",
     },
   ],
   exercise: {
-    caption: "Your turn: take node 5 out of the cluster, and let the change go through.",
-    hint: "Under “Members” choose “no member” for node 5, and press “Propose the change”. Then press Play.",
-    part: "cluster",
+    says: "Your turn: take node 5 out of the cluster.",
+    more: "Under “Setup”, choose “no member” for node 5, and press “Propose the change”. Then press Play.",
+    drawer: "Setup",
     nodes: [5],
     code: { excerpt: followConfig, lines: ["is_joint_consensus()", "leave_joint_consensus"] },
     isDone: (moment) => voters(moment) === "1,4",
-    done: "Members are 1 and 4 now. The change went through both lists, as it always does.",
+    done: "The members are 1 and 4. This change, too, went through both lists.",
   },
 };

@@ -1,4 +1,5 @@
 import type { Moment } from "../engine/moment.js";
+import type { Cue } from "./cues.js";
 
 /** A function of the core, as it was compiled. */
 export interface Excerpt {
@@ -14,35 +15,33 @@ export interface Code {
   readonly lines: readonly string[];
 }
 
-/** A line of a scenario to play, a number of microseconds to wait, or a condition to wait for. */
-export type Cue = string | number | ((moment: Moment) => boolean);
+/** The drawers that a lesson can point to. */
+export type Drawer = "Node" | "Logs" | "Messages" | "Network" | "Setup";
 
-/** A part of the page besides the picture, by its class. */
-export type Part = "logs" | "majorities" | "requests" | "flights" | "node-panel" | "network" | "cluster" | "options";
-
+/** Texts are plain English; `[[term]]` and `[[shown|term]]` are explained in the glossary. */
 export interface Step {
-  /** Plain English; `[[term]]` and `[[shown|term]]` are explained in the glossary. */
-  readonly caption: string;
+  /** The one sentence of the step. A lecture shows only this, in two large lines. */
+  readonly says: string;
+  /** More for those who read alone: what a teacher would add. */
+  readonly more: string;
   /** Events during this step. */
   readonly plot?: readonly Cue[];
   readonly code?: Code;
   /** The nodes to look at; the first one gets selected. */
   readonly nodes?: readonly number[];
-  /** Another part of the page to look at. */
-  readonly part?: Part;
+  /** A drawer with more to see, or with the buttons for an exercise. */
+  readonly drawer?: Drawer;
   /** Simulated seconds in a real one. */
   readonly speed?: number;
 }
 
-/** Something to try at the end. */
+/** Something to try at the end. Its `more` is a hint, which is shown on request. */
 export interface Exercise extends Step {
   /** The step at whose end it begins, if not the last one. */
   readonly from?: number;
-  /** Instructions for readers who need help. */
-  readonly hint: string;
   /** Whether it is done: looked at after every line. */
   readonly isDone: (moment: Moment) => boolean;
-  /** The explanation that follows the exercise. */
+  /** The sentence that follows the exercise. */
   readonly done: string;
 }
 

@@ -4,28 +4,18 @@ import tryPosition from "core:node/follower.rs/position_to_try";
 import vote from "core:node/follower.rs/handle_request_vote_call";
 import repair from "core:node/leader.rs/repair_follower";
 import type { Moment } from "../engine/moment.js";
-import type { Cue, Lesson } from "./lesson.js";
+import { crash, fromDisks, settings, timeOut, until, wait } from "./cues.js";
+import type { Lesson } from "./lesson.js";
 import { has, isNoted, node } from "./when.js";
 
-/** No timer fires early. */
-const PATIENT = ["#: seed 3", "#: election 20000000 30000000"];
-
-const LOGS = [
-  "term(1) cmd*2 term(4) cmd term(5) cmd term(6) cmd*2",
-  "term(1) cmd*2 term(4) cmd term(5) cmd term(6) cmd",
-  "term(1) cmd*2 term(4)",
-  "term(1) cmd*2 term(4) cmd term(5) cmd term(6) cmd*3",
-  "term(1) cmd*2 term(4) cmd term(5) cmd term(6) cmd*2 term(7) cmd",
-  "term(1) cmd*2 term(4) cmd*3",
-  "term(1) cmd*2 term(2) cmd*2 term(3) cmd*4",
-];
-
-const FIGURE_7: readonly Cue[] = [
-  ...PATIENT,
-  "manual 1,2,3,4,5,6,7",
-  ...LOGS.map((log, at) => `restart ${at + 1} t7 vote - snapshot {1,2,3,4,5,6,7} log 0/0[${log}]`),
-  "crash 7",
-  10_000,
+const FIGURE_7 = [
+  [1, 1, 1, 4, 4, 5, 5, 6, 6, 6],
+  [1, 1, 1, 4, 4, 5, 5, 6, 6],
+  [1, 1, 1, 4],
+  [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 6],
+  [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7],
+  [1, 1, 1, 4, 4, 4, 4],
+  [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3],
 ];
 
 /** These nodes have the log of node 1, which leads. */
@@ -45,80 +35,69 @@ export const logRepair: Lesson = {
   section: "§5.3, figure 7",
   steps: [
     {
-      caption:
-        "Seven [[nodes|node]] after a rough time: [[leaders|leader]] have crashed before they had sent everything. So " +
-        "the copies of the [[log]] differ. Some lack [[entries|entry]]; some have entries that nobody else has. The " +
-        "numbers are the [[terms|term]] in which entries were made.",
-      plot: FIGURE_7,
-      part: "logs",
+      says: "After many crashes of [[leaders|leader]], the seven copies of the [[log]] differ.",
+      more: "Some [[nodes|node]] lack [[entries|entry]], and some have entries that nobody else has. Each cell shows the [[term]] in which its entry was made.",
+      plot: [
+        // No timer fires early.
+        settings({ seed: 3, election: [20_000_000, 30_000_000] }),
+        fromDisks(FIGURE_7.map((log) => ({ term: 7, log }))),
+        crash(7),
+        wait(10),
+      ],
     },
     {
-      caption:
-        "Node 1 asks for [[votes|vote]]. Nodes 4 and 5 refuse: their logs are newer. A log is newer if its last entry " +
-        "is of a later term, or of the same term and further on. But 2, 3 and 6 vote for node 1: with its own vote, four of seven.",
-      plot: ["timeout 1", has("leader", 1)],
+      says: "Nodes 4 and 5 have newer logs and refuse, but node 1 still gets four [[votes|vote]].",
+      more: "A log is newer if its last entry has a later term, or the same term and a higher index.",
+      plot: [timeOut(1), until(has("leader", 1))],
       nodes: [4, 5],
-      part: "logs",
       speed: 0.01,
       code: { excerpt: vote, lines: ["is_up_to_date"] },
     },
     {
-      caption:
-        "The new leader adds an entry of its own term, 8, and sends it. With it goes the position of the entry " +
-        "before. A [[follower]] takes new entries only if it has that same entry there. So two logs that agree at one " +
-        "place agree in all before it.",
-      plot: [7_000],
+      says: "The new leader sends an entry of term 8, and names the entry before it.",
+      more: "A [[follower]] accepts new entries only if it has that same entry. So two logs that agree at one index agree at all earlier ones.",
+      plot: [wait(7)],
       nodes: [1],
-      part: "logs",
       speed: 0.005,
       code: { excerpt: answer, lines: ["contains(prev)", "last_common_index"] },
     },
     {
-      caption:
-        "Nodes 2, 3 and 6 do not have that entry. They take nothing, and answer where their own log could agree. " +
-        "In few steps the leader finds the last place where both logs are the same.",
-      plot: [isNoted(/6 rejects entries/), isNoted(/2 rejects entries/), isNoted(/3 rejects entries/), 2_000],
+      says: "Nodes 2, 3 and 6 lack that earlier entry, and reject the new one.",
+      more: "They answer where their own logs could agree. In a few steps, the leader finds the last index at which both logs are equal.",
+      plot: [until(isNoted(/6 rejects entries/), isNoted(/2 rejects entries/), isNoted(/3 rejects entries/)), wait(2)],
       nodes: [2, 3, 6],
-      part: "logs",
       speed: 0.005,
       code: { excerpt: tryPosition, lines: ["last_position_within", "at_least_committed"] },
     },
     {
-      caption:
-        "From there on it sends all that is missing. Nodes 2 and 3 only lacked something; they soon have it all.",
-      plot: [areLike1(2, 3)],
+      says: "The leader goes back to where the logs agree, and sends all that follows.",
+      more: "Nodes 2 and 3 only lacked entries, and soon have them all.",
+      plot: [until(areLike1(2, 3))],
       nodes: [2, 3],
-      part: "logs",
       speed: 0.01,
       code: { excerpt: repair, lines: ["Repair::Entries", "Repair::Probe"] },
     },
     {
-      caption:
-        "Nodes 4, 5 and 6 had entries that the leader does not have. They drop them, and take the leader's. No harm " +
-        "is done: no [[majority]] ever had those entries, so they were never [[committed|commit]].",
-      plot: [areLike1(2, 3, 4, 5, 6)],
+      says: "Nodes 4, 5 and 6 have replaced the entries that the leader does not have.",
+      more: "That does no harm: no [[majority]] ever had those entries, so they were never [[committed|commit]].",
+      plot: [until(areLike1(2, 3, 4, 5, 6))],
       nodes: [4, 5, 6],
-      part: "logs",
       speed: 0.01,
       code: { excerpt: takeOver, lines: ["log.overwrite"] },
     },
     {
-      caption:
-        "All rows are the same, and everything is committed. The leader itself has never dropped anything: a leader " +
-        "only adds to its log.",
-      plot: [90_000],
-      part: "logs",
+      says: "All running nodes have the same log, and everything is committed.",
+      more: "The leader itself has dropped nothing: a leader only adds to its log.",
+      plot: [wait(90)],
     },
   ],
   exercise: {
-    caption:
-      "Your turn: node 7 was switched off all the time, and its log is the worst. Bring it back, and let it be repaired.",
-    hint: "Choose node 7, press “Restart from disk”, and then Play. Watch its row in the logs.",
+    says: "Your turn: bring back node 7, and watch the repair of its log.",
+    more: "Press the power button at the end of its row.",
     nodes: [7],
-    part: "node-panel",
     code: { excerpt: tryPosition, lines: ["last_position_within", "at_least_committed"] },
     speed: 0.01,
     isDone: areLike1(7),
-    done: "The log of node 7 is that of the leader. Nobody had to compare whole logs: one position after the other was enough.",
+    done: "Node 7 has the leader's log, and nobody had to compare whole logs.",
   },
 };

@@ -2,9 +2,9 @@ import accept from "core:node/follower.rs/append_entries";
 import commit from "core:node/leader.rs/commit_index_of";
 import countVotes from "core:node/candidate.rs/count_votes";
 import heedTerm from "core:node/term.rs/heeds_term";
-import { newCluster } from "../engine/acts.js";
+import { answer, cluster, mend, send, split, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { follows, has, isNoted, who } from "./when.js";
+import { allHave, follows, has, isNoted, who } from "./when.js";
 
 export const partition: Lesson = {
   name: "partition",
@@ -12,65 +12,55 @@ export const partition: Lesson = {
   section: "§5.1, §5.2",
   steps: [
     {
-      caption:
-        "Node 5 is the [[leader]]. What happens if the network breaks between some [[nodes|node]] and the others? Nobody " +
-        "has crashed then, but nobody can tell the difference.",
-      plot: [...newCluster(5, { seed: 11 }), has("leader"), 120_000],
+      says: "What if the network breaks between the [[leader]] and most other [[nodes|node]]?",
+      more: "Nobody has crashed then, but no node can tell the difference.",
+      plot: [cluster(5, { seed: 11 }), until(has("leader", 5)), wait(120)],
       nodes: [5],
     },
     {
-      caption:
-        "Now nodes 1 and 5 are on one side, and 2, 3 and 4 on the other. This is a [[partition]]: what is sent across " +
-        "is lost. On the right-hand side the [[timers|timer]] run out, and the three elect a leader of [[term]] 2.",
-      plot: ["cut 1,5<->2,3,4", has("leader", 2)],
-      nodes: [2, 3, 4],
+      says: "Nodes 1, 2 and 3 no longer hear the leader, and elect their own.",
+      more: "This is a [[partition]]: all messages between the two groups are lost. The three are a [[majority]], so they can begin [[term]] 2.",
+      plot: [split([1, 2, 3], [4, 5]), until(has("leader", 2))],
+      nodes: [1, 2, 3],
       speed: 0.05,
       code: { excerpt: countVotes, lines: ["are_majority", "become_leader"] },
     },
     {
-      caption:
-        "Two leaders! But of different terms: node 5 still leads term 1, and has heard nothing of term 2. It cannot know " +
-        "that it is out of date. Such a leader is called stale. Is that dangerous?",
-      plot: [30_000],
+      says: "Now there are two leaders, but of different terms.",
+      more: "Node 5 has heard nothing of term 2, and cannot know that it is out of date. Such a leader is called stale.",
+      plot: [wait(30)],
       nodes: [2, 5],
     },
     {
-      caption:
-        "Two [[clients|client]] give [[commands|command]], one to each leader. Node 2 has a [[majority]] on its side: its " +
-        "command is [[committed|commit]]. Node 5 reaches only node 1: two of five. Its command stays “in progress”.",
-      plot: ["propose 5 1", "propose 2 1", isNoted(/The command at 2\/4 is committed/), 20_000],
+      says: "Both get a [[command]], but only the leader with a majority can [[commit]] it.",
+      more: "Node 5 reaches only node 4 with x = 7, and gives its [[client]] no answer. Node 2 commits x = 8.",
+      plot: [send(5, "x = 7"), wait(20), send(2, "x = 8"), until(isNoted(/The command at 2\/4 is committed/)), answer],
       nodes: [2, 5],
-      part: "requests",
       code: { excerpt: commit, lines: ["majority_index"] },
     },
     {
-      caption:
-        "The network works again. Node 5 hears of term 2. Its own term is over, so it stops leading at once and " +
-        "becomes a [[follower]].",
-      plot: ["mend", follows(5, 2)],
+      says: "The network heals, node 5 hears of term 2, and steps down.",
+      more: "Its own term is over, so it becomes a [[follower]] at once.",
+      plot: [mend, until(follows(5, 2))],
       nodes: [5],
       code: { excerpt: heedTerm, lines: ["msg.term() > self.current_term", "become_follower"] },
     },
     {
-      caption:
-        "Its log is repaired: the [[entry]] that was never committed gives way to that of node 2. The client hears the " +
-        "truth: rejected. Nothing that was promised is lost, and nothing was decided twice.",
-      plot: [isNoted(/The command at 1\/3 is rejected/), 10_000],
-      nodes: [1, 5],
-      part: "requests",
+      says: "The uncommitted x = 7 is overwritten, and its client learns that it has failed.",
+      more: "No promised [[entry]] is lost, and nothing was decided twice.",
+      plot: [until(isNoted(/The command at 1\/3 is rejected/), allHave("x = 8")), answer],
+      nodes: [4, 5],
       code: { excerpt: accept, lines: ["self.take_over(entries)"] },
     },
   ],
   exercise: {
-    caption: "Your turn: break the network so that two nodes believe that they lead.",
-    hint:
-      "Under “Network” choose the leader, or the leader and one other node, and press “Split off”. Then press Play, " +
-      "and wait until the others lose patience.",
-    part: "network",
+    says: "Your turn: break the network so that two nodes believe that they lead.",
+    more: "Under “Network”, choose the leader, and press “Split off”. Then press Play, and wait for an election.",
+    drawer: "Network",
     speed: 0.05,
-    plot: [60_000],
+    plot: [wait(60)],
     code: { excerpt: heedTerm, lines: ["msg.term() > self.current_term", "become_follower"] },
     isDone: (moment) => who(moment, "leader").length > 1,
-    done: "Two leaders, of two terms, and only one of them has a majority. Press “Mend all” to see the older one give way.",
+    done: "Only one of them has a majority. “Mend all” makes the other step down.",
   },
 };

@@ -1,9 +1,9 @@
 import append from "core:node/follower.rs/append_entries";
 import commit from "core:node/leader.rs/commit_index_of";
 import propose from "core:node/leader.rs/propose";
-import { newCluster } from "../engine/acts.js";
+import { answer, cluster, crash, send, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { allAre, commits, has } from "./when.js";
+import { allAre, allHave, has, reach } from "./when.js";
 
 export const replication: Lesson = {
   name: "replication",
@@ -11,78 +11,63 @@ export const replication: Lesson = {
   section: "§5.3",
   steps: [
     {
-      caption:
-        "The [[nodes|node]] keep a list together, the [[log]]: each row of the table is the copy of one node. All " +
-        "commands are there in order, so all nodes do the same. Only the [[leader]], node 5, adds to it.",
-      plot: [...newCluster(5, { seed: 11 }), has("leader"), 120_000],
+      says: "Each [[node]] has a copy of the [[log]], and only the [[leader]] adds to it.",
+      more: "The same commands in the same order lead to the same value. The first two cells are for Raft itself: the members, and the start of [[term]] 1.",
+      plot: [cluster(5, { seed: 11 }), until(has("leader", 5)), wait(120)],
       nodes: [5],
-      part: "logs",
     },
     {
-      caption:
-        "A [[client]] gives the leader a [[command]]. The leader adds it to its log as a new [[entry]], and sends it " +
-        "to all others at once: the full circles. The number in an entry is the [[term]] in which it was made.",
-      plot: ["propose 5 1", 8_000],
+      says: "The leader makes a new [[entry]] of a [[command]], and sends it to all others.",
+      more: "An entry has an index, above its column, and the term in which it was made, in its corner.",
+      plot: [send(5, "x = 7"), wait(8)],
       nodes: [5],
-      part: "logs",
       speed: 0.005,
       code: { excerpt: propose, lines: ["self.append(entry)", "prepare_broadcast"] },
     },
     {
-      caption:
-        "Each [[follower]] writes the entry on its [[disk]], and only then answers. An entry that a node has " +
-        "acknowledged survives its crash.",
-      plot: [14_000],
+      says: "Each [[follower]] writes the entry to its [[disk]], and only then answers.",
+      more: "So an entry that a node has acknowledged survives the crash of that node.",
+      plot: [until(reach(3, 1, 2, 3, 4)), wait(4)],
       nodes: [1, 2, 3, 4],
-      part: "logs",
       speed: 0.005,
       code: { excerpt: append, lines: ["self.take_over(entries)"] },
     },
     {
-      caption:
-        "As soon as a [[majority]] has the entry on disk, it is [[committed|commit]]: it is never lost, whatever " +
-        "happens. Now the command is carried out, and the client gets its answer.",
-      plot: [commits(5, 3)],
+      says: "Once a [[majority]] has stored the entry, it is [[committed|commit]], and the [[client]] is told.",
+      more: "A committed entry is never lost. Only now does the leader apply the command to its value.",
+      plot: [until(allAre("committed")), answer],
       nodes: [5],
-      part: "requests",
       speed: 0.005,
       code: { excerpt: commit, lines: ["majority_index"] },
     },
     {
-      caption:
-        "The followers hear what is committed with the next [[heartbeat]]. Now all squares are filled: everybody " +
-        "knows that the entry is there to stay.",
-      plot: [({ outline }) => [...outline.values()].every((state) => state!.commitIndex === 3n)],
+      says: "The next [[heartbeat]] tells the followers, and they apply the entry, too.",
+      more: "A filled cell means that this node knows the entry to be committed.",
+      plot: [until(allHave("x = 7"))],
       nodes: [1, 2, 3, 4],
-      part: "logs",
+      speed: 0.01,
       code: { excerpt: append, lines: ["self.commit_index ="] },
     },
     {
-      caption:
-        "Two nodes crash. Three of five are still a majority, so the next command is committed as if nothing had " +
-        "happened. A cluster of five can do without any two of its nodes.",
-      plot: ["crash 1", "crash 2", "propose 5 1", allAre("committed"), 20_000],
-      nodes: [1, 2],
-      part: "requests",
+      says: "Two nodes crash, and the other three still commit x = 8.",
+      more: "Three of five are a majority, so a cluster of five can do without any two of its nodes.",
+      plot: [crash(1, 2), send(5, "x = 8"), until(allHave("x = 8"))],
+      nodes: [3, 4, 5],
       code: { excerpt: commit, lines: ["majority_index"] },
     },
     {
-      caption:
-        "A third node crashes. Two of five are no majority: the leader takes the next command, but cannot commit it. " +
-        "It says so instead of promising what it could not keep.",
-      plot: ["crash 3", "propose 5 1", 60_000],
-      nodes: [3],
-      part: "requests",
+      says: "After a third crash, x = 9 reaches only two of five logs, and must wait.",
+      more: "The leader accepts the command, but does not promise what it could not keep.",
+      plot: [crash(3), send(5, "x = 9"), wait(60)],
+      nodes: [4, 5],
       code: { excerpt: commit, lines: ["majority_index"] },
     },
   ],
   exercise: {
-    caption: "Your turn: get the last command committed.",
-    hint: "A majority is missing one node. Choose node 1, 2 or 3, press “Restart from disk”, and then Play.",
-    nodes: [3],
-    part: "node-panel",
+    says: "Your turn: get x = 9 committed.",
+    more: "A majority needs one more node. Press the power button of node 1, 2 or 3.",
     code: { excerpt: commit, lines: ["majority_index"] },
     isDone: allAre("committed"),
-    done: "Committed. The node that came back got what it had missed, and with it three of five have the entry.",
+    done: "The node got what it had missed, so three of five have the entry.",
   },
 };

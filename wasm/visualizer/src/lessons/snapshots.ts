@@ -1,10 +1,10 @@
 import install from "core:node/snapshot.rs/handle_snapshot_installed";
 import accepts from "core:node/snapshot.rs/accepts_snapshot";
 import repair from "core:node/leader.rs/repair_follower";
-import { newCluster } from "../engine/acts.js";
 import type { Moment } from "../engine/moment.js";
+import { cluster, crash, restart, send, takeSnapshot, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { allAre, has, node } from "./when.js";
+import { allHave, has, node } from "./when.js";
 
 function snapshotOf(moment: Moment, id: number): bigint {
   return node(moment, id)?.log.snapshotPosition.index ?? 0n;
@@ -16,65 +16,53 @@ export const snapshots: Lesson = {
   section: "§7",
   steps: [
     {
-      caption:
-        "Every [[command]] makes the [[log]] longer. After a year no [[disk]] could hold it, and a [[node]] that starts " +
-        "would take days to go through it all. Here are three nodes. Node 1 is the [[leader]], and node 3 is switched off.",
-      plot: [...newCluster(3, { seed: 5 }), has("leader", 1), 60_000, "crash 3", 20_000],
+      says: "Every [[command]] makes the [[log]] longer, until no [[disk]] can hold it.",
+      more: "A [[node]] that starts would also take days to apply it all. Here, node 1 is the [[leader]], and node 3 is switched off.",
+      plot: [cluster(3, { seed: 5 }), until(has("leader", 1)), wait(60), crash(3), wait(20)],
       nodes: [1, 3],
-      part: "logs",
     },
     {
-      caption:
-        "A [[client]] gives twelve commands. Nodes 1 and 2 are a [[majority]], so the commands are " +
-        "[[committed|commit]], and carried out.",
-      plot: ["propose 1 12", allAre("committed"), 60_000],
+      says: "A [[client]] sends three commands, but only their result matters: x = 9.",
+      more: "Nodes 1 and 2 are a [[majority]], so the commands are [[committed|commit]] and applied.",
+      plot: [send(1, "x = 7"), send(1, "x = 8"), send(1, "x = 9"), until(allHave("x = 9"))],
       nodes: [1, 2],
-      part: "logs",
     },
     {
-      caption:
-        "The result of the commands is much smaller than the list of them: after x was set to 1, then 2, then 3, the " +
-        "result is x = 3. Node 1 saves it: a [[snapshot]]. The [[entries|entry]] before it are no longer needed.",
-      plot: ["snapshot 1", 15_000],
+      says: "Node 1 saves that result as a [[snapshot]], and drops the [[entries|entry]].",
+      more: "The result of many commands is much smaller than the list of them.",
+      plot: [takeSnapshot(1), wait(15)],
       nodes: [1],
-      part: "logs",
       code: { excerpt: install, lines: ["self.log.compact"] },
     },
     {
-      caption:
-        "With the snapshot go the place where it ends in the log, and the list of members. Only what is committed can be " +
-        "in a snapshot: it must never be taken back. Each node takes one when it likes, and asks nobody.",
+      says: "Only committed entries go into a snapshot, because it is never taken back.",
+      more: "A snapshot also has the position where it ends, and the list of members. Each node takes one when it likes, and asks nobody.",
       nodes: [1],
-      part: "logs",
       code: { excerpt: accepts, lines: ["contains(position)", "position.index > self.commit_index"] },
     },
     {
-      caption:
-        "Node 3 comes back. It lacks twelve entries, and the leader no longer has them. It finds that out with the next " +
-        "[[heartbeat]].",
-      plot: ["restart 3", (moment) => [...moment.flights.values()].some(({ payload }) => payload.type === "snapshot")],
+      says: "Node 3 returns, and needs entries that the leader no longer has.",
+      more: "The leader finds that out with its next [[heartbeat]].",
+      plot: [restart(3), until(({ flights }) => [...flights.values()].some(({ payload }) => payload.type === "snapshot"))],
       nodes: [3],
-      part: "logs",
       code: { excerpt: repair, lines: ["Repair::Snapshot", "install_snapshots"] },
     },
     {
-      caption:
-        "So the leader sends its snapshot, the square with an S. Node 3 takes it in place of all the entries that it " +
-        "stands for. From there on it goes on with entries as usual.",
-      plot: [(moment) => snapshotOf(moment, 3) > 0n, 70_000],
+      says: "So the leader sends its snapshot, and node 3 has x = 9 at once.",
+      more: "From there on, node 3 gets entries as usual.",
+      plot: [until((moment) => snapshotOf(moment, 3) > 0n), wait(20)],
       nodes: [3],
-      part: "logs",
       speed: 0.01,
       code: { excerpt: install, lines: ["self.log.compact", "commit_index.max"] },
     },
   ],
   exercise: {
-    caption: "Your turn: node 2 still keeps its whole log. Let it take a snapshot.",
-    hint: "Choose node 2, and press “Snapshot”. Then look at its row in the logs.",
+    says: "Your turn: node 2 still has its whole log, so let it take a snapshot.",
+    more: "Click on node 2, and press “Snapshot”.",
     nodes: [2],
-    part: "node-panel",
+    drawer: "Node",
     code: { excerpt: install, lines: ["self.log.compact"] },
     isDone: (moment) => snapshotOf(moment, 2) > 0n,
-    done: "Node 2 has one square in place of its entries. Each node keeps its own log short, whether it leads or not.",
+    done: "Each node keeps its own log short, whether it leads or not.",
   },
 };

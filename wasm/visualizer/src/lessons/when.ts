@@ -1,3 +1,4 @@
+import { valueAt } from "../engine/client.js";
 import type { Moment } from "../engine/moment.js";
 
 type Role = "leader" | "candidate" | "follower";
@@ -38,4 +39,14 @@ export function follows(id: number, term: number): (moment: Moment) => boolean {
     const state = outline.get(id);
     return state?.role === "follower" && state.leaderId !== undefined && Number(state.currentTerm) === term;
   };
+}
+
+/** The logs of these nodes end at an index, or later. */
+export function reach(index: number, ...ids: number[]): (moment: Moment) => boolean {
+  return ({ outline }) => ids.every((id) => (outline.get(id)?.lastPosition.index ?? 0n) >= index);
+}
+
+/** All running nodes have applied this command last. */
+export function allHave(value: string): (moment: Moment) => boolean {
+  return (moment) => [...moment.outline.values()].every((one) => !one || valueAt(moment, one.applied) === value);
 }

@@ -1,5 +1,5 @@
 import type { MessageKind } from "../engine/trace.js";
-import { termColour } from "./ring.js";
+import { termColour } from "./geometry.js";
 import {
   area,
   box,
@@ -156,7 +156,7 @@ function drawMessage({ kind, term, end, isCopy, isLate, x1, y1, x2, y2 }: Path, 
   return text === "" ? [shape] : [shape, label(x + 8, y - 5, text, stroke, { isBold: true, hasHalo: true })];
 }
 
-/** The shapes are those of the ring. */
+/** Each kind of message has its own shape. */
 function drawKind(kind: MessageKind, x: number, y: number, fill: Colour, stroke: Colour): Shape {
   switch (kind) {
     case "vote-call":

@@ -1,4 +1,4 @@
-import type { LogEntry, LogPosition, ServerState } from "raftbare/simulator";
+import type { ClusterConfig, LogEntry, LogPosition, ServerState } from "raftbare/simulator";
 import { witnessLabel } from "./words.js";
 
 export interface Cell {
@@ -6,6 +6,8 @@ export interface Cell {
   readonly term: number;
   readonly kind: LogEntry["type"];
   readonly text: string;
+  /** Of a configuration, its voters, such as `1–5`; in joint consensus, the old and the new ones. */
+  readonly voters: readonly string[];
   readonly isCommitted: boolean;
   /** It is in memory, and not on the disk yet. */
   readonly isUnstored: boolean;
@@ -136,11 +138,26 @@ function cellAt(
     term: Number(term),
     kind: entry.type,
     text: entryText(entry),
+    voters: entry.type === "clusterConfig" ? votersOf(entry.config) : [],
     isCommitted: index <= commit,
     isUnstored: isInMemory && disk.log.entries.getTerm(at) !== term,
     isDivergent: known !== undefined && (isBeyond || (leading !== undefined && leading !== term)),
     isDropped: !isInMemory,
   };
+}
+
+function votersOf({ voters, newVoters }: ClusterConfig): string[] {
+  const lists = [[...voters], [...newVoters]].filter((ids) => ids.length > 0);
+  return lists.map((ids) => (ids.length > 2 && Number(ids.at(-1)! - ids[0]!) < ids.length ? `${ids[0]}–${ids.at(-1)}` : ids.join()));
+}
+
+/** A cell in words. */
+export function cellText(cell: Cell, command: string | undefined): string {
+  const facts = [`${cell.term}/${cell.index}: ${command ?? cell.text}`, cell.isCommitted ? "committed" : "not known to be committed"];
+  if (cell.isUnstored) facts.push("not on disk yet");
+  if (cell.isDivergent) facts.push("differs from the leader's entry");
+  if (cell.isDropped) facts.push("dropped, still on disk");
+  return facts.join("; ");
 }
 
 /** An entry in words. */

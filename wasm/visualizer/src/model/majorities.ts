@@ -28,7 +28,7 @@ function majorities(config: ClusterConfig, have: (id: number) => boolean): Major
   return isJoint ? [old, majority("new voters", [...config.newVoters], have)] : [old];
 }
 
-/** The questions of the candidates and of the leader. */
+/** The questions of the candidates and of the leader. That is its election, until a follower has answered it. */
 export function questions(servers: readonly ServerState[], ballots: ReadonlyMap<number, Ballot>): Question[] {
   const asked: Question[] = [];
   for (const { id, node } of servers) {
@@ -47,6 +47,12 @@ export function questions(servers: readonly ServerState[], ballots: ReadonlyMap<
     const isStored = leader.disk.log.lastPosition.index >= last && durableIndex >= last;
     return BigInt(id) === leader.id ? isStored : (matchIndexes.get(BigInt(id)) ?? 0n) >= last;
   };
+  const ballot = ballots.get(Number(leader.id));
+  const isJustElected = log.entries.getEntry(last)?.type === "term" && ![...matchIndexes].some(([id, index]) => id !== leader.id && index > 0n);
+  if (isJustElected && ballot?.term === currentTerm) {
+    const votes = majorities(log.latestConfig, (id) => ballot.from.includes(id));
+    return [...asked, { who: Number(leader.id), text: `Votes for ${leader.id} in term ${currentTerm}`, majorities: votes }];
+  }
   const verb = servers.some(({ isWitness }) => isWitness) ? "acknowledged" : "stored";
   const entry = `${last} of leader ${leader.id}`;
   const isAlone = servers.some(({ alone, disk }) => alone === leader.id && disk.log.lastPosition.term === currentTerm);

@@ -5,6 +5,7 @@ import {
   type Payload,
   type Role,
   type ServerState,
+  formatPosition,
   messageKind,
 } from "raftbare/simulator";
 import { END } from "../engine/witness.js";
@@ -56,6 +57,26 @@ export function flightKind(payload: Payload): FlightKind {
       return message.entries.isEmpty ? "heartbeat" : "append";
     case "appendEntriesReply":
       return "reply";
+  }
+}
+
+/** A message in a word. Heartbeats and replies to them are too many to have one. */
+export function flightLabel(payload: Payload, commands: ReadonlyMap<string, string>): string | undefined {
+  if (payload.type === "snapshot") return "snapshot";
+  const { message } = payload;
+  switch (message.type) {
+    case "requestVoteCall":
+      return messageKind(message) === "campaignNowCall" ? "lead!" : "vote?";
+    case "requestVoteReply":
+      return message.voteGranted ? "yes" : "no";
+    case "appendEntriesCall": {
+      const { length, lastPosition } = message.entries;
+      if (length > 1) return `${length} entries`;
+      const command = commands.get(formatPosition(lastPosition));
+      return length === 0 ? undefined : command !== undefined && command.length < 10 ? command : "entry";
+    }
+    case "appendEntriesReply":
+      return undefined;
   }
 }
 

@@ -1,12 +1,63 @@
 import { presentLeader } from "../model/log.js";
-import { act, message, moment, selectedNode, view } from "./store.js";
+import { isCalm } from "./motion.js";
+import { act, isPlaying, message, moment, selectedNode, stopAt, view } from "./store.js";
 
-/** Actions of buttons and keys on the selected node. */
-export function crashOrRestart(): void {
-  const id = selectedNode.value;
-  if (id === undefined) return;
-  const isDown = runningNode() === undefined;
+/** Lets time pass, so that the result of an act is seen. */
+function playOn(): void {
+  stopAt.value = undefined;
+  if (!isCalm()) isPlaying.value = true;
+}
+
+function togglePower(id: number): void {
+  const isDown = moment().outline.get(id) === undefined;
   act(({ cluster }) => (isDown ? cluster.restart(id) : cluster.crash(id)));
+}
+
+/** The present leader. Without one, the page says so. */
+function leader(): number | undefined {
+  const found = presentLeader(view.value.servers);
+  if (found === undefined) message.value = "There is no leader now: clients must wait.";
+  return found && Number(found.id);
+}
+
+/** Crashes or restarts a node, and goes on. */
+export function switchPower(id: number): void {
+  togglePower(id);
+  playOn();
+}
+
+export function crashLeader(): void {
+  const id = leader();
+  if (id !== undefined) switchPower(id);
+}
+
+export function restartAll(): void {
+  for (const [id, node] of moment().outline) if (node === undefined) switchPower(id);
+}
+
+/** The client sends its next command to the leader. */
+export function send(): void {
+  const id = leader();
+  if (id === undefined) return;
+  if (isCalm()) return proposeToLeader();
+  act((run) => run.send(id, run.nextCommands()[0]!));
+  playOn();
+}
+
+/** The leader gets commands at once. */
+export function proposeToLeader(count = 1): void {
+  const id = leader();
+  if (id !== undefined) act((run) => run.propose(id, run.nextCommands(count)));
+}
+
+/** The selected node gets commands, which it can refuse. */
+export function propose(count = 1): void {
+  const id = runningNode();
+  if (id !== undefined) act((run) => run.propose(id, run.nextCommands(count)));
+}
+
+export function crashOrRestart(): void {
+  if (selectedNode.value !== undefined) togglePower(selectedNode.value);
 }
 
 export function fireTimer(): void {
@@ -17,19 +68,6 @@ export function fireTimer(): void {
 export function takeSnapshot(): void {
   const id = runningNode();
   if (id !== undefined) act(({ cluster }) => cluster.compactLog(id));
-}
-
-/** A client asks the selected node, which may refuse. */
-export function propose(count = 1): void {
-  const id = runningNode();
-  if (id !== undefined) act([`propose ${id} ${count}`]);
-}
-
-/** A client asks whoever leads. */
-export function proposeToLeader(count = 1): void {
-  const leader = presentLeader(view.value.servers);
-  if (leader === undefined) message.value = "There is no leader now: clients must wait.";
-  else act([`propose ${leader.id} ${count}`]);
 }
 
 /** The selected node, if it runs. */

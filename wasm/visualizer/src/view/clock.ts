@@ -1,4 +1,5 @@
 import { effect } from "@preact/signals";
+import { isCalm } from "./motion.js";
 import { afterChange, isPlaying, speed, stopAt, timeline } from "./store.js";
 
 /** The most real time that one frame stands for: a page that was in the background does not jump. */
@@ -7,11 +8,33 @@ const MOST_MS = 100;
 /** With reduced motion, the page shows two pictures per second. */
 const CALM_MS = 500;
 
-const calm = matchMedia("(prefers-reduced-motion: reduce)");
+/** The real time that the simulation gets in a frame. On a slow machine, time passes more slowly, but evenly. */
+const BUDGET_MS = 3;
+
+/** Frames that are slower than this, because of open drawers or reduced motion, give the simulation half of their time. */
+const SLOW_MS = 50;
+
+/** The simulated time between two looks at the budget. */
+const SLICE_US = 4_000;
 
 function stopPlaying(): void {
   stopAt.value = undefined;
   isPlaying.value = false;
+}
+
+/** Lets this real time pass in the run. */
+function advance(ms: number): void {
+  const run = timeline.value;
+  const deadline = performance.now() + (ms > SLOW_MS ? ms / 2 : BUDGET_MS);
+  let { now } = run.moment;
+  const end = stopAt.value !== undefined && stopAt.value >= now ? stopAt.value : Infinity;
+  const wanted = Math.min(end, now + ms * 1_000 * speed.value);
+  do {
+    now = Math.min(wanted, now + SLICE_US);
+    run.runTo(now);
+  } while (now < wanted && performance.now() < deadline);
+  if (now >= end) stopPlaying();
+  afterChange();
 }
 
 /** Lets time pass while the page plays. */
@@ -23,14 +46,9 @@ export function startClock(): void {
     frame = requestAnimationFrame(tick);
     pending += Math.min(MOST_MS, now - (before ?? now));
     before = now;
-    if (calm.matches && pending < CALM_MS) return;
-    const run = timeline.value;
-    const wanted = run.moment.now + pending * 1_000 * speed.value;
-    const end = stopAt.value !== undefined && stopAt.value >= run.moment.now ? stopAt.value : Infinity;
-    run.runTo(Math.min(wanted, end));
+    if (isCalm() && pending < CALM_MS) return;
+    advance(pending);
     pending = 0;
-    if (wanted >= end) stopPlaying();
-    afterChange();
   };
   effect(() => {
     cancelAnimationFrame(frame);

@@ -1,15 +1,12 @@
 import { computed } from "@preact/signals";
 import { seconds } from "../model/words.js";
-import { lesson } from "./lesson-state.js";
 import { pointing } from "./pointing.js";
-import { isPlaying, move, speed, view } from "./store.js";
+import { isPlaying, move, view } from "./store.js";
 
 const SHOWN = 40;
-/** From this speed on nobody can listen to all that happens; and in a lesson the captions are read. */
-const READABLE = 0.5;
 const notes = computed(() => view.value.moment.notes);
 
-/** Events and their reasons, newest first. A click goes to the event. */
+/** Events and their reasons, newest first. A click goes to the event. Screen readers announce the sentence instead. */
 export function Feed() {
   const shown = notes.value.slice(-SHOWN).reverse();
   const go = (line: number): void => {
@@ -22,8 +19,7 @@ export function Feed() {
       <div
         class="events"
         role="log"
-        aria-live={speed.value < READABLE && lesson.value === undefined ? "polite" : "off"}
-        aria-relevant="additions"
+        aria-live="off"
         tabIndex={0}
         aria-label="Events"
       >

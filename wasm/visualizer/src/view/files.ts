@@ -18,7 +18,9 @@ const STYLES = [
   "font-size",
   "font-weight",
   "font-family",
-  "paint-order",
+  "text-anchor",
+  "dominant-baseline",
+  "fill-opacity",
 ] as const;
 
 const MARGIN = 10;
@@ -30,7 +32,7 @@ export function svgFile(drawn: SVGSVGElement, background: string): string {
   copies!.forEach((element, at) => {
     const style = getComputedStyle(originals![at]!);
     for (const name of STYLES) element.setAttribute(name, style.getPropertyValue(name));
-    element.removeAttribute("class");
+    for (const name of ["class", "role", "tabindex"]) element.removeAttribute(name);
   });
   // On the page some of it stands outside of its frame.
   const box = drawn.getBBox();

@@ -1,13 +1,14 @@
 import { signal } from "@preact/signals";
-import { isListing } from "./lesson-state.js";
-import { message } from "./store.js";
+import { drawers, toggleDrawer } from "./drawer-state.js";
+import { isLecture } from "./lecture.js";
+import { toggleLecture } from "./lesson-state.js";
 
-type Theme = "auto" | "light" | "dark";
-const THEMES: readonly Theme[] = ["auto", "light", "dark"];
-const theme = signal<Theme>("auto");
+const THEMES = { auto: "◐", light: "○", dark: "●" } as const;
+const NEXT = { auto: "light", light: "dark", dark: "auto" } as const;
+const theme = signal<keyof typeof THEMES>("auto");
 
 function turn(): void {
-  theme.value = THEMES[(THEMES.indexOf(theme.value) + 1) % THEMES.length]!;
+  theme.value = NEXT[theme.value];
   document.documentElement.dataset.theme = theme.value;
 }
 
@@ -17,21 +18,22 @@ export function Header() {
       <h1>
         raftbare <small>Watch Raft work, and try to break it</small>
       </h1>
-      <p class="message" role="status">
-        {message.value}
-      </p>
-      <button
-        type="button"
-        class="main"
-        aria-expanded={isListing.value}
-        onClick={() => (isListing.value = !isListing.value)}
-      >
-        Learn
-      </button>
-      <span class="version">core {__CORE_VERSION__}</span>
-      <button type="button" class="quiet" onClick={turn} aria-label={`Colours: ${theme.value}. Change`}>
-        {theme.value === "auto" ? "◐ auto" : theme.value === "light" ? "○ light" : "● dark"}
-      </button>
+      {!isLecture.value && (
+        <>
+          <span class="version" title="The page runs the library itself, compiled to WebAssembly.">
+            core {__CORE_VERSION__}
+          </span>
+          <button type="button" aria-expanded={drawers.value.includes("Lessons")} onClick={() => toggleDrawer("Lessons")}>
+            Learn
+          </button>
+          <button type="button" onClick={toggleLecture} title="A lesson in large type, on the full screen (L)">
+            Lecture
+          </button>
+          <button type="button" class="quiet" onClick={turn} aria-label={`Colours: ${theme.value}. Change`}>
+            {THEMES[theme.value]}
+          </button>
+        </>
+      )}
     </header>
   );
 }

@@ -1,12 +1,16 @@
 import { GLOSSARY } from "../lessons/glossary.js";
 
-/** A word with its meaning, which a press on it shows. */
-function Term({ shown, word, id }: { shown: string; word: string; id: string }) {
+/** A word with its meaning, which a press on it shows. No line begins with the punctuation after it. */
+function Term({ marked, id }: { marked: string; id: string }) {
+  const [, shown = "", word = shown, punctuation] = /^\[\[([^|\]]*)(?:\|(.*))?\]\](.?)$/.exec(marked)!;
   return (
     <>
-      <button type="button" class="term" popovertarget={id} title="What is that?">
-        {shown}
-      </button>
+      <span class="unbroken">
+        <button type="button" class="term" popovertarget={id} title="What is that?">
+          {shown}
+        </button>
+        {punctuation}
+      </span>
       <span id={id} popover="auto" class="meaning">
         <b>{word}</b>: {GLOSSARY[word]}
       </span>
@@ -14,16 +18,9 @@ function Term({ shown, word, id }: { shown: string; word: string; id: string }) 
   );
 }
 
-/** A text in which `[[term]]` and `[[shown|term]]` are explained. */
-export function Caption({ text }: { text: string }) {
-  const parts = text.split(/\[\[(.*?)\]\]/);
-  return (
-    <>
-      {parts.map((part, at) => {
-        if (at % 2 === 0) return part;
-        const [shown = part, word = shown] = part.split("|");
-        return <Term key={`${at} ${word}`} shown={shown} word={word} id={`meaning-${at}`} />;
-      })}
-    </>
-  );
+/** A text in which `[[term]]` and `[[shown|term]]` are explained. Each on the page needs its own name. */
+export function Caption({ text, name }: { text: string; name: string }) {
+  // Commands stay in one line, and numbers with their nouns.
+  const parts = text.replace(/ (?=[=\d])/g, "\u00A0").split(/(\[\[.*?\]\][,.:?]?)/);
+  return <>{parts.map((part, at) => (at % 2 === 0 ? part : <Term key={part + at} marked={part} id={`${name}-${at}`} />))}</>;
 }

@@ -1,18 +1,20 @@
-import type { Code } from "../lessons/lesson.js";
+import { step } from "./lesson-state.js";
 
-/** The function of the core that decides, as it was compiled. */
-export function CodePanel({ code }: { code: Code }) {
+/** The function of the core that decides in this step, as it was compiled. */
+export function CodePanel() {
+  const code = step.value?.code;
+  if (code === undefined) return null;
   const { file, name, lines } = code.excerpt;
   const matters = (text: string): boolean => code.lines.some((part) => text.includes(part));
   return (
-    <details class="code">
-      <summary>
+    <section class="card code" aria-label="The code">
+      <h2>
         The code: <code>{name}</code>
-      </summary>
+      </h2>
       <p class="faint">
-        {file}, from line {lines[0]!.number}: the very function that runs in this page.
+        {file}, from line {lines[0]!.number}. This function runs in the page.
       </p>
-      <pre tabIndex={0} role="region" aria-label={`The function ${name}`}>
+      <pre>
         {lines.map(({ number, text }) => (
           <span key={number} class={matters(text) ? "line matters" : /^ *\/\//.test(text) ? "line comment" : "line"}>
             {matters(text) ? <mark>{text}</mark> : text}
@@ -20,6 +22,6 @@ export function CodePanel({ code }: { code: Code }) {
           </span>
         ))}
       </pre>
-    </details>
+    </section>
   );
 }

@@ -6,7 +6,7 @@ export function LessonList() {
   return (
     <nav class="card lessons" aria-label="Lessons">
       <h2>
-        Learn Raft <small>a few minutes each; from scratch</small>
+        Learn Raft <small>a few minutes each</small>
       </h2>
       <ol>
         {LESSONS.map((one, at) => (

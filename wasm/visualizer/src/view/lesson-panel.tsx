@@ -1,113 +1,103 @@
-import type { Exercise, Lesson, Part, Step } from "../lessons/lesson.js";
+import { useState } from "preact/hooks";
+import type { Lesson, Step } from "../lessons/lesson.js";
+import { drawers, toggleDrawer } from "./drawer-state.js";
+import { isLecture, leaveLecture } from "./lecture.js";
 import { Caption } from "./lesson-caption.js";
-import { CodePanel } from "./lesson-code.js";
-import { LessonList } from "./lesson-list.js";
 import * as state from "./lesson-state.js";
-import { recording } from "./store.js";
 
-const NAMES: Readonly<Record<Part, string>> = {
-  logs: "logs",
-  majorities: "majorities",
-  requests: "client requests",
-  flights: "messages in flight",
-  "node-panel": "selected node",
-  network: "network",
-  cluster: "members",
-  options: "options",
-};
-
-function showPart(part: Part): void {
-  const isCalm = matchMedia("(prefers-reduced-motion: reduce)").matches;
-  const found = document.querySelector(`main .${part}`);
-  found?.scrollIntoView({ behavior: isCalm ? "auto" : "smooth", block: "start" });
+/** The second line: more about the step, or the hint of an exercise on request. */
+function More({ step }: { step: Step }) {
+  const [isAsked, ask] = useState(false);
+  if (state.isDone.value) return <p class="more">{state.lesson.value!.exercise.done}</p>;
+  if (state.isExercise.value && !isAsked) {
+    return (
+      <p class="more">
+        <button type="button" class="plain" onClick={() => ask(true)}>
+          How?
+        </button>
+      </p>
+    );
+  }
+  return (
+    <p class="more">
+      <Caption text={step.more} name="more" />
+    </p>
+  );
 }
 
 function Buttons({ step }: { step: Step }) {
-  const { part, plot } = step;
-  const isStill = !state.isExercise.value && (plot === undefined || state.place.value === 0);
+  const isExercise = state.isExercise.value;
+  const isStill = !isExercise && (step.plot === undefined || state.place.value === 0);
+  const following = state.nextLesson();
   return (
     <div class="row">
       <button type="button" onClick={state.back} disabled={state.place.value === 0} title="b">
         Back
       </button>
       <button type="button" onClick={state.again} disabled={isStill}>
-        {state.isExercise.value ? "Start over" : "Again"}
+        {isExercise ? "Start over" : "Again"}
       </button>
-      {!state.isExercise.value && (
-        <button type="button" class="main" onClick={state.next} title="n">
-          Next
-        </button>
-      )}
-      {part && (
-        <button type="button" class="quiet" onClick={() => showPart(part)}>
-          Show the {NAMES[part]}
-        </button>
-      )}
+      <button
+        type="button"
+        class={isExercise && !state.isDone.value ? "next" : "next main"}
+        onClick={state.next}
+        disabled={isExercise && following === undefined}
+        title={isExercise ? following?.title : "n"}
+      >
+        {isExercise ? "Next lesson" : "Next"}
+      </button>
     </div>
   );
 }
 
-/** The exercise, and whether it is done. */
-function Try({ exercise }: { exercise: Exercise }) {
-  const following = state.nextLesson();
-  if (!state.isDone.value) {
-    return (
-      <details class="hint">
-        <summary>How?</summary>
-        <p>{exercise.hint}</p>
-      </details>
-    );
-  }
+function Head({ lesson, step }: { lesson: Lesson; step: Step }) {
+  const [at, count] = [state.place.value + 1, lesson.steps.length + 1];
+  const opener = (name: "Code" | NonNullable<Step["drawer"]>, text: string) => (
+    <button type="button" class="plain" aria-expanded={drawers.value.includes(name)} onClick={() => toggleDrawer(name)}>
+      {text}
+    </button>
+  );
   return (
-    <div class="done">
-      <p>
-        <b>✓ Done!</b> {exercise.done}
-      </p>
-      {following && (
-        <button type="button" class="main" onClick={() => state.openLesson(following)}>
-          Next lesson: {following.title}
-        </button>
-      )}
+    <div class="head">
+      <h2>
+        {lesson.title} <small>{lesson.section}</small>
+      </h2>
+      {step.drawer && opener(step.drawer, `Show “${step.drawer}”`)}
+      {step.code && opener("Code", "The code")}
+      <progress max={count} value={at} aria-label="Progress" />
+      <small class="count">
+        {at} of {count}
+      </small>
+      <button
+        type="button"
+        class="quiet"
+        onClick={isLecture.value ? leaveLecture : state.leaveLesson}
+        aria-label={isLecture.value ? "Leave the lecture" : "Leave the lesson"}
+      >
+        ×
+      </button>
     </div>
   );
 }
 
-function Open({ lesson, step }: { lesson: Lesson; step: Step }) {
-  const count = lesson.steps.length + 1;
-  const at = state.place.value + 1;
-  return (
-    <section class="card lesson" aria-label="Lesson">
-      <div class="head">
-        <h2>
-          {lesson.title} <small>{lesson.section}</small>
-        </h2>
-        <progress max={count} value={at} aria-label="Progress" />
-        <small class="count">
-          {at} of {count}
-        </small>
-        <button type="button" class="quiet" onClick={state.leaveLesson} aria-label="Leave the lesson">
-          ×
-        </button>
-      </div>
-      <div class="caption" aria-live="polite">
-        <p key={at}>
-          <Caption text={step.caption} />
-        </p>
-        {state.isExercise.value && <Try exercise={lesson.exercise} />}
-      </div>
-      <Buttons step={step} />
-      {step.code && <CodePanel code={step.code} />}
-    </section>
-  );
-}
-
-/** The lesson that is open, and the list of all. */
+/** The step of the lesson that is open. */
 export function LessonPanel() {
   const [lesson, step] = [state.lesson.value, state.step.value];
+  if (lesson === undefined || step === undefined) return null;
   return (
-    <>
-      {state.isListing.value && <LessonList />}
-      {lesson && step && recording.value === undefined && <Open lesson={lesson} step={step} />}
-    </>
+    <section class={state.isExercise.value ? "prompter lesson exercise" : "prompter lesson"} aria-label="Lesson">
+      <Head lesson={lesson} step={step} />
+      <div class="words" aria-live="polite">
+        {state.isDone.value ? (
+          <p class="says done">✓ Done!</p>
+        ) : (
+          <p class="says">
+            <Caption text={step.says} name="says" />
+          </p>
+        )}
+        <More key={step.says} step={step} />
+      </div>
+      <Buttons step={step} />
+    </section>
   );
 }

@@ -2,12 +2,16 @@ import { batch, computed, effect, signal } from "@preact/signals";
 import { LESSONS } from "../lessons/index.js";
 import { type Lesson, type Step, stepsOf } from "../lessons/lesson.js";
 import { type Mark, type PlayedLesson, playLesson } from "../lessons/play.js";
+import { closeDrawer, drawers, openDrawer } from "./drawer-state.js";
+import { enterLecture, isLecture, leaveLecture } from "./lecture.js";
+import { isCalm } from "./motion.js";
 import {
   act,
   begin,
   branch,
   branches,
   isPlaying,
+  message,
   move,
   recording,
   selectedNode,
@@ -18,16 +22,15 @@ import {
   watchRecording,
 } from "./store.js";
 
-const HASH = "lesson=";
 const SPEED = 0.025;
+/** In such a window, drawers are beside the stage, and take none of its height. */
+const WIDE = matchMedia("(min-width: 861px)");
 
 export const lesson = signal<Lesson | undefined>(undefined);
 /** Which step of it is shown. */
 export const place = signal(0);
 /** Whether the exercise of this lesson is done, since it was begun. */
 export const isDone = signal(false);
-/** Whether the list of lessons is open. */
-export const isListing = signal(false);
 /** The names of lessons whose exercise was done. */
 export const finished = signal<ReadonlySet<string>>(remembered());
 
@@ -36,17 +39,27 @@ export const isExercise = computed(() => lesson.value !== undefined && place.val
 
 let played: PlayedLesson | undefined;
 
-/** Opens a lesson at its beginning. */
-export function openLesson(wanted: Lesson): void {
+/** Opens a lesson at the end of a step. */
+export function openLesson(wanted: Lesson, at = 0): void {
   batch(() => {
-    isListing.value = false;
+    if (isLecture.value || isExercise.value) drawers.value = [];
+    closeDrawer("Lessons");
     lesson.value = wanted;
     restart();
-    show(0);
+    if (at < wanted.steps.length) show(at);
+    else play(wanted.steps.length);
   });
 }
 
+/** A lecture begins with the open lesson, or with the first one. */
+export function toggleLecture(): void {
+  if (isLecture.value) return leaveLecture();
+  enterLecture();
+  if (lesson.value === undefined || recording.value !== undefined) openLesson(LESSONS[0]!);
+}
+
 export function leaveLesson(): void {
+  leaveLecture();
   lesson.value = undefined;
   played = undefined;
 }
@@ -56,26 +69,40 @@ export function nextLesson(): Lesson | undefined {
   return LESSONS[LESSONS.findIndex(({ name }) => name === lesson.value?.name) + 1];
 }
 
-/** Opens the lesson that an address names. Returns whether there is one. */
+/** Opens the step that an address names: `#lesson=election&step=3&lecture`. Returns whether it names a lesson. */
 export function openLessonOf(hash: string): boolean {
-  const named = LESSONS.find(({ name }) => hash === `#${HASH}${name}`);
-  if (named === undefined) leaveLesson();
-  else openLesson(named);
-  return named !== undefined;
+  const parts = new URLSearchParams(hash.slice(1));
+  const named = LESSONS.find(({ name }) => name === parts.get("lesson"));
+  if (named === undefined) {
+    leaveLesson();
+    return false;
+  }
+  if (parts.has("lecture")) enterLecture();
+  else leaveLecture();
+  openLesson(named, Math.max(0, (Number.parseInt(parts.get("step") ?? "") || 1) - 1));
+  return true;
 }
 
 /** The hash of the address while a lesson is open. */
 export function lessonHash(): string | undefined {
-  return lesson.value && HASH + lesson.value.name;
+  const step = place.value === 0 ? "" : `&step=${place.value + 1}`;
+  return lesson.value && `lesson=${lesson.value.name}${step}${isLecture.value ? "&lecture" : ""}`;
 }
 
+/** Plays the next step. After the exercise comes the next lesson. */
 export function next(): void {
-  if (lesson.value !== undefined && !isExercise.value) batch(() => play(place.value + 1));
+  const following = nextLesson();
+  if (lesson.value === undefined) return;
+  if (!isExercise.value) batch(() => play(place.value + 1));
+  else if (following !== undefined) openLesson(following);
 }
 
-/** To the end of the step before. */
+/** To the end of the step before; in a lecture also to that of the lesson before. */
 export function back(): void {
-  if (lesson.value !== undefined && place.value > 0) batch(() => show(place.value - 1));
+  const before = LESSONS[LESSONS.indexOf(lesson.value!) - 1];
+  if (lesson.value === undefined) return;
+  if (place.value > 0) batch(() => show(place.value - 1));
+  else if (isLecture.value && before !== undefined) openLesson(before, before.steps.length - 1);
 }
 
 /** Plays the step once more. */
@@ -94,6 +121,8 @@ function enter(at: number): PlayedLesson {
   isPlaying.value = false;
   stopAt.value = undefined;
   isDone.value = false;
+  message.value = "";
+  if (isLecture.value && isExercise.value) drawers.value = [];
   const known = branches.value.find(({ run }) => run === played?.run);
   if (known === undefined) restart();
   else showBranch(known.id);
@@ -115,8 +144,7 @@ function play(at: number): void {
   if (isExercise.value) return beginExercise(marks);
   const before = marks[at - 1];
   const after = marks[at]!;
-  const isCalm = matchMedia("(prefers-reduced-motion: reduce)").matches;
-  if (before === undefined || before.time === after.time || isCalm) return seek(after);
+  if (before === undefined || before.time === after.time || isCalm()) return seek(after);
   seek(before);
   stopAt.value = after.time;
   isPlaying.value = true;
@@ -124,9 +152,11 @@ function play(at: number): void {
 
 /** Starts an exercise, which continues automatically. If its start is in the past, it gets its own branch. */
 function beginExercise(marks: readonly Mark[]): void {
-  const { from } = lesson.value!.exercise;
+  const { from, drawer } = lesson.value!.exercise;
+  if (drawer !== undefined && WIDE.matches) openDrawer(drawer);
   seek(from === undefined ? marks.at(-1)! : marks[from]!);
   if (!branch.value.run.isAtEnd) act([]);
+  message.value = "";
 }
 
 function seek({ lines, time }: Mark): void {

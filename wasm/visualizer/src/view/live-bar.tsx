@@ -1,5 +1,7 @@
 import { boards, connectBoard } from "./boards.js";
 import { type Act, follow, isFollowing, leaderChange, press } from "./live.js";
+import { Situation } from "./situation.js";
+import { steady } from "./steady.js";
 import { recording, timeline, view, watchRecording } from "./store.js";
 
 const NAMES: Readonly<Record<Act, string>> = {
@@ -19,12 +21,10 @@ const TITLES: Readonly<Record<Act, string>> = {
 };
 
 /** The buttons of a node. */
-function Buttons({ id }: { id: number }) {
-  const isUp = view.value.moment.outline.get(id) !== undefined;
-  const isCut = timeline.value.isCut(id, id);
+function Buttons({ id, isUp, isCut }: { id: number; isUp: boolean; isCut: boolean }) {
   const acts: Act[] = [...(isUp ? (["kill", "stop"] as const) : (["start"] as const)), isCut ? "mend" : "cut"];
   return (
-    <div class="row" role="group" aria-label={`Node ${id}`}>
+    <div role="group" aria-label={`Node ${id}`}>
       <b>{id}</b>
       {acts.map((act) => (
         <button
@@ -41,45 +41,54 @@ function Buttons({ id }: { id: number }) {
   );
 }
 
+/** Which nodes are cut off is of the present, and also changes while the page shows the past. */
+const processes = steady(() =>
+  view.value.servers.map(({ id, node }) => {
+    const own = Number(id);
+    return { id: own, isUp: node !== undefined, isCut: timeline.value.isCut(own, own) };
+  }),
+);
+
 function Servers() {
   return (
-    <>
-      <p>
-        <b>Live</b>: these nodes run on this machine. Kill the leader, and another one takes over. Pause to look at the
-        past, in slow motion if you like: the cluster goes on.
-      </p>
-      {view.value.ids.map((id) => (
-        <Buttons key={id} id={id} />
+    <div class="processes">
+      {processes.value.map((one) => (
+        <Buttons key={one.id} {...one} />
       ))}
-      {leaderChange.value !== "" && (
-        <p aria-live="polite">
-          <b>Last change</b>: {leaderChange.value}.
-        </p>
-      )}
-    </>
+    </div>
   );
 }
 
-function Boards() {
+function More({ isOfBoards }: { isOfBoards: boolean }) {
+  if (isOfBoards) {
+    const count = `${boards.value} ${boards.value === 1 ? "board" : "boards"}`;
+    return <>Live: {count} at this computer, without their messages. Pull the cable of the leader, and another takes over.</>;
+  }
+  if (leaderChange.value === "") return <>Live: these nodes run on this machine. Kill the leader, and another takes over.</>;
   return (
     <>
-      <p>
-        <b>Live</b>: the consoles of {boards.value} {boards.value === 1 ? "board" : "boards"} at this computer. Pull the cable
-        of the leader, and another one takes over. The messages between boards are not shown.
-      </p>
-      <button type="button" onClick={() => void connectBoard()}>
-        Connect another board
-      </button>
+      <b>Last change</b>: {leaderChange.value}.
     </>
   );
 }
 
 /** A running cluster: what it is, and what can be done to it. */
 export function LiveBar() {
+  const isOfBoards = recording.value?.live === "boards";
   return (
-    <section class="card recording-bar live-bar" aria-label="Running cluster">
-      {recording.value?.live === "boards" ? <Boards /> : <Servers />}
+    <section class="prompter live" aria-label="Running cluster">
+      <div class="words">
+        <Situation />
+        <p class="more" aria-live="polite">
+          <More isOfBoards={isOfBoards} />
+        </p>
+      </div>
       <div class="row">
+        {isOfBoards && (
+          <button type="button" onClick={() => void connectBoard()}>
+            Connect another board
+          </button>
+        )}
         <button type="button" class="main" disabled={isFollowing.value} onClick={follow}>
           Go to now
         </button>
@@ -87,6 +96,7 @@ export function LiveBar() {
           Leave for the simulation
         </button>
       </div>
+      {!isOfBoards && <Servers />}
     </section>
   );
 }

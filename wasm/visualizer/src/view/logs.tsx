@@ -1,6 +1,6 @@
 import { signal } from "@preact/signals";
-import { type Cell, logTable, type Row, type Witnessed } from "../model/log.js";
-import { termColour } from "../model/ring.js";
+import { type Cell, cellText, logTable, type Row, type Witnessed } from "../model/log.js";
+import { termColour } from "../model/geometry.js";
 import { positionText } from "../model/words.js";
 import { proposeToLeader } from "./acts.js";
 import { Acts } from "./read-only.js";
@@ -11,18 +11,6 @@ const WIDTH = 24;
 const lastShown = signal<number | undefined>(undefined);
 
 const LETTER = { command: "", term: "T", clusterConfig: "C" } as const;
-
-function title(cell: Cell): string {
-  const place = `${cell.term}/${cell.index}`;
-  const facts = [
-    `${place}: ${view.value.moment.commands.get(place) ?? cell.text}`,
-    cell.isCommitted ? "committed" : "not known to be committed",
-  ];
-  if (cell.isUnstored) facts.push("not on disk yet");
-  if (cell.isDivergent) facts.push("differs from the leader's entry");
-  if (cell.isDropped) facts.push("dropped, still on disk");
-  return facts.join("; ");
-}
 
 function EntryCell({ cell, row, index }: { cell: Cell | undefined; row: Row; index: number }) {
   const edges = `${row.match === index ? " match" : ""}${row.next === index ? " next" : ""}`;
@@ -35,7 +23,7 @@ function EntryCell({ cell, row, index }: { cell: Cell | undefined; row: Row; ind
   if (cell.isDivergent) classes.push("divergent");
   if (cell.isDropped) classes.push("dropped");
   return (
-    <td class={classes.join(" ") + edges} title={title(cell)}>
+    <td class={classes.join(" ") + edges} title={cellText(cell, view.value.moment.commands.get(`${cell.term}/${cell.index}`))}>
       <span>
         {cell.term}
         <sup>{LETTER[cell.kind]}</sup>

@@ -1,13 +1,16 @@
 import { questions, type Majority } from "../model/majorities.js";
-import { view } from "./store.js";
+import { steady } from "./steady.js";
+import { servers, view } from "./store.js";
+
+const asked = steady(() => questions(servers.value, view.peek().moment.ballots));
 
 function MajorityRow({ majority }: { majority: Majority }) {
   const { name, voters, have, needed } = majority;
   const isReached = have.length >= needed;
-  const { witnesses } = view.value.moment;
+  const { witnesses } = view.peek().moment;
   return (
     <div class="majority">
-      <span class="name">{name}</span>
+      {name !== "voters" && <span class="name">{name}</span>}
       <span class="pips" aria-hidden="true">
         {voters.map((id) => (
           <span key={id} class={`pip${have.includes(id) ? " full" : ""}${witnesses.has(id) ? " witness" : ""}`}>
@@ -24,12 +27,11 @@ function MajorityRow({ majority }: { majority: Majority }) {
 
 /** The current questions, and the nodes that have agreed. In joint consensus both majorities count. */
 export function Majorities() {
-  const { servers, moment } = view.value;
   return (
     <div class="majorities">
-      {questions(servers, moment.ballots).map(({ who, text, majorities }) => (
+      {asked.value.map(({ who, text, majorities }) => (
         <div key={who} class="question">
-          <h3>{text}</h3>
+          <span>{text}</span>
           {majorities.map((majority) => (
             <MajorityRow key={majority.name} majority={majority} />
           ))}

@@ -35,8 +35,9 @@ export const pointing = { onPointerOver: on, onPointerLeave: off, onFocusIn: on,
 /** The nodes of the highlighted row: two for a message whose sender is known. */
 export function pointedEnds(): { readonly from: number | undefined; readonly to: number } | undefined {
   const row = focusedRow.value;
+  if (row === undefined) return undefined;
   const { trace } = view.value;
-  if (row === undefined || row >= trace.length) return undefined;
+  if (row >= trace.length) return undefined;
   const kind = trace.kind(row);
   const send = kind === "send" ? row : kind === "receive" || kind === "drop" ? trace.pair(row) : undefined;
   if (send === undefined) return { from: undefined, to: trace.node(row) };

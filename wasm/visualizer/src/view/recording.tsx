@@ -10,9 +10,10 @@ import { canConnect, connectBoard } from "./boards.js";
 import { download, svgFile } from "./files.js";
 import { LiveBar } from "./live-bar.js";
 import { openScenario } from "./scenario.js";
+import { Situation } from "./situation.js";
 import { scene } from "./space-time.js";
 import { colours } from "./space-time-plot.js";
-import { branch, message, readOnly, recording, view, watchRecording } from "./store.js";
+import { branch, message, readOnly, recording, servers, view, watchRecording } from "./store.js";
 
 /** Says that this is a recording, and leads back. */
 export function RecordingBar() {
@@ -20,13 +21,18 @@ export function RecordingBar() {
   if (recording.value.live) return <LiveBar />;
   const { name, playback } = recording.value;
   return (
-    <section class="card recording-bar" aria-label="Recording">
-      <p>
-        <b>{name}</b>: {playback.length} events of {view.value.ids.length} nodes in {seconds(playback.end)}. {readOnly.value}
-      </p>
-      <button type="button" class="main" onClick={() => watchRecording(undefined)}>
-        Back to the simulation
-      </button>
+    <section class="prompter" aria-label="Recording">
+      <div class="words">
+        <Situation />
+        <p class="more">
+          <b>{name}</b>: {playback.length} events of {servers.value.length} nodes in {seconds(playback.end)}. {readOnly.value}
+        </p>
+      </div>
+      <div class="row">
+        <button type="button" class="main" onClick={() => watchRecording(undefined)}>
+          Back to the simulation
+        </button>
+      </div>
     </section>
   );
 }
@@ -84,9 +90,9 @@ async function saveLines(): Promise<void> {
   download("recording.jsonl", pieces.join(""), "application/jsonl");
 }
 
-function saveRing(): void {
-  const ring = document.querySelector<SVGSVGElement>("svg.ring");
-  if (ring !== null) download("ring.svg", svgFile(ring, colours()("card")), "image/svg+xml");
+function saveStage(): void {
+  const stage = document.querySelector<SVGSVGElement>("svg.stage");
+  if (stage !== null) download("stage.svg", svgFile(stage, colours()("card")), "image/svg+xml");
 }
 
 /** Exports of the run for other programs and for print, and recordings of other programs. */
@@ -112,8 +118,8 @@ export function RecordingPanel() {
         >
           ShiViz log
         </button>
-        <button type="button" onClick={saveRing}>
-          SVG of the ring
+        <button type="button" onClick={saveStage}>
+          SVG of the stage
         </button>
         <button
           type="button"

@@ -4,7 +4,7 @@ import { fromHash, toHash } from "../engine/link.js";
 import { scenarioText } from "../engine/scenario.js";
 import { lessonHash, openLessonOf } from "./lesson-state.js";
 import { isWatchAddress, watchAddress } from "./live.js";
-import { beginScenario, branch, isPlaying, message, recording, view } from "./store.js";
+import { beginCalm, beginScenario, branch, isPlaying, message, recording, view } from "./store.js";
 
 /** A longer history is put into a link only on request. */
 const MOST_LINES = 20_000;
@@ -55,16 +55,17 @@ export function startSharing(): void {
   });
 }
 
-/** Shows what the address says, if it says anything. Returns whether it does. */
-export async function openHash(): Promise<boolean> {
-  if (openLessonOf(location.hash) || watchAddress()) return true;
+/** Shows what the address says, if it says anything. */
+export async function openHash(): Promise<void> {
+  if (openLessonOf(location.hash) || watchAddress()) return;
+  const [, size] = /^#cluster=([1-9])$/.exec(location.hash) ?? [];
   try {
     const text = await fromHash(location.hash);
-    if (text === undefined) return false;
-    beginScenario(text);
-    return true;
+    if (text !== undefined) beginScenario(text);
+    else if (size !== undefined) beginCalm(Number(size));
+    else return;
+    isPlaying.value = false;
   } catch (error) {
     message.value = `The scenario in the address cannot be played: ${error instanceof Error ? error.message : error}`;
-    return false;
   }
 }

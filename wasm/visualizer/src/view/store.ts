@@ -60,6 +60,9 @@ export const view = computed(() => {
   return look(timeline.value);
 });
 
+/** The servers. They are the same object until a line is played. */
+export const servers = computed(() => view.value.servers);
+
 export function changed(): void {
   tick.value += 1;
 }

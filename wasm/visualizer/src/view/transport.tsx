@@ -40,7 +40,7 @@ export function Transport() {
     move((run) => run.seekTime(Math.min(time, end)));
   };
   return (
-    <section class="card transport" aria-label="Time">
+    <section class="transport" aria-label="Time">
       <div class="buttons">
         <button
           type="button"
@@ -49,7 +49,7 @@ export function Transport() {
           title="Back to before the last event (←)"
           aria-label="Back by an event"
         >
-          <Icon path="M3 2v12h2V2zM14 2 6 8l8 6z" /> event
+          <Icon path="M3 2v12h2V2zM14 2 6 8l8 6z" /> <span>event</span>
         </button>
         <button
           type="button"
@@ -58,7 +58,7 @@ export function Transport() {
           title="Back by one action (Shift ←)"
           aria-label="Back by an action"
         >
-          <Icon path="M12 2 4 8l8 6z" /> action
+          <Icon path="M12 2 4 8l8 6z" /> <span>action</span>
         </button>
         <button type="button" class="main" onClick={togglePlay} disabled={isOver} title="Space">
           <Icon path={isPlaying.value ? "M3 2h4v12H3zM9 2h4v12H9z" : "M4 2v12l9-6z"} />{" "}
@@ -71,7 +71,7 @@ export function Transport() {
           title="One action (Shift →)"
           aria-label="On by an action"
         >
-          action <Icon path="M4 2v12l8-6z" />
+          <span>action</span> <Icon path="M4 2v12l8-6z" />
         </button>
         <button
           type="button"
@@ -80,7 +80,7 @@ export function Transport() {
           title="The next event and what follows at once (→)"
           aria-label="On by an event"
         >
-          event <Icon path="M2 2v12l8-6zM11 2h2v12h-2z" />
+          <span>event</span> <Icon path="M2 2v12l8-6zM11 2h2v12h-2z" />
         </button>
       </div>
       <div class="timeline">

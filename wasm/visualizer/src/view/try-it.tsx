@@ -13,11 +13,11 @@ function twoLeaders(): void {
   act(forgetVote);
 }
 
-/** For somebody who has never seen Raft: what to press first. */
+/** Runs that are hard to make by hand. */
 export function TryIt() {
   return (
-    <p class="try">
-      <span>Try it:</span>
+    <section class="card try" aria-label="Demonstrations">
+      <h2>Try it</h2>
       <button type="button" onClick={split} title="Stops the leader and lets two nodes stand at once">
         Split the vote
       </button>
@@ -27,6 +27,6 @@ export function TryIt() {
       <button type="button" onClick={() => (beginCalm(5), (isPlaying.value = true))}>
         Calm cluster
       </button>
-    </p>
+    </section>
   );
 }

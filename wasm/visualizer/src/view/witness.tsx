@@ -3,11 +3,11 @@ import { witnessStatuses } from "../model/witness.js";
 import { positionText } from "../model/words.js";
 import { crashOrRestart } from "./acts.js";
 import { Acts } from "./read-only.js";
-import { act, timeline, view } from "./store.js";
+import { act, servers, timeline } from "./store.js";
 
 /** A sentence about each witness: whether it rests or stands in, and which server must wait. */
 export function WitnessStatuses() {
-  const statuses = witnessStatuses(view.value.servers, (from, to) => timeline.value.isCut(from, to));
+  const statuses = witnessStatuses(servers.value, (from, to) => timeline.value.isCut(from, to));
   if (statuses.length === 0) return null;
   return (
     <div class="witness-status" role="status" aria-label="Witness">

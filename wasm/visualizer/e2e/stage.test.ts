@@ -1,0 +1,128 @@
+import { statSync } from "node:fs";
+import type { Page } from "playwright-core";
+import { expect, test } from "vitest";
+import { LESSONS } from "../src/lessons/index.js";
+import { DESKTOP, DEVICES, goTo, leader, problems, roles, variable, visit, withBrowser } from "./tools.js";
+
+withBrowser();
+
+const PROJECTOR = { viewport: { width: 1_280, height: 720 }, reducedMotion: "reduce" } as const;
+
+const values = (page: Page) => page.locator(".value-box text").allTextContents();
+const sentence = async (page: Page) => (await page.locator(".says").innerText()).replaceAll("\u00A0", " ");
+const says = (page: Page, text: string | RegExp) => expect.poll(() => sentence(page), { timeout: 60_000 }).toMatch(text);
+const hash = (page: Page) => page.evaluate("location.hash");
+
+test("the page is one file of less than 1.2 MB", () => {
+  expect(statSync(variable("RAFTBARE_PAGE")).size).toBeLessThan(1_200_000);
+});
+
+test("a newcomer only follows the sentence and its button: the value survives a crash", () =>
+  visit(
+    DESKTOP,
+    async (page) => {
+      const suggested = page.locator(".playground .main");
+      await says(page, "All 5 nodes agree on x = 7. What if the leader crashes?");
+      expect(await values(page)).toEqual(Array(5).fill("x = 7"));
+      expect(await page.locator(".crown").count()).toBe(1);
+      const first = await leader(page);
+      await suggested.getByText("Crash the leader").click();
+      expect((await roles(page))[first]).toBe("down");
+      await says(page, /leads now, and x = 7 is still there/);
+      await suggested.getByText("Send x = 8").click();
+      await says(page, `The others agree on x = 8, without node ${first}.`);
+      await expect.poll(() => page.locator(".call text").allTextContents()).toEqual(["x = 8 ✓", "x = 7 ✓"]);
+      await suggested.getByText("Restart").click();
+      await says(page, "All 5 nodes agree on x = 8");
+      expect(await page.locator(".version").innerText()).toMatch(/^core \d+\.\d+\.\d+$/);
+    },
+    { hash: "", isPaused: false, drawers: [] },
+  ));
+
+test("with reduced motion, the first view stands still, and has its value", () =>
+  visit(
+    { ...DESKTOP, reducedMotion: "reduce" },
+    async (page) => {
+      expect(await values(page)).toEqual(Array(5).fill("x = 7"));
+      await page.getByRole("button", { name: "Crash the leader" }).click();
+      expect(await page.getByRole("button", { name: "Play", exact: true }).count()).toBe(1);
+      expect(await page.evaluate("document.getAnimations().length")).toBe(0);
+    },
+    { hash: "", isPaused: false, drawers: [] },
+  ));
+
+test("the client, the nodes and their power buttons work by keyboard", () =>
+  visit(
+    PROJECTOR,
+    async (page) => {
+      const tabTo = async (name: string): Promise<void> => {
+        const focused = () => page.evaluate("document.activeElement.getAttribute('aria-label')");
+        for (let presses = 0; presses < 40 && (await focused()) !== name; presses += 1) await page.keyboard.press("Tab");
+        expect(await focused()).toBe(name);
+      };
+      const follower = (await leader(page)) === "1" ? "2" : "1";
+      await tabTo(`Show node ${follower}`);
+      await page.keyboard.press("Enter");
+      expect(await page.locator(".node-panel h2").innerText()).toContain(`Node ${follower}`);
+      await tabTo(`Switch node ${follower} off`);
+      await page.keyboard.press("Space");
+      expect(await page.locator(".stage").getAttribute("aria-label")).toContain(`${follower} is down`);
+      await tabTo("Let the client send a command");
+      await page.keyboard.press("Enter");
+      expect(await sentence(page)).toContain("The leader copies x = 7");
+      await page.keyboard.press("Escape");
+      expect(await page.locator(".drawers").count()).toBe(0);
+    },
+    { drawers: [] },
+  ));
+
+test("a teacher gives the first three lessons with the keys of a presenter", () =>
+  visit(
+    PROJECTOR,
+    async (page) => {
+      await page.getByRole("button", { name: "Lecture" }).click();
+      await expect.poll(() => page.evaluate("document.fullscreenElement !== null")).toBe(true);
+      for (const { name, steps } of LESSONS.slice(0, 3)) {
+        for (let at = 0; at <= steps.length; at += 1) {
+          expect(await hash(page)).toBe(`#lesson=${name}${at === 0 ? "" : `&step=${at + 1}`}&lecture`);
+          const size = await page.locator(".says").evaluate((it) => Number.parseFloat(getComputedStyle(it).fontSize));
+          // A twentieth of the picture's height; an exercise shares its room with the controls.
+          expect(size).toBeGreaterThanOrEqual(at < steps.length ? 36 : 26);
+          await page.keyboard.press(["PageDown", "ArrowRight"][at % 2]!);
+        }
+      }
+      await page.keyboard.press("PageUp");
+      expect(await hash(page)).toBe(`#lesson=${LESSONS[2]!.name}&step=${LESSONS[2]!.steps.length}&lecture`);
+      await page.keyboard.press("Escape");
+      await expect.poll(() => page.evaluate("document.fullscreenElement")).toBe(null);
+      expect(await hash(page)).not.toContain("lecture");
+    },
+    { hash: "", drawers: [] },
+  ));
+
+test("a link opens a step, also in a lecture, and a wrong number the nearest one", () =>
+  visit(
+    PROJECTOR,
+    async (page) => {
+      expect(await sentence(page)).toBe("The followers set x, too: all three agree.");
+      expect(await values(page)).toEqual(Array(3).fill("x = 7"));
+      expect(await page.getByRole("navigation", { name: "Drawers" }).count()).toBe(0);
+      await goTo(page, "#lesson=agreement&step=99");
+      expect([await sentence(page), await hash(page)]).toEqual([expect.stringMatching(/^Your turn/), "#lesson=agreement&step=9"]);
+      await goTo(page, "#lesson=agreement&step=x");
+      expect(await hash(page)).toBe("#lesson=agreement");
+    },
+    { hash: "#lesson=agreement&step=5&lecture", drawers: [] },
+  ));
+
+test.each(DEVICES)("on %s, axe finds nothing in the first view and in a lecture", (_, options) =>
+  visit(
+    { ...options, reducedMotion: "reduce", colorScheme: options === DESKTOP ? "dark" : "light" },
+    async (page) => {
+      expect(await problems(page)).toEqual([]);
+      await goTo(page, "#lesson=witness&step=5&lecture");
+      expect(await problems(page)).toEqual([]);
+    },
+    { hash: "", drawers: [] },
+  ),
+);

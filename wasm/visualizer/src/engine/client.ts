@@ -1,0 +1,67 @@
+import { type Cluster, formatPosition } from "raftbare/simulator";
+import type { Moment } from "./moment.js";
+
+/** A command on its way from the client to a node. */
+export interface Outgoing {
+  readonly to: number;
+  readonly command: string;
+  readonly arrivesAt: number;
+}
+
+/** Values begin above the numbers of most nodes and terms, so that nobody confuses them. */
+const FIRST_VALUE = 7;
+
+/** The time that a command takes from the client to a node, and an answer back. */
+export function tripTime({ settings }: Pick<Moment, "settings">): number {
+  return settings.latency[1];
+}
+
+/** Commands that set `x` to the values after the newest of the earlier commands. */
+export function nextCommands(earlier: Iterable<string>, count: number): string[] {
+  const [, last] = /^x = (\d{1,9})$/.exec([...earlier].at(-1) ?? "") ?? [];
+  const first = last === undefined ? FIRST_VALUE : Number(last) + 1;
+  return Array.from({ length: count }, (_, at) => `x = ${first + at}`);
+}
+
+/** Proposes commands together, and records their texts. */
+export function propose(cluster: Cluster<unknown>, node: number, commands: readonly string[]): void {
+  const details = cluster.act(`propose ${node} ${commands.length}`)?.played.details;
+  const first = details?.find((event) => event.type === "answered")?.positions[0];
+  if (first === undefined || first.index === 0n) return;
+  for (const [at, command] of commands.entries()) {
+    const position = formatPosition({ term: first.term, index: first.index + BigInt(at) });
+    cluster.act(`#: command ${position} ${encodeURIComponent(command)}`);
+  }
+}
+
+/** The commands of a known future that have left the client. Of those that travel together, the first. */
+export function knownOutgoing({ history, state }: Cluster<unknown>): Outgoing[] {
+  const outgoing: Outgoing[] = [];
+  const end = history.countUntil(state.now + tripTime(state));
+  for (let line = state.lines; line < end - 1; line += 1) {
+    const [, to] = /^propose (\d+)/.exec(history.line(line)) ?? [];
+    const [, encoded] = (to && /^#: command \S+ (\S+)/.exec(history.line(line + 1))) || [];
+    if (encoded === undefined) continue;
+    outgoing.push({ to: Number(to), command: decodeURIComponent(encoded), arrivesAt: history.at(line) });
+  }
+  return outgoing;
+}
+
+/** Notes the commands that a node has now committed. A snapshot no longer says which those were. */
+export function noteDecided(moment: Moment, id: number): void {
+  const known = moment.decided.at(-1)?.index ?? 0;
+  const commit = Number(moment.outline.get(id)?.commitIndex ?? 0n);
+  const open = [...moment.commands].flatMap(([position, command]) => {
+    const [term = 0, index = 0] = position.split("/").map(Number);
+    return Number.isSafeInteger(index) && index > known && index <= commit ? [{ term, index, command }] : [];
+  });
+  if (open.length === 0) return;
+  const { entries } = moment.world.server(BigInt(id))!.node!.log;
+  const decided = open.filter(({ term, index }) => Number(entries.getTerm(BigInt(index))) === term);
+  moment.decided = [...moment.decided, ...decided.sort((one, other) => one.index - other.index)];
+}
+
+/** The last command up to an index: the value of a node that has applied its log that far. */
+export function valueAt({ decided }: Pick<Moment, "decided">, applied: bigint): string | undefined {
+  return decided.findLast(({ index }) => index <= applied)?.command;
+}

@@ -1,0 +1,73 @@
+import commit from "core:node/leader.rs/commit_index_of";
+import propose from "core:node/leader.rs/propose";
+import { answer, cluster, crash, send, until, wait } from "./cues.js";
+import type { Lesson } from "./lesson.js";
+import { allAre, allHave, has, reach } from "./when.js";
+
+export const agreement: Lesson = {
+  name: "agreement",
+  title: "One value on three machines",
+  section: "§2",
+  steps: [
+    {
+      says: "Three machines keep one value, x, so that it survives a crash.",
+      more: "Each machine is a [[node]]. The one with the crown is the [[leader]]: it decides the order of all changes. The others are [[followers|follower]].",
+      plot: [cluster(3, { seed: 5 }), until(has("leader", 1)), wait(145)],
+    },
+    {
+      says: "A [[client]] sends the [[command]] x = 7 to the leader.",
+      more: "The leader adds the command to its [[log]], the row of cells beside it. Its value does not change yet: the command is on one machine only.",
+      plot: [send(1, "x = 7")],
+      nodes: [1],
+      speed: 0.01,
+      code: { excerpt: propose, lines: ["self.append(entry)", "prepare_broadcast"] },
+    },
+    {
+      says: "The leader copies the command to the other nodes.",
+      more: "Each of them writes the command to its [[disk]], and then tells the leader. A dashed cell is not final yet.",
+      plot: [until(reach(3, 2, 3)), wait(4)],
+      nodes: [2, 3],
+      speed: 0.01,
+    },
+    {
+      says: "When a [[majority]] has the command, the leader sets x and answers the client.",
+      more: "Two of three nodes are enough. The command is now [[committed|commit]]: no crash can take it back.",
+      plot: [until(allAre("committed")), answer],
+      nodes: [1],
+      speed: 0.01,
+      code: { excerpt: commit, lines: ["majority_index"] },
+    },
+    {
+      says: "The followers set x, too: all three agree.",
+      more: "The next [[heartbeat]] of the leader tells them that the command is committed.",
+      plot: [until(allHave("x = 7"))],
+      nodes: [2, 3],
+      speed: 0.01,
+    },
+    {
+      says: "The leader crashes, and the other two elect a new one.",
+      more: "They notice the silence when a [[timer]] runs out: the ring around each follower. The next lesson shows the election in slow motion.",
+      plot: [crash(1), until(has("leader", 2)), wait(30)],
+      nodes: [2],
+      speed: 0.05,
+    },
+    {
+      says: "The value has survived, and the next command succeeds without node 1.",
+      more: "Two of three nodes are still a majority. The client only had to find the new leader.",
+      plot: [send(2, "x = 8"), until(allHave("x = 8"))],
+      nodes: [2],
+    },
+    {
+      says: "One node alone is no majority, so the client must wait for x = 9.",
+      more: "The leader cannot know whether the others have crashed, or work on without it. So it prefers no answer to a wrong one.",
+      plot: [crash(3), send(2, "x = 9"), wait(60)],
+      nodes: [2],
+    },
+  ],
+  exercise: {
+    says: "Your turn: switch a node on again, so that x = 9 succeeds.",
+    more: "Each row ends with a power button.",
+    isDone: allAre("committed"),
+    done: "The node has caught up, and two of three have x = 9.",
+  },
+};

@@ -1,0 +1,126 @@
+// The acts that lessons are made of. Times are in simulated milliseconds.
+
+import { ClusterConfig, type ClusterOptions, type Flight, type NodeOptions, type Settings } from "raftbare/simulator";
+import { newCluster } from "../engine/acts.js";
+import { tripTime } from "../engine/client.js";
+import type { Moment } from "../engine/moment.js";
+import type { Run } from "../engine/run.js";
+
+/** One act of a lesson. */
+export type Cue = (run: Run) => void;
+
+/** The disk of a node. Its log is the term of each entry, as the figures of the paper show it. */
+export interface Disk {
+  readonly term: number;
+  readonly vote?: number;
+  readonly log: readonly number[];
+}
+
+/** Nothing that a lesson waits for takes longer. */
+const MOST_US = 5_000_000;
+
+/** Starts a new cluster. */
+export function cluster(size: number, options: Partial<ClusterOptions>): Cue {
+  return (run) => run.act(newCluster(size, options));
+}
+
+/** Starts the nodes from 1 on with these disks, all as voters. */
+export function fromDisks(disks: readonly Disk[]): Cue {
+  const ids = disks.map((_, at) => at + 1).join();
+  const lines = disks.map(({ term, vote = "-", log }, at) => {
+    const entries = log.map((one, index) => (one === log[index - 1] ? "cmd" : `term(${one})`));
+    return `restart ${at + 1} t${term} vote ${vote} snapshot {${ids}} log 0/0[${entries.join(" ")}]`;
+  });
+  return (run) => run.act([`manual ${ids}`, ...lines]);
+}
+
+export function settings(changed: Partial<Settings>): Cue {
+  return ({ cluster }) => cluster.setSettings(changed);
+}
+
+/** Gives these options to all nodes. */
+export function options(all: NodeOptions): Cue {
+  return ({ cluster }) => cluster.setNodeOptions(all);
+}
+
+export function wait(ms: number): Cue {
+  return (run) => run.runTo(run.moment.now + ms * 1_000);
+}
+
+/** Waits until all conditions have held, one after the other. */
+export function until(...conditions: readonly ((moment: Moment) => boolean)[]): Cue {
+  return (run) => {
+    const end = run.moment.now + MOST_US;
+    for (const isSo of conditions) {
+      while (!isSo(run.moment)) {
+        if (run.moment.now > end || !run.step()) throw new Error(`a lesson waits in vain: ${isSo}`);
+      }
+      run.runTo(run.moment.now); // all of that time, so that the end of a step is no matter of lines
+    }
+  };
+}
+
+/** Waits for as long as an answer takes to the client. */
+export const answer: Cue = (run) => run.runTo(run.moment.now + tripTime(run.moment));
+
+/** The client sends a command, or this number of its next ones. Waits until they have arrived. */
+export function send(to: number, what: `x = ${number}` | number): Cue {
+  return (run) => {
+    answer(run);
+    run.propose(to, typeof what === "number" ? run.nextCommands(what) : [what]);
+  };
+}
+
+function ofNodes(act: "start" | "crash" | "restart" | "fireTimer" | "compactLog"): (...ids: number[]) => Cue {
+  return (...ids) =>
+    ({ cluster }) =>
+      ids.forEach((id) => cluster[act](id));
+}
+
+export const start = ofNodes("start");
+export const crash = ofNodes("crash");
+export const restart = ofNodes("restart");
+export const timeOut = ofNodes("fireTimer");
+export const takeSnapshot = ofNodes("compactLog");
+
+export function freezeDisk(id: number, isFrozen = true): Cue {
+  return ({ cluster }) => cluster.freezeDisk(id, isFrozen);
+}
+
+export function changeVoters(leader: number, from: readonly number[], to: readonly number[]): Cue {
+  const joint = { voters: from.map(BigInt), newVoters: to.map(BigInt) };
+  return ({ cluster }) => void cluster.proposeConfig(leader, new ClusterConfig(joint));
+}
+
+/** Cuts all links between the groups. */
+export function split(...groups: readonly (readonly number[])[]): Cue {
+  return ({ cluster }) => cluster.partition(...groups);
+}
+
+export const mend: Cue = ({ cluster }) => cluster.mend();
+
+/** Loses all messages in flight that are not held. */
+export const loseAll: Cue = (run) => run.act(["lose"]);
+
+function between(run: Run, from: number, receivers: readonly number[]): Flight[] {
+  return [...run.moment.flights.values()].filter((flight) => flight.from === from && receivers.includes(flight.to));
+}
+
+function ofMessages(act: "lose" | "hold" | "release"): (from: number, ...receivers: number[]) => Cue {
+  return (from, ...receivers) =>
+    (run) =>
+      between(run, from, receivers).forEach(({ number }) => run.cluster[act](number));
+}
+
+export const lose = ofMessages("lose");
+export const hold = ofMessages("hold");
+export const release = ofMessages("release");
+
+export function delay(from: number, to: number, ms: number): Cue {
+  return (run) => between(run, from, [to]).forEach(({ number }) => run.cluster.delay(number, ms * 1_000));
+}
+
+/** Shortens the calls in flight to their first entries. */
+export function truncate(from: number, to: number, entries: number): Cue {
+  return (run) => run.act([`truncate ${entries} ${from}->${to}`]);
+}

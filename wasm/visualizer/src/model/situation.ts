@@ -1,0 +1,67 @@
+import type { ServerState } from "raftbare/simulator";
+import { type Outgoing, valueAt } from "../engine/client.js";
+import type { Shown } from "../engine/timeline.js";
+import { presentLeader } from "./log.js";
+import { presentConfig } from "./majorities.js";
+
+/** The state of a cluster in one sentence, and the act that a newcomer should try next. */
+export interface Situation {
+  readonly says: string;
+  readonly suggests?: "send" | "crash" | "restart";
+}
+
+export function situation(servers: readonly ServerState[], moment: Shown, outgoing: readonly Outgoing[]): Situation {
+  const broken = moment.broken.find(({ isFatal }) => isFatal);
+  if (broken !== undefined) return { says: `${broken.property} is broken: ${broken.detail}.` };
+  const voters = [...(presentConfig(servers)?.voters ?? [])];
+  const down = servers.filter(({ id, node }) => node === undefined && voters.includes(id));
+  const left = voters.length - down.length;
+  const leader = presentLeader(servers);
+  const goesOnAlone = servers.some(({ alone }) => alone !== undefined && alone === leader?.id);
+  if (down.length > 0 && 2 * left <= voters.length && !goesOnAlone) {
+    const says = `With ${left} of ${voters.length} nodes there is no majority: nothing changes until more are back.`;
+    return { says, suggests: "restart" };
+  }
+  const leaders = servers.filter(({ node }) => node?.role === "leader");
+  if (leaders.length > 1) return { says: `${nodes(leaders, "Nodes")} believe that they lead. The later term wins.` };
+  if (leader === undefined) return { says: election(servers) };
+  const [sent] = outgoing;
+  if (sent !== undefined) return { says: `The client sends ${sent.command} to node ${sent.to}, the leader.` };
+  return leadership(leader, servers, moment);
+}
+
+function election(servers: readonly ServerState[]): string {
+  const candidates = servers.filter(({ node }) => node?.role === "candidate");
+  if (candidates.length === 0) return "There is no leader. The first node whose timer runs out will ask for votes.";
+  const asks = candidates.length === 1 ? "asks" : "ask";
+  return `${nodes(candidates, "Nodes")} ${asks} for votes. A majority of them makes a leader.`;
+}
+
+function leadership(leader: ServerState, servers: readonly ServerState[], moment: Shown): Situation {
+  const { log, commitIndex } = leader.node!;
+  const last = log.lastPosition;
+  if (commitIndex < last.index) {
+    const command = moment.commands.get(`${last.term}/${last.index}`);
+    if (command !== undefined) return { says: `The leader copies ${command}, and waits for a majority.` };
+  }
+  const down = servers.filter(({ node }) => node === undefined);
+  const without = down.length === 0 ? "" : `, without ${nodes(down, "nodes")}`;
+  const value = valueAt(moment, leader.applied);
+  if (value === undefined) return { says: `Node ${leader.id} leads term ${last.term}${without}.`, suggests: "send" };
+  const holders = servers.filter(({ node, isWitness }) => node?.leaderId === leader.id && !isWitness);
+  const isNew = moment.commands.get(`${last.term}/${last.index}`) === value;
+  if (isNew && holders.some(({ applied }) => valueAt(moment, applied) !== value)) {
+    return { says: `A majority has ${value}, so the client gets its answer.` };
+  }
+  if (!isNew) return { says: `Node ${leader.id} leads now, and ${value} is still there. Send a new value!`, suggests: "send" };
+  if (down.length > 0) return { says: `The others agree on ${value}${without}.`, suggests: "restart" };
+  const who = holders.length === servers.length ? `All ${servers.length} nodes agree on` : `Node ${leader.id} leads, and has`;
+  return { says: `${who} ${value}. What if the leader crashes?`, suggests: "crash" };
+}
+
+/** `node 1`, or `nodes 1, 2 and 3`. */
+function nodes(servers: readonly ServerState[], plural: "nodes" | "Nodes"): string {
+  const ids = servers.map(({ id }) => id);
+  if (ids.length > 4) return `${ids.length} nodes`;
+  return ids.length === 1 ? `${plural.slice(0, -1)} ${ids[0]}` : `${plural} ${ids.slice(0, -1).join(", ")} and ${ids.at(-1)}`;
+}

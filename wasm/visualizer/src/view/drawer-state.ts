@@ -1,0 +1,22 @@
+import { signal } from "@preact/signals";
+
+/** The drawers that have a handle, in the order in which they are shown. */
+export const HANDLES = ["Node", "Events", "Logs", "Messages", "Diagram", "Network", "Setup", "Break it", "Files"] as const;
+
+export type DrawerName = "Lessons" | "Code" | (typeof HANDLES)[number];
+
+/** The open drawers, the newest last. */
+export const drawers = signal<readonly DrawerName[]>([]);
+
+export function openDrawer(name: DrawerName): void {
+  drawers.value = [...drawers.value.filter((one) => one !== name), name];
+}
+
+export function closeDrawer(name: DrawerName): void {
+  drawers.value = drawers.value.filter((one) => one !== name);
+}
+
+export function toggleDrawer(name: DrawerName): void {
+  if (drawers.value.includes(name)) closeDrawer(name);
+  else openDrawer(name);
+}

@@ -1,0 +1,105 @@
+import type { ComponentChild } from "preact";
+import { useLayoutEffect, useRef } from "preact/hooks";
+import { BreakIt } from "./break-it.js";
+import { ClusterPanel } from "./cluster.js";
+import { type DrawerName, drawers, HANDLES, toggleDrawer } from "./drawer-state.js";
+import { Feed } from "./feed.js";
+import { Flights } from "./flights.js";
+import { CodePanel } from "./lesson-code.js";
+import { LessonList } from "./lesson-list.js";
+import { step } from "./lesson-state.js";
+import { Logs } from "./logs.js";
+import { Network } from "./network.js";
+import { NodePanel } from "./node-panel.js";
+import { OptionsPanel } from "./options.js";
+import { Acts } from "./read-only.js";
+import { RecordingPanel } from "./recording.js";
+import { Requests } from "./requests.js";
+import { ScenarioPanel } from "./scenario.js";
+import { SettingsPanel } from "./settings.js";
+import { SpaceTime } from "./space-time.js";
+import { recording } from "./store.js";
+import { TryIt } from "./try-it.js";
+
+const CONTENTS: Readonly<Record<DrawerName, ComponentChild>> = {
+  Lessons: <LessonList />,
+  Code: <CodePanel />,
+  Node: <NodePanel />,
+  Events: (
+    <>
+      <Feed />
+      <Requests />
+    </>
+  ),
+  Logs: <Logs />,
+  Messages: <Flights />,
+  Diagram: <SpaceTime />,
+  Network: (
+    <Acts>
+      <Network />
+      <SettingsPanel />
+    </Acts>
+  ),
+  Setup: (
+    <Acts>
+      <ClusterPanel />
+      <OptionsPanel />
+    </Acts>
+  ),
+  "Break it": (
+    <Acts>
+      <TryIt />
+      <BreakIt />
+    </Acts>
+  ),
+  Files: (
+    <>
+      <Acts>
+        <ScenarioPanel />
+      </Acts>
+      <RecordingPanel />
+    </>
+  ),
+};
+
+/** Whether a drawer has anything in it now. A running cluster is not steered from drawers. */
+function hasContent(name: DrawerName): boolean {
+  if (name === "Code") return step.value?.code !== undefined;
+  return !recording.value?.live || !["Network", "Setup", "Break it"].includes(name);
+}
+
+/** The open drawers, beside or below the stage. Closed ones cost no time. */
+export function Drawers() {
+  const column = useRef<HTMLElement>(null);
+  const open = drawers.value.filter(hasContent);
+  useLayoutEffect(() => {
+    const newest = column.current?.querySelector<HTMLElement>(`[data-drawer="${open.at(-1)}"]`);
+    if (newest) column.current!.scrollTop = newest.offsetTop;
+  }, [drawers.value]);
+  if (open.length === 0) return null;
+  const names = (Object.keys(CONTENTS) as DrawerName[]).filter((name) => open.includes(name));
+  return (
+    <aside class="drawers" aria-label="Open drawers" tabIndex={0} ref={column}>
+      {names.map((name) => (
+        <div key={name} class="drawer" data-drawer={name}>
+          <button type="button" class="quiet close" aria-label={`Close the drawer ${name}`} onClick={() => toggleDrawer(name)}>
+            ×
+          </button>
+          {CONTENTS[name]}
+        </div>
+      ))}
+    </aside>
+  );
+}
+
+export function Handles() {
+  return (
+    <nav class="handles" aria-label="Drawers">
+      {HANDLES.filter(hasContent).map((name) => (
+        <button key={name} type="button" aria-expanded={drawers.value.includes(name)} onClick={() => toggleDrawer(name)}>
+          {name}
+        </button>
+      ))}
+    </nav>
+  );
+}

@@ -1,0 +1,59 @@
+import { computed } from "@preact/signals";
+import { clientView } from "../../model/client.js";
+import { along, curvePath } from "../../model/geometry.js";
+import { clientLink } from "../../model/layout.js";
+import { send } from "../acts.js";
+import { steady } from "../steady.js";
+import { timeline, view } from "../store.js";
+import { pressable } from "./pressable.js";
+import { layout, rowOf } from "./scene.js";
+import { Token } from "./token.js";
+
+const seen = computed(() => clientView(view.value.moment, timeline.value.outgoing));
+const calls = steady(() => seen.value.calls);
+
+const MARKS = { waiting: "…", done: "✓", failed: "✕", unknown: "?" } as const;
+
+/** The client, and what has become of its newest commands. A press on it sends another one. */
+export function Client() {
+  const { client, isNarrow } = layout.value;
+  const waitsFor = new Set(calls.value.filter(({ outcome }) => outcome === "waiting").map(({ node }) => node));
+  return (
+    <g class="client">
+      {[...waitsFor].map((node) => (
+        <path key={node} class="line" d={curvePath(clientLink(layout.value, rowOf(node)))} />
+      ))}
+      <g transform={`translate(${client.x} ${client.y})`}>
+        <g class="person" transform={isNarrow ? "scale(0.6)" : ""} {...pressable("Let the client send a command", send)}>
+          <title>Send a command</title>
+          <circle class="catch" r={36} />
+          <circle cy={-17} r={15} />
+          <path d="M -29 31 v -6 a 22 22 0 0 1 22 -22 h 14 a 22 22 0 0 1 22 22 v 6 z" />
+        </g>
+        <text class="name" x={isNarrow ? 52 : 0} y={isNarrow ? 2 : -48}>
+          client
+        </text>
+        {calls.value.map(({ command, outcome }, at) => (
+          <g key={at} class={`call ${outcome}`} transform={isNarrow ? `translate(${134 + 98 * at} 2)` : `translate(0 ${58 + 34 * at})`}>
+            <title>{outcome}</title>
+            <rect x={isNarrow ? -46 : -56} y={-14} width={isNarrow ? 92 : 112} height={28} rx={7} />
+            <text>{`${command.length > 7 ? `${command.slice(0, 6)}…` : command} ${MARKS[outcome]}`}</text>
+          </g>
+        ))}
+      </g>
+    </g>
+  );
+}
+
+/** Commands on their way to a node, and answers on their way back. */
+export function ClientTraffic() {
+  return (
+    <g aria-hidden="true">
+      {seen.value.travelling.map(({ node, share, text, kind }, at) => (
+        <g key={at} class={`parcel ${kind}`}>
+          <Token text={text} place={along(clientLink(layout.value, rowOf(node)), share)} />
+        </g>
+      ))}
+    </g>
+  );
+}

@@ -1,0 +1,124 @@
+import { termColour } from "../../model/geometry.js";
+import type { Column } from "../../model/layout.js";
+import { cellText } from "../../model/log.js";
+import type { StageCell, StageRow } from "../../model/stage.js";
+import { columns, layout } from "./scene.js";
+
+const GAP = 3;
+
+/** A command, as large as its cell allows. */
+function Command({ text, width }: { text: string; width: number }) {
+  const most = Math.floor((width - 8) / 9);
+  const tight = text.length * 14 < width ? text : text.replace(" = ", "=");
+  const shown = tight.length > most ? `${tight.slice(0, most - 1)}…` : tight;
+  const size = Math.min(21, (width - 9) / (shown.length * (shown.includes(" ") ? 0.63 : 0.73)));
+  return (
+    <text class="text" x={width / 2} font-size={Math.max(12.5, size)}>
+      {shown}
+    </text>
+  );
+}
+
+/** The text in a cell: its command, or what Raft has the entry for. Without room for that, its term. */
+function Label({ cell: { kind, term, command, voters }, width, height }: { cell: StageCell; width: number; height: number }) {
+  const x = width / 2;
+  if (command !== undefined) {
+    return (
+      <>
+        <Command text={command} width={width} />
+        {height >= 48 && (
+          <text class="small" x={10} y={10 - height / 2}>
+            {term}
+          </text>
+        )}
+      </>
+    );
+  }
+  const [upper, lower] = kind === "term" ? ["term", `${term}`] : ["nodes", ...voters].slice(-2);
+  const fits = height >= 32 && [upper, lower].every((text) => text !== undefined && text.length * 6.6 + 5 < width);
+  if (!fits) {
+    return (
+      <text class="digit" x={x}>
+        {kind === "clusterConfig" ? "C" : term}
+      </text>
+    );
+  }
+  return (
+    <>
+      <text class="small" x={x} y={-8}>
+        {upper}
+      </text>
+      <text class={kind === "term" ? "digit" : "small"} x={x} y={8}>
+        {lower}
+      </text>
+    </>
+  );
+}
+
+function Entry({ cell, column: { x, width } }: { cell: StageCell; column: Column }) {
+  const { cellHeight: height } = layout.value;
+  const classes = ["cell", `term-${termColour(cell.term)}`];
+  if (cell.isCommitted) classes.push("committed");
+  if (cell.isDivergent) classes.push("divergent");
+  if (cell.isDropped) classes.push("dropped");
+  return (
+    <g class={classes.join(" ")} transform={`translate(${x} 0)`}>
+      <title>{cellText(cell, cell.command)}</title>
+      <rect x={GAP / 2} y={-height / 2} width={width - GAP} height={height} rx={Math.min(7, width / 5)} />
+      <Label cell={cell} width={width} height={height} />
+    </g>
+  );
+}
+
+/** A snapshot covers the log up to the column of its index. */
+function Snapshot({ index, column }: { index: number; column: Column }) {
+  const { log, cellHeight: height } = layout.value;
+  const width = column.x + column.width - log.x;
+  return (
+    <g class="cell snapshot">
+      <title>{`a snapshot up to index ${index}`}</title>
+      <rect x={log.x + GAP / 2} y={-height / 2} width={width - GAP} height={height} rx={Math.min(7, width / 5)} />
+      <text x={log.x + width / 2}>{width < 100 ? "S" : "snapshot"}</text>
+    </g>
+  );
+}
+
+/** A witness has no entries: only a mark at its one position, and dashed marks where it counts without one. */
+function Position({ term, index, counted }: NonNullable<StageRow["witnessed"]>) {
+  const { log } = layout.value;
+  const mark = (at: number, kind: string) => {
+    const column = columns.value.get(at);
+    return column && <rect key={at} class={kind} x={column.x + column.width / 2 - 6} y={-6} width={12} height={12} rx={2} />;
+  };
+  return (
+    <g class={`marks term-${termColour(term)}`}>
+      <line x1={log.x} x2={log.x + log.width} />
+      {mark(index, "position")}
+      {counted.map((at) => mark(at, "counted"))}
+    </g>
+  );
+}
+
+export function LogCells({ row }: { row: StageRow }) {
+  const { log, cellY, cellHeight } = layout.value;
+  const snapshot = columns.value.get(row.snapshot);
+  return (
+    <g class="log" transform={`translate(0 ${cellY})`}>
+      {row.witnessed ? (
+        <Position {...row.witnessed} />
+      ) : (
+        <rect class="shelf" x={log.x} y={-cellHeight / 2} width={log.width} height={cellHeight} rx={7} />
+      )}
+      {!row.witnessed && row.last > 0 && !columns.value.has(row.last) && (
+        <text class="behind" x={log.x + 8}>
+          ← ends at {row.last}
+        </text>
+      )}
+      {snapshot && <Snapshot index={row.snapshot} column={snapshot} />}
+      {row.cells.map((cell) => {
+        const column = columns.value.get(cell.index);
+        return column && cell.index > row.snapshot && <Entry key={cell.index} cell={cell} column={column} />;
+      })}
+    </g>
+  );
+}

@@ -1,0 +1,104 @@
+import { termColour } from "../../model/geometry.js";
+import { rowY } from "../../model/layout.js";
+import type { StageRow } from "../../model/stage.js";
+import { switchPower } from "../acts.js";
+import { openDrawer } from "../drawer-state.js";
+import { step } from "../lesson-state.js";
+import { recording, selectedNode } from "../store.js";
+import { LogCells } from "./log-cells.js";
+import { Drum, NodeShape } from "./node-shape.js";
+import { pressable } from "./pressable.js";
+import { columns, layout, table } from "./scene.js";
+
+/** The titles of the columns, and the index above each entry. */
+export function Heads() {
+  const { top, log, value, isNarrow } = layout.value;
+  const shown = [...columns.value];
+  const [last = 0] = shown.at(-1) ?? [];
+  // Long indexes need the room of several narrow cells.
+  const every = Math.ceil((String(last).length * 9 + 3) / Math.min(99, ...shown.map(([, { width }]) => width)));
+  return (
+    <g class="heads-of-stage" transform={`translate(0 ${top - 7})`} aria-hidden="true">
+      <text x={log.x - (isNarrow ? 6 : 14)}>
+        log
+      </text>
+      {shown.map(
+        ([index, { x, width }]) =>
+          (last - index) % every === 0 && (
+            <text key={index} x={x + width / 2}>
+              {index}
+            </text>
+          ),
+      )}
+      <text x={value.x + value.width / 2}>{recording.value === undefined ? "value" : "commit"}</text>
+    </g>
+  );
+}
+
+function Value({ text }: { text: string | undefined }) {
+  const { value, cellY, cellHeight, isNarrow } = layout.value;
+  const shown = text === undefined ? "–" : isNarrow ? text.replace(" = ", "=") : text;
+  return (
+    <g class={text === undefined ? "value-box empty" : "value-box"} transform={`translate(${value.x} ${cellY})`}>
+      {/* A new value is a new element, so that it flashes. */}
+      <rect key={text} y={-cellHeight / 2} width={value.width} height={cellHeight} rx={cellHeight / 2} />
+      <text x={value.width / 2} class={shown.length > (isNarrow ? 4 : 6) ? "long" : ""}>
+        {shown.length > 9 ? `${shown.slice(0, 8)}…` : shown}
+      </text>
+    </g>
+  );
+}
+
+function Power({ id, isUp }: { id: number; isUp: boolean }) {
+  const { powerX, cellY } = layout.value;
+  const name = `Switch node ${id} ${isUp ? "off" : "on"}`;
+  return (
+    <g class="power" transform={`translate(${powerX} ${cellY})`} {...pressable(name, () => switchPower(id))}>
+      <title>{name}</title>
+      <circle r={16} />
+      <path d="M 0 -9 V -1 M -5 -5.5 A 7.5 7.5 0 1 0 5 -5.5" />
+    </g>
+  );
+}
+
+function Row({ row, at }: { row: StageRow; at: number }) {
+  const { width, nodeX, radius, roleX, rowHeight, cellHeight, cellY, isNarrow, value } = layout.value;
+  const classes = ["node", row.role, `term-${termColour(row.term)}`, row.membership];
+  if (row.isPreCandidate) classes.push("pre-candidate");
+  if (row.witnessed) classes.push("witness");
+  if (step.value?.nodes?.includes(row.id)) classes.push("in-step");
+  const left = nodeX - radius - 9;
+  const above = cellY - cellHeight / 2 - 9;
+  const select = (): void => {
+    selectedNode.value = row.id;
+    openDrawer("Node");
+  };
+  return (
+    <g class={classes.join(" ")} transform={`translate(0 ${rowY(layout.value, at)})`}>
+      <rect class="band" x={left} y={1 - rowHeight / 2} width={width - left - 2} height={rowHeight - 2} rx={14} />
+      <g class="shape" transform={`translate(${nodeX} 0)`} {...pressable(`Show node ${row.id}`, select)}>
+        <NodeShape row={row} radius={radius} />
+      </g>
+      {row.disk && <Drum disk={row.disk} />}
+      <text class="role" x={roleX} y={isNarrow ? above : -10}>
+        {row.name}
+      </text>
+      <text class="detail" x={isNarrow ? value.x + value.width + 30 : roleX} y={isNarrow ? above : 13}>
+        {row.detail}
+      </text>
+      <LogCells row={row} />
+      {!row.witnessed && <Value text={row.value} />}
+      {recording.value === undefined && <Power id={row.id} isUp={row.role !== "down"} />}
+    </g>
+  );
+}
+
+export function Rows() {
+  return (
+    <>
+      {table.value.rows.map((row, at) => (
+        <Row key={row.id} row={row} at={at} />
+      ))}
+    </>
+  );
+}

@@ -1,0 +1,26 @@
+import { computed, signal } from "@preact/signals";
+import { cellColumns, layOut } from "../../model/layout.js";
+import { stageTable } from "../../model/stage.js";
+import { steady } from "../steady.js";
+import { recording, servers, view } from "../store.js";
+
+/** The room of the stage, in pixels. */
+export const room = signal({ width: 1_100, height: 440 });
+
+export const ids = steady(() => servers.value.map(({ id }) => Number(id)));
+
+export const layout = computed(() => layOut(room.value.width, room.value.height, ids.value.length));
+
+export const table = steady(() => stageTable(servers.value, view.peek().moment, recording.value !== undefined));
+
+/** The place of each index that is shown. */
+export const columns = computed(() => {
+  const { indexes } = table.value;
+  const places = cellColumns(layout.value, indexes.map(({ length }) => length));
+  return new Map(places.map((place, at) => [indexes.at(at - places.length)!.index, place]));
+});
+
+/** The row of a node; -1 if it has none. */
+export function rowOf(id: number): number {
+  return ids.value.indexOf(id);
+}

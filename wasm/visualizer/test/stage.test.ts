@@ -1,0 +1,165 @@
+import { describe, expect, test } from "vitest";
+import { tripTime } from "../src/engine/client.js";
+import type { Run } from "../src/engine/run.js";
+import { playScenario, scenarioText } from "../src/engine/scenario.js";
+import { stepEvent } from "../src/engine/steps.js";
+import { clientView } from "../src/model/client.js";
+import { along, arc, polygon } from "../src/model/geometry.js";
+import { cellColumns, layOut, link, rowY } from "../src/model/layout.js";
+import { situation } from "../src/model/situation.js";
+import { stageTable, stageText } from "../src/model/stage.js";
+import { started } from "./tools.js";
+
+function values(run: Run): (string | undefined)[] {
+  return stageTable(run.servers, run.moment, false).rows.map(({ value }) => value);
+}
+
+function pass(run: Run, ms: number): void {
+  run.runTo(run.moment.now + ms * 1_000);
+}
+
+describe("the layout", () => {
+  const rooms = [[1_800, 760], [1_140, 480], [560, 470], [374, 490], [374, 230]] as const;
+
+  test.each(rooms)("has room for up to nine nodes and their links in %i by %i pixels", (pixelWidth, pixelHeight) => {
+    for (let count = 1; count <= 9; count += 1) {
+      const layout = layOut(pixelWidth, pixelHeight, count);
+      const { width, height, radius, rowHeight, nodeX, log, value, powerX, network } = layout;
+      expect([width * layout.scale, height * layout.scale]).toEqual([expect.closeTo(pixelWidth), expect.closeTo(pixelHeight)]);
+      expect(rowY(layout, count - 1) + rowHeight / 2).toBeLessThanOrEqual(height);
+      expect(2 * radius).toBeLessThan(rowHeight);
+      const edges = [0, network.x, nodeX - radius, nodeX + radius, log.x, log.x + log.width, value.x, powerX, width];
+      expect(edges).toEqual(edges.toSorted((one, other) => one - other));
+      expect(along(link(layout, 0, count - 1, count), 0.5).x).toBeGreaterThanOrEqual(network.x - 0.01);
+    }
+  });
+
+  test("shows the newest entries that fit, and gives commands more room", () => {
+    const layout = layOut(374, 490, 5);
+    const [plain, command] = cellColumns(layout, [0, 5]);
+    expect(command!.width).toBeGreaterThan(plain!.width);
+    expect(cellColumns(layout, Array(12).fill(0))).toHaveLength(12);
+    const columns = cellColumns(layout, Array(12).fill(5));
+    expect(columns).toHaveLength(4);
+    expect(columns.at(-1)!.x + columns.at(-1)!.width).toBeCloseTo(layout.log.x + layout.log.width);
+  });
+
+  test("draws arcs and polygons", () => {
+    expect(arc({ x: 0, y: 0 }, 10, 0)).toBe("");
+    expect(arc({ x: 0, y: 0 }, 10, 0.25)).toBe("M 0 -10 A 10 10 0 0 1 10 0");
+    expect(arc({ x: 0, y: 0 }, 10, 0.75)).toBe("M 0 -10 A 10 10 0 1 1 -10 0");
+    expect(polygon({ x: 0, y: 0 }, 10, 4)).toBe("0,-10 10,0 0,10 -10,0");
+  });
+});
+
+describe("the client", () => {
+  test("sends a command, which travels, is committed, and is answered", () => {
+    const run = started(3, 500_000);
+    run.send(run.cluster.leader!, run.nextCommands()[0]!);
+    const seen: string[] = [];
+    for (let ms = 0; ms < 100; ms += 1) {
+      const { calls, travelling } = clientView(run.moment, run.outgoing);
+      seen.push(`${calls.map(({ command, outcome }) => `${command} ${outcome}`)}; ${travelling.map(({ text }) => text)}`);
+      pass(run, 1);
+    }
+    expect([...new Set(seen)]).toEqual(["x = 7 waiting; x = 7", "x = 7 waiting; ", "x = 7 waiting; done", "x = 7 done; "]);
+    expect(run.nextCommands(2)).toEqual(["x = 8", "x = 9"]);
+  });
+
+  test("is seen to send again after a step back in time, and in a saved scenario", () => {
+    const run = started(3, 500_000);
+    run.send(run.cluster.leader!, "x = 7");
+    const { outgoing } = run;
+    while (run.moment.requests.length === 0) stepEvent(run);
+    expect(run.moment.requests[0]!.at).toBe(500_000 + tripTime(run.moment));
+    for (const timeline of [playScenario(scenarioText(run)), run]) {
+      timeline.seekTime(505_000);
+      expect(timeline.outgoing).toEqual(outgoing);
+      timeline.seekTime(400_000);
+      expect(timeline.outgoing).toEqual([]);
+    }
+  });
+
+  test("loses a command whose node crashes before it arrives", () => {
+    const run = started(3, 500_000);
+    run.send(run.cluster.leader!, "x = 7");
+    run.cluster.crash(run.cluster.leader!);
+    pass(run, 100);
+    expect([run.outgoing, run.moment.requests]).toEqual([[], []]);
+  });
+});
+
+describe("the value of a node", () => {
+  test("is set at once in a cluster of one", () => {
+    const run = started(1, 500_000);
+    run.propose(1, ["x = 7", "x = 8"]);
+    pass(run, 10);
+    expect(values(run)).toEqual(["x = 8"]);
+  });
+
+  test("is never an overwritten command, not even when a snapshot hides its index", () => {
+    const run = started(3, 500_000);
+    const stale = run.cluster.leader!;
+    const others = [1, 2, 3].filter((id) => id !== stale);
+    run.propose(stale, ["x = 7"]);
+    pass(run, 100);
+    run.cluster.partition([stale], others);
+    run.propose(stale, ["x = 8"]);
+    pass(run, 1_000);
+    run.act([`propose ${run.cluster.leader}`]);
+    pass(run, 100);
+    for (const id of others) run.cluster.compactLog(id);
+    run.cluster.mend();
+    pass(run, 500);
+    expect(run.servers.map(({ node }) => node!.log.snapshotPosition.index)).toEqual([5n, 5n, 5n]);
+    expect(values(run)).toEqual(["x = 7", "x = 7", "x = 7"]);
+  });
+
+  test("is lost in a crash, and returns with the leader's next heartbeats", () => {
+    const run = started(3, 500_000);
+    const follower = (run.cluster.leader! % 3) + 1;
+    run.propose(run.cluster.leader!, ["x = 7"]);
+    pass(run, 100);
+    run.cluster.crash(follower);
+    expect(stageText(stageTable(run.servers, run.moment, false).rows, false)).toContain(`${follower} is down`);
+    run.cluster.restart(follower);
+    expect(values(run)[follower - 1]).toBeUndefined();
+    pass(run, 100);
+    expect(stageText(stageTable(run.servers, run.moment, false).rows, false)).toContain(
+      `${follower} is follower in term 1, has x = 7`,
+    );
+  });
+});
+
+test("the sentence leads a newcomer from the first value through a crash to the loss of the majority", () => {
+  const run = started(5, 500_000, { seed: 11 });
+  /** The sentences of the next simulated second, each with its suggestion. */
+  const told = (): string[] => {
+    const all = Array.from({ length: 1_000 }, () => {
+      const { says, suggests = "" } = situation(run.servers, run.moment, run.outgoing);
+      pass(run, 1);
+      return `${says} ${suggests}`.trimEnd();
+    });
+    return [...new Set(all)];
+  };
+  run.send(5, "x = 7");
+  expect(told()).toEqual([
+    "The client sends x = 7 to node 5, the leader.",
+    "The leader copies x = 7, and waits for a majority.",
+    "A majority has x = 7, so the client gets its answer.",
+    "All 5 nodes agree on x = 7. What if the leader crashes? crash",
+  ]);
+  run.cluster.crash(5);
+  const after = told();
+  const next = run.cluster.leader!;
+  expect(after).toEqual([
+    "There is no leader. The first node whose timer runs out will ask for votes.",
+    `Node ${next} asks for votes. A majority of them makes a leader.`,
+    `Node ${next} leads now, and x = 7 is still there. Send a new value! send`,
+  ]);
+  run.send(next, "x = 8");
+  expect(told().at(-1)).toBe("The others agree on x = 8, without node 5. restart");
+  for (const id of [1, 2, 3, 4].filter((one) => one !== next).slice(2)) run.cluster.crash(id);
+  run.cluster.crash(next);
+  expect(told()).toEqual(["With 2 of 5 nodes there is no majority: nothing changes until more are back. restart"]);
+});
