@@ -8,7 +8,7 @@ use crate::{
     process::{program, root, run as run_command, target_dir},
     recordings, say, workspace,
 };
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use std::{
     fs,
@@ -24,13 +24,25 @@ pub(crate) struct Options {
     /// Only build the page
     #[arg(long)]
     no_serve: bool,
+    /// Write the page and its picture for shared links into this folder, for any web server
+    #[arg(long, value_name = "FOLDER", group = "task")]
+    site: Option<PathBuf>,
+    /// The address that the folder will have. Most programs only show the picture of a link if you give it
+    #[arg(long, requires = "site", value_parser = web_address)]
+    url: Option<String>,
     /// Update the screenshots of the README, and do not serve the page
-    #[arg(long)]
+    #[arg(long, group = "task")]
     screenshots: bool,
+    /// Measure how fast the page starts, and its frames per second
+    #[arg(long, group = "task")]
+    measure: bool,
 }
 
 /// Folders in `wasm/visualizer` that the page does not need.
 const LEFT_OUT: [&str; 2] = ["node_modules", "screenshots"];
+
+/// The screenshot that shared links show.
+const PREVIEW: &str = "preview.png";
 
 /// The tests that need servers or boards.
 const LIVE: [&str; 2] = ["e2e/boards.test.ts", "e2e/live.test.ts"];
@@ -39,7 +51,20 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     javascript::require_node()?;
     let (build, page) = built()?;
     if options.screenshots {
-        return take_screenshots(&build, &page);
+        return run_command(
+            in_browser()?
+                .arg("scripts/screenshots.ts")
+                .env("RAFTBARE_SCREENSHOTS", screenshots())
+                .env("RAFTBARE_KV", server()?),
+        );
+    }
+    if options.measure {
+        return run_command(in_browser()?.arg("scripts/speed.ts"));
+    }
+    if let Some(folder) = &options.site {
+        write_site(&page, folder, options.url.as_deref().unwrap_or_default())?;
+        say::note(&format!("the site is in {}", folder.display()));
+        return Ok(());
     }
     say::note(&format!("the page is {}", page.display()));
     if options.no_serve {
@@ -73,6 +98,7 @@ pub(crate) fn test() -> Result<()> {
     let others = LIVE.map(|file| format!("--exclude={file}"));
     run_command(
         in_browser()?
+            .arg("e2e/")
             .args(others)
             .env("RAFTBARE_SCENARIOS", &scenarios),
     )?;
@@ -132,6 +158,10 @@ fn play(scenarios: &Path) -> Result<()> {
 
 fn folder() -> PathBuf {
     target_dir().join("visualizer")
+}
+
+fn screenshots() -> PathBuf {
+    root().join("wasm/visualizer/screenshots")
 }
 
 fn site() -> PathBuf {
@@ -194,9 +224,30 @@ fn make_page(build: &Path, page: &Path) -> Result<()> {
             .arg("scripts/single.mjs")
             .args([&dist, page]),
     )?;
-    fs::create_dir_all(site())?;
-    fs::copy(page, site().join("index.html"))?;
+    write_site(page, &site(), "")
+}
+
+/// Writes the page as `index.html`, and the picture for shared links. `url` is that of the folder, or empty.
+fn write_site(page: &Path, folder: &Path, url: &str) -> Result<()> {
+    let picture = format!(r#"<meta property="og:image" content="{url}{PREVIEW}" />"#);
+    let html = fs::read_to_string(page)?.replacen("<title>", &format!("{picture}<title>"), 1);
+    fs::create_dir_all(folder)
+        .and_then(|()| fs::write(folder.join("index.html"), html))
+        .and_then(|()| fs::copy(screenshots().join(PREVIEW), folder.join(PREVIEW)))
+        .with_context(|| format!("cannot write the site into {}", folder.display()))?;
     Ok(())
+}
+
+/// Reads the address of a folder on the web. The result ends with a slash.
+fn web_address(text: &str) -> Result<String> {
+    let rest = text
+        .strip_prefix("https://")
+        .or(text.strip_prefix("http://"));
+    ensure!(
+        rest.is_some_and(|it| !it.is_empty() && !it.contains(['"', '<', '>', ' ', '#', '?'])),
+        "give the address of the folder, beginning with https://, and without spaces, quotes, ? or #"
+    );
+    Ok(format!("{}/", text.trim_end_matches('/')))
 }
 
 /// Builds the key-value server, which also serves the page.
@@ -204,14 +255,21 @@ fn server() -> Result<PathBuf> {
     workspace::program("raftbare-kv")
 }
 
-fn take_screenshots(build: &Path, page: &Path) -> Result<()> {
-    run_command(
-        program("node")
-            .current_dir(build)
-            .arg("scripts/screenshots.mjs")
-            .arg(root().join("wasm/visualizer/screenshots"))
-            .env("RAFTBARE_PAGE", page)
-            .env("RAFTBARE_KV", server()?)
-            .env("CHROMIUM", npm::find_browser()?),
-    )
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_site_names_its_picture_by_the_address_of_its_folder() -> Result<()> {
+        let folder = target_dir().join("tmp/site-test");
+        let url = web_address("http://127.0.0.1/raft")?;
+        write_site(&root().join("wasm/visualizer/index.html"), &folder, &url)?;
+        let html = fs::read_to_string(folder.join("index.html"))?;
+        assert!(html.contains(r#""og:image" content="http://127.0.0.1/raft/preview.png""#));
+        assert!(fs::read(folder.join(PREVIEW))?.starts_with(b"\x89PNG"));
+        for wrong in ["raft", "https://", r#"http://127.0.0.1/"x"#] {
+            assert!(web_address(wrong).is_err(), "{wrong}");
+        }
+        Ok(())
+    }
 }
