@@ -37,7 +37,10 @@ test("somebody new splits a vote and reads why", () =>
     await pause(page);
     const majorities = page.locator(".majorities");
     const isSplit = async () => (await majorities.innerText()).match(/2 of 5, 3 needed/g)?.length === 2;
-    await stepUntil(page, async () => (await isSplit()) && /it already voted for \d in term 2/.test(await events(page)));
+    await stepUntil(
+      page,
+      async () => (await isSplit()) && /it already voted for \d in term 2/.test(await events(page)),
+    );
     expect(await events(page)).toMatch(/both stand in term 2\. Each node has one vote in it: they may split it/);
     expect(Object.values(await roles(page)).filter((role) => role === "candidate")).toHaveLength(2);
     await save(page, "a-split-vote");

@@ -6,21 +6,25 @@ import { ALL_DRAWERS, DEVICES, goTo, visit, withBrowser } from "./tools.js";
 
 withBrowser();
 
-test.each(SCREENS)("at %i by %i, no step of a lesson or a lecture hides a node, the log or the sentence", (width, height) =>
-  visit(
-    { viewport: { width, height }, reducedMotion: "reduce" },
-    async (page) => {
-      const hidden = await hiddenAfter(page);
-      for (const { name, steps } of LESSONS) {
-        await goTo(page, `#lesson=${name}`);
-        // Forwards as a lesson, and backwards as a lecture.
-        hidden.push(...(await hiddenAfter(page, ["", ...steps.map(() => "n"), "b", "l", "n", ...steps.map(() => "b")])));
-        expect(await page.evaluate("location.hash")).toBe(`#lesson=${name}&lecture`);
-      }
-      expect(hidden).toEqual([]);
-    },
-    { hash: "", drawers: [] },
-  ),
+test.each(SCREENS)(
+  "at %i by %i, no step of a lesson or a lecture hides a node, the log or the sentence",
+  (width, height) =>
+    visit(
+      { viewport: { width, height }, reducedMotion: "reduce" },
+      async (page) => {
+        const hidden = await hiddenAfter(page);
+        for (const { name, steps } of LESSONS) {
+          await goTo(page, `#lesson=${name}`);
+          // Forwards as a lesson, and backwards as a lecture.
+          hidden.push(
+            ...(await hiddenAfter(page, ["", ...steps.map(() => "n"), "b", "l", "n", ...steps.map(() => "b")])),
+          );
+          expect(await page.evaluate("location.hash")).toBe(`#lesson=${name}&lecture`);
+        }
+        expect(hidden).toEqual([]);
+      },
+      { hash: "", drawers: [] },
+    ),
 );
 
 test("the measurement notices a stage that is covered, or pushed out of the window", () =>
@@ -28,7 +32,9 @@ test("the measurement notices a stage that is covered, or pushed out of the wind
     { viewport: { width: 1_280, height: 720 } },
     async (page) => {
       expect(await hiddenAfter(page)).toEqual([]);
-      await page.locator(".transport").evaluate(({ style }) => Object.assign(style, { position: "relative", top: "-120px" }));
+      await page
+        .locator(".transport")
+        .evaluate(({ style }) => Object.assign(style, { position: "relative", top: "-120px" }));
       expect((await hiddenAfter(page)).join()).toContain("is covered");
       await page.locator(".page").evaluate(({ style }) => (style.height = "900px"));
       expect((await hiddenAfter(page)).join()).toMatch(/is outside.*the page scrolls/);

@@ -89,9 +89,14 @@ test.each(DEVICES)("on %s: a leader hands over", (name, device) =>
     const first = await leader(page);
     const target = first === "4" ? "5" : "4";
     await select(page, first);
-    await page.getByRole("group", { name: "Transfer leadership to" }).getByRole("button", { name: target, exact: true }).click();
+    await page
+      .getByRole("group", { name: "Transfer leadership to" })
+      .getByRole("button", { name: target, exact: true })
+      .click();
     await stepUntil(page, async () => (await roles(page))[target] === "leader");
-    expect(await events(page)).toContain(`${target} stands for election in term 2: ${first} transfers leadership to it`);
+    expect(await events(page)).toContain(
+      `${target} stands for election in term 2: ${first} transfers leadership to it`,
+    );
     await save(page, `hand-over-on-${name.replaceAll(" ", "-")}`);
   }),
 );

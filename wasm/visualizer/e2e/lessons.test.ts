@@ -63,7 +63,10 @@ const SOLUTIONS: Readonly<Record<string, (page: Page) => Promise<void>>> = {
     await open(page, ["Logs"]);
     await button(page, "Show node 3").click();
     expect(await page.getByRole("region", { name: "Selected node" }).innerText()).toContain("position 2/6");
-    expect(await page.locator(".stage .node.witness :is(.role, .detail)").allTextContents()).toEqual(["witness", "position 2/6"]);
+    expect(await page.locator(".stage .node.witness :is(.role, .detail)").allTextContents()).toEqual([
+      "witness",
+      "position 2/6",
+    ]);
     const row = page.locator(".logs tbody tr").last();
     expect([await row.locator(".position").count(), await row.locator(".entry, .snapshot").count()]).toEqual([1, 0]);
     await button(page, "Switch node 1 off").click();

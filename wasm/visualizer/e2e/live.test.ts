@@ -25,7 +25,10 @@ beforeAll(async () => {
 
 /** Presses a button with the keyboard. */
 function press(page: Page, node: string, name: string): Promise<void> {
-  return page.getByRole("group", { name: `Node ${node}`, exact: true }).getByRole("button", { name, exact: true }).press("Enter");
+  return page
+    .getByRole("group", { name: `Node ${node}`, exact: true })
+    .getByRole("button", { name, exact: true })
+    .press("Enter");
 }
 
 /** Waits until one of the others leads. */
@@ -58,7 +61,9 @@ test.each(DEVICES)("the leader dies, and another one takes over: %s", (_, option
       await press(page, first, "Start");
       await expect.poll(async () => (await roles(page))[first], { timeout: 60_000 }).toBe("follower");
       const why = bar.getByText("Last change").locator("..");
-      await expect.poll(() => why.textContent(), { timeout: 60_000 }).toContain(`node ${first} ended without a handover`);
+      await expect
+        .poll(() => why.textContent(), { timeout: 60_000 })
+        .toContain(`node ${first} ended without a handover`);
       expect(await problems(page)).toEqual([]);
       if (options === DESKTOP) await expectAllInSight(page);
     },

@@ -1,15 +1,5 @@
 import { expect, test } from "vitest";
-import {
-  PHONE,
-  events,
-  pause,
-  roles,
-  problems,
-  shownTime,
-  stepUntil,
-  visit,
-  withBrowser,
-} from "./tools.js";
+import { PHONE, events, pause, roles, problems, shownTime, stepUntil, visit, withBrowser } from "./tools.js";
 
 withBrowser();
 

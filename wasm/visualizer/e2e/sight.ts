@@ -41,7 +41,8 @@ export function hiddenAfter(page: Page, keys: readonly string[] = [""]): Promise
         found.push(...flawsOf(part, stage).map((flaw) => `${part.getAttribute("class")} ${flaw}`));
       }
       if (all(".node").length === 0 || all(".node .cell").length === 0) found.push("there is no log");
-      if (all(".node .body").some((body) => body.getBoundingClientRect().height < LEAST_NODE)) found.push("small nodes");
+      if (all(".node .body").some((body) => body.getBoundingClientRect().height < LEAST_NODE))
+        found.push("small nodes");
       const sizes = all(".node :is(.role, .text, .value-box text)").map((text) => getComputedStyle(text).fontSize);
       if (sizes.some((size) => Number.parseFloat(size) * scale < LEAST_TEXT)) found.push("small text");
       const { scrollWidth, scrollHeight } = document.documentElement;

@@ -10,7 +10,8 @@ const PROJECTOR = { viewport: { width: 1_280, height: 720 }, reducedMotion: "red
 
 const values = (page: Page) => page.locator(".value-box text").allTextContents();
 const sentence = async (page: Page) => (await page.locator(".says").innerText()).replaceAll("\u00A0", " ");
-const says = (page: Page, text: string | RegExp) => expect.poll(() => sentence(page), { timeout: 60_000 }).toMatch(text);
+const says = (page: Page, text: string | RegExp) =>
+  expect.poll(() => sentence(page), { timeout: 60_000 }).toMatch(text);
 const hash = (page: Page) => page.evaluate("location.hash");
 
 test("the page is one file of less than 1.2 MB", () => {
@@ -57,7 +58,8 @@ test("the client, the nodes and their power buttons work by keyboard", () =>
     async (page) => {
       const tabTo = async (name: string): Promise<void> => {
         const focused = () => page.evaluate("document.activeElement.getAttribute('aria-label')");
-        for (let presses = 0; presses < 40 && (await focused()) !== name; presses += 1) await page.keyboard.press("Tab");
+        for (let presses = 0; presses < 40 && (await focused()) !== name; presses += 1)
+          await page.keyboard.press("Tab");
         expect(await focused()).toBe(name);
       };
       const follower = (await leader(page)) === "1" ? "2" : "1";
@@ -108,7 +110,10 @@ test("a link opens a step, also in a lecture, and a wrong number the nearest one
       expect(await values(page)).toEqual(Array(3).fill("x = 7"));
       expect(await page.getByRole("navigation", { name: "Drawers" }).count()).toBe(0);
       await goTo(page, "#lesson=agreement&step=99");
-      expect([await sentence(page), await hash(page)]).toEqual([expect.stringMatching(/^Your turn/), "#lesson=agreement&step=9"]);
+      expect([await sentence(page), await hash(page)]).toEqual([
+        expect.stringMatching(/^Your turn/),
+        "#lesson=agreement&step=9",
+      ]);
       await goTo(page, "#lesson=agreement&step=x");
       expect(await hash(page)).toBe("#lesson=agreement");
     },

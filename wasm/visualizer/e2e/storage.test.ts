@@ -75,7 +75,9 @@ test("a crash loses what was on its way to the disk, or a part of it", () =>
     await page.getByLabel(/stored by then/).selectOption({ label: "5 of 10 entries" });
     await page.getByRole("button", { name: "Crash", exact: true }).click();
     expect((await roles(page))[other]).toBe("down");
-    expect(await events(page)).toContain(`${other} crashed: data that was not stored is lost, including a pending write`);
+    expect(await events(page)).toContain(
+      `${other} crashed: data that was not stored is lost, including a pending write`,
+    );
     const row = page.locator(".state tr", { hasText: "last entry" });
     expect(await row.innerText()).toMatch(/–\s+1\/7/);
     await save(page, "a-crash-on-the-way-to-the-disk");

@@ -29,7 +29,9 @@ function picture(
     await act(page);
     await shoot(page, name);
   };
-  test(name, () => visit({ viewport: { width, height }, colorScheme, reducedMotion: "reduce" }, journey, { hash, drawers: [] }));
+  test(name, () =>
+    visit({ viewport: { width, height }, colorScheme, reducedMotion: "reduce" }, journey, { hash, drawers: [] }),
+  );
 }
 
 /** The first leader has crashed, and the next one copies a new value. */

@@ -43,7 +43,10 @@ test.each(["1/20", "1×", "10×"])("speed %s", (label) =>
       const [before, begun] = [await shownTime(page), performance.now()];
       const gaps = await frames(page);
       const reached = ((await shownTime(page)) - before) / ((performance.now() - begun) / 1_000);
-      const facts = [`${(gaps.length / SECONDS).toFixed(1)} frames per second`, `longest ${Math.max(...gaps).toFixed(0)} ms`];
+      const facts = [
+        `${(gaps.length / SECONDS).toFixed(1)} frames per second`,
+        `longest ${Math.max(...gaps).toFixed(0)} ms`,
+      ];
       console.log(`speed ${label}: ${facts.join(", ")}, ${reached.toPrecision(2)} simulated seconds in a real one`);
     },
     FIRST_VIEW,

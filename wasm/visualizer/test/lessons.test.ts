@@ -32,6 +32,10 @@ describe.each(LESSONS)("the lesson $name", (lesson) => {
     }
   });
 
+  test("ends each step with all lines of its time, so that the next sentence waits for the reader", () => {
+    expect(marks.map(({ time }) => run.history.countUntil(time))).toEqual(marks.map(({ lines }) => lines));
+  });
+
   test("shows each step long enough to be seen, and not for long", () => {
     const times = marks.map(({ time }) => time);
     for (const [at, { plot, speed = 0.025 }] of steps.entries()) {

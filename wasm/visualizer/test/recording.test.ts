@@ -7,6 +7,8 @@ import { playScenario, scenarioText } from "../src/engine/scenario.js";
 import { backEvent, stepEvent } from "../src/engine/steps.js";
 import { logTable } from "../src/model/log.js";
 import { questions } from "../src/model/majorities.js";
+import { situation } from "../src/model/situation.js";
+import { stageTable } from "../src/model/stage.js";
 import { spaceTime } from "../src/model/space-time.js";
 import { notesBefore, describeRow } from "../src/model/describe.js";
 import { look } from "../src/view/look.js";
@@ -131,6 +133,8 @@ describe("a recording that is watched", () => {
       expect(stepEvent(playback)).toBe(true);
       const { servers, moment } = look(playback);
       expect(logTable(servers, moment.next, 24).rows).toHaveLength(4);
+      expect(stageTable(servers, moment, true).rows).toHaveLength(4);
+      expect(situation(servers, moment, []).says).not.toMatch(/undefined|NaN/);
       questions(servers, moment.ballots);
     }
     playback.seek(playback.length);

@@ -5,6 +5,8 @@ import { playScenario } from "../src/engine/scenario.js";
 import { look } from "../src/view/look.js";
 import { logTable } from "../src/model/log.js";
 import { questions } from "../src/model/majorities.js";
+import { situation } from "../src/model/situation.js";
+import { stageTable } from "../src/model/stage.js";
 import { fileText, TESTS } from "./tools.js";
 
 describe("the scenarios of the Rust crate", () => {
@@ -20,6 +22,8 @@ describe("the scenarios of the Rust crate", () => {
       run.seek(line);
       const { servers, moment } = look(run);
       expect(logTable(servers, moment.next, 24).rows).toHaveLength(servers.length);
+      expect(stageTable(servers, moment, false).rows).toHaveLength(servers.length);
+      expect(situation(servers, moment, run.outgoing).says).not.toMatch(/undefined|NaN/);
       questions(servers, moment.ballots);
     }
     run.seek(lines);

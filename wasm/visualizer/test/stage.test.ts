@@ -19,13 +19,22 @@ function pass(run: Run, ms: number): void {
 }
 
 describe("the layout", () => {
-  const rooms = [[1_800, 760], [1_140, 480], [560, 470], [374, 490], [374, 230]] as const;
+  const rooms = [
+    [1_800, 760],
+    [1_140, 480],
+    [560, 470],
+    [374, 490],
+    [374, 230],
+  ] as const;
 
   test.each(rooms)("has room for up to nine nodes and their links in %i by %i pixels", (pixelWidth, pixelHeight) => {
     for (let count = 1; count <= 9; count += 1) {
       const layout = layOut(pixelWidth, pixelHeight, count);
       const { width, height, radius, rowHeight, nodeX, log, value, powerX, network } = layout;
-      expect([width * layout.scale, height * layout.scale]).toEqual([expect.closeTo(pixelWidth), expect.closeTo(pixelHeight)]);
+      expect([width * layout.scale, height * layout.scale]).toEqual([
+        expect.closeTo(pixelWidth),
+        expect.closeTo(pixelHeight),
+      ]);
       expect(rowY(layout, count - 1) + rowHeight / 2).toBeLessThanOrEqual(height);
       expect(2 * radius).toBeLessThan(rowHeight);
       const edges = [0, network.x, nodeX - radius, nodeX + radius, log.x, log.x + log.width, value.x, powerX, width];
@@ -59,10 +68,17 @@ describe("the client", () => {
     const seen: string[] = [];
     for (let ms = 0; ms < 100; ms += 1) {
       const { calls, travelling } = clientView(run.moment, run.outgoing);
-      seen.push(`${calls.map(({ command, outcome }) => `${command} ${outcome}`)}; ${travelling.map(({ text }) => text)}`);
+      seen.push(
+        `${calls.map(({ command, outcome }) => `${command} ${outcome}`)}; ${travelling.map(({ text }) => text)}`,
+      );
       pass(run, 1);
     }
-    expect([...new Set(seen)]).toEqual(["x = 7 waiting; x = 7", "x = 7 waiting; ", "x = 7 waiting; done", "x = 7 done; "]);
+    expect([...new Set(seen)]).toEqual([
+      "x = 7 waiting; x = 7",
+      "x = 7 waiting; ",
+      "x = 7 waiting; done",
+      "x = 7 done; ",
+    ]);
     expect(run.nextCommands(2)).toEqual(["x = 8", "x = 9"]);
   });
 

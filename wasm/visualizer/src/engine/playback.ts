@@ -181,10 +181,18 @@ export class Playback implements Timeline {
       transferTarget: undefined,
       log,
       actions: this.#idle,
-      matchIndexes: small.role === "leader" ? this.#matches(id, small.term, rows, stored.lastPosition.index) : new Map(),
+      matchIndexes:
+        small.role === "leader" ? this.#matches(id, small.term, rows, stored.lastPosition.index) : new Map(),
       lostTails: [],
     };
-    const server = { id: BigInt(id), node: this.#isUp(id) ? node : undefined, disk, writes: [], applied: 0n, digest: 0n };
+    const server = {
+      id: BigInt(id),
+      node: this.#isUp(id) ? node : undefined,
+      disk,
+      writes: [],
+      applied: 0n,
+      digest: 0n,
+    };
     if (!this.trace.witnesses.has(id)) return server;
     return { ...server, isWitness: true, ...(text?.alone !== undefined && { alone: text.alone }) };
   }

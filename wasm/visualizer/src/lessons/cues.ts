@@ -55,7 +55,7 @@ export function until(...conditions: readonly ((moment: Moment) => boolean)[]): 
       while (!isSo(run.moment)) {
         if (run.moment.now > end || !run.step()) throw new Error(`a lesson waits in vain: ${isSo}`);
       }
-      run.runTo(run.moment.now); // all of that time, so that the end of a step is no matter of lines
+      run.runTo(run.moment.now); // the actions that follow at once
     }
   };
 }

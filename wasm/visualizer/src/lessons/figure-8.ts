@@ -4,7 +4,20 @@ import commit from "core:node/leader.rs/commit_index_of";
 import repair from "core:node/leader.rs/repair_follower";
 import becomeLeader from "core:node.rs/become_leader";
 import type { Moment } from "../engine/moment.js";
-import { crash, fromDisks, hold, lose, loseAll, release, restart, settings, timeOut, truncate, until, wait } from "./cues.js";
+import {
+  crash,
+  fromDisks,
+  hold,
+  lose,
+  loseAll,
+  release,
+  restart,
+  settings,
+  timeOut,
+  truncate,
+  until,
+  wait,
+} from "./cues.js";
 import type { Lesson } from "./lesson.js";
 import { commits, has, node } from "./when.js";
 
@@ -81,7 +94,17 @@ export const figure8: Lesson = {
     {
       says: "If node 1 crashes now, node 5 can still win, because its last term is later.",
       more: "At its second try, nodes 2, 3 and 4 vote for it. Its last entry is of term 3, and theirs are of term 2 or 1.",
-      plot: [crash(1), release(1, 2, 3), loseAll, restart(5), wait(10), timeOut(5), wait(30), timeOut(5), until(has("leader", 5))],
+      plot: [
+        crash(1),
+        release(1, 2, 3),
+        loseAll,
+        restart(5),
+        wait(10),
+        timeOut(5),
+        wait(30),
+        timeOut(5),
+        until(has("leader", 5)),
+      ],
       nodes: [5],
       speed: 0.025,
       code: { excerpt: vote, lines: ["is_up_to_date"] },

@@ -21,6 +21,8 @@ export function playLesson(lesson: Lesson): PlayedLesson {
     // The last event of a step and the first one of the next step have different times.
     if (marks.length > 0) run.runTo(run.moment.now + 1);
     for (const cue of plot) cue(run);
+    // The page plays a step up to a time, so all lines of that time belong to the step.
+    run.runTo(run.moment.now);
     marks.push({ lines: run.moment.lines, time: run.moment.now });
   }
   return { run, marks };

@@ -43,7 +43,10 @@ export const snapshots: Lesson = {
     {
       says: "Node 3 returns, and needs entries that the leader no longer has.",
       more: "The leader finds that out with its next [[heartbeat]].",
-      plot: [restart(3), until(({ flights }) => [...flights.values()].some(({ payload }) => payload.type === "snapshot"))],
+      plot: [
+        restart(3),
+        until(({ flights }) => [...flights.values()].some(({ payload }) => payload.type === "snapshot")),
+      ],
       nodes: [3],
       code: { excerpt: repair, lines: ["Repair::Snapshot", "install_snapshots"] },
     },

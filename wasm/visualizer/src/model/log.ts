@@ -148,12 +148,17 @@ function cellAt(
 
 function votersOf({ voters, newVoters }: ClusterConfig): string[] {
   const lists = [[...voters], [...newVoters]].filter((ids) => ids.length > 0);
-  return lists.map((ids) => (ids.length > 2 && Number(ids.at(-1)! - ids[0]!) < ids.length ? `${ids[0]}–${ids.at(-1)}` : ids.join()));
+  return lists.map((ids) =>
+    ids.length > 2 && Number(ids.at(-1)! - ids[0]!) < ids.length ? `${ids[0]}–${ids.at(-1)}` : ids.join(),
+  );
 }
 
 /** A cell in words. */
 export function cellText(cell: Cell, command: string | undefined): string {
-  const facts = [`${cell.term}/${cell.index}: ${command ?? cell.text}`, cell.isCommitted ? "committed" : "not known to be committed"];
+  const facts = [
+    `${cell.term}/${cell.index}: ${command ?? cell.text}`,
+    cell.isCommitted ? "committed" : "not known to be committed",
+  ];
   if (cell.isUnstored) facts.push("not on disk yet");
   if (cell.isDivergent) facts.push("differs from the leader's entry");
   if (cell.isDropped) facts.push("dropped, still on disk");

@@ -48,10 +48,15 @@ export function questions(servers: readonly ServerState[], ballots: ReadonlyMap<
     return BigInt(id) === leader.id ? isStored : (matchIndexes.get(BigInt(id)) ?? 0n) >= last;
   };
   const ballot = ballots.get(Number(leader.id));
-  const isJustElected = log.entries.getEntry(last)?.type === "term" && ![...matchIndexes].some(([id, index]) => id !== leader.id && index > 0n);
+  const isJustElected =
+    log.entries.getEntry(last)?.type === "term" &&
+    ![...matchIndexes].some(([id, index]) => id !== leader.id && index > 0n);
   if (isJustElected && ballot?.term === currentTerm) {
     const votes = majorities(log.latestConfig, (id) => ballot.from.includes(id));
-    return [...asked, { who: Number(leader.id), text: `Votes for ${leader.id} in term ${currentTerm}`, majorities: votes }];
+    return [
+      ...asked,
+      { who: Number(leader.id), text: `Votes for ${leader.id} in term ${currentTerm}`, majorities: votes },
+    ];
   }
   const verb = servers.some(({ isWitness }) => isWitness) ? "acknowledged" : "stored";
   const entry = `${last} of leader ${leader.id}`;

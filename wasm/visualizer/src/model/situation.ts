@@ -53,9 +53,11 @@ function leadership(leader: ServerState, servers: readonly ServerState[], moment
   if (isNew && holders.some(({ applied }) => valueAt(moment, applied) !== value)) {
     return { says: `A majority has ${value}, so the client gets its answer.` };
   }
-  if (!isNew) return { says: `Node ${leader.id} leads now, and ${value} is still there. Send a new value!`, suggests: "send" };
+  if (!isNew)
+    return { says: `Node ${leader.id} leads now, and ${value} is still there. Send a new value!`, suggests: "send" };
   if (down.length > 0) return { says: `The others agree on ${value}${without}.`, suggests: "restart" };
-  const who = holders.length === servers.length ? `All ${servers.length} nodes agree on` : `Node ${leader.id} leads, and has`;
+  const who =
+    holders.length === servers.length ? `All ${servers.length} nodes agree on` : `Node ${leader.id} leads, and has`;
   return { says: `${who} ${value}. What if the leader crashes?`, suggests: "crash" };
 }
 
@@ -63,5 +65,7 @@ function leadership(leader: ServerState, servers: readonly ServerState[], moment
 function nodes(servers: readonly ServerState[], plural: "nodes" | "Nodes"): string {
   const ids = servers.map(({ id }) => id);
   if (ids.length > 4) return `${ids.length} nodes`;
-  return ids.length === 1 ? `${plural.slice(0, -1)} ${ids[0]}` : `${plural} ${ids.slice(0, -1).join(", ")} and ${ids.at(-1)}`;
+  return ids.length === 1
+    ? `${plural.slice(0, -1)} ${ids[0]}`
+    : `${plural} ${ids.slice(0, -1).join(", ")} and ${ids.at(-1)}`;
 }

@@ -35,7 +35,8 @@ export interface StageRow {
   readonly snapshot: number;
   readonly last: number;
   /** Of a witness: its one position, and the later indexes for which it counts. */
-  readonly witnessed: { readonly term: number; readonly index: number; readonly counted: readonly number[] } | undefined;
+  readonly witnessed:
+    { readonly term: number; readonly index: number; readonly counted: readonly number[] } | undefined;
   /** The last command that it has applied. A recording has no commands, and shows the commit index. */
   readonly value: string | undefined;
 }
@@ -63,7 +64,10 @@ export function stageTable(servers: readonly ServerState[], moment: Shown, isRec
       isPreCandidate: node?.isPreCandidate ?? false,
       membership: membership(config, server.id),
       disk: diskOf(moment, row.id),
-      cells: [...row.cells.values()].map((cell) => ({ ...cell, command: moment.commands.get(`${cell.term}/${cell.index}`) })),
+      cells: [...row.cells.values()].map((cell) => ({
+        ...cell,
+        command: moment.commands.get(`${cell.term}/${cell.index}`),
+      })),
       snapshot: row.snapshot,
       last: row.last,
       witnessed: witnessedOf(row),

@@ -1,7 +1,17 @@
 import { signal } from "@preact/signals";
 
 /** The drawers that have a handle, in the order in which they are shown. */
-export const HANDLES = ["Node", "Events", "Logs", "Messages", "Diagram", "Network", "Setup", "Break it", "Files"] as const;
+export const HANDLES = [
+  "Node",
+  "Events",
+  "Logs",
+  "Messages",
+  "Diagram",
+  "Network",
+  "Setup",
+  "Break it",
+  "Files",
+] as const;
 
 export type DrawerName = "Lessons" | "Code" | (typeof HANDLES)[number];
 

@@ -82,7 +82,12 @@ export function Drawers() {
     <aside class="drawers" aria-label="Open drawers" tabIndex={0} ref={column}>
       {names.map((name) => (
         <div key={name} class="drawer" data-drawer={name}>
-          <button type="button" class="quiet close" aria-label={`Close the drawer ${name}`} onClick={() => toggleDrawer(name)}>
+          <button
+            type="button"
+            class="quiet close"
+            aria-label={`Close the drawer ${name}`}
+            onClick={() => toggleDrawer(name)}
+          >
             ×
           </button>
           {CONTENTS[name]}
@@ -96,7 +101,12 @@ export function Handles() {
   return (
     <nav class="handles" aria-label="Drawers">
       {HANDLES.filter(hasContent).map((name) => (
-        <button key={name} type="button" aria-expanded={drawers.value.includes(name)} onClick={() => toggleDrawer(name)}>
+        <button
+          key={name}
+          type="button"
+          aria-expanded={drawers.value.includes(name)}
+          onClick={() => toggleDrawer(name)}
+        >
           {name}
         </button>
       ))}

@@ -16,13 +16,7 @@ export function Feed() {
   return (
     <section class="card feed" aria-label="Events, and their reasons">
       <h2>Events, and their reasons</h2>
-      <div
-        class="events"
-        role="log"
-        aria-live="off"
-        tabIndex={0}
-        aria-label="Events"
-      >
+      <div class="events" role="log" aria-live="off" tabIndex={0} aria-label="Events">
         <ol {...pointing}>
           {shown.map(({ number, at, line, kind, text }) => (
             <li key={number} class={`is-${kind}`} data-line={line}>

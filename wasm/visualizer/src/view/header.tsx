@@ -23,7 +23,11 @@ export function Header() {
           <span class="version" title="The page runs the library itself, compiled to WebAssembly.">
             core {__CORE_VERSION__}
           </span>
-          <button type="button" aria-expanded={drawers.value.includes("Lessons")} onClick={() => toggleDrawer("Lessons")}>
+          <button
+            type="button"
+            aria-expanded={drawers.value.includes("Lessons")}
+            onClick={() => toggleDrawer("Lessons")}
+          >
             Learn
           </button>
           <button type="button" onClick={toggleLecture} title="A lesson in large type, on the full screen (L)">

@@ -22,5 +22,7 @@ function Term({ marked, id }: { marked: string; id: string }) {
 export function Caption({ text, name }: { text: string; name: string }) {
   // Commands stay in one line, and numbers with their nouns.
   const parts = text.replace(/ (?=[=\d])/g, "\u00A0").split(/(\[\[.*?\]\][,.:?]?)/);
-  return <>{parts.map((part, at) => (at % 2 === 0 ? part : <Term key={part + at} marked={part} id={`${name}-${at}`} />))}</>;
+  return (
+    <>{parts.map((part, at) => (at % 2 === 0 ? part : <Term key={part + at} marked={part} id={`${name}-${at}`} />))}</>
+  );
 }

@@ -91,16 +91,16 @@ export function lessonHash(): string | undefined {
 
 /** Plays the next step. After the exercise comes the next lesson. */
 export function next(): void {
-  const following = nextLesson();
   if (lesson.value === undefined) return;
+  const following = nextLesson();
   if (!isExercise.value) batch(() => play(place.value + 1));
   else if (following !== undefined) openLesson(following);
 }
 
 /** To the end of the step before; in a lecture also to that of the lesson before. */
 export function back(): void {
-  const before = LESSONS[LESSONS.indexOf(lesson.value!) - 1];
   if (lesson.value === undefined) return;
+  const before = LESSONS[LESSONS.indexOf(lesson.value) - 1];
   if (place.value > 0) batch(() => show(place.value - 1));
   else if (isLecture.value && before !== undefined) openLesson(before, before.steps.length - 1);
 }

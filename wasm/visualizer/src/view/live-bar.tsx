@@ -62,9 +62,12 @@ function Servers() {
 function More({ isOfBoards }: { isOfBoards: boolean }) {
   if (isOfBoards) {
     const count = `${boards.value} ${boards.value === 1 ? "board" : "boards"}`;
-    return <>Live: {count} at this computer, without their messages. Pull the cable of the leader, and another takes over.</>;
+    return (
+      <>Live: {count} at this computer, without their messages. Pull the cable of the leader, and another takes over.</>
+    );
   }
-  if (leaderChange.value === "") return <>Live: these nodes run on this machine. Kill the leader, and another takes over.</>;
+  if (leaderChange.value === "")
+    return <>Live: these nodes run on this machine. Kill the leader, and another takes over.</>;
   return (
     <>
       <b>Last change</b>: {leaderChange.value}.

@@ -23,7 +23,10 @@ function EntryCell({ cell, row, index }: { cell: Cell | undefined; row: Row; ind
   if (cell.isDivergent) classes.push("divergent");
   if (cell.isDropped) classes.push("dropped");
   return (
-    <td class={classes.join(" ") + edges} title={cellText(cell, view.value.moment.commands.get(`${cell.term}/${cell.index}`))}>
+    <td
+      class={classes.join(" ") + edges}
+      title={cellText(cell, view.value.moment.commands.get(`${cell.term}/${cell.index}`))}
+    >
       <span>
         {cell.term}
         <sup>{LETTER[cell.kind]}</sup>

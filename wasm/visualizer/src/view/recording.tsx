@@ -25,7 +25,8 @@ export function RecordingBar() {
       <div class="words">
         <Situation />
         <p class="more">
-          <b>{name}</b>: {playback.length} events of {servers.value.length} nodes in {seconds(playback.end)}. {readOnly.value}
+          <b>{name}</b>: {playback.length} events of {servers.value.length} nodes in {seconds(playback.end)}.{" "}
+          {readOnly.value}
         </p>
       </div>
       <div class="row">

@@ -95,7 +95,9 @@ export function Transport() {
           value={now}
           onInput={seek}
         />
-        <span class="end">{isOver ? "ended" : isAtEnd || isFollowing.value ? "now" : `the past; to ${seconds(end)}`}</span>
+        <span class="end">
+          {isOver ? "ended" : isAtEnd || isFollowing.value ? "now" : `the past; to ${seconds(end)}`}
+        </span>
         <label class="speed">
           <span>Speed</span>
           <select value={String(speed.value)} onChange={(event) => (speed.value = Number(event.currentTarget.value))}>

@@ -61,8 +61,8 @@ export function WitnessPanel({ server }: { server: ServerState }) {
       </table>
       <p class="faint about">
         A witness votes, but has no log and no commands, and never leads. It learns a position only while a server is
-        missing, and then votes for no server whose log ends before it. If it lets a leader go on alone, it votes
-        only for that leader, or for a log with a later term.
+        missing, and then votes for no server whose log ends before it. If it lets a leader go on alone, it votes only
+        for that leader, or for a log with a later term.
       </p>
     </>
   );

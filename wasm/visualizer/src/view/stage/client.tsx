@@ -24,7 +24,11 @@ export function Client() {
         <path key={node} class="line" d={curvePath(clientLink(layout.value, rowOf(node)))} />
       ))}
       <g transform={`translate(${client.x} ${client.y})`}>
-        <g class="person" transform={isNarrow ? "scale(0.6)" : ""} {...pressable("Let the client send a command", send)}>
+        <g
+          class="person"
+          transform={isNarrow ? "scale(0.6)" : ""}
+          {...pressable("Let the client send a command", send)}
+        >
           <title>Send a command</title>
           <circle class="catch" r={36} />
           <circle cy={-17} r={15} />
@@ -34,7 +38,11 @@ export function Client() {
           client
         </text>
         {calls.value.map(({ command, outcome }, at) => (
-          <g key={at} class={`call ${outcome}`} transform={isNarrow ? `translate(${134 + 98 * at} 2)` : `translate(0 ${58 + 34 * at})`}>
+          <g
+            key={at}
+            class={`call ${outcome}`}
+            transform={isNarrow ? `translate(${134 + 98 * at} 2)` : `translate(0 ${58 + 34 * at})`}
+          >
             <title>{outcome}</title>
             <rect x={isNarrow ? -46 : -56} y={-14} width={isNarrow ? 92 : 112} height={28} rx={7} />
             <text>{`${command.length > 7 ? `${command.slice(0, 6)}…` : command} ${MARKS[outcome]}`}</text>

@@ -20,7 +20,15 @@ function Command({ text, width }: { text: string; width: number }) {
 }
 
 /** The text in a cell: its command, or what Raft has the entry for. Without room for that, its term. */
-function Label({ cell: { kind, term, command, voters }, width, height }: { cell: StageCell; width: number; height: number }) {
+function Label({
+  cell: { kind, term, command, voters },
+  width,
+  height,
+}: {
+  cell: StageCell;
+  width: number;
+  height: number;
+}) {
   const x = width / 2;
   if (command !== undefined) {
     return (
@@ -61,6 +69,7 @@ function Entry({ cell, column: { x, width } }: { cell: StageCell; column: Column
   if (cell.isCommitted) classes.push("committed");
   if (cell.isDivergent) classes.push("divergent");
   if (cell.isDropped) classes.push("dropped");
+  if (width < 22) classes.push("thin");
   return (
     <g class={classes.join(" ")} transform={`translate(${x} 0)`}>
       <title>{cellText(cell, cell.command)}</title>
@@ -88,7 +97,9 @@ function Position({ term, index, counted }: NonNullable<StageRow["witnessed"]>) 
   const { log } = layout.value;
   const mark = (at: number, kind: string) => {
     const column = columns.value.get(at);
-    return column && <rect key={at} class={kind} x={column.x + column.width / 2 - 6} y={-6} width={12} height={12} rx={2} />;
+    return (
+      column && <rect key={at} class={kind} x={column.x + column.width / 2 - 6} y={-6} width={12} height={12} rx={2} />
+    );
   };
   return (
     <g class={`marks term-${termColour(term)}`}>

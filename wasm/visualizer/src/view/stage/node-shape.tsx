@@ -17,7 +17,11 @@ function Body({ row, radius }: { row: StageRow; radius: number }) {
   return (
     <>
       <circle class="body" cy={radius * 0.3} r={radius * 1.05} />
-      <path class="crown" d="M -14 0 L -19 -18 L -8 -10 L 0 -22 L 8 -10 L 19 -18 L 14 0 Z" transform={crownAt(radius)} />
+      <path
+        class="crown"
+        d="M -14 0 L -19 -18 L -8 -10 L 0 -22 L 8 -10 L 19 -18 L 14 0 Z"
+        transform={crownAt(radius)}
+      />
     </>
   );
 }

@@ -19,9 +19,7 @@ export function Heads() {
   const every = Math.ceil((String(last).length * 9 + 3) / Math.min(99, ...shown.map(([, { width }]) => width)));
   return (
     <g class="heads-of-stage" transform={`translate(0 ${top - 7})`} aria-hidden="true">
-      <text x={log.x - (isNarrow ? 6 : 14)}>
-        log
-      </text>
+      <text x={log.x - (isNarrow ? 6 : 14)}>log</text>
       {shown.map(
         ([index, { x, width }]) =>
           (last - index) % every === 0 && (

@@ -16,7 +16,10 @@ export const table = steady(() => stageTable(servers.value, view.peek().moment, 
 /** The place of each index that is shown. */
 export const columns = computed(() => {
   const { indexes } = table.value;
-  const places = cellColumns(layout.value, indexes.map(({ length }) => length));
+  const places = cellColumns(
+    layout.value,
+    indexes.map(({ length }) => length),
+  );
   return new Map(places.map((place, at) => [indexes.at(at - places.length)!.index, place]));
 });
 
