@@ -24,7 +24,7 @@ export const agreement: Lesson = {
     },
     {
       says: "The leader copies the command to the other nodes.",
-      more: "Each of them writes the command to its [[disk]], and then tells the leader. A dashed cell is not final yet.",
+      more: "Each of them writes the command to its [[disk]], and then replies to the leader. A dashed cell is not final yet.",
       plot: [until(reach(3, 2, 3)), wait(4)],
       nodes: [2, 3],
       speed: 0.01,
@@ -39,7 +39,7 @@ export const agreement: Lesson = {
     },
     {
       says: "The followers set x, too: all three agree.",
-      more: "The next [[heartbeat]] of the leader tells them that the command is committed.",
+      more: "They learn from the next [[heartbeat]] of the leader that the command is committed.",
       plot: [until(allHave("x = 7"))],
       nodes: [2, 3],
       speed: 0.01,

@@ -33,7 +33,7 @@ export const replication: Lesson = {
       code: { excerpt: append, lines: ["self.take_over(entries)"] },
     },
     {
-      says: "Once a [[majority]] has stored the entry, it is [[committed|commit]], and the [[client]] is told.",
+      says: "A [[majority]] has the entry, so it is [[committed|commit]]: the [[client]] gets its answer.",
       more: "A committed entry is never lost. Only now does the leader apply the command to its value.",
       plot: [until(allAre("committed")), answer],
       nodes: [5],
@@ -41,7 +41,7 @@ export const replication: Lesson = {
       code: { excerpt: commit, lines: ["majority_index"] },
     },
     {
-      says: "The next [[heartbeat]] tells the followers, and they apply the entry, too.",
+      says: "The followers learn that from the next [[heartbeat]], and apply the entry, too.",
       more: "A filled cell means that this node knows the entry to be committed.",
       plot: [until(allHave("x = 7"))],
       nodes: [1, 2, 3, 4],

@@ -11,7 +11,7 @@ import { Token } from "./token.js";
 const HEART = "M 0 8 C -13 -1 -8 -11 0 -4 C 8 -11 13 -1 0 8 Z";
 /** A held message waits no farther than this share of its way. */
 const HELD_AT = 0.7;
-/** More messages cannot be told apart. */
+/** More messages would only cover each other. */
 const MOST_SHOWN = 60;
 
 /** A message: a heart, a dot for a reply, or its gist in a word. Its colour is that of its term. */

@@ -23,7 +23,7 @@ export const columns = computed(() => {
   return new Map(places.map((place, at) => [indexes.at(at - places.length)!.index, place]));
 });
 
-/** The row of a node; -1 if it has none. */
+/** The row of a node; -1 for an unknown node. */
 export function rowOf(id: number): number {
   return ids.value.indexOf(id);
 }
