@@ -159,6 +159,10 @@ async fn a_number_belongs_to_one_node_forever() {
 #[tokio::test]
 async fn clusters_that_meet_do_not_mix() {
     let (mut first, second) = (Cluster::start(3).await, Cluster::start(3).await);
+    // A node only knows its cluster when it has applied the first entries.
+    for service in first.services.values().chain(second.services.values()) {
+        assert_eq!(service.read(|it| it.0).await, Ok(1));
+    }
     // Node 3 of the first cluster tells the others an address of the second one.
     first.stop(3).await;
     let confused = first.builder(3).address(&second.nodes[&3]);
