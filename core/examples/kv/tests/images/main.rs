@@ -80,8 +80,9 @@ fn check_all(work: &Recording, images: usize) -> (usize, Vec<String>) {
     (count.into_inner(), wrong.into_inner().unwrap())
 }
 
-/// No image loses anything.
+/// No image loses anything. Only a long run has this number of images; others have every prefix, and at least a fifth.
 fn expect_no_loss(what: &str, work: &Recording, images: usize) {
+    let images = std::env::var_os("RAFTBARE_LONG").map_or(images / 5, |_| images);
     let begun = Instant::now();
     let (count, wrong) = check_all(work, images);
     println!(
