@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { ALL_DRAWERS, DESKTOP, IS_LONG, leader, open, visit, withBrowser } from "./tools.js";
 
-withBrowser();
+withBrowser({ isOptimising: true });
 
 const MINUTES = IS_LONG ? 10 : 3;
 /** Simulated seconds. */
