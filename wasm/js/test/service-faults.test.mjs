@@ -1,5 +1,5 @@
 // `raftbare/service` in one process and in simulated time: mistakes, lost packets and power failures.
-import { Disk, ended, ids, list, Network, randomFrom, start, stop, until, wait } from "./simulated.mjs";
+import { Disk, ended, ids, list, Network, randomFrom, seedNodes, start, stop, until, wait } from "./simulated.mjs";
 import assert from "node:assert/strict";
 import test from "node:test";
 import { Service, ServiceError, memory } from "raftbare/service";
@@ -193,6 +193,7 @@ test("a store that fails stops its node", async (t) => {
 for (let seed = 1; seed <= 20; seed += 1) {
   test(`lost packets, slow disks and power failures lose nothing, seed ${seed}`, async (t) => {
     errors(t);
+    seedNodes(t, seed);
     const random = randomFrom(seed);
     const network = new Network(random);
     const disks = ids.map(() => new Disk(() => 1 + random(30)));
@@ -212,8 +213,11 @@ for (let seed = 1; seed <= 20; seed += 1) {
     }
     await ended(Promise.all(calls));
     network.heal();
+    // A late packet can still bring the command of a node that has lost power.
+    await ended(wait(1_000));
     await ended(nodes[0].write("last"));
     const state = await ended(nodes[1].read());
+    assert.equal(state.at(-1), "last");
     await until(() => nodes.every((node) => node.state.length === state.length));
     for (const node of nodes) assert.deepEqual(node.state, state);
     assert.equal(new Set(state).size, state.length, "an item is there twice");

@@ -1,4 +1,4 @@
-// Services in one process, with a simulated clock: no test waits for real time.
+// Services in one process, with a simulated clock and seeded random numbers: each run is the same.
 import { Service, memory } from "raftbare/service";
 
 let nowMs = 0;
@@ -60,15 +60,21 @@ export function randomFrom(seed) {
   };
 }
 
-/** Lets all numbers that nodes draw follow from a seed, until the end of a test. */
-export function seedNodes(t, seed) {
+/** A `getRandomValues` that follows from a seed. */
+function fillFrom(seed) {
   const random = randomFrom(~seed);
-  const fill = (numbers) => {
+  return (numbers) => {
     const bytes = new Uint8Array(numbers.buffer, numbers.byteOffset, numbers.byteLength);
     bytes.forEach((_, at) => { bytes[at] = random(256); });
     return numbers;
   };
-  t.mock.method(crypto, "getRandomValues", fill);
+}
+
+crypto.getRandomValues = fillFrom(0);
+
+/** Lets the nodes draw their numbers from another seed, until the end of a test. */
+export function seedNodes(t, seed) {
+  t.mock.method(crypto, "getRandomValues", fillFrom(seed));
 }
 
 /** Resolves after some simulated milliseconds. */
