@@ -16,6 +16,7 @@ use crate::encoding::{read_snapshot, write_snapshot};
 use crate::input::{End, Input, Then};
 use crate::internal::spool::Spool;
 use crate::internal::store::Payload;
+use crate::internal::tasks::job;
 use crate::opening::failure;
 use crate::panics::text_of;
 
@@ -47,16 +48,16 @@ impl<M: StateMachine + Send> SecondCopy<M> {
             checks: Checks::new(),
             inbox,
         };
-        thread::Builder::new()
-            .name(format!("raft-copy-{id}"))
-            .spawn(move || {
-                let run = AssertUnwindSafe(|| queue.iter().try_for_each(|task| task(&mut worker)));
-                if let Err(stop) =
-                    catch_unwind(run).unwrap_or_else(|panic| Err(failed(text_of(&*panic))))
-                {
-                    worker.tell(Input::Failed(stop));
-                }
-            })?;
+        let work = job(move || {
+            let run = AssertUnwindSafe(|| queue.iter().try_for_each(|task| task(&mut worker)));
+            if let Err(stop) =
+                catch_unwind(run).unwrap_or_else(|panic| Err(failed(text_of(&*panic))))
+            {
+                worker.tell(Input::Failed(stop));
+            }
+        });
+        let thread = thread::Builder::new().name(format!("raft-copy-{id}"));
+        thread.spawn(work)?;
         Ok(Self {
             tasks,
             folder,

@@ -20,6 +20,7 @@ use crate::internal::accept::{Place, accept};
 use crate::internal::record::Recorder;
 use crate::internal::store::{Payload, Store};
 use crate::internal::stream::Stream;
+use crate::internal::tasks::task;
 use crate::lines;
 use crate::recovery::Recovery;
 use crate::start::launch;
@@ -129,8 +130,8 @@ pub struct Incoming {
 
 impl<M: StateMachine + Send> Access<M> {
     /// Runs a task on the network thread, until the node stops.
-    pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-        self.0.peers.links.runtime().spawn(task);
+    pub fn spawn(&self, future: impl Future<Output = ()> + Send + 'static) {
+        self.0.peers.links.runtime().spawn(task(future));
     }
 
     /// Lets `serve` take each connection, with its first frame.

@@ -17,6 +17,7 @@ pub(crate) mod room;
 pub(crate) mod spool;
 pub mod store;
 pub mod stream;
+pub(crate) mod tasks;
 #[cfg(not(feature = "tls"))]
 #[path = "internal/no_tls.rs"]
 pub mod tls;

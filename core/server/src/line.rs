@@ -18,6 +18,7 @@ use tracing::{info, warn};
 
 use crate::connection::Connections;
 use crate::input::Input;
+use crate::internal::tasks::task;
 use crate::lines::{Place, Seen, Spawn, Verdict, Wire};
 use crate::{Problem, Role};
 
@@ -39,7 +40,8 @@ pub(crate) fn spawner<M: StateMachine + Send>(node: Connections<M>) -> Spawn {
             waits_for: None,
             logged: BTreeSet::new(),
         };
-        node.peers.links.runtime().spawn(line.run()).abort_handle()
+        let runtime = node.peers.links.runtime();
+        runtime.spawn(task(line.run())).abort_handle()
     })
 }
 
@@ -183,7 +185,7 @@ impl<M: StateMachine + Send> Line<M> {
             }
             (Verdict::Seated(store), _) if self.adding.is_empty() => {
                 let (node, address) = (self.node.clone(), self.place.for_roster());
-                self.adding.spawn(async move {
+                self.adding.spawn(task(async move {
                     node.check_servers().await?;
                     match node
                         .change(Change::Add { id, address, store }, pending::<()>())
@@ -194,7 +196,7 @@ impl<M: StateMachine + Send> Line<M> {
                         None => {}
                     }
                     Ok(())
-                });
+                }));
             }
             _ => {}
         }

@@ -13,6 +13,7 @@ use crate::copy::SecondCopy;
 use crate::input::{Export, Exported, Input, Then};
 use crate::internal::disk::{Disk, Payload, Task};
 use crate::internal::spool::Spool;
+use crate::internal::tasks::task;
 use crate::keeper::{Keeper, Mail, Surroundings};
 use crate::peers::Peers;
 use crate::upkeep::discard;
@@ -66,11 +67,11 @@ impl<M: StateMachine + Send> Memory<M> {
         };
         (self.fetch_ms, self.fetches) = (None, self.fetches + 1);
         let (peers, mail, spool) = (self.peers.clone(), self.mail.clone(), self.copy.new_spool());
-        self.peers.links.runtime().spawn(async move {
+        self.peers.links.runtime().spawn(task(async move {
             let fetched = transfer::fetch(&peers, donors[turn].get(), spool).await;
             let fetched = fetched.map(|(index, spool)| Rescue::Fetched(index, spool));
             mail.send(fetched.map_err(|it| it.to_string()));
-        });
+        }));
     }
 
     fn rescue(&mut self, engine: &mut Engine<M, Payload>, step: Rescue<M>) {

@@ -19,6 +19,7 @@ use crate::input::Input;
 use crate::internal::accept::accept;
 use crate::internal::links::{LinkOptions, Links};
 use crate::internal::listen::{Settings, listen};
+use crate::internal::tasks::{job, task};
 use crate::internal::tls::Tls;
 use crate::lines::Place;
 use crate::peers::Peers;
@@ -105,7 +106,7 @@ impl Network {
                 let _ = opened.send(result);
             });
         };
-        let thread = thread.spawn(run).map_err(cannot)?;
+        let thread = thread.spawn(job(run)).map_err(cannot)?;
         let this = Self {
             links,
             peers,
@@ -156,8 +157,9 @@ fn run<M: StateMachine + Send>(
             status.clone(),
             addresses.nodes.clone(),
         );
-        tasks.spawn(scout.run(move |report| drop(inbox.send(Input::Scouted(report)))));
-        tasks.spawn(problems::log(connections.identity.clone(), status));
+        let report = move |report| drop(inbox.send(Input::Scouted(report)));
+        tasks.spawn(task(scout.run(report)));
+        tasks.spawn(task(problems::log(connections.identity.clone(), status)));
         opened(Ok(()));
         let _ = ended.await;
     });

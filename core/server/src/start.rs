@@ -24,6 +24,7 @@ use crate::identity::{Dialect, Identity};
 use crate::input::Input;
 use crate::internal::disk::Disk;
 use crate::internal::record::{Did, Recorder};
+use crate::internal::tasks::job;
 use crate::joining::{self, join};
 use crate::keeper::{Start, Surroundings};
 use crate::line;
@@ -77,7 +78,9 @@ pub(crate) async fn launch<M: StateMachine + Send>(
         drop(started.send(Ok((service, connections))));
         stop.send_replace(Some(run_to_its_end(node)));
     };
-    thread.spawn(run).map_err(|error| Stop::no_thread(&error))?;
+    thread
+        .spawn(job(run))
+        .map_err(|error| Stop::no_thread(&error))?;
     let started = service.await;
     started.unwrap_or_else(|_| Err(Stop::failed("the start has panicked: this is a bug")))
 }

@@ -9,6 +9,7 @@ use raftbare_service::engine::{
 use tracing::error;
 
 use crate::internal::store::Payload;
+use crate::internal::tasks::job;
 
 pub(crate) struct Upkeep {
     healing: Healing,
@@ -56,6 +57,6 @@ impl Upkeep {
 /// To drop a large state takes long.
 pub(crate) fn discard<M: Send + 'static>(state: Option<Replicated<M>>) {
     if let Some(state) = state {
-        thread::spawn(move || drop(state));
+        thread::spawn(job(move || drop(state)));
     }
 }

@@ -19,6 +19,7 @@ use crate::connection::{Connections, IDLE};
 use crate::format::Format;
 use crate::internal::accept::Place;
 use crate::internal::stream::PATIENCE;
+use crate::internal::tasks::{job, task};
 use crate::protocol::{Question, Reply, When};
 
 mod origins;
@@ -125,7 +126,7 @@ impl<M: StateMachine + Send> Connections<M> {
                 message = timeout(IDLE, socket.next()), if is_free => match message? {
                     Some(Ok(Message::Text(text))) => {
                         let this = self.clone();
-                        answers.spawn(async move { this.answer_json(&text).await });
+                        answers.spawn(task(async move { this.answer_json(&text).await }));
                         // It begins before the connection can end: a client's last message counts.
                         yield_now().await;
                     }
@@ -155,7 +156,7 @@ impl<M: StateMachine + Send> Connections<M> {
         };
         match is_long {
             // This thread also sends the heartbeats.
-            true => spawn_blocking(write).await.unwrap_or_default(),
+            true => spawn_blocking(job(write)).await.unwrap_or_default(),
             false => write(),
         }
     }

@@ -9,11 +9,12 @@ use tokio::time::sleep;
 use tracing::warn;
 
 use super::stream::PATIENCE;
+use super::tasks::{Task, task};
 
 mod greetings;
 
-use greetings::Greetings;
 pub use greetings::Place;
+use greetings::{Greetings, Serve};
 
 /// Number of files that the process needs besides its clients: for the store, the other nodes, and greetings.
 const OTHER_FILES: u64 = 250;
@@ -66,24 +67,32 @@ pub fn raise_file_limit() {
 }
 
 /// Serves each connection in a task of its own. `serve` must drop the place as soon as it knows who is there.
-pub async fn accept<F>(
+pub fn accept<F>(
     listener: TcpListener,
     serve: impl Fn(TcpStream, Place) -> F + Send + Sync + 'static,
-) where
+) -> Task
+where
     F: Future<Output = io::Result<()>> + Send + 'static,
 {
-    let (serve, mut greetings) = (Arc::new(serve), Greetings::new());
-    loop {
-        match listener.accept().await {
-            Ok((stream, _)) => greetings.begin(stream, serve.clone()).await,
-            Err(error) if concerns_one_connection(&error) => {}
-            Err(error) => {
-                // Too many open files, for example: some will be closed.
-                warn!(%error, "a connection cannot be taken");
-                sleep(PATIENCE).await;
+    let serve = move |stream, place| task(serve(stream, place));
+    accept_all(listener, Arc::new(serve))
+}
+
+fn accept_all(listener: TcpListener, serve: Serve) -> Task {
+    task(async move {
+        let mut greetings = Greetings::new();
+        loop {
+            match listener.accept().await {
+                Ok((stream, _)) => greetings.begin(stream, serve.clone()).await,
+                Err(error) if concerns_one_connection(&error) => {}
+                Err(error) => {
+                    // Too many open files, for example: some will be closed.
+                    warn!(%error, "a connection cannot be taken");
+                    sleep(PATIENCE).await;
+                }
             }
         }
-    }
+    })
 }
 
 /// Whether the new connection has failed, and not the listener.

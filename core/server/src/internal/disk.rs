@@ -17,6 +17,7 @@ use super::links::Links;
 use super::spool::Spool;
 pub use super::store::Payload;
 use super::store::{Store, StoreError};
+use crate::internal::tasks::job;
 
 mod background;
 mod sent;
@@ -69,7 +70,7 @@ impl Disk {
         let times = Arc::new(StoreTimes::default());
         let worker = Worker::new(store, links, times.clone());
         let thread = thread::Builder::new().name(format!("raft-disk-{id}"));
-        let thread = thread.spawn(move || worker.run(&inbox, report))?;
+        let thread = thread.spawn(job(move || worker.run(&inbox, report)))?;
         Ok(Self {
             tasks: Some(tasks),
             thread: Some(thread),

@@ -3,6 +3,8 @@
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use crate::internal::tasks::task;
+
 /// Collects what all tasks that are ready have for another thread. To wake that thread takes longer than a request.
 pub(crate) struct Gather<T> {
     waiting: Arc<Mutex<Vec<T>>>,
@@ -26,10 +28,10 @@ impl<T: Send + 'static> Gather<T> {
             return;
         }
         let (waiting, send) = (self.waiting.clone(), self.send.clone());
-        tokio::spawn(async move {
+        tokio::spawn(task(async move {
             let all = std::mem::take(&mut *waiting.lock().unwrap_or_else(PoisonError::into_inner));
             send(all);
-        });
+        }));
     }
 }
 

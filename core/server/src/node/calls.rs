@@ -5,6 +5,7 @@ use raftbare_service::engine::{Error, RequestId};
 
 use super::Node;
 use crate::input::{Call, End, Then};
+use crate::internal::tasks::task;
 use crate::metrics::Kind;
 
 impl<M: StateMachine + Send> Node<M> {
@@ -43,7 +44,7 @@ impl<M: StateMachine + Send> Node<M> {
         if !self.last_steps.is_empty() {
             let last_steps = std::mem::take(&mut self.last_steps);
             let run = async { last_steps.into_iter().for_each(|step| step()) };
-            self.network.links.runtime().spawn(run);
+            self.network.links.runtime().spawn(task(run));
         }
     }
 

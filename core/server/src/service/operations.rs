@@ -13,6 +13,7 @@ use tokio::time::timeout;
 use super::Service;
 use crate::greeting::Refusal;
 use crate::input::{Call, Exported, Input, Inside, export, visit};
+use crate::internal::tasks::job;
 use crate::metrics::metrics_of_none;
 use crate::{Error, Status, Stop, backup};
 
@@ -64,7 +65,7 @@ impl<M: StateMachine + Send> Service<M> {
             #[cfg(feature = "sqlite")]
             Exported::Database(copy) => copy.back_up(&file),
         };
-        spawn_blocking(write).await?
+        spawn_blocking(job(write)).await?
     }
 
     /// Returns metrics of this node in the text format of Prometheus.

@@ -16,6 +16,7 @@ use super::writer::Writer;
 use crate::database::{books, files};
 use crate::deadline;
 use crate::input::{End, Then};
+use crate::internal::tasks::job;
 use crate::lock::lock;
 
 /// A thread is started when all others are busy, up to this number.
@@ -68,7 +69,7 @@ impl<D: Database> Readers<D> {
             // Without a thread, the read waits for another one, or times out.
             let thread = thread::Builder::new()
                 .name("raft-read".into())
-                .spawn(move || shared.run());
+                .spawn(job(move || shared.run()));
             queue.idle += usize::from(thread.is_ok());
             self.threads.extend(thread);
         }

@@ -15,6 +15,7 @@ use tokio::time::{Instant, timeout};
 use tracing::{debug, warn};
 
 use crate::internal::stream::PATIENCE;
+use crate::internal::tasks::Task;
 
 const PLACES: usize = 64;
 /// Time after which a greeting counts as stalled.
@@ -31,6 +32,9 @@ const QUIET: Duration = Duration::from_secs(60);
 /// The place of a connection. It is free again when this is dropped.
 #[derive(Debug)]
 pub struct Place(pub(super) Arc<OwnedSemaphorePermit>);
+
+/// Serves a connection until it ends.
+pub(super) type Serve = Arc<dyn Fn(TcpStream, Place) -> Task<io::Result<()>> + Send + Sync>;
 
 pub(super) struct Greetings {
     free: Arc<Semaphore>,
@@ -57,13 +61,7 @@ impl Greetings {
     }
 
     /// Finds a place for a connection, and starts its task.
-    pub(super) async fn begin<F>(
-        &mut self,
-        stream: TcpStream,
-        serve: Arc<impl Fn(TcpStream, Place) -> F + Send + Sync + 'static>,
-    ) where
-        F: Future<Output = io::Result<()>> + Send + 'static,
-    {
+    pub(super) async fn begin(&mut self, stream: TcpStream, serve: Serve) {
         let taken = Place(Arc::new(self.take().await));
         let place = Arc::downgrade(&taken.0);
         let has_spoken = Arc::new(AtomicBool::new(false));
