@@ -46,7 +46,8 @@ const LAYERS: &[&[&str]] = &[
     &["entries::walk"],
     &["entries"],
     &["log", "quorum"],
-    &["message"],
+    &["message", "leader_state::calls"],
+    &["leader_state::follower"],
     &["action", "leader_state", "unstored_writes"],
     &["node"],
     &[

@@ -12,6 +12,13 @@ use alloc::vec::Vec;
 use crate::quorum::{MatchIndexes, is_majority};
 use crate::{ClusterConfig, Log, LogEntries, LogIndex, LogPosition, MessageSeqNo, NodeId};
 
+mod calls;
+mod follower;
+
+use calls::Calls;
+use follower::Follower;
+pub(crate) use follower::Repair;
+
 /// State that only leaders have (figure 2, "volatile state on leaders").
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct LeaderState {
@@ -35,47 +42,6 @@ pub(crate) struct LeaderState {
     silent_timeouts: u8,
     /// thesis §3.10: the target of a leadership transfer, and the number of own timeouts until it is abandoned.
     transfer: Option<(NodeId, u8)>,
-}
-
-/// One row of a leader's table.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-struct Follower {
-    id: NodeId,
-    is_voter: bool,
-    is_new_voter: bool,
-    /// The highest index known to be the same in the follower's log.
-    match_index: LogIndex,
-    /// The highest number that it has answered; at first the newest number when this row was created.
-    answered: MessageSeqNo,
-    /// Whether it has answered since this row was created.
-    has_answered: bool,
-    /// The newest number when `match_index` was learned.
-    matched_at: MessageSeqNo,
-    /// It has lost entries that it had acknowledged, and is excluded.
-    has_lost_data: bool,
-    /// The newest call that was sent to it alone.
-    repair: Option<(MessageSeqNo, Repair)>,
-}
-
-/// Entries or snapshot that a follower needs and that the calls in flight do not contain.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) enum Repair {
-    /// All entries after this position.
-    Entries(LogPosition),
-    /// An empty call at this position, to find the last common position.
-    Probe(LogPosition),
-    /// A snapshot, because the entries that it needs are no longer in the log.
-    Snapshot,
-}
-
-impl Repair {
-    /// The index at which the repair begins; `None` for a snapshot.
-    fn start(self) -> Option<LogIndex> {
-        match self {
-            Self::Entries(position) | Self::Probe(position) => Some(position.index),
-            Self::Snapshot => None,
-        }
-    }
 }
 
 impl LeaderState {
@@ -385,138 +351,5 @@ impl LeaderState {
             .binary_search_by_key(&id, |row| row.id)
             .ok()?;
         self.followers.get_mut(index)
-    }
-}
-
-impl Follower {
-    fn new(id: NodeId, last_seqno: MessageSeqNo) -> Self {
-        Self {
-            id,
-            is_voter: false,
-            is_new_voter: false,
-            match_index: LogIndex::ZERO,
-            answered: last_seqno,
-            has_answered: false,
-            matched_at: last_seqno,
-            has_lost_data: false,
-            repair: None,
-        }
-    }
-
-    /// thesis §3.8: returns whether this reply proves that the follower has lost acknowledged entries.
-    ///
-    /// It is a proof only if the call was made after the acknowledgement had arrived, and started at the acknowledged
-    /// position or later: the follower must then answer with that position or a later one.
-    fn has_lost(&self, seqno: MessageSeqNo, position: LogPosition) -> bool {
-        let begins_below = self.repair.is_some_and(|(number, repair)| {
-            number == seqno && repair.start().is_none_or(|start| start < self.match_index)
-        });
-        seqno > self.matched_at && position.index < self.match_index && !begins_below
-    }
-
-    /// §5.3: the repair for this follower, which is not at the end of the log, after its reply to the call `seqno`.
-    /// `None` if the missing entries are already in flight.
-    fn needed_repair(
-        &self,
-        seqno: MessageSeqNo,
-        position: LogPosition,
-        entries: &LogEntries,
-        calls: &Calls,
-    ) -> Option<Repair> {
-        // One repair at a time: its entries had not arrived when this call was answered.
-        if self
-            .repair
-            .is_some_and(|(repair_seqno, _)| repair_seqno > seqno)
-        {
-            return None;
-        }
-        let needed = if entries.contains(position) {
-            // It has everything from this call: the rest is in later calls.
-            if calls.end_of(seqno).is_some_and(|end| position.index >= end) {
-                return None;
-            }
-            Repair::Entries(position)
-        } else {
-            match entries.last_position_within(position) {
-                Some(common) => Repair::Probe(common),
-                None => Repair::Snapshot,
-            }
-        };
-        // The same repair would get the same reply: the next heartbeat is soon enough.
-        (self.repair != Some((seqno, needed))).then_some(needed)
-    }
-}
-
-/// Maps call numbers to the index at which each call of this leader ended: a step function, both ascending.
-///
-/// The size is bounded: when the list is full, every other step is dropped. A coarser list detects a loss a few calls
-/// later, when a call whose step remains is answered, but it never reports a false loss.
-#[derive(Debug, Default, Clone, PartialEq, Eq, Hash)]
-struct Calls(heapless::Vec<(MessageSeqNo, LogIndex), 32>);
-
-impl Calls {
-    /// The call `seqno`, and those after it until the next record, end at `last_index`.
-    fn record(&mut self, seqno: MessageSeqNo, last_index: LogIndex) {
-        if let Some((newest, end)) = self.0.last_mut() {
-            if *end == last_index {
-                return;
-            }
-            if *newest >= seqno {
-                *end = last_index;
-                return;
-            }
-        }
-        if self.0.is_full() {
-            // The oldest stays, so that every number has a step; and so does the newest, an odd one.
-            let mut position = 0_usize;
-            self.0.retain(|_| {
-                let keep = position == 0 || position % 2 == 1;
-                position = position.saturating_add(1);
-                keep
-            });
-        }
-        // There is room now.
-        let _ = self.0.push((seqno, last_index));
-    }
-
-    /// An index at or below which the call `seqno` ended.
-    fn end_of(&self, seqno: MessageSeqNo) -> Option<LogIndex> {
-        let later = self.0.partition_point(|&(number, _)| number <= seqno);
-        self.0.get(..later)?.last().map(|&(_, end)| end)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_full_list_of_calls_gets_coarser_and_never_claims_too_much() {
-        let mut calls = Calls::default();
-        for number in 1..=1_000 {
-            calls.record(MessageSeqNo::new(number), LogIndex::new(10 * number));
-            assert_eq!(
-                calls.end_of(MessageSeqNo::new(number)),
-                Some(LogIndex::new(10 * number))
-            );
-            for earlier in 1..=number {
-                let end = calls
-                    .end_of(MessageSeqNo::new(earlier))
-                    .expect("the oldest step stays");
-                assert!(end <= LogIndex::new(10 * earlier));
-            }
-        }
-    }
-
-    #[test]
-    fn a_call_without_entries_needs_no_step() {
-        let mut calls = Calls::default();
-        for number in 1..=100 {
-            calls.record(MessageSeqNo::new(number), LogIndex::new(7));
-        }
-        assert_eq!(calls.0.len(), 1);
-        calls.record(MessageSeqNo::new(100), LogIndex::new(8));
-        assert_eq!(calls.end_of(MessageSeqNo::new(99)), Some(LogIndex::new(7)));
-        assert_eq!(calls.end_of(MessageSeqNo::new(100)), Some(LogIndex::new(8)));
     }
 }
