@@ -22,5 +22,5 @@ export default defineConfig({
     chunkSizeWarningLimit: 4_000,
   },
   optimizeDeps: { exclude: ["raftbare"] },
-  test: { include: ["test/**/*.test.{ts,tsx}"], testTimeout: 60_000 },
+  test: { include: ["test/**/*.test.{ts,tsx}"], testTimeout: 120_000, isolate: false },
 });

@@ -1,7 +1,7 @@
+import { availableParallelism } from "node:os";
 import { defineConfig } from "vitest/config";
 import { coreSource } from "./core-source.js";
 
-// One page at a time: they are as slow as the machine, and none waits for another.
 export default defineConfig({
   plugins: [coreSource()],
   test: {
@@ -9,6 +9,9 @@ export default defineConfig({
     include: ["e2e/*.test.ts", "scripts/*.ts"],
     testTimeout: 600_000,
     hookTimeout: 180_000,
-    fileParallelism: false,
+    // A page keeps one core busy.
+    maxWorkers: Math.min(availableParallelism(), 4),
+    // The files share their modules, so Playwright is loaded once.
+    isolate: false,
   },
 });

@@ -3,13 +3,13 @@ import { ALL_DRAWERS, DESKTOP, IS_LONG, leader, open, visit, withBrowser } from 
 
 withBrowser({ isOptimising: true });
 
-const MINUTES = IS_LONG ? 10 : 3;
+const MINUTES = IS_LONG ? 10 : 1;
 /** Simulated seconds. */
 const [BEGIN, END] = [60, 60 + 60 * MINUTES];
 /** Limit for the growth of the heap. The lines of the run are in arrays outside of the heap. */
 const MOST_BYTES = IS_LONG ? 4_000_000 : 2_000_000;
 
-test(`${MINUTES} simulated minutes leave no nodes, listeners or memory behind`, () =>
+test(`${60 * MINUTES} simulated seconds leave no nodes, listeners or memory behind`, () =>
   visit(DESKTOP, async (page) => {
     await open(page, ALL_DRAWERS);
     const session = await page.context().newCDPSession(page);

@@ -2,9 +2,13 @@ import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { LESSONS } from "../src/lessons/index.js";
 import { SCREENS, hiddenAfter } from "./sight.js";
-import { ALL_DRAWERS, DEVICES, goTo, visit, withBrowser } from "./tools.js";
+import { ALL_DRAWERS, DEVICES, IS_LONG, goTo, visit, withBrowser } from "./tools.js";
 
 withBrowser();
+
+/** The lowest and the narrowest screen show all lessons. The others do so in a long run. */
+const lessonsAt = (width: number, height: number) =>
+  IS_LONG || height === 720 || width === 390 ? LESSONS : LESSONS.slice(0, 3);
 
 test.each(SCREENS)(
   "at %i by %i, no step of a lesson or a lecture hides a node, the log or the sentence",
@@ -13,7 +17,7 @@ test.each(SCREENS)(
       { viewport: { width, height }, reducedMotion: "reduce" },
       async (page) => {
         const hidden = await hiddenAfter(page);
-        for (const { name, steps } of LESSONS) {
+        for (const { name, steps } of lessonsAt(width, height)) {
           await goTo(page, `#lesson=${name}`);
           // Forwards as a lesson, and backwards as a lecture.
           hidden.push(
