@@ -6,8 +6,14 @@ pub(crate) enum Area {
     Bench,
     Boards,
     Embedded,
+    /// Tests of the library for microcontrollers.
+    EmbeddedTests,
     Kv,
+    /// Texts that are part of a crate's documentation.
+    Manuals,
     Npm,
+    /// Tests of the npm package.
+    NpmTests,
     Page,
     Readme,
     Released,
@@ -17,12 +23,43 @@ pub(crate) enum Area {
     Simulator,
     /// Tests of the servers.
     ServerTests,
-    /// Tests of the core, and texts without programs.
+    /// Tests of the core, and files that no other test reads.
     Tests,
 }
 
 /// The first folder or file that matches decides.
 const AREAS: &[(Area, &[&str])] = &[
+    (
+        Area::Tests,
+        &[
+            "core/ARCHITECTURE.md",
+            "core/CHANGELOG.md",
+            "core/examples/kv/README.md",
+            "core/rules/tests",
+            "core/witness/README.md",
+            "embedded-example/boards/chips.sha256",
+            "embedded-example/CONSOLE.md",
+            "embedded-example/DESIGN.md",
+            "embedded-example/EMULATOR.md",
+            "embedded-example/HARDWARE.md",
+            "tests/bench/README.md",
+            "tests/pico/README.md",
+            "tests/recordings/README.md",
+            "tests/released/README.md",
+            "wasm/visualizer/README.md",
+        ],
+    ),
+    (
+        Area::Manuals,
+        &[
+            "core/server/README.md",
+            "core/server/SQLITE.md",
+            "core/service/README.md",
+            "tests/sim/README.md",
+        ],
+    ),
+    (Area::EmbeddedTests, &["embedded-example/tests"]),
+    (Area::NpmTests, &["wasm/js/test"]),
     (
         Area::ServerTests,
         &["core/examples/kv/tests", "core/server/tests"],
@@ -41,6 +78,7 @@ const AREAS: &[(Area, &[&str])] = &[
             "tests/Cargo.toml",
             "tests/explore",
             "tests/fuzz",
+            "tests/sim/tests",
             "tests/src",
         ],
     ),
@@ -50,7 +88,7 @@ const AREAS: &[(Area, &[&str])] = &[
         Area::Simulator,
         &["tests/recordings", "tests/scenarios", "tests/sim"],
     ),
-    (Area::Tests, &["core/CHANGELOG.md", "tests"]),
+    (Area::Tests, &["tests"]),
 ];
 
 impl Area {

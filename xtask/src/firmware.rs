@@ -15,7 +15,7 @@ mod uf2;
 
 use anyhow::{Context, Result, ensure};
 pub(crate) use applications::{LONG_PROGRAMS, images as applications};
-pub(crate) use build::{board_build, cargo_like_boards, convert, image, images, other_chips};
+pub(crate) use build::{board_build, cargo_like_boards, convert, fmt, image, images, other_chips};
 use clap::{Args, Subcommand, builder::PossibleValuesParser};
 pub(crate) use picos::emulator as pico_emulator;
 use std::{

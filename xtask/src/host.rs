@@ -1,7 +1,7 @@
 //! The steps that need nothing but the active toolchain: formatting, lints, documentation, tests, counts.
 
 use crate::{
-    kv,
+    firmware, kv,
     process::{ask, cargo, compile, program, run, target_dir},
     sqlite_bench,
     workspace::{self, cargo_all},
@@ -46,6 +46,7 @@ const EMBEDDED: [&str; 1] = ["raftbare-embedded"];
 pub(crate) fn fmt() -> Result<()> {
     require("fmt", "rustfmt", "rustfmt-web")?;
     run(cargo().args(["fmt", "--all", "--check"]))?;
+    firmware::fmt()?;
     for other in [
         BENCH,
         BENCH_SERVERS,
@@ -92,18 +93,15 @@ pub(crate) fn bench_lint() -> Result<()> {
     Ok(())
 }
 
-/// Builds the documentation of the libraries as their readers and as their authors see it.
+/// Builds the documentation of the libraries with their private items. That also finds public links to these.
 pub(crate) fn docs() -> Result<()> {
-    for private in [&["--document-private-items"][..], &[]] {
-        compile(
-            cargo()
-                .env("RUSTDOCFLAGS", "-D warnings")
-                .args(["doc", "--locked", "--no-deps", "--all-features"])
-                .args(DOCUMENTED.iter().flat_map(|name| ["-p", name]))
-                .args(private),
-        )?;
-    }
-    Ok(())
+    compile(
+        cargo()
+            .env("RUSTDOCFLAGS", "-D warnings")
+            .args(["doc", "--locked", "--no-deps", "--all-features"])
+            .args(DOCUMENTED.iter().flat_map(|name| ["-p", name]))
+            .arg("--document-private-items"),
+    )
 }
 
 /// Runs the simulated clusters, the exhaustive searches and the fuzz targets.

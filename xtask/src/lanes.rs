@@ -1,4 +1,4 @@
-//! Runs steps side by side: while one waits for sockets, browsers and emulators, two others compute with a lower priority.
+//! Runs steps side by side: while one waits for sockets, browsers and emulators, three others compute.
 //!
 //! Each step is a process of its own, whose output goes to a file. It is shown if the step fails.
 
@@ -22,7 +22,7 @@ use std::{
 };
 
 /// Steps that run at the same time. One lane is kept for the live steps.
-const LANES: usize = 3;
+const LANES: usize = 4;
 /// The folder for the files of one run.
 const RUN: &str = "run";
 /// How often the running steps are shown.
@@ -179,7 +179,7 @@ fn run_step(step: &Step, folder: &Path, is_long: bool) -> Result<bool> {
     let mut command = Command::new(own_copy(folder));
     command.arg(step.name).env(TOGETHER, folder.join(RUN));
     command.envs(is_long.then_some((LONG, "1")));
-    if !step.is_live {
+    if !step.is_urgent {
         command = in_background(&command);
     }
     let mut child = command

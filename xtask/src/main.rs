@@ -8,6 +8,7 @@ mod bundlers;
 mod callgrind;
 mod chaos;
 mod checksums;
+mod chips;
 mod compat;
 mod coverage;
 mod deadline;
@@ -119,11 +120,15 @@ enum Task {
     Compat,
     /// Build the npm package, and test it in Node.js and Chromium
     Npm(npm::Options),
+    /// Test the npm package as a client of running servers
+    NpmClients,
     /// Test the npm package with each JavaScript bundler (installs several hundred megabytes)
     Bundlers,
     /// Build the visualizer, and serve it on this machine
     Visualizer(visualizer::Options),
-    /// Run the visualizer's unit and browser tests
+    /// Check the types of the visualizer, and run its unit tests
+    Page,
+    /// Test the visualizer in a browser
     #[command(name = "e2e", alias = "journeys")]
     EndToEnd,
     /// Test the visualizer on running servers and emulated boards
@@ -196,7 +201,7 @@ fn main() -> ExitCode {
         Task::Paper => paper::run(),
         Task::Build => workspace::build(),
         Task::Images => firmware::emulated(),
-        Task::Chips => firmware::other_chips(),
+        Task::Chips => chips::run(),
         Task::Pack => npm::pack_all().map(drop),
         Task::Windows(options) => windows::run_with(&options),
         Task::Faults(options) => faults::run(&options),
@@ -215,9 +220,11 @@ fn main() -> ExitCode {
         Task::Package => package::run(),
         Task::Compat => compat::run(),
         Task::Npm(options) => npm::run_with(&options),
+        Task::NpmClients => npm::test_clients(),
         Task::Bundlers => bundlers::run(),
         Task::Visualizer(options) => visualizer::run(&options),
         Task::EndToEndLive => visualizer::test_live(),
+        Task::Page => visualizer::test_units(),
         Task::EndToEnd => visualizer::test(),
         Task::Firmware(options) => firmware::run(&options),
         Task::FirmwareTest => firmware::tests(),

@@ -86,6 +86,9 @@ const TRACES: [(&str, u64, u64); 4] = [
     ("options+async-storage", 20_000, 30),
 ];
 
+/// The tests that start the examples of `raftbare-server`.
+const CLIENT_TESTS: [&str; 2] = ["client.test.mjs", "shop.test.mjs"];
+
 #[derive(Debug, Args)]
 pub(crate) struct Options {
     /// Build the package and show how to install it, without testing it
@@ -105,11 +108,35 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
     Ok(())
 }
 
+/// Runs the tests that need no server in Rust.
 pub(crate) fn run_all() -> Result<()> {
-    require_node()?;
-    let browser = find_browser()?;
-    let packed = pack_all()?;
-    test(&packed, &browser)
+    let (consumer, mut node) = consumer("consumer")?;
+    for file in CLIENT_TESTS {
+        fs::remove_file(consumer.join(file))?;
+    }
+    if !has_network_namespaces() {
+        say::note(
+            "WebRTC is not tested: that needs Linux with user namespaces, `unshare` (util-linux) and `ip` (iproute2)",
+        );
+        fs::remove_file(consumer.join("ways-web-rtc.test.mjs"))?;
+    }
+    let mut trace = program(workspace::example("raftbare-wasm", "traces")?);
+    for (kind, steps, worlds) in TRACES {
+        let worlds = share_of(worlds);
+        trace.args([kind.to_owned(), steps.to_string(), worlds.to_string()]);
+    }
+    fs::write(consumer.join("trace.txt"), run_and_read(&mut trace)?)?;
+    run(node.env("RAFTBARE_MOST_GZIP", most_gzip()?.to_string()))
+}
+
+/// Runs the other tests.
+pub(crate) fn test_clients() -> Result<()> {
+    let (_, mut node) = consumer("clients")?;
+    let server = |name| workspace::example("raftbare-server", name);
+    run(node
+        .args(CLIENT_TESTS)
+        .env("RAFTBARE_POLL", server("poll")?)
+        .env("RAFTBARE_SHOP", server("shop")?))
 }
 
 /// The most bytes of the module with `Node`, compressed with gzip, of which 3,000 are what goes beyond the document:
@@ -237,40 +264,22 @@ fn compile(toolchain: &Toolchain, module: &Module) -> Result<()> {
     Ok(())
 }
 
-/// Installs the packed file in a folder of its own, and runs the tests there.
-fn test(packed: &Path, browser: &Path) -> Result<()> {
-    let consumer = folder().join("consumer");
+/// Installs the packed file beside a copy of the tests. Returns their folder, and the command that runs them.
+fn consumer(name: &str) -> Result<(PathBuf, Command)> {
+    require_node()?;
+    let (browser, packed) = (find_browser()?, pack_all()?);
+    let consumer = folder().join(name);
     if consumer.exists() {
         fs::remove_dir_all(&consumer)?;
     }
     copy(&js().join("test"), &consumer)?;
-    if !has_network_namespaces() {
-        say::note(
-            "WebRTC is not tested: that needs Linux with user namespaces, `unshare` (util-linux) and `ip` (iproute2)",
-        );
-        fs::remove_file(consumer.join("ways-web-rtc.test.mjs"))?;
-    }
     fs::write(
         consumer.join(".npmrc"),
         "omit-lockfile-registry-resolved=true\n",
     )?;
-    install_packed(packed, &consumer)?;
-    let mut trace = program(workspace::example("raftbare-wasm", "traces")?);
-    for (kind, steps, worlds) in TRACES {
-        let worlds = share_of(worlds);
-        trace.args([kind.to_owned(), steps.to_string(), worlds.to_string()]);
-    }
-    fs::write(consumer.join("trace.txt"), run_and_read(&mut trace)?)?;
-    run(node_tests(&consumer, packed, browser)
-        .env(
-            "RAFTBARE_POLL",
-            workspace::example("raftbare-server", "poll")?,
-        )
-        .env(
-            "RAFTBARE_SHOP",
-            workspace::example("raftbare-server", "shop")?,
-        )
-        .env("RAFTBARE_MOST_GZIP", most_gzip()?.to_string()))
+    install_packed(&packed, &consumer)?;
+    let node = node_tests(&consumer, &packed, &browser);
+    Ok((consumer, node))
 }
 
 /// Whether a test can get a network of its own. Elsewhere, WebRTC would use the real networks of this machine.

@@ -76,12 +76,17 @@ pub(crate) const JSON: &str = "--message-format=json-render-diagnostics";
 /// As [`compile`], and returns the standard output without showing it. The test command runs each such command once.
 pub(crate) fn compile_and_read(command: &mut Command) -> Result<String> {
     let line = shown(command);
-    once(&line, || output_of_compiler(command, &line))
+    once(&line, || output(&mut in_background(command), &line))
 }
 
-fn output_of_compiler(command: &Command, line: &str) -> Result<String> {
+/// As [`compile_and_read`], with the full priority: for the build that all tests wait for.
+pub(crate) fn compile_first(command: &mut Command) -> Result<String> {
+    let line = shown(command);
+    once(&line, || output(command, &line))
+}
+
+fn output(command: &mut Command, line: &str) -> Result<String> {
     say::command(line);
-    let mut command = in_background(command);
     let output = command
         .stderr(Stdio::inherit())
         .output()

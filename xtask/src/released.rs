@@ -14,7 +14,7 @@ mod versions;
 use crate::workspace::cargo_all;
 use anyhow::Result;
 pub(crate) use compiler::Compiler;
-pub(crate) use firmware::test as boards;
+pub(crate) use firmware::{check as chips, test as boards};
 pub(crate) use libraries::Libraries;
 pub(crate) use package::test as npm;
 

@@ -2,8 +2,8 @@
 
 use crate::{
     areas::Area::{self, *},
-    bench, compat, examples, failover, firmware, host, kv, npm, package, panics, pico, released,
-    targets,
+    bench, chips, compat, examples, failover, firmware, host, kv, npm, package, panics, pico,
+    released, targets,
     tools::Tool::{self, *},
     visualizer, windows, workspace,
 };
@@ -19,8 +19,10 @@ pub(crate) struct Step {
     pub(crate) after: &'static [&'static str],
     /// Whether its tests wait for real time. Then no other such step runs beside it.
     pub(crate) is_live: bool,
-    /// Whether only a long run has it.
-    pub(crate) is_long: bool,
+    /// Whether it keeps its priority, because its tests wait or other steps wait for it. The rest get the time that is left.
+    pub(crate) is_urgent: bool,
+    /// Whether a normal run has it. A long run has all steps.
+    pub(crate) is_due: fn() -> bool,
     /// The areas that it reads. `None`: all.
     pub(crate) areas: Option<&'static [Area]>,
     pub(crate) tools: &'static [Tool],
@@ -38,7 +40,8 @@ impl Step {
             run,
             after: &[],
             is_live: false,
-            is_long: false,
+            is_urgent: false,
+            is_due: || true,
             areas: None,
             tools: &[],
         }
@@ -47,15 +50,19 @@ impl Step {
     const fn live(self) -> Self {
         Self {
             is_live: true,
+            ..self.urgent()
+        }
+    }
+
+    const fn urgent(self) -> Self {
+        Self {
+            is_urgent: true,
             ..self
         }
     }
 
-    const fn long(self) -> Self {
-        Self {
-            is_long: true,
-            ..self
-        }
+    const fn when(self, is_due: fn() -> bool) -> Self {
+        Self { is_due, ..self }
     }
 
     const fn after(self, after: &'static [&'static str]) -> Self {
@@ -91,35 +98,40 @@ impl Step {
 #[rustfmt::skip]
 pub(crate) const STEPS: &[Step] = &[
     Step::new("fmt", "formatting", host::fmt),
-    Step::new("build", "compiles the tests for this machine", workspace::build),
+    Step::new("build", "compiles the tests for this machine", workspace::build)
+        .urgent(),
     Step::new("images", "compiles the firmware that runs in emulators", firmware::emulated)
-        .with(&[Cross]).reads(&[Boards, Embedded, Service, Simulator]),
+        .urgent().with(&[Cross]).reads(&[Boards, Embedded, Service, Simulator]),
     Step::new("pack", "compiles the npm package", || npm::pack_all().map(drop))
-        .with(&[Cross, Node]).reads(&[Npm, Service, Simulator]),
+        .urgent().with(&[Cross, Node]).reads(&[Npm, Service, Simulator]),
+    Step::new("chips", "firmware for the chips without an emulator; if their own files have changed, or with --long", chips::run)
+        .when(chips::have_changed).urgent().after(&["images"]).with(&[History, Cross]),
     Step::new("kv", "servers, with faults", kv::run)
         .live().after(&["build"]).reads(&[Kv, Server, ServerTests, Service, Simulator]),
+    Step::new("released", "released programs, mixed clusters", released::run)
+        .live().after(&["build"]).with(&[History]).reads(&[Embedded, EmbeddedTests, Kv, Npm, Readme, Released, Server, Service, Simulator]),
+    Step::new("examples", "example programs", examples::run)
+        .live().after(&["build"]).with(&[Sqlite]).reads(&[Kv, Readme, Server, Service, Simulator]),
+    Step::new("npm", "npm package, in Node.js and Chromium", npm::run_all)
+        .live().after(&["pack"]).with(&[Cross, Node, Browser]).reads(&[Npm, NpmTests, Released, Service, Simulator]),
+    Step::new("e2e", "the visualizer, in a browser", visualizer::test)
+        .live().after(&["pack"]).with(&[Cross, Node, Browser]).reads(&[Npm, Page, Released, Service, Simulator]),
+    Step::new("npm-clients", "npm package, as a client of running servers", npm::test_clients)
+        .live().after(&["pack"]).with(&[Cross, Node, Browser]).reads(&[Npm, NpmTests, Server, Service]),
+    Step::new("e2e-live", "the visualizer, on running servers and boards", visualizer::test_live)
+        .live().after(&["pack", "images"]).with(&[Cross, Node, Browser])
+        .reads(&[Boards, Embedded, Kv, Npm, Page, Server, Service, Simulator]),
+    Step::new("released-npm", "released JavaScript programs", released::npm)
+        .live().after(&["pack"]).with(&[History, Cross, Node, Browser]).reads(&[Npm, Released, Server, Service, Simulator]),
     Step::new("firmware-test", "firmware, in QEMU", firmware::tests)
         .live().after(&["build", "images"]).with(&[Cross, Qemu]).reads(&[Boards, Embedded, Service, Simulator]),
     Step::new("kv-board", "two servers and a witness in QEMU", failover::test)
         .live().after(&["build", "images"]).with(&[Cross, Qemu])
         .reads(&[Boards, Embedded, Kv, Server, ServerTests, Service]),
-    Step::new("npm", "npm package, in Node.js and Chromium", npm::run_all)
-        .live().after(&["pack"]).with(&[Cross, Node, Browser]).reads(&[Npm, Released, Server, Service, Simulator]),
-    Step::new("e2e", "the visualizer, in a browser", visualizer::test)
-        .live().after(&["pack"]).with(&[Cross, Node, Browser]).reads(&[Npm, Page, Released, Service, Simulator]),
-    Step::new("e2e-live", "the visualizer, on running servers and boards", visualizer::test_live)
-        .live().after(&["pack", "images"]).with(&[Cross, Node, Browser])
-        .reads(&[Boards, Embedded, Kv, Npm, Page, Server, Service, Simulator]),
-    Step::new("released", "released programs, mixed clusters", released::run)
-        .live().after(&["build"]).with(&[History]).reads(&[Embedded, Kv, Npm, Readme, Released, Server, Service, Simulator]),
-    Step::new("released-npm", "released JavaScript programs", released::npm)
-        .live().after(&["pack"]).with(&[History, Cross, Node, Browser]).reads(&[Npm, Released, Server, Service, Simulator]),
-    Step::new("examples", "example programs", examples::run)
-        .live().after(&["build"]).with(&[Sqlite]).reads(&[Kv, Readme, Server, Service, Simulator]),
-    Step::new("chips", "firmware for the chips without an emulator", firmware::other_chips)
-        .after(&["images"]).with(&[Cross]).reads(&[Boards, Embedded, Service]),
     Step::new("released-boards", "released firmware, in emulators", released::boards)
-        .live().after(&["build", "chips"]).with(&[History, Cross, Qemu, Node]).reads(&[Boards, Embedded, Released, Service]),
+        .live().after(&["build", "images", "chips"]).with(&[History, Cross, Qemu, Node]).reads(&[Boards, Embedded, Released, Service]),
+    Step::new("page", "the visualizer's types and functions", visualizer::test_units)
+        .after(&["pack"]).with(&[Cross, Node]).reads(&[Npm, Page, Released, Service, Simulator]),
     Step::new("rust", "the core, the tools, and all doc-tests", host::tests)
         .after(&["build"]),
     Step::new("clippy", "lints, with and without features", host::clippy)
@@ -127,19 +139,19 @@ pub(crate) const STEPS: &[Step] = &[
     Step::new("worlds", "simulations, searches and fuzz targets", host::worlds)
         .after(&["build"]).reads(&[Searches, Service, Simulator]),
     Step::new("embedded", "the library for microcontrollers", host::embedded)
-        .after(&["build"]).reads(&[Boards, Embedded, Released, Service, Simulator]),
+        .after(&["build"]).reads(&[Boards, Embedded, EmbeddedTests, Released, Service, Simulator]),
     Step::new("pico", "Pico firmware, on emulated chips", pico::tests)
         .after(&["images"]).with(&[Cross, Node]).reads(&[Boards, Embedded, Service]),
     Step::new("package", "programs with the packaged crates", package::run)
-        .after(&["chips"]).with(&[Cross]).reads(&[Readme, Server, Service]),
+        .after(&["images", "chips"]).with(&[Cross]).reads(&[Readme, Server, Service]),
     Step::new("bench-lint", "lints of the comparisons with other servers; only with --long", host::bench_lint)
-        .long().reads(&[Bench, Kv, Server, Service]),
+        .when(|| false).reads(&[Bench, Kv, Server, Service]),
     Step::new("limits", "limits for instructions", bench::check_limits)
         .with(&[Valgrind]).reads(&[Bench]),
     Step::new("panics", "panics, code and stack on a microcontroller", panics::run_all)
         .with(&[Cross]).reads(&[]),
     Step::new("docs", "documentation, without warnings", host::docs)
-        .reads(&[Server, Service, Simulator]),
+        .reads(&[Manuals, Server, Service, Simulator]),
     Step::new("compare", "the same scenarios on other crates", host::compare)
         .reads(&[Bench]),
     Step::new("windows", "the servers compile for Windows", windows::check)

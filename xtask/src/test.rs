@@ -90,7 +90,7 @@ impl Options {
         let steps = STEPS.iter().skip(from.unwrap_or_default());
         steps
             .filter(|step| self.only.as_deref().is_none_or(|name| is(step, name)))
-            .filter(|step| !step.is_long || self.long || self.only.is_some())
+            .filter(|step| self.long || self.only.is_some() || (step.is_due)())
             .filter(|step| !self.skip.iter().any(|name| is(step, name)))
             .collect()
     }
@@ -160,7 +160,7 @@ mod tests {
 
     #[test]
     fn steps_are_chosen_by_name() {
-        let usual = STEPS.iter().filter(|step| !step.is_long);
+        let usual = STEPS.iter().filter(|step| (step.is_due)());
         let all: Vec<_> = usual.map(|step| step.name).collect();
         assert_eq!(chosen(None, Some("bench-lint"), &[]), ["bench-lint"]);
         assert_eq!(chosen(None, None, &[]), all);

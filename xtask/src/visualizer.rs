@@ -80,9 +80,8 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     )
 }
 
-/// Checks types and functions, and the page in a browser. Rust then checks the recording and replays the
-/// scenarios that were saved there.
-pub(crate) fn test() -> Result<()> {
+/// Checks types and functions.
+pub(crate) fn test_units() -> Result<()> {
     javascript::require_node()?;
     let (build, _) = built()?;
     run_command(tool(&build, "typescript").args(["--project", "."]))?;
@@ -90,7 +89,12 @@ pub(crate) fn test() -> Result<()> {
         tool(&build, "vitest")
             .arg("run")
             .env("RAFTBARE_ROOT", root()),
-    )?;
+    )
+}
+
+/// Tests the page in a browser. Rust then checks the recording and replays the scenarios that were saved there.
+pub(crate) fn test() -> Result<()> {
+    javascript::require_node()?;
     let scenarios = folder().join("scenarios");
     if scenarios.exists() {
         fs::remove_dir_all(&scenarios)?;
@@ -111,6 +115,7 @@ pub(crate) fn test_live() -> Result<()> {
     run_command(
         in_browser()?
             .args(LIVE)
+            .arg("--no-file-parallelism")
             .env("RAFTBARE_KV", server()?)
             .env(
                 "RAFTBARE_POLL",

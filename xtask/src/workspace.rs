@@ -6,7 +6,7 @@
 
 use crate::{
     once::TOGETHER,
-    process::{JSON, cargo, compile_and_read, run, target_dir},
+    process::{JSON, cargo, compile_and_read, compile_first, run, target_dir},
 };
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use serde_json::Value;
@@ -58,17 +58,15 @@ pub(crate) fn example(package: &str, name: &str) -> Result<PathBuf> {
 
 /// Compiles all tests, programs and examples.
 pub(crate) fn build() -> Result<()> {
-    tests(&[])?;
-    build_programs(&[])
+    compile_first(cargo_all("test").args(NO_RUN))?;
+    compile_first(cargo_all("build").args(PROGRAMS)).map(drop)
 }
 
-fn build_programs(packages: &[&str]) -> Result<()> {
-    let arguments = ["--bins", "--examples", "--profile", "test", JSON];
-    compile_and_read(cargo_for("build", packages).args(arguments)).map(drop)
-}
+/// The arguments with which cargo compiles programs on the libraries of the tests.
+const PROGRAMS: [&str; 5] = ["--bins", "--examples", "--profile", "test", JSON];
 
 fn built(package: &str, file: &str) -> Result<PathBuf> {
-    build_programs(&[package])?;
+    compile_and_read(cargo_for("build", &[package]).args(PROGRAMS))?;
     let file = target_dir()
         .join("debug")
         .join(format!("{file}{EXE_SUFFIX}"));

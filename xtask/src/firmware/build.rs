@@ -26,14 +26,18 @@ const OTHERS: [&str; 4] = ["board-common", "board-usb", "qemu-checks", "qemu-sma
 /// The boards whose firmware runs in the tests.
 pub(crate) const EMULATED: [&str; 4] = ["qemu-mps2", "qemu-witness", "pico", "pico-witness"];
 
-/// Checks the formatting of all boards, and builds one firmware for each chip that has no emulator.
-pub(crate) fn other_chips() -> Result<()> {
+/// Checks the formatting of all boards.
+pub(crate) fn fmt() -> Result<()> {
     let mut fmt = cargo();
     fmt.args(["fmt", "--check", "--manifest-path", MANIFEST]);
     for package in OTHERS.into_iter().chain(boards::packages()) {
         fmt.args(["-p", package]);
     }
-    run(&mut fmt)?;
+    run(&mut fmt)
+}
+
+/// Builds one firmware for each chip that has no emulator.
+pub(crate) fn other_chips() -> Result<()> {
     build(|board| {
         let is_variant = !board.features.is_empty();
         !is_variant && !EMULATED.contains(&board.name) && !board.is_example
@@ -161,6 +165,8 @@ pub(crate) fn cargo_build(target: &str) -> Result<(Command, PathBuf)> {
     let mut cargo = Toolchain::for_target(target)?.cargo("build");
     cargo
         .arg("--release")
+        // The code is the same without line tables, and compiles faster.
+        .env("CARGO_PROFILE_RELEASE_DEBUG", "false")
         // So the size of the firmware does not depend on the folder that it is built in.
         .env("CARGO_ENCODED_RUSTFLAGS", remapped_paths().join("\u{1f}"))
         .arg("--target-dir")
@@ -178,6 +184,7 @@ pub(crate) fn cargo_like_boards(target: &str) -> Result<Command> {
         .skip_while(|line| *line != "[profile.release]")
         .skip(1);
     let settings = profile.take_while(|line| !line.is_empty());
+    let settings = settings.filter(|line| !line.starts_with("debug"));
     let (mut cargo, _) = cargo_build(target)?;
     cargo.args(settings.map(|line| format!("--config=profile.release.{line}")));
     Ok(cargo)

@@ -22,14 +22,10 @@ use std::{
 const BOARDS: &str = "embedded-example/boards";
 const README: &str = "embedded-example/README.md";
 
-/// Each board, and the packages with programs for it. The Pico 2 has the sources of the Pico.
-const PACKAGES: [(&str, &[&str]); 5] = [
-    ("qemu-mps2", &["qemu-mps2"]),
-    ("pico", &["pico", "pico-pump", "pico-junction"]),
-    ("esp32-c3", &["esp32-c3"]),
-    ("nrf52840-dk", &["nrf52840-dk"]),
-    ("nucleo-g474re", &["nucleo-g474re"]),
-];
+/// The packages with programs for the Pico. The Pico 2 has the same sources.
+const PICO: [&str; 3] = ["pico", "pico-pump", "pico-junction"];
+/// The boards without an emulator. Each has a package of its name.
+const CHIPS: [&str; 3] = ["esp32-c3", "nrf52840-dk", "nucleo-g474re"];
 
 /// The libraries of the boards hold only bitcode, so linking generates all code of a program. These flags do that fast.
 const LINK: [&str; 4] = [
@@ -48,37 +44,45 @@ struct Firmware {
     source: PathBuf,
 }
 
-/// Compiles each released firmware that differs from today's, and runs it if its board has an emulator.
+/// Runs each released firmware that differs from today's in its emulator.
 pub(crate) fn test() -> Result<()> {
-    let mut images = Vec::new();
-    for (board, packages) in PACKAGES {
-        let mut all = in_packages(packages)?;
-        if board == "pico" {
-            all.extend(in_readmes()?);
-        }
-        if all.is_empty() {
-            say::note(&format!("{board}: the released programs are today's"));
-            continue;
-        }
-        let (mut build, target) = board_build(board)?;
-        let libraries = Libraries::of(&mut build, Some(target))?;
-        let today = Compiler::for_board(board, target, libraries)?;
-        for firmware in all {
-            let build = |output, flags: &[&str]| firmware.build(today.clone(), output, flags);
-            match board {
-                "qemu-mps2" => in_qemu(&build(Output::Program, &[])?)?,
-                "pico" => {
-                    let built = build(Output::Program, &["-Clink-arg=-Tlink-rp.x"])?;
-                    images.push(convert(board, &built)?);
-                }
-                _ => _ = build(Output::Check, &[])?,
-            }
-        }
+    let qemu = in_packages(&["qemu-mps2"])?;
+    for built in build_all("qemu-mps2", &qemu, Output::Program, &[])? {
+        in_qemu(&built)?;
     }
+    let mut pico = in_packages(&PICO)?;
+    pico.extend(in_readmes()?);
+    let built = build_all("pico", &pico, Output::Program, &["-Clink-arg=-Tlink-rp.x"])?;
+    let images = built.iter().map(|built| convert("pico", built));
+    let images = images.collect::<Result<Vec<_>>>()?;
     run(program("node")
         .args(["--test-reporter=spec", "tests/released/firmware/pico.mjs"])
         .arg(pico_emulator()?)
         .args(images))
+}
+
+/// Checks the types of each released firmware for the other chips that differs from today's.
+pub(crate) fn check() -> Result<()> {
+    for board in CHIPS {
+        build_all(board, &in_packages(&[board])?, Output::Check, &[])?;
+    }
+    Ok(())
+}
+
+fn build_all(
+    board: &'static str,
+    all: &[Firmware],
+    output: Output,
+    flags: &[&str],
+) -> Result<Vec<PathBuf>> {
+    if all.is_empty() {
+        say::note(&format!("{board}: the released programs are today's"));
+        return Ok(Vec::new());
+    }
+    let (mut build, target) = board_build(board)?;
+    let today = Compiler::for_board(board, target, Libraries::of(&mut build, Some(target))?)?;
+    let build = |firmware: &Firmware| firmware.build(today.clone(), output, flags);
+    all.iter().map(build).collect()
 }
 
 /// The released programs of these packages, each once, without those that the packages still have.
