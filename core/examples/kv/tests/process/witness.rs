@@ -1,5 +1,6 @@
 //! Two servers and a witness, as an operator sees them.
 
+use std::net::TcpStream;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -170,6 +171,15 @@ fn recover_gives_up_the_writes_of_a_lost_server() {
         assert!(code != Some(0) && error.contains(expected), "{error}");
     }
     nodes.start_witness(4, &address, &[]);
+    // `recover` calls the witness only once.
+    let begun = Instant::now();
+    while TcpStream::connect(&address).is_err() {
+        assert!(
+            begun.elapsed().as_secs() < 60,
+            "the witness does not listen"
+        );
+        std::thread::sleep(Duration::from_millis(10));
+    }
     assert_eq!(recover("2", "1,4"), (Some(0), String::new()));
     nodes.start(2, &[]);
     nodes.until(&["get", "color"], "red");
