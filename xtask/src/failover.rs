@@ -2,7 +2,7 @@
 
 use crate::{
     firmware,
-    process::{self, cargo, compile, program, target_dir},
+    process::{self, cargo, program, target_dir},
     tools::Tool,
     workspace,
 };
@@ -30,7 +30,7 @@ pub(crate) struct Options {
 pub(crate) fn run(options: &Options) -> Result<()> {
     let board = board()?;
     let build = "build --locked --release -p raftbare-kv --bin raftbare-kv --example failover";
-    compile(cargo().args(build.split(' ')))?;
+    process::run(cargo().args(build.split(' ')))?;
     let built = target_dir().join("release");
     let mut command = command(
         &built.join("examples/failover"),

@@ -2,7 +2,7 @@
 
 use crate::{
     firmware, kv,
-    process::{ask, cargo, compile, program, run, target_dir},
+    process::{ask, cargo, program, run, target_dir},
     sqlite_bench,
     workspace::{self, cargo_all},
 };
@@ -63,45 +63,37 @@ pub(crate) fn fmt() -> Result<()> {
 /// Lints everything with all features, and checks the libraries without any.
 pub(crate) fn clippy() -> Result<()> {
     require("clippy", "clippy", "rust-web-clippy")?;
-    compile(
-        cargo_all("clippy")
-            .args(["--all-targets", "--features", "raftbare/defmt"])
-            .args(["--features", "raftbare-released/servers"])
-            .args(["--", "-D", "warnings"]),
-    )?;
+    run(cargo_all("clippy")
+        .args(["--all-targets", "--features", "raftbare/defmt"])
+        .args(["--features", "raftbare-released/servers"])
+        .args(["--", "-D", "warnings"]))?;
     let libraries = LIBRARIES.iter().flat_map(|name| ["-p", name]);
-    compile(
-        cargo()
-            .args(["clippy", "--locked", "--lib"])
-            .args(libraries)
-            .args(["--", "-D", "warnings"]),
-    )
+    run(cargo()
+        .args(["clippy", "--locked", "--lib"])
+        .args(libraries)
+        .args(["--", "-D", "warnings"]))
 }
 
 /// Lints the comparisons of servers, which have many dependencies of their own.
 pub(crate) fn bench_lint() -> Result<()> {
     for workspace in [BENCH_SERVERS, sqlite_bench::OURS, sqlite_bench::HIQLITE] {
-        compile(
-            cargo()
-                .args(["clippy", "--locked"])
-                .args(workspace)
-                .arg("--target-dir")
-                .arg(target_dir())
-                .args(["--", "-D", "warnings"]),
-        )?;
+        run(cargo()
+            .args(["clippy", "--locked"])
+            .args(workspace)
+            .arg("--target-dir")
+            .arg(target_dir())
+            .args(["--", "-D", "warnings"]))?;
     }
     Ok(())
 }
 
 /// Builds the documentation of the libraries with their private items. That also finds public links to these.
 pub(crate) fn docs() -> Result<()> {
-    compile(
-        cargo()
-            .env("RUSTDOCFLAGS", "-D warnings")
-            .args(["doc", "--locked", "--no-deps", "--all-features"])
-            .args(DOCUMENTED.iter().flat_map(|name| ["-p", name]))
-            .arg("--document-private-items"),
-    )
+    run(cargo()
+        .env("RUSTDOCFLAGS", "-D warnings")
+        .args(["doc", "--locked", "--no-deps", "--all-features"])
+        .args(DOCUMENTED.iter().flat_map(|name| ["-p", name]))
+        .arg("--document-private-items"))
 }
 
 /// Runs the simulated clusters, the exhaustive searches and the fuzz targets.
@@ -120,7 +112,7 @@ pub(crate) fn tests() -> Result<()> {
     let mut tests = workspace::tests(&[])?;
     tests.retain(|tests| !others.contains(&&*tests.package));
     workspace::run_all(&tests)?;
-    compile(cargo_all("test").arg("--doc"))
+    run(cargo_all("test").arg("--doc"))
 }
 
 /// Runs the same programs on this crate and on others of its shape.
@@ -133,8 +125,8 @@ pub(crate) fn compare() -> Result<()> {
         command.arg("--target-dir").arg(target_dir().join("bench"));
         command
     };
-    compile(bench("clippy").args(["--", "-D", "warnings"]))?;
-    compile(&mut bench("test"))
+    run(bench("clippy").args(["--", "-D", "warnings"]))?;
+    run(&mut bench("test"))
 }
 
 /// Runs the tests of exact counts and shows their numbers.

@@ -1,4 +1,4 @@
-//! Runs steps side by side: while one waits for sockets, browsers and emulators, three others compute.
+//! Runs steps side by side: while one waits for sockets, browsers and emulators, three others compute with a lower priority.
 //!
 //! Each step is a process of its own, whose output goes to a file. It is shown if the step fails.
 
@@ -6,16 +6,16 @@ use crate::{
     deadline,
     long::LONG,
     once::TOGETHER,
-    process::{in_background, target_dir},
+    process::{nice, target_dir},
     say::{self, Look, paint},
-    steps::Step,
+    steps::{Priority, Step},
 };
 use anyhow::{Context, Result, anyhow};
 use std::{
     env,
     fs::{self, File},
     path::{Path, PathBuf},
-    process::{Command, Stdio},
+    process::Stdio,
     sync::{Condvar, Mutex, MutexGuard, PoisonError},
     thread,
     time::{Duration, Instant},
@@ -74,6 +74,8 @@ impl<'a> State<'a> {
             .running
             .iter()
             .filter(|other| other.is_live == step.is_live);
+        let is_alone = |other: &&Step| other.priority == Priority::Full && !other.is_live;
+        let is_ready = is_ready && !self.running.iter().any(is_alone);
         is_ready && alike.count() < if step.is_live { 1 } else { LANES - 1 }
     }
 
@@ -176,12 +178,9 @@ fn run_step(step: &Step, folder: &Path, is_long: bool) -> Result<bool> {
     let path = log(step, folder);
     let output = File::create(&path).with_context(|| format!("cannot write {}", path.display()))?;
     let errors = output.try_clone()?;
-    let mut command = Command::new(own_copy(folder));
+    let mut command = nice(&own_copy(folder), step.priority as u8);
     command.arg(step.name).env(TOGETHER, folder.join(RUN));
     command.envs(is_long.then_some((LONG, "1")));
-    if !step.is_urgent {
-        command = in_background(&command);
-    }
     let mut child = command
         .stdin(Stdio::null())
         .stdout(output)
@@ -261,6 +260,25 @@ mod tests {
             after,
             ..Step::new(name, "", || Ok(()))
         }
+    }
+
+    #[test]
+    fn no_step_starts_beside_the_first_build() {
+        let build = Step {
+            priority: Priority::Full,
+            ..step("build", false, &[])
+        };
+        let docs = step("docs", false, &[]);
+        let mut state = State {
+            waiting: vec![&build, &docs],
+            running: Vec::new(),
+            ends: Vec::new(),
+            keeps_going: false,
+        };
+        assert_eq!(state.next().map(|step| step.name), Some("build"));
+        assert!(state.next().is_none());
+        state.running.clear();
+        assert_eq!(state.next().map(|step| step.name), Some("docs"));
     }
 
     #[test]

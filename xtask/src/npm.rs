@@ -7,7 +7,7 @@ use crate::{
     javascript::{browser, require_node},
     long::share_of,
     once::make_once,
-    process::{ask, compile as compile_command, npm, program, root, run, run_and_read, target_dir},
+    process::{ask, npm, program, root, run, run_and_read, target_dir},
     say,
     toolchain::{Toolchain, remapped_paths},
     tools::Tool,
@@ -255,7 +255,7 @@ fn compile(toolchain: &Toolchain, module: &Module) -> Result<()> {
         flags.extend(SMALL.map(str::to_owned));
     }
     command.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\u{1f}"));
-    compile_command(&mut command)?;
+    run(&mut command)?;
     // The next module is built to the same place.
     fs::copy(
         build.join(TARGET).join(profile).join("raftbare_wasm.wasm"),

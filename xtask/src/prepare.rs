@@ -2,7 +2,7 @@
 
 use crate::{
     debian::{Found, install},
-    process::{ask, cargo, compile, program, root, target_dir},
+    process::{ask, cargo, program, root, run, target_dir},
     steps::Step,
     tools::Tool,
 };
@@ -52,7 +52,7 @@ pub(crate) fn prepare(steps: &[&Step]) -> Result<()> {
     for manifest in MANIFESTS {
         let mut fetch = cargo();
         fetch.args(["fetch", "--quiet", "--locked", "--manifest-path", manifest]);
-        compile(&mut fetch).context("cannot download the libraries. Is there a network? `cargo xtask paper` needs only a few of them")?;
+        run(&mut fetch).context("cannot download the libraries. Is there a network? `cargo xtask paper` needs only a few of them")?;
     }
     Ok(())
 }

@@ -51,10 +51,6 @@ pub(crate) fn is_installed(name: &str) -> bool {
 pub(crate) fn run(command: &mut Command) -> Result<()> {
     let line = shown(command);
     say::command(&line);
-    status(command, &line)
-}
-
-fn status(command: &mut Command, line: &str) -> Result<()> {
     let status = command
         .status()
         .with_context(|| format!("cannot start `{line}`"))?;
@@ -62,30 +58,16 @@ fn status(command: &mut Command, line: &str) -> Result<()> {
     Ok(())
 }
 
-/// As [`run`], for a compiler: with a lower priority, so that tests which wait for sockets and emulators keep their pace
-/// beside it.
-pub(crate) fn compile(command: &mut Command) -> Result<()> {
-    let line = shown(command);
-    say::command(&line);
-    status(&mut in_background(command), &line)
-}
-
 /// The argument with which cargo names the files that it has built, on standard output.
 pub(crate) const JSON: &str = "--message-format=json-render-diagnostics";
 
-/// As [`compile`], and returns the standard output without showing it. The test command runs each such command once.
+/// Runs a compiler, and returns its standard output without showing it. The test command runs each such command once.
 pub(crate) fn compile_and_read(command: &mut Command) -> Result<String> {
     let line = shown(command);
-    once(&line, || output(&mut in_background(command), &line))
+    once(&line, || output_of_compiler(command, &line))
 }
 
-/// As [`compile_and_read`], with the full priority: for the build that all tests wait for.
-pub(crate) fn compile_first(command: &mut Command) -> Result<String> {
-    let line = shown(command);
-    once(&line, || output(command, &line))
-}
-
-fn output(command: &mut Command, line: &str) -> Result<String> {
+fn output_of_compiler(command: &mut Command, line: &str) -> Result<String> {
     say::command(line);
     let output = command
         .stderr(Stdio::inherit())
@@ -99,26 +81,14 @@ fn output(command: &mut Command, line: &str) -> Result<String> {
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// The same command with a lower priority, where there is a program for that.
-pub(crate) fn in_background(command: &Command) -> Command {
-    let mut same = if cfg!(unix) && is_installed("nice") {
-        let mut nice = Command::new("nice");
-        nice.args(["-n", "10"]).arg(command.get_program());
-        nice
-    } else {
-        Command::new(command.get_program())
-    };
-    same.args(command.get_args()).stdin(Stdio::null());
-    if let Some(folder) = command.get_current_dir() {
-        same.current_dir(folder);
+/// A program whose priority is lower by `niceness`, where there is a tool for that.
+pub(crate) fn nice(name: &Path, niceness: u8) -> Command {
+    if niceness == 0 || !(cfg!(unix) && is_installed("nice")) {
+        return Command::new(name);
     }
-    for (name, value) in command.get_envs() {
-        match value {
-            Some(value) => same.env(name, value),
-            None => same.env_remove(name),
-        };
-    }
-    same
+    let mut nice = Command::new("nice");
+    nice.args(["-n", &niceness.to_string()]).arg(name);
+    nice
 }
 
 /// As [`run`], and returns what the command wrote to standard output.

@@ -9,6 +9,17 @@ use crate::{
 };
 use anyhow::Result;
 
+/// The share of the processor that a step gets, as a number for `nice`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Priority {
+    /// For the live steps, which run one after the other, and for the build that they need. No step starts beside that.
+    Full = 0,
+    /// Other steps wait for it.
+    Early = 7,
+    /// It gets the time that is left.
+    Low = 11,
+}
+
 /// One step of the test command, which is also a subcommand of that name.
 #[derive(Debug)]
 pub(crate) struct Step {
@@ -19,8 +30,7 @@ pub(crate) struct Step {
     pub(crate) after: &'static [&'static str],
     /// Whether its tests wait for real time. Then no other such step runs beside it.
     pub(crate) is_live: bool,
-    /// Whether it keeps its priority, because its tests wait or other steps wait for it. The rest get the time that is left.
-    pub(crate) is_urgent: bool,
+    pub(crate) priority: Priority,
     /// Whether a normal run has it. A long run has all steps.
     pub(crate) is_due: fn() -> bool,
     /// The areas that it reads. `None`: all.
@@ -40,7 +50,7 @@ impl Step {
             run,
             after: &[],
             is_live: false,
-            is_urgent: false,
+            priority: Priority::Low,
             is_due: || true,
             areas: None,
             tools: &[],
@@ -50,15 +60,12 @@ impl Step {
     const fn live(self) -> Self {
         Self {
             is_live: true,
-            ..self.urgent()
+            ..self.at(Priority::Full)
         }
     }
 
-    const fn urgent(self) -> Self {
-        Self {
-            is_urgent: true,
-            ..self
-        }
+    const fn at(self, priority: Priority) -> Self {
+        Self { priority, ..self }
     }
 
     const fn when(self, is_due: fn() -> bool) -> Self {
@@ -99,13 +106,13 @@ impl Step {
 pub(crate) const STEPS: &[Step] = &[
     Step::new("fmt", "formatting", host::fmt),
     Step::new("build", "compiles the tests for this machine", workspace::build)
-        .urgent(),
+        .at(Priority::Full),
     Step::new("images", "compiles the firmware that runs in emulators", firmware::emulated)
-        .urgent().with(&[Cross]).reads(&[Boards, Embedded, Service, Simulator]),
+        .at(Priority::Early).with(&[Cross]).reads(&[Boards, Embedded, Service, Simulator]),
     Step::new("pack", "compiles the npm package", || npm::pack_all().map(drop))
-        .urgent().with(&[Cross, Node]).reads(&[Npm, Service, Simulator]),
+        .at(Priority::Early).after(&["build"]).with(&[Cross, Node]).reads(&[Npm, Service, Simulator]),
     Step::new("chips", "firmware for the chips without an emulator; if their own files have changed, or with --long", chips::run)
-        .when(chips::have_changed).urgent().after(&["images"]).with(&[History, Cross]),
+        .when(chips::have_changed).at(Priority::Early).after(&["images"]).with(&[History, Cross]),
     Step::new("kv", "servers, with faults", kv::run)
         .live().after(&["build"]).reads(&[Kv, Server, ServerTests, Service, Simulator]),
     Step::new("released", "released programs, mixed clusters", released::run)

@@ -2,7 +2,7 @@
 //! too.
 
 use crate::{
-    process::{compile, target_dir},
+    process::{run, target_dir},
     toolchain::Toolchain,
 };
 use anyhow::Result;
@@ -25,13 +25,11 @@ pub(crate) fn strictest() -> Result<()> {
 /// package link them.
 pub(crate) fn build(targets: &[impl AsRef<str>]) -> Result<()> {
     for target in targets {
-        compile(
-            Toolchain::for_target(target.as_ref())?
-                .cargo("check")
-                .args(["--locked", "--lib", "-p", "raftbare", "-p", "raftbare-sim"])
-                .args(["--features", "raftbare/defmt", "--target-dir"])
-                .arg(target_dir().join("cross")),
-        )?;
+        run(Toolchain::for_target(target.as_ref())?
+            .cargo("check")
+            .args(["--locked", "--lib", "-p", "raftbare", "-p", "raftbare-sim"])
+            .args(["--features", "raftbare/defmt", "--target-dir"])
+            .arg(target_dir().join("cross")))?;
     }
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! `cargo xtask windows`: checks that the servers compile for Windows, or runs the tests of `raftbare-server` under Wine.
 
 use crate::{
-    process::{compile, program, run, target_dir},
+    process::{program, run, target_dir},
     toolchain::{Toolchain, WINDOWS},
     tools::Tool,
 };
@@ -22,21 +22,19 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
 
 /// The feature `tls` is left to [`wine`], because it needs a C compiler for Windows.
 pub(crate) fn check() -> Result<()> {
-    compile(
-        Toolchain::for_target(WINDOWS)?
-            .cargo("check")
-            .args([
-                "--locked",
-                "-p",
-                "raftbare-server",
-                "-p",
-                "raftbare-kv",
-                "-p",
-                "raftbare-witness",
-                "--target-dir",
-            ])
-            .arg(target_dir()),
-    )
+    run(Toolchain::for_target(WINDOWS)?
+        .cargo("check")
+        .args([
+            "--locked",
+            "-p",
+            "raftbare-server",
+            "-p",
+            "raftbare-kv",
+            "-p",
+            "raftbare-witness",
+            "--target-dir",
+        ])
+        .arg(target_dir()))
 }
 
 fn wine() -> Result<()> {

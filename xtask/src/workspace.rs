@@ -6,7 +6,7 @@
 
 use crate::{
     once::TOGETHER,
-    process::{JSON, cargo, compile_and_read, compile_first, run, target_dir},
+    process::{JSON, cargo, compile_and_read, run, target_dir},
 };
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use serde_json::Value;
@@ -58,8 +58,8 @@ pub(crate) fn example(package: &str, name: &str) -> Result<PathBuf> {
 
 /// Compiles all tests, programs and examples.
 pub(crate) fn build() -> Result<()> {
-    compile_first(cargo_all("test").args(NO_RUN))?;
-    compile_first(cargo_all("build").args(PROGRAMS)).map(drop)
+    compile_and_read(cargo_all("test").args(NO_RUN))?;
+    compile_and_read(cargo_all("build").args(PROGRAMS)).map(drop)
 }
 
 /// The arguments with which cargo compiles programs on the libraries of the tests.

@@ -5,7 +5,7 @@
 use super::{libraries::Libraries, sources::code, versions::Release};
 use crate::{
     checksums::sha256,
-    process::{compile, program, target_dir},
+    process::{program, run, target_dir},
     toolchain::{Toolchain, linker},
 };
 use anyhow::{Context, Result};
@@ -113,7 +113,7 @@ impl Compiler {
         if !file.exists() || !fs::read_to_string(&stamp).is_ok_and(|done| done == inputs) {
             fs::write(&stamp, "")?;
             let failed = || format!("`{name}` of version {} does not compile", release.version);
-            compile(&mut rustc).with_context(failed)?;
+            run(&mut rustc).with_context(failed)?;
             fs::write(stamp, inputs)?;
         }
         Ok(file)
@@ -123,7 +123,7 @@ impl Compiler {
     pub(crate) fn lint(&self, source: &Path) -> Result<()> {
         let mut rustc = self.command(&code(source)?);
         rustc.arg(source).args(["-Dwarnings", "--emit=metadata"]);
-        compile(rustc.arg("--out-dir").arg(target_dir().join("tmp")))
+        run(rustc.arg("--out-dir").arg(target_dir().join("tmp")))
     }
 
     /// The compiler with its flags, and the libraries that some code uses.
