@@ -12,6 +12,7 @@ import {
   roles,
   problems,
   shownTime,
+  stepOn,
   variable,
   visit,
   withBrowser,
@@ -29,11 +30,11 @@ async function exported(page: Page, name: string): Promise<{ readonly file: stri
 async function act(page: Page): Promise<void> {
   const first = await leader(page);
   await page.getByRole("button", { name: "Client: propose" }).click();
-  for (let step = 0; step < 20; step += 1) await page.getByRole("button", { name: "On by an event" }).click();
+  await stepOn(page, 20);
   const other = first === "1" ? "2" : "1";
   await page.getByRole("group", { name: "Select a node" }).getByRole("button", { name: other, exact: true }).click();
   await page.getByRole("button", { name: "Crash", exact: true }).click();
-  for (let step = 0; step < 10; step += 1) await page.getByRole("button", { name: "On by an event" }).click();
+  await stepOn(page, 10);
 }
 
 /** The content of the space-time diagram and the logs. */

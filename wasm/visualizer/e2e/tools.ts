@@ -123,12 +123,17 @@ export async function leader(page: Page): Promise<string> {
   return found![0];
 }
 
+/** Steps by this many events. Clicks of the mouse would take several times as long. */
+export async function stepOn(page: Page, events: number): Promise<void> {
+  const button = page.locator('[aria-label="On by an event"]');
+  for (let steps = 0; steps < events; steps += 1) await button.dispatchEvent("click");
+}
+
 /** Steps by event until something is so. */
 export async function stepUntil(page: Page, isSo: () => Promise<boolean>, most = 400): Promise<void> {
   for (let steps = 0; steps < most; steps += 1) {
     if (await isSo()) return;
-    // A click of the mouse would take several times as long.
-    await page.locator('[aria-label="On by an event"]').dispatchEvent("click");
+    await stepOn(page, 1);
   }
   throw new Error(`not so after ${most} events: ${isSo}`);
 }
