@@ -38,6 +38,7 @@ mod recordings;
 mod release;
 mod released;
 mod say;
+mod schedule;
 mod search;
 mod shop;
 mod sqlite_bench;

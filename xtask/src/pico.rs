@@ -3,7 +3,7 @@
 use crate::{
     firmware,
     long::LONG,
-    process::{program, root, run},
+    process::{cores, program, root, run},
     released::{Compiler, Libraries},
 };
 use anyhow::{Result, ensure};
@@ -19,7 +19,8 @@ pub(crate) fn tests() -> Result<()> {
     let folder = firmware::pico_emulator()?;
     run(program("node")
         .current_dir(&folder)
-        .args(["--test", "--test-concurrency=2", "--test-reporter=spec"])
+        .args(["--test", "--test-reporter=spec"])
+        .arg(format!("--test-concurrency={}", cores()))
         .args(compiled(&folder)?)
         .env("RAFTBARE_UF2", image)
         .env("RAFTBARE_WITNESS_UF2", firmware::image("pico-witness")?)

@@ -6,8 +6,10 @@ use std::{
     env,
     ffi::OsStr,
     io::{BufRead, BufReader},
+    num::NonZero,
     path::{MAIN_SEPARATOR, Path, PathBuf},
     process::{Command, Stdio},
+    thread,
 };
 
 /// The root folder of the workspace.
@@ -21,6 +23,16 @@ pub(crate) fn root() -> PathBuf {
 pub(crate) fn target_dir() -> PathBuf {
     // `join` keeps an absolute path as it is.
     root().join(env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
+}
+
+/// The variable that limits the number of cores for cargo.
+pub(crate) const JOBS: &str = "CARGO_BUILD_JOBS";
+
+/// The number of cores that this task may use.
+pub(crate) fn cores() -> usize {
+    let jobs = env::var(JOBS).ok().and_then(|jobs| jobs.parse().ok());
+    jobs.or(thread::available_parallelism().ok())
+        .map_or(1, NonZero::get)
 }
 
 /// The cargo that runs this task, in the root of the workspace.

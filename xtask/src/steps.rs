@@ -26,7 +26,7 @@ pub(crate) struct Step {
     pub(crate) name: &'static str,
     pub(crate) what: &'static str,
     pub(crate) run: fn() -> Result<()>,
-    /// Steps whose results this one uses.
+    /// Steps whose results this one uses, or for whose lock on a folder it would wait.
     pub(crate) after: &'static [&'static str],
     /// Whether its tests wait for real time. Then no other such step runs beside it.
     pub(crate) is_live: bool,
@@ -87,6 +87,11 @@ impl Step {
         Self { tools, ..self }
     }
 
+    /// Whether no other step may start while it runs.
+    pub(crate) fn is_alone(&self) -> bool {
+        self.priority == Priority::Full && !self.is_live
+    }
+
     /// The name that the step had before. It is still accepted.
     pub(crate) fn earlier_name(&self) -> Option<&'static str> {
         Some(match self.name {
@@ -142,7 +147,7 @@ pub(crate) const STEPS: &[Step] = &[
     Step::new("rust", "the core, the tools, and all doc-tests", host::tests)
         .after(&["build"]),
     Step::new("clippy", "lints, with and without features", host::clippy)
-        .after(&["build"]),
+        .after(&["build", "rust"]),
     Step::new("worlds", "simulations, searches and fuzz targets", host::worlds)
         .after(&["build"]).reads(&[Searches, Service, Simulator]),
     Step::new("embedded", "the library for microcontrollers", host::embedded)
@@ -158,11 +163,11 @@ pub(crate) const STEPS: &[Step] = &[
     Step::new("panics", "panics, code and stack on a microcontroller", panics::run_all)
         .with(&[Cross]).reads(&[]),
     Step::new("docs", "documentation, without warnings", host::docs)
-        .reads(&[Manuals, Server, Service, Simulator]),
+        .after(&["clippy"]).reads(&[Manuals, Server, Service, Simulator]),
     Step::new("compare", "the same scenarios on other crates", host::compare)
         .reads(&[Bench]),
     Step::new("windows", "the servers compile for Windows", windows::check)
-        .after(&["released"]).with(&[Cross]).reads(&[Kv, Server, Service]),
+        .after(&["released", "clippy", "docs"]).with(&[Cross]).reads(&[Kv, Server, Service]),
     Step::new("targets", "core for the smallest microcontrollers", targets::strictest)
         .with(&[Cross]).reads(&[Service, Simulator]),
     Step::new("compat", "test suite of raftbare 0.2.2", compat::run)

@@ -1,9 +1,10 @@
 //! `cargo xtask test`: all steps, side by side. A step whose files have not changed since it last succeeded is skipped.
 
 use crate::{
-    lanes::{self, End, Manner},
+    lanes::{self, Manner},
     prepare::prepare,
     say::{self, Look, paint},
+    schedule::End,
     stamps::Stamps,
     steps::{STEPS, Step},
 };

@@ -6,7 +6,7 @@
 
 use crate::{
     once::TOGETHER,
-    process::{JSON, cargo, compile_and_read, run, target_dir},
+    process::{JSON, cargo, compile_and_read, cores, run, target_dir},
 };
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use serde_json::Value;
@@ -152,7 +152,6 @@ pub(crate) fn run_alone(tests: &[Tests]) -> Result<()> {
 
 /// Runs the programs, one on each core. The output of each is shown when it ends. After a failure, no other one starts.
 pub(crate) fn run_all(tests: &[Tests]) -> Result<()> {
-    let cores = thread::available_parallelism().map_or(1, usize::from);
     let (waiting, failed) = (Mutex::new(tests.iter()), Mutex::new(None));
     let next = || {
         let is_failed = failed.lock().is_ok_and(|failed| failed.is_some());
@@ -169,7 +168,7 @@ pub(crate) fn run_all(tests: &[Tests]) -> Result<()> {
         }
     };
     thread::scope(|scope| {
-        for _ in 0..cores {
+        for _ in 0..cores() {
             scope.spawn(work);
         }
     });
