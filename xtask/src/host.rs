@@ -1,4 +1,4 @@
-//! The steps that need nothing but the active toolchain: formatting, lints, documentation, tests, counts.
+//! The steps that need nothing but the active toolchain: formatting, documentation, tests, counts.
 
 use crate::{
     firmware, kv,
@@ -6,7 +6,7 @@ use crate::{
     sqlite_bench,
     workspace::{self, cargo_all},
 };
-use anyhow::{Result, bail};
+use anyhow::{Context, Result};
 
 /// The programs of `package.rs`, which are built elsewhere and belong to no package here.
 const CONSUMERS: [&str; 3] = [
@@ -20,15 +20,6 @@ const BENCH: [&str; 2] = ["--manifest-path", "tests/bench/Cargo.toml"];
 
 /// Another one, with the comparison of servers.
 const BENCH_SERVERS: [&str; 2] = ["--manifest-path", "tests/bench/servers/Cargo.toml"];
-
-/// Libraries whose features are off by default.
-const LIBRARIES: [&str; 5] = [
-    "raftbare",
-    "raftbare-embedded",
-    "raftbare-rules",
-    "raftbare-server",
-    "raftbare-sim",
-];
 
 /// Libraries with documentation for users.
 const DOCUMENTED: [&str; 5] = [
@@ -44,7 +35,10 @@ const EMBEDDED: [&str; 1] = ["raftbare-embedded"];
 
 /// Checks the formatting of every package.
 pub(crate) fn fmt() -> Result<()> {
-    require("fmt", "rustfmt", "rustfmt-web")?;
+    ask(cargo().args(["fmt", "--version"])).context(
+        "rustfmt is missing; install it with `rustup component add rustfmt`, or, where Rust is Debian's, with \
+         `apt-get install rustfmt-web`",
+    )?;
     run(cargo().args(["fmt", "--all", "--check"]))?;
     firmware::fmt()?;
     for other in [
@@ -58,20 +52,6 @@ pub(crate) fn fmt() -> Result<()> {
     run(program("rustfmt")
         .args(["--edition", "2024", "--check"])
         .args(CONSUMERS))
-}
-
-/// Lints everything with all features, and checks the libraries without any.
-pub(crate) fn clippy() -> Result<()> {
-    require("clippy", "clippy", "rust-web-clippy")?;
-    run(cargo_all("clippy")
-        .args(["--all-targets", "--features", "raftbare/defmt"])
-        .args(["--features", "raftbare-released/servers"])
-        .args(["--", "-D", "warnings"]))?;
-    let libraries = LIBRARIES.iter().flat_map(|name| ["-p", name]);
-    run(cargo()
-        .args(["clippy", "--locked", "--lib"])
-        .args(libraries)
-        .args(["--", "-D", "warnings"]))
 }
 
 /// Lints the comparisons of servers, which have many dependencies of their own.
@@ -141,15 +121,4 @@ pub(crate) fn counts() -> Result<()> {
             "counts",
         ])
         .args(["--", "--nocapture"]))
-}
-
-/// Fails with what to install if cargo does not know the subcommand of a component.
-fn require(subcommand: &str, component: &str, debian: &str) -> Result<()> {
-    if ask(cargo().args([subcommand, "--version"])).is_none() {
-        bail!(
-            "{component} is missing; install it with `rustup component add {component}`, or, \
-             where Rust is Debian's, with `apt-get install {debian}`"
-        );
-    }
-    Ok(())
 }

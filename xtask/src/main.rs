@@ -23,6 +23,7 @@ mod host;
 mod javascript;
 mod kv;
 mod lanes;
+mod lints;
 mod long;
 mod mutants;
 mod npm;
@@ -207,7 +208,7 @@ fn main() -> ExitCode {
         Task::Windows(options) => windows::run_with(&options),
         Task::Faults(options) => faults::run(&options),
         Task::Fmt => host::fmt(),
-        Task::Clippy => host::clippy(),
+        Task::Clippy => lints::check(),
         Task::Docs => host::docs(),
         Task::BenchLint => host::bench_lint(),
         Task::Worlds => host::worlds(),

@@ -2,8 +2,8 @@
 
 use crate::{
     areas::Area::{self, *},
-    bench, chips, compat, examples, failover, firmware, host, kv, npm, package, panics, pico,
-    released, targets,
+    bench, chips, compat, examples, failover, firmware, host, kv, lints, npm, package, panics,
+    pico, released, targets,
     tools::Tool::{self, *},
     visualizer, windows, workspace,
 };
@@ -146,7 +146,7 @@ pub(crate) const STEPS: &[Step] = &[
         .after(&["pack"]).with(&[Cross, Node]).reads(&[Npm, Page, Released, Service, Simulator]),
     Step::new("rust", "the core, the tools, and all doc-tests", host::tests)
         .after(&["build"]),
-    Step::new("clippy", "lints, with and without features", host::clippy)
+    Step::new("clippy", "lints, with and without features", lints::check)
         .after(&["build", "rust"]),
     Step::new("worlds", "simulations, searches and fuzz targets", host::worlds)
         .after(&["build"]).reads(&[Searches, Service, Simulator]),
@@ -168,8 +168,8 @@ pub(crate) const STEPS: &[Step] = &[
         .reads(&[Bench]),
     Step::new("windows", "the servers compile for Windows", windows::check)
         .after(&["released", "clippy", "docs"]).with(&[Cross]).reads(&[Kv, Server, Service]),
-    Step::new("targets", "core for the smallest microcontrollers", targets::strictest)
-        .with(&[Cross]).reads(&[Service, Simulator]),
+    Step::new("targets", "the core with defmt, and the simulator, for a Cortex-M0; only with --long", targets::strictest)
+        .when(|| false).with(&[Cross]).reads(&[Service, Simulator]),
     Step::new("compat", "test suite of raftbare 0.2.2", compat::run)
         .reads(&[]),
 ];

@@ -247,6 +247,13 @@ pub(crate) fn host() -> Result<String> {
     ask(rustc().args(["--print", "host-tuple"])).context("rustc does not print its host")
 }
 
+/// Clippy's compiler in the active toolchain.
+pub(crate) fn clippy_driver() -> Option<PathBuf> {
+    let sysroot = ask(rustc().args(["--print", "sysroot"]))?;
+    let driver = Path::new(&sysroot).join(format!("bin/clippy-driver{}", env::consts::EXE_SUFFIX));
+    driver.is_file().then_some(driver)
+}
+
 fn rustc() -> Command {
     program(env::var_os("RUSTC").unwrap_or_else(|| OsString::from("rustc")))
 }

@@ -7,6 +7,7 @@
 use crate::{
     once::TOGETHER,
     process::{JSON, cargo, compile_and_read, cores, run, target_dir},
+    toolchain::clippy_driver,
 };
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use serde_json::Value;
@@ -22,10 +23,11 @@ use std::{
 /// this machine only links if it logs nothing.
 const FEATURES: &str = "raftbare-server/sqlite,raftbare-server/tls,raftbare-server/web,raftbare-sim/service,raftbare-wasm/simulator";
 
-/// `cargo <task>` for all packages.
+/// `cargo <task>` for all packages. Where clippy is installed, it compiles them, so that it need not read them again.
 pub(crate) fn cargo_all(task: &str) -> Command {
     let mut command = cargo();
     command.args([task, "--locked", "--workspace", "--features", FEATURES]);
+    command.envs(clippy_driver().map(|driver| ("RUSTC_WORKSPACE_WRAPPER", driver)));
     command
 }
 
