@@ -1,12 +1,12 @@
 //! Programs that are no nodes.
 
-mod common;
-
 use std::sync::Arc;
 use std::time::Duration;
 
 use raftbare_server::{Client, Context, Error, Service, StateMachine};
 use serde::{Deserialize, Serialize};
+
+use crate::common;
 
 /// All numbers that were written. The answer is their count.
 #[derive(Default, Serialize, Deserialize)]

@@ -1,7 +1,5 @@
 //! Clients in browsers, as they speak on the wire.
 
-mod common;
-
 use std::collections::BTreeMap;
 
 use futures_util::{SinkExt as _, StreamExt as _};
@@ -12,6 +10,8 @@ use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
 use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{WebSocketStream, client_async};
+
+use crate::common;
 
 /// The number of votes for each answer.
 #[derive(Default, Serialize, Deserialize)]

@@ -1,7 +1,5 @@
 //! A service as its users see it: three nodes in one process.
 
-mod common;
-
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,6 +9,8 @@ use raftbare_server::{Builder, Context, Error, Problem, Role, Service, StateMach
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 use tokio::time::{sleep, timeout};
+
+use crate::common;
 
 /// All texts that were written. The answer is their number.
 #[derive(Default, Serialize, Deserialize)]

@@ -1,12 +1,12 @@
 //! The metrics of a node, read as Prometheus does, and its recording.
 
-mod common;
-
 use std::collections::BTreeMap;
 
 use raftbare_server::{Context, Service, StateMachine};
 use raftbare_sim::notation::{parse_message, parse_node};
 use serde_json::Value;
+
+use crate::common;
 
 /// The number of writes.
 #[derive(Default, serde::Serialize, serde::Deserialize)]

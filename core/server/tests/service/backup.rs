@@ -1,7 +1,5 @@
 //! Backups, and clusters that begin again with one node.
 
-mod common;
-
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,6 +9,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use raftbare_server::{Builder, Context, Service, StateMachine, last_entry, recover, restore};
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
+
+use crate::common;
 
 /// All numbers that were written, each with its index in the log.
 #[derive(Default, Serialize, Deserialize)]

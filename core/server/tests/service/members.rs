@@ -1,7 +1,5 @@
 //! Nodes that come, go and move, and those that a cluster must refuse.
 
-mod common;
-
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -9,6 +7,8 @@ use std::time::Duration;
 use raftbare_server::{Builder, Context, Error, Service, StateMachine, Stop};
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
+
+use crate::common;
 
 /// The sum of all numbers that were written.
 #[derive(Default, Serialize, Deserialize)]
