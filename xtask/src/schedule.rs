@@ -63,7 +63,8 @@ impl<'a> Schedule<'a> {
     /// The number of cores for a step that has just started, unless it gets all of them.
     pub(crate) fn share_of(&self, step: &Step) -> Option<usize> {
         let unfinished = self.waiting.iter().chain(&self.running);
-        let computing = unfinished.filter(|other| !other.is_live).count();
+        let beside = unfinished.filter(|other| !other.after.contains(&step.name));
+        let computing = beside.filter(|other| !other.is_live).count();
         let sharing = computing.min(self.lanes());
         (sharing > 1 && step.priority != Priority::Full).then(|| self.cores.div_ceil(sharing))
     }
@@ -119,6 +120,13 @@ mod tests {
         assert_eq!(shares(4, 16), [Some(6); 3]);
         assert_eq!(shares(2, 16), [Some(8); 2]);
         assert_eq!(shares(1, 16), [None]);
+    }
+
+    #[test]
+    fn no_core_is_kept_for_a_step_that_waits_for_this_one() {
+        let (first, second) = (step("a", false, &[]), step("b", false, &["a"]));
+        let schedule = Schedule::new(&[&first, &second], false, 2);
+        assert_eq!(schedule.share_of(&first), None);
     }
 
     #[test]
