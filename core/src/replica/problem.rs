@@ -150,6 +150,20 @@ pub enum Problem {
 pub struct Trouble(pub(crate) &'static str);
 
 impl Trouble {
+    /// Defines a kind of trouble that only one runtime knows. `text` completes a sentence that begins with "node 3".
+    ///
+    /// ```
+    /// use raftbare::NodeId;
+    /// use raftbare::replica::{Problem, Trouble};
+    ///
+    /// const HOT: Trouble = Trouble::new("is too hot: check its fan");
+    /// let problem = Problem::Troubled { node: NodeId::new(3), trouble: HOT };
+    /// assert_eq!(problem.to_string(), "node 3 is too hot: check its fan");
+    /// ```
+    pub const fn new(text: &'static str) -> Self {
+        Self(text)
+    }
+
     /// The disk has been writing one batch for more than 3 s.
     pub const STALLED_DISK: Self =
         Self("does not finish a write: check its disk, then restart the node");
