@@ -134,14 +134,12 @@ fn begin<M: StateMachine + Send>(
     options.driver.guard = Some(panics::guard);
     let engine = Engine::restart(NodeId::new(id), M::default(), options, stored, 0);
     let mut engine = engine.map_err(|error| damaged(&error))?;
-    let first = engine
-        .replica()
-        .node()
-        .log()
-        .snapshot_position()
-        .index
-        .get();
-    let healing = Healing::new(&mut engine, &panics::prepare(&folder, first));
+    let log = engine.replica().node().log();
+    let [first, last] = [log.snapshot_position(), log.last_position()].map(|it| it.index.get());
+    let notes = panics::prepare(&folder, first, last);
+    let notes = notes.map_err(|error| Stop::store(failure(&error.into())))?;
+    let healing =
+        Healing::new(&mut engine, &notes.panicked).with_never_applied(notes.never_applied);
 
     let len = engine.replica().snapshot().map_or(0, Snapshot::len);
     let len = usize::try_from(len).unwrap_or(usize::MAX).min(MAX_ROSTER);
@@ -185,7 +183,6 @@ fn begin<M: StateMachine + Send>(
     let is_new = node.config().unique_nodes().next().is_none() && !joining::has_begun(&folder);
     // Before a node that is alone takes the lead.
     let explaining = Explaining::new(node, 0);
-    let last = node.log().last_position().index.get();
     if is_new && nodes.is_empty() && addresses.join.is_none() && dialect.is_none() {
         engine.found(&[NodeId::new(id)]);
         info!("creates a cluster of this node alone");

@@ -30,6 +30,8 @@ pub struct Status {
     pub problems: Vec<Problem>,
     /// The last eight changes of the leader, oldest first. The text of each is one sentence that says why.
     pub leader_changes: Vec<LeaderChange>,
+    /// The log indexes of the last 256 commands that the cluster has skipped, oldest first. They survive restarts.
+    pub skipped_commands: Vec<u64>,
     /// Whether this node is a voter, and no longer on its way to become one.
     pub(crate) has_vote: bool,
 }
@@ -65,6 +67,7 @@ impl Status {
             members: Vec::new(),
             problems: vec![Problem::NoLeader],
             leader_changes: Vec::new(),
+            skipped_commands: Vec::new(),
             has_vote: false,
         }
     }
@@ -105,6 +108,10 @@ impl Status {
                 .map(NodeId::get)
                 .eq(self.members.iter().map(|it| it.id));
         let mut is_same = !has_new_members;
+        let skipped = || engine.replicated().skipped();
+        if !engine.is_rebuilding() && !skipped().eq(self.skipped_commands.iter().copied()) {
+            (self.skipped_commands, is_same) = (skipped().collect(), false);
+        }
         for member in &mut self.members {
             let lag = lag(NodeId::new(member.id));
             member.equal_at = comparing.equal_at(NodeId::new(member.id));

@@ -105,6 +105,11 @@ impl<M: RawMachine> Replicated<M> {
         self.ledger.agreed.version
     }
 
+    /// Returns the indexes of the last 256 commands that were skipped, oldest first.
+    pub fn skipped(&self) -> impl Iterator<Item = u64> {
+        self.ledger.agreed.skipped.iter().map(|it| it.0)
+    }
+
     pub(crate) fn ledger(&self) -> &Ledger {
         &self.ledger
     }

@@ -111,7 +111,8 @@ impl<M: StateMachine + Send> Service<M> {
     ///
     /// Call it at a node with the problem [`CommandPanicked`](crate::Problem::CommandPanicked) or
     /// [`CommandUnreadable`](crate::Problem::CommandUnreadable). Nothing is skipped while a running member has applied the
-    /// command. **If a member that is down or an earlier program has applied it, an acknowledged write can get lost.**
+    /// command. **If a member that is down or an earlier binary has applied it, an acknowledged write is lost.** A
+    /// corrected binary keeps the write. [`Status::skipped_commands`] lists the skip.
     pub async fn skip_command(&self, index: u64) -> Result<(), Error> {
         let skip = move |it: Inside<'_, M>| match it.engine.order_skip(index) {
             true => Ok(()),

@@ -22,6 +22,9 @@ async fn a_command_that_panics_everywhere_is_named_and_skipped() {
     cluster.start(2, 2).await;
     assert_eq!(cluster.agree().await, [0, 1, 2]);
     assert_eq!(client.read(|it| it.0.clone()).await, Ok(vec![0, 1, 2]));
+    let skipped = |id| cluster.nodes[&id].status().skipped_commands;
+    assert_eq!(skipped(2).len(), 2);
+    assert_eq!([skipped(1), skipped(3)], [skipped(2), skipped(2)]);
 }
 
 #[tokio::test]

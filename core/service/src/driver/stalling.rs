@@ -19,6 +19,11 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         self.state.is_rebuilding()
     }
 
+    /// Returns whether this process has applied the command at this index, even if it has rebuilt its state since.
+    pub(crate) fn has_applied(&self, index: u64) -> bool {
+        self.state.has_applied(index)
+    }
+
     /// Returns an error if waiting cannot help.
     pub(super) fn check_stall(&self) -> Result<(), Stop> {
         let Some(Stall { index, fault }) = self.state.stall else {

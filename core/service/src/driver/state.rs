@@ -94,6 +94,11 @@ impl<S: ReplicatedState> State<S> {
         self.is_spoiled() || self.last < self.reported
     }
 
+    /// Returns whether this process has applied the command at this index, or a later one.
+    pub(super) fn has_applied(&self, index: u64) -> bool {
+        index <= self.reported
+    }
+
     /// Returns whether [`catch_up`](Self::catch_up) has work.
     pub(super) fn can_catch_up<P: Payload>(&self, replica: &Replica<P>) -> bool {
         let is_free = matches!(self.loading, Loading::None) && self.stall.is_none();

@@ -87,6 +87,11 @@ pub(super) enum Frame<'a> {
         number: u64,
         veto: Veto,
     },
+    /// Follows a report: no process of the sender has ever applied the command at which its state has panicked. Versions
+    /// before 0.1.5 drop this frame.
+    NeverApplied {
+        index: u64,
+    },
 }
 
 impl<'a> Frame<'a> {

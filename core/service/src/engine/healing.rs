@@ -1,11 +1,14 @@
 //! [`Healing`]: takes a cluster past a command that panics.
 //!
 //! A node that panics rebuilds the state before the command, and waits there. If another member has applied the command,
-//! its answer may have been given, so the node takes that member's state. If all members have panicked, or an operator
-//! orders it, the leader appends [`Entry::Skip`], which the waiting nodes find in their logs.
+//! its answer may have been given, so the node takes that member's state. If all servers report that they have
+//! never applied it, or an operator orders it, the leader appends [`Entry::Skip`], which the waiting nodes find in their
+//! logs.
+
+use alloc::vec::Vec;
 
 use raftbare::replica::Payload;
-use raftbare::{LogPosition, NodeId, Term};
+use raftbare::{LogEntry, LogIndex, LogPosition, NodeId, Term};
 
 use super::Engine;
 use crate::driver::command_at;
@@ -19,6 +22,11 @@ use crate::replicated::Replicated;
 pub struct Healing {
     /// The end of the log at the last step.
     seen: LogPosition,
+    /// The last index in the log when this process started. A node applies only entries that it has stored, so no earlier
+    /// process has applied a later one.
+    inherited: u64,
+    /// The commands up to that index that no earlier process has applied either.
+    never_applied: Vec<u64>,
     case: Case,
 }
 
@@ -28,8 +36,8 @@ struct Case {
     index: u64,
     /// The index up to which the log behind it was searched.
     searched: u64,
-    /// Its leader has taken commands long after it, so it was once applied.
-    was_applied: bool,
+    /// Whether the searched entries include a configuration.
+    has_membership_changed: bool,
     /// The term in which this node has proposed to skip it.
     proposed: Option<Term>,
 }
@@ -43,7 +51,20 @@ impl Healing {
             .for_each(|index| engine.driver.suspect(*index));
         Self {
             seen: LogPosition::ZERO,
+            inherited: engine.replica().node().log().last_position().index.get(),
+            never_applied: Vec::new(),
             case: Case::default(),
+        }
+    }
+
+    /// Names the commands that have ended the process that received them, and that this node has not tried since.
+    ///
+    /// Other commands that were in the log at the start may have been acknowledged, so only an operator can skip them.
+    #[must_use]
+    pub fn with_never_applied(self, never_applied: Vec<u64>) -> Self {
+        Self {
+            never_applied,
+            ..self
         }
     }
 
@@ -54,11 +75,25 @@ impl Healing {
         now_ms: u64,
     ) -> Option<Replicated<M>> {
         self.look_ahead(engine);
-        let Some(stall) = engine.skippable() else {
+        let stall = engine.skippable();
+        let evidence = stall.filter(|it| self.was_never_applied(engine, *it));
+        engine.reports.never_applied = evidence.map_or(0, |it| it.index);
+        let Some(stall) = stall else {
             return engine.driver.rebuild(Replicated::blank);
         };
-        self.case.step(engine, stall, now_ms);
+        self.case.step(engine, stall.index, now_ms);
         None
+    }
+
+    /// Returns whether this node has panicked at a command that none of its processes has ever applied.
+    fn was_never_applied<M: RawMachine, P: Payload>(
+        &self,
+        engine: &Engine<M, P>,
+        Stall { index, fault }: Stall,
+    ) -> bool {
+        fault == Fault::Panicked
+            && (index > self.inherited || self.never_applied.contains(&index))
+            && !engine.driver.has_applied(index)
     }
 
     /// Finds new orders to skip a command before the state gets there: a corrected program must not apply it either.
@@ -70,7 +105,7 @@ impl Healing {
             false => engine.replica().applied(),
         };
         for at in (start.get()..=self.seen.index.get()).skip(1) {
-            if let Some((_, Entry::Skip { index, .. })) = engine.entry_at(at) {
+            if let Some(Entry::Skip { index, .. }) = engine.entry_at(at) {
                 engine.driver.suspect(index);
             }
         }
@@ -78,16 +113,13 @@ impl Healing {
 }
 
 impl Case {
-    /// A leader applies a command within this time, or steps down.
-    const APPLY_MS: u64 = 5_000;
-
     fn step<M: RawMachine, P: Payload>(
         &mut self,
         engine: &mut Engine<M, P>,
-        stall: Stall,
+        index: u64,
         now_ms: u64,
     ) {
-        let (index, term) = (stall.index, engine.replica().node().current_term());
+        let term = engine.replica().node().current_term();
         if self.index != index {
             *self = Self {
                 index,
@@ -101,8 +133,7 @@ impl Case {
             *self = Self::default();
             engine.driver.resume().skip(index, payload.as_ref());
             engine.driver.save_soon();
-        } else if engine.is_leader() && self.proposed != Some(term) && self.may_skip(engine, stall)
-        {
+        } else if engine.is_leader() && self.proposed != Some(term) && self.may_skip(engine) {
             let time_ms = engine.time_ms(now_ms);
             let ticket = Entry::Skip { time_ms, index }.propose(engine.replica_mut());
             self.proposed = ticket.map(|_| term);
@@ -111,42 +142,34 @@ impl Case {
 
     /// Searches the committed entries that are new for the order to skip the command.
     fn finds_skip<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) -> bool {
-        let Some((term, command)) = engine.entry_at(self.index) else {
-            return false;
-        };
-        let begun_ms = command
-            .time_ms()
-            .unwrap_or(0)
-            .max(engine.replicated().time_ms());
+        let entries = engine.replica().node().log().entries();
         while self.searched < engine.replica().applied().get() {
             self.searched = self.searched.saturating_add(1);
-            match engine.entry_at(self.searched) {
-                Some((_, Entry::Skip { index, .. })) if index == self.index => return true,
-                Some((of, Entry::Write { time_ms, .. })) if of == term => {
-                    self.was_applied |= time_ms.saturating_sub(begun_ms) > Self::APPLY_MS;
-                }
-                _ => {}
+            if let Some(Entry::Skip { index, .. }) = engine.entry_at(self.searched)
+                && index == self.index
+            {
+                return true;
             }
+            let entry = entries.get_entry(LogIndex::new(self.searched));
+            self.has_membership_changed |= matches!(entry, Some(LogEntry::ClusterConfig(_)));
         }
         false
     }
 
-    fn may_skip<M: RawMachine, P: Payload>(&self, engine: &Engine<M, P>, stall: Stall) -> bool {
+    fn may_skip<M: RawMachine, P: Payload>(&self, engine: &Engine<M, P>) -> bool {
         let (own, node) = (engine.report(), engine.replica().node());
         let reports = || engine.reports.iter().map(|it| it.1).chain([&own]);
         let has_all = engine.has_all_reports();
-        if reports().any(|it| it.order == stall.index) {
+        if reports().any(|it| it.order == self.index) {
             return (has_all || engine.reports.has_waited())
-                && reports().all(|it| it.applied < stall.index);
+                && reports().all(|it| it.applied < self.index);
         }
-        // A new program that panics at acknowledged commands must not erase them.
+        // Only a server that has applied a command can have acknowledged it. A former member does not report.
         let has_whole_log = self.searched == node.log().last_position().index.get();
-        let is_new =
-            has_whole_log && !self.was_applied && reports().any(|it| it.version == it.agreed);
-        is_new
+        has_whole_log
+            && !self.has_membership_changed
             && has_all
-            && stall.fault == Fault::Panicked
-            && reports().all(|it| it.stall == Some(stall))
+            && reports().all(|it| it.never_applied == self.index)
     }
 }
 
@@ -169,9 +192,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         index
     }
 
-    fn entry_at(&self, index: u64) -> Option<(Term, Entry<'_>)> {
-        let (position, payload) = command_at(self.replica(), index)?;
-        Some((position.term, Entry::decode(payload.as_ref()).ok()?))
+    fn entry_at(&self, index: u64) -> Option<Entry<'_>> {
+        Entry::decode(command_at(self.replica(), index)?.1.as_ref()).ok()
     }
 
     /// Returns the stall, if its entry is a user's command. No other entry is ever skipped.
@@ -179,12 +201,12 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let stall = self
             .stall()
             .filter(|it| matches!(it.fault, Fault::Panicked | Fault::Unreadable))?;
-        matches!(self.entry_at(stall.index)?.1, Entry::Write { .. }).then_some(stall)
+        matches!(self.entry_at(stall.index)?, Entry::Write { .. }).then_some(stall)
     }
 
     /// Returns the session and the bytes of the command before which the state waits.
     pub fn stalled_command(&self) -> Option<(u64, &[u8])> {
-        match self.entry_at(self.stall()?.index)?.1 {
+        match self.entry_at(self.stall()?.index)? {
             Entry::Write {
                 session, command, ..
             } => Some((session, command)),

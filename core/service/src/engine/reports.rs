@@ -21,6 +21,10 @@ pub(super) struct Report {
     /// The index of a command that an operator wants skipped, or 0.
     pub(super) order: u64,
     pub(super) checksum: Checksum,
+    /// The index of a command at which the node has panicked and which it has never applied, or 0. It has a frame of its
+    /// own, because version 0.1.4 drops a report with more bytes.
+    #[serde(skip)]
+    pub(super) never_applied: u64,
 }
 
 /// The checksum of the state at an index. Before the first one, the index is 0.
@@ -43,6 +47,7 @@ pub(super) struct Reports {
     /// Parts of its own report.
     pub(super) order: u64,
     pub(super) checksum: Checksum,
+    pub(super) never_applied: u64,
 }
 
 impl Reports {
@@ -55,6 +60,13 @@ impl Reports {
         match self.heard.iter_mut().find(|it| it.0 == from) {
             Some(row) => *row = (from, end_ms, report),
             None => self.heard.push((from, end_ms, report)),
+        }
+    }
+
+    /// Completes the last report of a member.
+    pub(super) fn set_never_applied(&mut self, from: NodeId, index: u64) {
+        if let Some(row) = self.heard.iter_mut().find(|it| it.0 == from) {
+            row.2.never_applied = index;
         }
     }
 

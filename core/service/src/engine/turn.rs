@@ -57,6 +57,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 }
                 return;
             }
+            Frame::NeverApplied { index } => return self.reports.set_never_applied(from, index),
             Frame::Write {
                 session,
                 number,

@@ -155,6 +155,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     pub(super) fn report_to(&mut self, to: NodeId, asks: bool) {
         let report = self.report();
         self.send(to, &Frame::Report { report, asks });
+        if let index @ 1.. = report.never_applied {
+            self.send(to, &Frame::NeverApplied { index });
+        }
     }
 
     pub(super) fn report(&self) -> Report {
@@ -165,6 +168,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             stall: self.stall(),
             order: self.reports.order,
             checksum: self.reports.checksum,
+            never_applied: self.reports.never_applied,
         }
     }
 }

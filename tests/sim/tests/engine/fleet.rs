@@ -18,6 +18,8 @@ use crate::disk::Disk;
 
 /// A command is its kind and a number. The other kinds are the versions that it needs.
 pub(crate) const POISON: u8 = 99;
+/// Every program panics at this kind.
+pub(crate) const FATAL: u8 = 2 * POISON;
 
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Program {
@@ -57,7 +59,7 @@ impl RawMachine for Notes {
         // A program knows nothing of later versions.
         let note = [command[1], context.version.min(self.1.version) as u8];
         self.0.push(note);
-        if command[0] == POISON && self.1.panics {
+        if command[0] == FATAL || command[0] == POISON && self.1.panics {
             resume_unwind(Box::new(()));
         }
         answer.extend(note);
@@ -87,6 +89,8 @@ pub(crate) struct Process {
     pub(crate) engine: Engine<Notes, Vec<u8>>,
     pub(crate) comparing: Comparing,
     pub(crate) tidying: Tidying,
+    /// The program of a state that the node rebuilds or adopts.
+    pub(crate) next_state: Program,
     healing: Healing,
     copy: (u64, Replicated<Notes>),
 }
@@ -100,6 +104,8 @@ pub(crate) struct Fleet {
     pub(crate) answers: BTreeMap<RequestId, Result<Vec<u8>, Error>>,
     pub(crate) stops: BTreeMap<u64, Stop>,
     pub(crate) adoptions: usize,
+    /// This node sends only the kinds of frames that version 0.1.4 has.
+    pub(crate) sends_old_frames: Option<u64>,
 }
 
 pub(crate) fn bytes_of(state: &Replicated<Notes>) -> Vec<u8> {
@@ -143,6 +149,7 @@ impl Fleet {
                 engine,
                 comparing,
                 tidying,
+                next_state: program,
                 healing,
                 copy,
             },
@@ -200,6 +207,10 @@ impl Fleet {
         for _ in 0..ms / 10 {
             self.now_ms += 10;
             for (from, to, bytes) in self.wire.drain(..) {
+                if self.sends_old_frames == Some(from) && matches!(bytes[..], [0x27, 10..=255, ..])
+                {
+                    continue;
+                }
                 if let Some(node) = self.running.get_mut(&to.get()) {
                     node.engine.receive(NodeId::new(from), &bytes, self.now_ms);
                 }
@@ -218,7 +229,7 @@ impl Fleet {
 
     fn turn(&mut self, id: u64, node: &mut Process) -> Result<(), Stop> {
         let Process { engine, copy, .. } = node;
-        PROGRAM.set(engine.machine().1);
+        PROGRAM.set(node.next_state);
         node.healing.step(engine, self.now_ms);
         node.tidying.step(engine, self.now_ms);
         node.comparing.step(engine);
