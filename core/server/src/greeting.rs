@@ -100,7 +100,8 @@ impl fmt::Display for Refusal {
             ),
             Self::OtherCluster(id) => write!(
                 f,
-                "node {id} belongs to another cluster: correct the addresses, or start it with an empty folder"
+                "node {id} belongs to another cluster than its peer: check the addresses, and whether one of the two has started \
+                 without its volume. Until you know which side has your data, delete neither data directory"
             ),
             Self::OtherList(a, b) => write!(
                 f,
@@ -108,13 +109,14 @@ impl fmt::Display for Refusal {
             ),
             Self::NumberUsed(id) => write!(
                 f,
-                "the cluster knows another node {id}. If node {id} has lost its data, it has forgotten its votes, too: \
-                 remove it, then let a new node join with a number that was never used"
+                "the cluster knows another node {id}. If the volume of node {id} is missing, mount it. If node {id} has lost its \
+                 data, it has forgotten its votes, too: remove it, then let a new node join with a node ID that was never used"
             ),
             Self::Removed(id) => write!(
                 f,
-                "node {id} was removed from the cluster. To add this machine again, start it with an empty folder, \
-                 `join` and a number that was never used"
+                "node {id} was removed from the cluster. To add this machine again, move its data directory aside, and \
+                 start it with `join` and a node ID that was never used. After `recover`, the old directory can have writes \
+                 that the cluster lacks"
             ),
             Self::NoAddress(id) => write!(
                 f,

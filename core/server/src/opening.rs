@@ -23,9 +23,10 @@ const FORMAT: u64 = 1;
 pub(crate) const MAX_ROSTER: usize = 1 << 20;
 
 /// Advice for a store that is damaged.
-pub(crate) const DAMAGED: &str = "Leave this node off, the others go on without it. Do not start it with an empty \
-     folder: it has forgotten its votes, and the cluster could lose data. Remove this node, and let a new one join with \
-     a number that was never used. If no other node is left, restore a backup";
+pub(crate) const DAMAGED: &str = "Leave this node off, and keep its data directory: it can be the last copy. Do not start \
+     it with an empty one: it has forgotten its votes, and the cluster could lose data. If the other nodes have a leader, \
+     remove this node, and let a new one join with a node ID that was never used. If no other node is left, restore a backup \
+     into a new directory";
 
 /// Opens the store in this folder, or makes one.
 pub(crate) fn open(id: u64, folder: &Path) -> Opened {

@@ -212,11 +212,11 @@ impl fmt::Display for Problem {
             Self::MemberRejectsSnapshot(id) => write!(
                 f,
                 "the snapshot of this node arrives at node {id} with a wrong checksum: \
-                 let another node lead, then replace this node"
+                 let another node lead, then replace this node, and keep its data"
             ),
             Self::SnapshotDamaged => f.write_str(
                 "the leader's snapshot arrives with a wrong checksum: \
-                 let another node lead, then replace the former leader",
+                 let another node lead, then replace the former leader, and keep its data",
             ),
             Self::LostData => f.write_str(
                 "this node has lost data and is excluded: remove it, then add it with an empty store and a new number",
@@ -247,8 +247,8 @@ impl fmt::Display for Problem {
             ),
             Self::CommandPanicked { index } => write!(
                 f,
-                "the state machine has panicked at entry {index}. If this lasts, start all members, correct the program, \
-                 or call `skip_command({index})`"
+                "the state machine has panicked at entry {index}. If this lasts, start all members, or correct the binary. \
+                 `skip_command({index})` drops the command, even if it was acknowledged"
             ),
             Self::CommandNotSkipped { index } => write!(
                 f,
@@ -261,7 +261,8 @@ impl fmt::Display for Problem {
             Self::StatesDiffer { node, after, at } => write!(
                 f,
                 "node {node} has another state, since a command between {after} and {at}: make `apply` deterministic \
-                 (`check` helps; use no HashMap), then replace the node that differs from the others"
+                 (`check` helps; use no HashMap), then replace the nodes whose state is wrong. That can be the majority: keep \
+                 their data"
             ),
             Self::WitnessInUse { witness } => write!(
                 f,

@@ -47,7 +47,7 @@ impl Candidate {
             && about.is_some_and(|it| it.run != other.run)
         {
             return Err(Answer::Refused(format!(
-                "another node {id} is running at {known}: give the new one an empty folder and a number that was never used"
+                "another node {id} is running at {known}: give the new one a data directory of its own, and a node ID that was never used"
             )));
         }
         Ok(Self { status, about })
@@ -56,7 +56,8 @@ impl Candidate {
     pub(crate) fn of_another_cluster(&self) -> Answer {
         let id = self.status.id;
         Answer::Refused(format!(
-            "node {id} belongs to another cluster: start it with an empty folder, and without --create-cluster"
+            "node {id} belongs to another cluster, and can have the only copy of its data: check the address. To add that \
+             machine, start it with another --dir, and without --create-cluster"
         ))
     }
 

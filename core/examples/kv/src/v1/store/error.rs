@@ -26,8 +26,8 @@ impl fmt::Display for StoreError {
         self.0.fmt(f)?;
         if self.0.cause() == Cause::Damaged {
             f.write_str(
-                ". Do not start this node again with an empty store: `remove-node` it, and `add-node` a new node with \
-                 a number that was never used",
+                ". Keep this store, which can be the last copy, and do not start this node again with an empty one. If the \
+                 other nodes have a leader, `remove-node` it, and `add-node` a new node with a node ID that was never used",
             )?;
         }
         Ok(())
