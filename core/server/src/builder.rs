@@ -9,13 +9,14 @@ use std::time::Duration;
 use raftbare_service::{Queries, StateMachine};
 
 use crate::format::{Find, find, find_nothing};
+use crate::internal::store::LogStore;
 use crate::internal::tls::Tls;
 use crate::opening::{STORE, later, open};
 use crate::recovery::Recovery;
 use crate::start::start;
 #[cfg(feature = "web")]
 use crate::web::Web;
-use crate::{Service, Stop, naming};
+use crate::{Service, Stop, bootstrap, naming};
 
 mod plan;
 
@@ -25,6 +26,7 @@ pub struct Builder<M> {
     id: u64,
     folder: PathBuf,
     first_nodes: Vec<(u64, String)>,
+    allows_bootstrap: bool,
     witnesses: Vec<(u64, String)>,
     address: Option<String>,
     join: Option<String>,
@@ -55,6 +57,7 @@ impl<M: StateMachine + Send> Builder<M> {
             id,
             folder,
             first_nodes: Vec::new(),
+            allows_bootstrap: true,
             witnesses: Vec::new(),
             address: None,
             join: None,
@@ -80,6 +83,16 @@ impl<M: StateMachine + Send> Builder<M> {
     ) -> Self {
         let nodes = nodes.into_iter().map(|(id, address)| (id, address.into()));
         self.first_nodes = nodes.collect();
+        self
+    }
+
+    /// Sets whether this node may take part in creating a new cluster if its data directory is empty. Default: `true`.
+    ///
+    /// Turn it off once the cluster exists. A node whose volume is missing then fails in [`start`](Self::start) with exit
+    /// code 3, and cannot start a second cluster. [`join`](Self::join), [`restore`](crate::restore) and
+    /// [`recover`](crate::recover) still work.
+    pub fn allow_bootstrap(mut self, is_allowed: bool) -> Self {
+        self.allows_bootstrap = is_allowed;
         self
     }
 
@@ -246,9 +259,18 @@ impl<M: StateMachine + Send> Builder<M> {
     /// Starts the node. It continues from the store in its folder, or makes a new one.
     ///
     /// Returns when the node runs. The other nodes need not be up yet: calls wait for them.
+    ///
+    /// A node that has an address and bootstraps alone first listens for a second. If a member of an existing cluster
+    /// connects to it, its volume is probably missing, and it stops. That is best effort:
+    /// [`allow_bootstrap`](Self::allow_bootstrap) is the guarantee.
     pub async fn start(self) -> Result<Service<M>, Stop> {
         let (id, folder) = (self.id, self.folder.clone());
+        let needs_data = !self.allows_bootstrap && self.join.is_none();
         let open = move || {
+            // Before `open`, which would make a store in the mount point.
+            if needs_data && matches!(LogStore::exists(&folder.join(STORE)), Ok(false)) {
+                return Err(bootstrap::forbidden(id, &folder));
+            }
             let (opened, store) = (open(id, &folder)?, folder.join(STORE));
             let is_empty = opened.1.last_position().index.get() == 0;
             naming::check_kind(&store, M::EXTERNAL.is_some(), is_empty)?;

@@ -127,6 +127,7 @@ impl<M: StateMachine + Send> Connections<M> {
         (hello, details): (Hello, Option<Details>),
         from: IpAddr,
     ) -> io::Result<()> {
+        self.report_claim(&hello, details.as_ref());
         // Nodes need no place, so clients cannot lock them out.
         let place = match hello {
             Hello::Client => self.clients.take(),
@@ -150,6 +151,19 @@ impl<M: StateMachine + Send> Connections<M> {
                 self.refusals.log(from, &refusal);
                 Ok(())
             }
+        }
+    }
+
+    /// Tells the node if this handshake shows that another cluster of its service lists it as a member.
+    pub(crate) fn report_claim(&self, hello: &Hello, details: Option<&Details>) {
+        let service = details.map_or("", |it| &it.service);
+        if let Hello::Node { to, card } = hello
+            && *to == self.identity.id()
+            && card.cluster.is_some()
+            && card.cluster != self.identity.card().cluster
+            && self.identity.check_service(service).is_ok()
+        {
+            let _ = self.inbox.send(Input::Claimed(card.id));
         }
     }
 

@@ -186,6 +186,13 @@ impl<M: StateMachine + Send> Access<M> {
             .await
     }
 
+    /// Lets the node learn from a handshake that is refused before [`serve`](Self::serve).
+    pub fn observe(&self, hello: &[u8]) {
+        if let Ok((hello, details)) = decode(hello) {
+            self.0.report_claim(&hello, details.as_ref());
+        }
+    }
+
     /// Passes on the frames of a node that has shown no card, until the roster lists its number.
     pub async fn serve_without_card(&self, incoming: Incoming, from: u64) -> io::Result<()> {
         self.0.take_frames(incoming.stream, Card::blank(from)).await

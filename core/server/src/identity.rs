@@ -93,6 +93,11 @@ impl Identity {
         }
     }
 
+    pub(crate) fn waits_to_bootstrap_alone(&self) -> bool {
+        let known = self.known();
+        known.first_nodes.as_ref().is_some_and(|it| it.len() == 1)
+    }
+
     pub(crate) fn details(&self) -> Details {
         Details {
             service: self.service.to_owned(),

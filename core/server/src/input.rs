@@ -37,6 +37,8 @@ pub(crate) enum Input<M> {
     Withdraw(Change),
     /// The cluster refuses this node for good.
     Refused(Refusal),
+    /// This member of another cluster has connected to this node, under the ID of this node.
+    Claimed(u64),
     Export(Export),
     /// The second copy was written as the next snapshot.
     Spooled(Box<(NewSnapshot, io::Result<Spool>)>),

@@ -49,6 +49,7 @@ struct Readme;
 
 mod arriving;
 mod backup;
+mod bootstrap;
 mod builder;
 mod client;
 mod connection;

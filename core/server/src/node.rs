@@ -12,6 +12,7 @@ use raftbare_service::engine::{Change, Engine, Explaining, Output, RequestId};
 use tokio::sync::watch;
 use tracing::info;
 
+use crate::bootstrap::Bootstrap;
 use crate::directory::Directory;
 use crate::gauges::Gauges;
 use crate::greeting::Card;
@@ -65,8 +66,7 @@ pub(crate) struct Node<M> {
     pub(crate) leaving: Option<Leaving>,
     /// Those that have not begun.
     pub(crate) exports: Vec<Export>,
-    /// Whether this is one of the first nodes, and has started without data.
-    pub(crate) is_founder: bool,
+    pub(crate) bootstrap: Bootstrap,
     /// The problems that the scout has found.
     pub(crate) scouted: Vec<Problem>,
     pub(crate) watching: Watching,
@@ -169,6 +169,10 @@ impl<M: StateMachine + Send> Node<M> {
             Input::Witnessed(id, seen) => self.lines.note(id, seen),
             Input::Withdraw(change) => self.engine.withdraw(&change),
             Input::Refused(refusal) => return Err(Stop::store(refusal.to_string())),
+            Input::Claimed(member) => {
+                let node = self.engine.replica().node();
+                self.bootstrap.on_claim(node, member)?;
+            }
             Input::Export(export) => self.exports.push(export),
             Input::Spooled(spooled) => self.save(spooled.0, spooled.1)?,
             Input::Checked(checksum, time) => {
@@ -279,7 +283,11 @@ impl<M: StateMachine + Send> Node<M> {
         let (engine, links) = (&self.engine, (&self.network.links, &self.lines));
         let has_new_addresses = has_new_roster || is_scouted;
         let comparing = &self.upkeep.comparing;
-        let mut problems = problems::of(engine.replica(), self.is_founder, &self.scouted);
+        let (node, bootstrap) = (engine.replica().node(), &mut self.bootstrap);
+        bootstrap.update(node);
+        let is_initial_member = bootstrap.initial_cluster().is_some();
+        let mut problems = problems::of(engine.replica(), is_initial_member, &self.scouted);
+        bootstrap.add_problems(node, self.directory.roster(), &mut problems);
         problems.extend(engine.problems().chain(comparing.problems()));
         problems.extend(self.explaining.problems());
         self.lines.add_problems(engine.replica(), &mut problems);

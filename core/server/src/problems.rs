@@ -14,23 +14,25 @@ use crate::identity::Identity;
 /// Returns the problems of the replica, of its membership, and those that the scout has found.
 pub(crate) fn of<P: Payload>(
     replica: &Replica<P>,
-    is_founder: bool,
+    is_initial_member: bool,
     scouted: &[Problem],
 ) -> Vec<Problem> {
     let mut problems: Vec<_> = replica.problems().collect();
     let node = replica.node();
-    if is_founder && node.config().voters.is_empty() {
+    if is_initial_member && node.config().voters.is_empty() {
         // It is normal that the first nodes start some seconds apart.
-        problems.extend(scouted.first().map(|_| Problem::NotFounded));
+        if !(scouted.is_empty() || scouted.contains(&Problem::NotJoined)) {
+            problems.push(Problem::NotFounded);
+        }
     } else if !node.config().voters.contains(&node.id()) {
         problems.push(Problem::NotJoined);
     }
-    for &problem in scouted {
+    problems.extend(scouted.iter().filter(|problem| match problem {
         // A leader has better knowledge of its own.
-        if !(matches!(problem, Problem::Unreachable { .. }) && node.role().is_leader()) {
-            problems.push(problem);
-        }
-    }
+        Problem::Unreachable { .. } => !node.role().is_leader(),
+        Problem::NotJoined => node.config().voters.is_empty(),
+        _ => true,
+    }));
     problems
 }
 

@@ -13,6 +13,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
+use crate::bootstrap::LISTEN;
 use crate::greeting::Card;
 use crate::peers::Peers;
 use crate::{Problem, Status};
@@ -72,6 +73,9 @@ impl Scout {
     }
 
     pub(crate) async fn run(mut self, report: impl Fn(Report)) {
+        if self.peers.identity.waits_to_bootstrap_alone() {
+            sleep(LISTEN).await;
+        }
         loop {
             let begun = Instant::now();
             report(self.round().await);
@@ -110,6 +114,15 @@ impl Scout {
             are_new &= result.as_ref().is_ok_and(|it| it.0.first_nodes.is_some());
             match result {
                 Ok((card, nodes)) => {
+                    // The cluster exists without this node, as after `restore`.
+                    let is_left_out = card.cluster.is_some()
+                        && !(nodes.is_empty() || nodes.contains_key(&own.id));
+                    if is_left_out
+                        && own.first_nodes.is_some()
+                        && !problems.contains(&Problem::NotJoined)
+                    {
+                        problems.push(Problem::NotJoined);
+                    }
                     cards.push(card);
                     self.missing.remove(&id);
                     self.heard.extend(nodes);

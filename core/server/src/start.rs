@@ -17,6 +17,7 @@ use raftbare_service::engine::{
 use tokio::sync::{oneshot, watch};
 use tracing::info;
 
+use crate::bootstrap::{self, Bootstrap};
 use crate::connection::Connections;
 use crate::directory::Directory;
 use crate::gauges::Gauges;
@@ -47,6 +48,7 @@ pub(crate) struct Plan<M> {
     pub(crate) timeout: Duration,
     pub(crate) options: Options,
     pub(crate) open: Open,
+    pub(crate) allows_bootstrap: bool,
     /// The folder of the store.
     pub(crate) folder: PathBuf,
     /// Only a [custom](crate::custom) node has one.
@@ -90,6 +92,12 @@ pub(crate) async fn start<M: StateMachine + Send>(plan: Plan<M>) -> Result<Servi
     let (member, patience) = (plan.addresses.join.clone(), plan.timeout);
     let folder = plan.folder.clone();
     let (service, Connections { peers, .. }) = launch(plan).await?;
+    if peers.identity.waits_to_bootstrap_alone() {
+        let mut status = service.status.clone();
+        if status.wait_for(|it| it.has_vote).await.is_err() {
+            return Err(service.stopped().await);
+        }
+    }
     // A node can have the whole log and no vote, if its last process ended while it joined.
     let Some(member) = member.filter(|_| !service.status().has_vote) else {
         return Ok(service);
@@ -116,6 +124,7 @@ fn begin<M: StateMachine + Send>(
         mut addresses,
         mut options,
         open,
+        allows_bootstrap,
         folder,
         dialect,
         record,
@@ -183,12 +192,23 @@ fn begin<M: StateMachine + Send>(
     let is_new = node.config().unique_nodes().next().is_none() && !joining::has_begun(&folder);
     // Before a node that is alone takes the lead.
     let explaining = Explaining::new(node, 0);
-    if is_new && nodes.is_empty() && addresses.join.is_none() && dialect.is_none() {
+    // A custom node without `first_nodes` waits until it is added.
+    let may_bootstrap =
+        is_new && addresses.join.is_none() && (dialect.is_none() || !nodes.is_empty());
+    if may_bootstrap && !allows_bootstrap {
+        return Err(bootstrap::forbidden(id, &folder));
+    }
+    let bootstrap = Bootstrap::new(&addresses, may_bootstrap);
+    let mut first_nodes = bootstrap.initial_cluster().cloned();
+    // No other node can reach a node without a port.
+    if nodes.is_empty()
+        && addresses.own.is_empty()
+        && addresses.listen.is_none()
+        && first_nodes.take().is_some()
+    {
         engine.found(&[NodeId::new(id)]);
         info!("creates a cluster of this node alone");
     }
-    let first_nodes = (is_new && !nodes.is_empty()).then_some(nodes);
-    let is_founder = first_nodes.is_some();
     let card = (id, addresses.own.clone(), identity);
     let refused = inbox.clone();
     let refuse = move |refusal| drop(refused.send(Input::Refused(refusal)));
@@ -236,7 +256,7 @@ fn begin<M: StateMachine + Send>(
         leaving: None,
         peeks: Vec::new(),
         exports: Vec::new(),
-        is_founder,
+        bootstrap,
         scouted: Vec::new(),
         watching,
         work: Work::default(),

@@ -259,6 +259,12 @@ pub async fn findings(address: &str) -> io::Result<(Status, Findings)> {
     Ok((status, findings))
 }
 
+/// As [`findings`], with the identity of the node's cluster, if it has one.
+pub async fn survey(address: &str) -> io::Result<(Status, Option<u64>, Findings)> {
+    let (status, about, findings) = ask_status(address).await?;
+    Ok((status, about.and_then(|it| it.cluster), findings))
+}
+
 /// Returns whether the node at this address answers, and its cluster has the format of version 0.1.4.
 pub async fn has_new_format(address: &str) -> bool {
     matches!(inspect(address).await, Ok((_, Some(about))) if about.cluster.is_some())

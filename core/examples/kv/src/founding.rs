@@ -24,8 +24,19 @@ impl Founders {
     }
 
     /// Creates a cluster of these voters, if there are any and the log is empty. Then reads the founders from the log.
-    pub(crate) fn begin<M: StateMachine>(&self, inside: &mut Inside<'_, M>, voters: &[u64]) {
-        if inside
+    ///
+    /// `is_alone`: this node is the only voter, so the service creates the cluster, after it has listened.
+    pub(crate) fn begin<M: StateMachine>(
+        &self,
+        inside: &mut Inside<'_, M>,
+        voters: &[u64],
+        is_alone: bool,
+    ) {
+        let node = inside.engine.replica().node();
+        if is_alone && node.config().voters.is_empty() {
+            info!("the store is empty: this node founds a cluster, unless another one lists it");
+            self.0.get_or_init(|| vec![node.id().get()]);
+        } else if inside
             .engine
             .found(&voters.iter().copied().map(NodeId::new).collect::<Vec<_>>())
         {
@@ -51,7 +62,8 @@ impl Founders {
         match self.get() {
             Some(own) if own != others => Err(format!(
                 "node {from} belongs to another cluster than node {to}: one was created with {others:?}, the other with {own:?}. \
-                 Use --create-cluster on one node only, and start the nodes of the wrong cluster with empty folders"
+                 Check --peers, and whether a node with --create-cluster has started without its volume. `status` shows \
+                 both clusters: until you know which has your data, delete no data directory"
             )),
             _ => Ok(()),
         }

@@ -106,7 +106,10 @@ impl Front {
         match (self.welcome(from, to, founders), new) {
             (Ok(()), Some((_, hello))) => Box::pin(self.node.serve(incoming, hello)).await,
             (Ok(()), None) => v1::serve_node(&self.node, incoming, from).await,
-            (Err(reason), _) => refuse(&self.node, incoming, reason).await,
+            (Err(reason), new) => {
+                self.node.observe(new.map_or(&[], |it| it.1));
+                refuse(&self.node, incoming, reason).await
+            }
         }
     }
 

@@ -10,7 +10,7 @@ use std::process::ExitCode;
 
 use clap::Parser as _;
 use cli::{Cli, Command, Peers};
-use raftbare_kv::client::findings;
+use raftbare_kv::client::survey;
 use raftbare_kv::failure::Failure;
 use raftbare_kv::output::print_line;
 use raftbare_kv::pairs::{Outcome, Write};
@@ -210,8 +210,9 @@ async fn do_write(peers: &Peers, write: Write) -> Result<(), Failure> {
 
 async fn show_status(peers: &BTreeMap<u64, String>) -> Result<(), Failure> {
     let (mut answers, mut nobody) = (0, "no node answers");
+    let mut clusters = BTreeMap::<u64, Vec<u64>>::new();
     for (id, address) in peers {
-        match findings(address).await {
+        match survey(address).await {
             Err(error) if witness::has_answered(&error) => {
                 nobody = "no server answers";
                 let state = witness::describe(address).await;
@@ -220,11 +221,24 @@ async fn show_status(peers: &BTreeMap<u64, String>) -> Result<(), Failure> {
             Err(error) => print_line(format_args!(
                 "node {id} at {address} does not answer: {error}"
             ))?,
-            Ok((status, findings)) => {
+            Ok((status, cluster, findings)) => {
+                if let Some(cluster) = cluster {
+                    clusters.entry(cluster).or_default().push(*id);
+                }
                 answers += 1;
                 print_line(format_args!("node {id} at {address}: {status}{findings}"))?;
             }
         }
+    }
+    if clusters.len() > 1 {
+        let mut groups: Vec<_> = clusters.into_values().collect();
+        groups.sort();
+        let groups: Vec<_> = groups.iter().map(|it| format!("{it:?}")).collect();
+        print_line(format_args!(
+            "these addresses lead to different clusters, of the nodes {}: check --peers, and whether a node has started \
+             without its volume. Until you know which cluster has your data, delete no data directory",
+            groups.join(" and ")
+        ))?;
     }
     match answers {
         0 => Err(Failure::failed(nobody)),

@@ -159,6 +159,11 @@ async fn start(
     if let Some((id, place)) = &options.witness {
         builder = builder.witness(*id, place);
     }
+    // The service checks that no existing cluster lists a node that bootstraps alone.
+    let is_alone = !options.found.is_empty() && options.found.iter().all(|it| *it == id);
+    if is_alone {
+        builder = builder.first_nodes([(id, "")]);
+    }
     let (service, node) = custom.start(builder).await?;
     if keeps_old_format && node.has_roster() {
         warn!(
@@ -166,7 +171,7 @@ async fn start(
         );
     }
     let (founder, voters) = (caller.clone(), options.found.clone());
-    node.visit(move |mut it| founder.founders.begin(&mut it, &voters))
+    node.visit(move |mut it| founder.founders.begin(&mut it, &voters, is_alone))
         .await;
     let front = Arc::new(Front::new(
         node,

@@ -77,6 +77,7 @@ impl<M: StateMachine + Send> Builder<M> {
             timeout: self.timeout,
             options,
             open,
+            allows_bootstrap: self.allows_bootstrap,
             dialect: None,
             record: self.record,
             watching: Watching::default(),

@@ -2,6 +2,7 @@
 //! witnesses, and programs that are mixed up.
 
 mod addresses;
+mod bootstrap;
 mod clients;
 mod cluster;
 #[path = "../common/mod.rs"]

@@ -2,6 +2,7 @@
 
 use std::io::{BufRead as _, BufReader};
 use std::process::Command;
+use std::time::{Duration, Instant};
 
 use crate::nodes::Nodes;
 use crate::{free_address, said};
@@ -75,6 +76,11 @@ fn a_node_of_another_cluster_is_not_added_and_both_keep_their_writes() {
     other.expect_success(&["put", "color", "blue"]);
     first.expect_refusal(&other.peers, "node 2 belongs to another cluster");
     other.expect_refusal(&first.peers, "node 1 belongs to another cluster");
+    const SPLIT: &str = "different clusters, of the nodes [1] and [2]";
+    assert!(!first.client(&["status"]).1.contains("different clusters"));
+    let both = Nodes::stopped(format!("{},{}", first.peers, other.peers));
+    let (code, status, _) = both.client(&["status"]);
+    assert!(code == Some(0) && status.contains(SPLIT), "{status}");
     assert_eq!(
         [first, other].map(|it| it.client(&["get", "color"]).1),
         ["red", "blue"]
@@ -116,6 +122,31 @@ fn a_member_with_an_emptied_folder_stops_and_says_why() {
         code == Some(3) && error.contains("the cluster knows another node 2"),
         "{code:?}: {error}"
     );
+}
+
+#[test]
+fn the_first_node_without_its_volume_does_not_create_a_second_cluster() {
+    let (mut first, second, _) = two();
+    first.stop(1);
+    let volume = std::mem::replace(&mut first.dir, tempfile::tempdir().unwrap());
+    // Node 1 refuses node 2 if its `--peers` does not name it.
+    for peers in [first.peers.clone(), second.peers.clone()] {
+        (first.peers, first.dir) = (peers, tempfile::tempdir().unwrap());
+        first.start(1, &["--create-cluster", "1"]);
+        let node = first.children.get_mut(&1).unwrap();
+        let deadline = Instant::now() + Duration::from_secs(60);
+        while node.try_wait().unwrap().is_none() {
+            assert!(Instant::now() < deadline, "node 1 keeps running");
+            std::thread::sleep(Duration::from_millis(20));
+        }
+        let node = first.children.remove(&1).unwrap();
+        let (code, error) = said(&node.wait_with_output().unwrap());
+        let is_explained = error.contains("volume is probably missing");
+        assert!(code == Some(3) && is_explained, "{code:?}: {error}");
+    }
+    first.dir = volume;
+    first.start(1, &["--create-cluster", "1"]);
+    assert_eq!(first.client(&["get", "color"]).1, "red");
 }
 
 #[test]
