@@ -8,7 +8,7 @@ pub(super) struct Release {
 }
 
 /// All releases, the oldest first. `tests/released/README.md` says how to add one.
-pub(super) const RELEASES: [Release; 4] = [
+pub(super) const RELEASES: [Release; 5] = [
     Release {
         version: "0.1.0",
         commit: "36566ea4ad9119fb12def48aedf057e0d9c82bd4",
@@ -24,6 +24,10 @@ pub(super) const RELEASES: [Release; 4] = [
     Release {
         version: "0.1.3",
         commit: "1f1b4bbdddcd7c785c7fb7497bd7b642d8c63307",
+    },
+    Release {
+        version: "0.1.4",
+        commit: "626cd8a6fac90315786a36201d2ddc377ed4244b",
     },
 ];
 
