@@ -36,7 +36,7 @@ fn cost_of<P: AsRef<[u8]>>((_, payload): &Slot<P>) -> usize {
     size_of::<Slot<P>>().saturating_add(len)
 }
 
-impl<P: AsRef<[u8]>> PayloadLog<P> {
+impl<P> PayloadLog<P> {
     pub(crate) fn new(prev: LogIndex) -> Self {
         Self {
             prev,
@@ -45,7 +45,9 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
             cost: 0,
         }
     }
+}
 
+impl<P: AsRef<[u8]>> PayloadLog<P> {
     /// Returns the number of bytes that all entries take.
     pub(crate) fn cost(&self) -> usize {
         self.cost
@@ -94,10 +96,15 @@ impl<P: AsRef<[u8]>> PayloadLog<P> {
             };
             let is_command = entries.get_entry(index) == Some(LogEntry::Command);
             let payload = is_command.then(|| payload_of(position)).flatten();
-            let slot = (position.term, payload);
-            self.cost = self.cost.saturating_add(cost_of(&slot));
-            self.slots.push_back(slot);
+            self.push(position.term, payload);
         }
+    }
+
+    /// Adds the slot of the next entry.
+    pub(crate) fn push(&mut self, term: Term, payload: Option<P>) {
+        let slot = (term, payload);
+        self.cost = self.cost.saturating_add(cost_of(&slot));
+        self.slots.push_back(slot);
     }
 
     /// Frees slots before the start: all of them if the log was replaced, and otherwise some.

@@ -51,8 +51,8 @@ impl<P: Payload> Replica<P> {
         let mut node = Node::restart(id, current_term, voted_for, parts.log);
         node.note_applied(applied);
         let mut replica = Self::new(node, options, parts.snapshot);
-        let mut payloads = parts.payloads.into_iter();
-        replica.follow_log(|_| payloads.next());
+        replica.payloads = parts.payloads;
+        replica.follow_log(|_| None);
         let snapshot_index = replica.node.log().snapshot_position().index;
         replica.output.loads_snapshot = applied < snapshot_index;
         replica.output.applied = applied.max(snapshot_index);

@@ -1,9 +1,8 @@
 //! [`Stored`]: the stored data with which a replica restarts.
 
-use alloc::vec::Vec;
 use core::fmt;
 
-use super::payloads::Payload;
+use super::payloads::{Payload, PayloadLog};
 use super::snapshot::Snapshot;
 use crate::codec::{self, DecodeError, Limits, NoRoom, Output, Reader};
 use crate::{ClusterConfig, Log, LogEntries, LogEntry, LogIndex, LogPosition, NodeId, Term};
@@ -41,7 +40,9 @@ pub struct Stored<P> {
     pub limits: Limits,
     /// The records so far, from the snapshot on. `None` before the first.
     entries: Option<LogEntries>,
-    payloads: Vec<P>,
+    /// One slot for each of `entries`. The replica takes both over without a copy, so a restart needs no more memory
+    /// for its log than the replica that wrote it.
+    payloads: PayloadLog<P>,
 }
 
 impl<P> Default for Stored<P> {
@@ -53,7 +54,7 @@ impl<P> Default for Stored<P> {
             applied: LogIndex::ZERO,
             limits: Limits::default(),
             entries: None,
-            payloads: Vec::new(),
+            payloads: PayloadLog::new(LogIndex::ZERO),
         }
     }
 }
@@ -70,7 +71,7 @@ const BY_BYTES: Limits = Limits {
 /// The parts for a node and its payloads.
 pub(crate) struct Parts<P> {
     pub(crate) log: Log,
-    pub(crate) payloads: Vec<P>,
+    pub(crate) payloads: PayloadLog<P>,
     pub(crate) snapshot: Option<Snapshot>,
 }
 
@@ -116,13 +117,14 @@ impl<P: Payload> Stored<P> {
                 found: one.prev_position(),
             });
         }
-        self.entries
-            .get_or_insert_with(|| LogEntries::new(one.prev_position()))
-            .push(entry);
-        if is_command {
-            let payload = P::try_from(payload).map_err(|_| StoredError::Payload(position))?;
-            self.payloads.push(payload);
-        }
+        let payload = is_command.then(|| P::try_from(payload)).transpose();
+        let payload = payload.map_err(|_| StoredError::Payload(position))?;
+        let entries = self.entries.get_or_insert_with(|| {
+            self.payloads = PayloadLog::new(one.prev_position().index);
+            LogEntries::new(one.prev_position())
+        });
+        entries.push(entry);
+        self.payloads.push(position.term, payload);
         Ok(())
     }
 
@@ -159,11 +161,14 @@ impl<P: Payload> Stored<P> {
     /// Checks how the parts fit together.
     pub(crate) fn into_parts(mut self) -> Result<Parts<P>, StoredError> {
         let base = self.base();
-        let entries = self.entries.take().unwrap_or(LogEntries::new(base));
+        let entries = match self.entries.take() {
+            Some(entries) if entries.prev_position() != base => entries.since(base),
+            entries => entries,
+        };
         // A snapshot that came from the leader replaces a log that does not contain its position: if the power
         // failed before the records were dropped, they are dropped now.
-        let entries = entries.since(base).unwrap_or_else(|| {
-            self.payloads.clear();
+        let entries = entries.unwrap_or_else(|| {
+            self.payloads = PayloadLog::new(base.index);
             LogEntries::new(base)
         });
         let last = entries.last_position();
@@ -192,7 +197,8 @@ impl<P: Payload> Stored<P> {
 /// Errors in the stored data of a replica. They cannot be repaired, because the node has lost data that it promised to
 /// keep.
 ///
-/// Restore the store if you can. Otherwise replace this node by a new one with a new identifier.
+/// Keep the store: it may be the last copy of some entries. If the other nodes have a leader that commits without this
+/// node, replace this node by a new one with a new node ID.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum StoredError {

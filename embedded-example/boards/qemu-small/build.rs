@@ -1,15 +1,19 @@
-//! Hands the linker the memory map of each program: a chip with this much RAM.
+//! Hands the linker the memory map of each program: a chip with this much flash and RAM.
 
 use std::{env, fs, path::Path};
 
-const CHIPS: [(&str, &str); 2] = [("service", "64K"), ("minimal", "32K")];
+const CHIPS: [(&str, &str, &str); 3] = [
+    ("service", "256K", "64K"),
+    ("minimal", "256K", "32K"),
+    ("boot", "512K", "256K"),
+];
 
 fn main() {
     let folder = env::var("OUT_DIR").expect("cargo sets it");
-    for (program, ram) in CHIPS {
+    for (program, flash, ram) in CHIPS {
         let folder = Path::new(&folder).join(program);
         let map = format!(
-            "MEMORY {{ FLASH : ORIGIN = 0, LENGTH = 256K  RAM : ORIGIN = 0x20000000, LENGTH = {ram} }}\n\
+            "MEMORY {{ FLASH : ORIGIN = 0, LENGTH = {flash}  RAM : ORIGIN = 0x20000000, LENGTH = {ram} }}\n\
              _ram_start = ORIGIN(RAM);\n"
         );
         fs::create_dir_all(&folder).expect("the folder is cargo's");

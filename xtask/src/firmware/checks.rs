@@ -23,7 +23,7 @@ pub(crate) fn compile() -> Result<PathBuf> {
 pub(crate) fn all() -> Result<()> {
     Tool::Qemu.require()?;
     let programs = compile()?;
-    for program in ["memory", "service", "minimal"] {
+    for program in ["memory", "service", "minimal", "boot"] {
         emulate(&programs.join(program), &[])?;
     }
     compare_traces(&programs.join("trace"))

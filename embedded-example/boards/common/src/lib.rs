@@ -2,6 +2,7 @@
 //! the board and reports the panic.
 #![no_std]
 
+mod heap;
 mod rest;
 
 use core::fmt::{self, Write as _};
@@ -13,10 +14,8 @@ use core::ptr;
 use embedded_alloc::LlffHeap;
 use raftbare_embedded::store::Layout;
 
+pub use heap::HEAP_LEN;
 pub use rest::{Rest, Watchdog};
-
-/// How many bytes the heap has. A log of 96 entries and the settings take some 30 kB of it.
-pub const HEAP_LEN: usize = 48 * 1024;
 
 /// The speed of the links, the same on all boards of a cluster. At 115,200 baud a frame takes some 10 ms, and wires may
 /// be a metre long; with the feature `fast-links` it takes 1 ms, and wires are best short.

@@ -1,7 +1,8 @@
 //! A NOR flash in the machine's PSRAM.
 
+use alloc::vec::Vec;
 use core::convert::Infallible;
-use core::ptr;
+use core::{ptr, slice};
 
 use embedded_storage_async::nor_flash::{ErrorType, NorFlash, ReadNorFlash};
 
@@ -29,8 +30,20 @@ impl Flash {
         }
     }
 
+    /// Returns a copy of its content.
+    pub fn image(&self) -> Vec<u8> {
+        // SAFETY: the flash has this length, and no node runs during this call.
+        unsafe { slice::from_raw_parts(self.start, Self::LEN) }.to_vec()
+    }
+
+    /// Replaces its content by an [`image`](Self::image).
+    pub fn restore(&mut self, image: &[u8]) {
+        // SAFETY: as above.
+        unsafe { slice::from_raw_parts_mut(self.start, Self::LEN) }.copy_from_slice(image);
+    }
+
     /// Erases all flashes.
-    pub(crate) fn erase_all() {
+    pub fn erase_all() {
         // SAFETY: the PSRAM begins with the flashes, and nobody uses them yet.
         unsafe { ptr::write_bytes(Self::of(0).start, 0xff, COUNT * Self::LEN) };
     }

@@ -9,7 +9,7 @@ mod flash;
 mod memory;
 
 pub use flash::Flash;
-pub use memory::{Limits, heap_free};
+pub use memory::{Limits, elsewhere, heap_free, take_heap_peak};
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -24,8 +24,6 @@ use embassy_sync::blocking_mutex::raw::CriticalSectionRawMutex;
 use embassy_sync::pipe::Pipe;
 use embassy_time::{Duration, MockDriver};
 use static_cell::StaticCell;
-
-use memory::elsewhere;
 
 /// One direction of a wire, with the buffer of a UART.
 pub type Wire = Pipe<CriticalSectionRawMutex, 64>;
@@ -60,6 +58,11 @@ impl Machine {
             executor: EXECUTOR.init(Executor::new(core::ptr::null_mut())),
             others: elsewhere(others),
         }
+    }
+
+    /// Switches the other nodes off, and starts these.
+    pub fn replace_others(&mut self, others: impl FnOnce() -> Vec<Program>) {
+        elsewhere(|| self.others = others());
     }
 
     /// Starts tasks on the small chip.

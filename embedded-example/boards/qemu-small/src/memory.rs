@@ -13,7 +13,7 @@ use semihosting::println;
 
 /// In the PSRAM of the machine, behind the flashes: the stack of the other nodes ends where their heap begins.
 const OTHER_HEAP: usize = crate::flash::START + (2 << 20);
-const OTHER_HEAP_LEN: usize = 8 << 20;
+const OTHER_HEAP_LEN: usize = 12 << 20;
 
 #[global_allocator]
 static HEAP: Heaps = Heaps {
@@ -70,8 +70,13 @@ pub fn heap_free() -> usize {
     HEAP.own.free()
 }
 
+/// Returns the peak use of the small chip's heap since the last call, in bytes.
+pub fn take_heap_peak() -> usize {
+    HEAP.most.swap(HEAP.own.used(), Ordering::Relaxed)
+}
+
 /// Calls `act` for the other nodes, with their heap and on their stack.
-pub(crate) fn elsewhere<T, F: FnOnce() -> T>(act: F) -> T {
+pub fn elsewhere<T, F: FnOnce() -> T>(act: F) -> T {
     extern "C" fn call<T, F: FnOnce() -> T>(job: &mut (Option<F>, Option<T>)) {
         job.1 = job.0.take().map(|act| act());
     }
