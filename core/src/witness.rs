@@ -22,7 +22,6 @@
 //!             _ => { /* store, send to node 2, set the timer */ }
 //!         }
 //!     }
-//!     witnesses.note_stored(&mut node);
 //!     calls.extend(witnesses.next_call(&mut node).map(|(_to, call)| call));
 //!     for call in calls {
 //!         let answer = witness.handle_message(call);
@@ -44,9 +43,17 @@
 //!
 //! # A leader that goes on alone
 //!
-//! A position for each write would make writes wait for a slow line, and wear out a flash. So after a few positions, a leader
-//! with no other server that keeps up asks to go on alone. The witness stores that once, and then counts for every entry on
-//! that leader's disk. When a server is back, a plain position ends this.
+//! A position for each write would make writes wait for the store of the witness, and wear out a flash. So after a few
+//! positions, a leader with no other server that keeps up asks to go on alone. The witness stores this *grant* once. When a
+//! server is back, a plain position ends the grant.
+//!
+//! Under a grant, the witness counts for an entry when it has answered a call that was sent with that entry on the leader's
+//! disk. The witness stores nothing for these calls, and up to four are in flight. An answer also covers all earlier calls, so
+//! the next call or heartbeat makes up for a lost one.
+//!
+//! Raft alone would be safe without these answers. They fence the leader when an operator recovers the cluster on another
+//! server: once the witness has stopped answering, the leader commits no entry that is proposed afterwards, however long it
+//! was paused.
 //!
 //! | Message | Form |
 //! |---|---|

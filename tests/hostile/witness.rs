@@ -96,7 +96,6 @@ fn a_leader_sends_its_witnesses_only_its_own_positions_whatever_they_say() {
                 }
             }
             drain(&mut node);
-            witnesses.note_stored(&mut node);
             let calls = std::iter::from_fn(|| witnesses.next_call(&mut node));
             let calls: Vec<_> = calls.take(10).collect();
             assert!(calls.len() < 10, "calls without end: {calls:?}");

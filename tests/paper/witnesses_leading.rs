@@ -64,7 +64,6 @@ impl Leader {
     /// Takes the node's actions, and returns the calls to the witness.
     fn calls(&mut self) -> Vec<Message> {
         drain(&mut self.node);
-        self.witnesses.note_stored(&mut self.node);
         let calls = std::iter::from_fn(|| self.witnesses.next_call(&mut self.node));
         let calls = calls.inspect(|it| assert_eq!(it.0, id(3)));
         calls.map(|it| it.1).take(5).collect()

@@ -3,7 +3,6 @@
 use super::{Node, RoleState};
 use crate::{
     ClusterConfig, Log, LogEntries, LogIndex, LogPosition, Message, MessageHeader, MessageSeqNo,
-    NodeId,
 };
 
 impl Node {
@@ -22,16 +21,6 @@ impl Node {
     pub(crate) fn header_of_next_call(&mut self) -> MessageHeader {
         let seqno = self.next_seqno();
         self.header(seqno)
-    }
-
-    /// §5.3: counts a follower for all entries on this leader's disk. That is no answer: it confirms neither reads nor the
-    /// leadership.
-    pub(crate) fn count_own_disk_for(&mut self, follower: NodeId) {
-        let index = self.durable_index();
-        if let RoleState::Leader(leader) = &mut self.role {
-            leader.set_match_index(follower, index);
-        }
-        self.begin_input();
     }
 
     /// §5.3: counts the reply of a follower that needs no entries, whatever it lacks. Calls are dropped.

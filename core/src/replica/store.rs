@@ -218,7 +218,6 @@ impl<P: Payload> Replica<P> {
     pub(crate) fn report_stored(&mut self, batch: &mut Batch<P>) {
         let store = core::mem::replace(&mut self.store, Store::Idle);
         if !self.is_asynchronous() {
-            self.output.witnesses.note_stored(&mut self.node);
             return self.follow_log(|_| None);
         }
         if let Some((term, vote)) = batch.hard_state() {
@@ -226,7 +225,6 @@ impl<P: Payload> Replica<P> {
         }
         if let Some(append) = &batch.append {
             self.node.handle_log_persisted(append.last_position());
-            self.output.witnesses.note_stored(&mut self.node);
         }
         if let Some(snapshot) = batch.snapshot.take() {
             // Only another node could have brought one that does not fit: nothing that is stored can be trusted then.

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::row::{Alone, Need, Row};
+use super::row::{Alone, Mark, Need, Row};
 use super::voter::end_of;
 use crate::quorum::is_majority;
 use crate::{LogEntries, LogIndex, LogPosition, Message, MessageSeqNo, Node, NodeId, Term};
@@ -14,7 +14,6 @@ use crate::{LogEntries, LogIndex, LogPosition, Message, MessageSeqNo, Node, Node
 /// | the node has a message for a witness | send it only if it [`is_passed_on`](Self::is_passed_on) |
 /// | a message of a witness arrives | give it to [`handle_reply`](Self::handle_reply), not to the node |
 /// | the node has handled a timeout | call [`note_timeout`](Self::note_timeout) |
-/// | an append is stored, and with asynchronous storage reported | call [`note_stored`](Self::note_stored) |
 /// | you have executed the node's actions, or reported a write | send each [`next_call`](Self::next_call) |
 ///
 /// Nothing here needs storing. Mistakes can cost availability, but never safety.
@@ -32,13 +31,6 @@ pub struct Witnesses {
     newest: (MessageSeqNo, MessageSeqNo),
 }
 
-/// How far the leader was at one of its timeouts.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-struct Mark {
-    seqno: MessageSeqNo,
-    index: LogIndex,
-}
-
 impl Default for Witnesses {
     /// No witnesses yet, and a patience of 6, which suits heartbeats of 50 ms.
     fn default() -> Self {
@@ -54,14 +46,13 @@ impl Witnesses {
     /// After as many positions in a term, they let a leader that is alone go on without further ones.
     #[must_use]
     pub fn with_patience(heartbeats: u8) -> Self {
-        let (seqno, index) = (MessageSeqNo::ZERO, LogIndex::ZERO);
         Self {
             rows: Vec::new(),
             patience: heartbeats,
             term: None,
             due: None,
-            next: (Mark { seqno, index }, 0),
-            newest: (seqno, seqno),
+            next: (Mark::ZERO, 0),
+            newest: (MessageSeqNo::ZERO, MessageSeqNo::ZERO),
         }
     }
 
@@ -101,26 +92,15 @@ impl Witnesses {
             let grants = *last_position == end_of(header.term);
             row.note_answer(node, header.seqno, grants);
             if grants {
-                last_position.index = match row.alone {
-                    Alone::Granted => node.durable_index(),
-                    _ => node.match_index(row.id).unwrap_or(LogIndex::ZERO),
-                };
+                last_position.index = row.granted_index(node, header.seqno);
             }
         }
         node.handle_reply_without_repair(reply);
     }
 
-    /// §5.3: counts the witnesses that let this leader go on alone, for all entries on its disk. Call this when an append is
-    /// stored. Like any input, it can lead to new actions.
-    pub fn note_stored(&mut self, node: &mut Node) {
-        if self.follow(node) {
-            for row in &self.rows {
-                if row.follows_disk(node) {
-                    node.count_own_disk_for(row.id);
-                }
-            }
-        }
-    }
+    /// Does nothing: a witness counts for a stored entry when it answers the [`next_call`](Self::next_call).
+    #[deprecated(since = "0.1.5", note = "remove this call; `next_call` is enough")]
+    pub fn note_stored(&mut self, _node: &mut Node) {}
 
     /// Call this after [`Node::handle_election_timeout`].
     pub fn note_timeout(&mut self, node: &Node) {
@@ -133,6 +113,7 @@ impl Witnesses {
         let (mark, timeouts) = self.next;
         self.next.1 = timeouts.saturating_sub(1);
         if self.next.1 == 0 {
+            // The servers have had at least one heartbeat to answer the call of this mark, or a later one.
             self.due = Some(mark);
             self.next = (Mark::of(node), self.patience);
         }
@@ -238,8 +219,8 @@ impl Witnesses {
         let may_read = |row: &Row| {
             let is_stored = node.durable_index() == node.log().last_position().index;
             Some(self.newest_other_call(node)) > node.last_answer(row.id)
-                && (is_stored || row.alone == Alone::Granted)
-                && row.is_free(node)
+                && is_stored
+                && row.is_idle(node)
                 && !self.do_servers_keep_up(node, LogIndex::ZERO)
         };
         self.rows.iter().position(|row| {
@@ -252,15 +233,5 @@ impl Witnesses {
     fn newest_other_call(&self, node: &Node) -> MessageSeqNo {
         let (own, other) = self.newest;
         Some(node.seqno()).filter(|it| *it != own).unwrap_or(other)
-    }
-}
-
-impl Mark {
-    /// The servers have at least one heartbeat to answer the newest call, or a later one.
-    fn of(node: &Node) -> Self {
-        Self {
-            seqno: node.seqno(),
-            index: node.durable_index(),
-        }
     }
 }

@@ -2,13 +2,16 @@
 
 use crate::{LogIndex, MessageSeqNo, Node, NodeId};
 
+/// The most calls that await an answer for new entries under a grant. More would only queue up on a serial link.
+const WINDOW: usize = 4;
+
 /// One witness, as the leader of one term sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct Row {
     pub(super) id: NodeId,
     pub(super) needs_heartbeat: bool,
     pub(super) alone: Alone,
-    /// The number of the newest call that is not a repetition, or 0.
+    /// The number of the newest call that was sent when the one before had its answer, or 0.
     sent: MessageSeqNo,
     /// The index in the newest call, or 0.
     index: LogIndex,
@@ -16,6 +19,29 @@ pub(super) struct Row {
     highest: LogIndex,
     /// Number of different positions so far, up to 255.
     positions: u8,
+    /// The latest calls that were the first to follow an append, since the request for a grant. Oldest first.
+    window: [Mark; WINDOW],
+}
+
+/// How far the leader was at some moment: its newest call, and the end of its disk.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct Mark {
+    pub(super) seqno: MessageSeqNo,
+    pub(super) index: LogIndex,
+}
+
+impl Mark {
+    pub(super) const ZERO: Self = Self {
+        seqno: MessageSeqNo::ZERO,
+        index: LogIndex::ZERO,
+    };
+
+    pub(super) fn of(node: &Node) -> Self {
+        Self {
+            seqno: node.seqno(),
+            index: node.durable_index(),
+        }
+    }
 }
 
 /// Whether the witness lets the leader go on alone.
@@ -47,19 +73,37 @@ impl Row {
             index: LogIndex::ZERO,
             highest: LogIndex::ZERO,
             positions: 0,
+            window: [Mark::ZERO; WINDOW],
         }
     }
 
-    /// Returns whether no call is in flight.
-    pub(super) fn is_free(&self, node: &Node) -> bool {
-        self.sent == MessageSeqNo::ZERO || node.last_answer(self.id) >= Some(self.sent)
+    fn is_answered(&self, node: &Node, seqno: MessageSeqNo) -> bool {
+        seqno == MessageSeqNo::ZERO || node.last_answer(self.id) >= Some(seqno)
     }
 
-    /// Returns whether the witness must store something that no call has asked for yet.
+    /// Returns whether the next call may differ from the one before.
+    fn is_free(&self, node: &Node) -> bool {
+        self.is_answered(node, self.sent)
+    }
+
+    /// Returns whether no call is in flight, except for heartbeats.
+    pub(super) fn is_idle(&self, node: &Node) -> bool {
+        let [.., newest] = self.window;
+        self.is_answered(node, self.sent.max(newest.seqno))
+    }
+
+    /// Returns whether the leader has stored entries since the newest call in the window, and the window has room.
+    fn can_extend_window(&self, node: &Node) -> bool {
+        let [oldest, .., newest] = self.window;
+        node.durable_index() > newest.index && self.is_answered(node, oldest.seqno)
+    }
+
+    /// Returns whether the witness must store or confirm something that no call has asked for yet.
     pub(super) fn has_news(&self, node: &Node, need: Need) -> bool {
         match self.alone {
             Alone::No => self.is_free(node) && need.index > self.index,
-            Alone::Asked | Alone::Granted => !need.is_alone,
+            Alone::Asked => !need.is_alone,
+            Alone::Granted => !need.is_alone || self.can_extend_window(node),
             Alone::Ending => self.is_free(node),
         }
     }
@@ -86,6 +130,10 @@ impl Row {
         if self.index > self.highest {
             (self.highest, self.positions) = (self.index, self.positions.saturating_add(1));
         }
+        if matches!(self.alone, Alone::Asked | Alone::Granted) && self.can_extend_window(node) {
+            let [_, second, third, fourth] = self.window;
+            self.window = [second, third, fourth, Mark::of(node)];
+        }
         self.needs_heartbeat = false;
         self.index
     }
@@ -102,8 +150,15 @@ impl Row {
         }
     }
 
-    /// Returns whether the witness counts for everything on the leader's disk. One that was excluded or added again does not.
-    pub(super) fn follows_disk(&self, node: &Node) -> bool {
-        self.alone == Alone::Granted && node.match_index(self.id) >= Some(self.highest)
+    /// Returns the index for which the witness counts, if it answers the call `seqno` with a grant.
+    ///
+    /// An answer proves only that the witness was still a member after that call was sent. So it counts for no entry that
+    /// the leader has stored later.
+    pub(super) fn granted_index(&self, node: &Node, seqno: MessageSeqNo) -> LogIndex {
+        let known = node.match_index(self.id).unwrap_or(LogIndex::ZERO);
+        match self.window.iter().rfind(|it| it.seqno <= seqno) {
+            Some(mark) if self.alone == Alone::Granted => known.max(mark.index),
+            _ => known,
+        }
     }
 }

@@ -3,6 +3,7 @@
 //! | Property | Holds if |
 //! |---|---|
 //! | Own disk first | each position that a leader sends to the witness is on that leader's disk |
+//! | Answered before counted | a leader counts the witness only for entries that it had stored when it sent an answered call |
 //! | No vote without the commits | the witness would refuse a server whose disk lacks an entry that the other has committed |
 //! | A server can be elected | the witness would vote for at least one server, if both restarted now |
 //! | The other server can take over | it would vote for both, unless its position is from a time when a server was late |

@@ -59,26 +59,71 @@ fn section_5_3_it_does_not_ask_while_another_server_keeps_up() {
 }
 
 #[test]
-fn section_5_3_nothing_is_committed_before_the_grant_and_then_all_that_is_stored() {
+fn section_5_3_nothing_is_committed_before_the_grant_and_then_what_was_stored_at_the_call() {
     let mut leader = Leader::alone();
     assert_eq!(leader.propose(), [call(7, 5, at(2, 4))]);
     assert_eq!(leader.propose(), []);
     assert_eq!(leader.timeout(), [call(10, 5, at(2, 4))]);
     assert_eq!(leader.commit(), 3);
+    assert_eq!(leader.propose(), []);
     leader.reply(10, grant());
     assert_eq!(leader.commit(), 5);
-    leader.propose();
+    assert_eq!(leader.calls(), [call(12, 0, NOTHING)]);
+    leader.reply(12, grant());
     assert_eq!(leader.commit(), 6);
+}
+
+#[test]
+fn section_5_3_late_and_doubled_replies_count_for_no_entry_that_was_stored_after_their_call() {
+    let mut leader = Leader::granted();
+    assert_eq!(leader.propose(), [call(9, 0, NOTHING)]);
+    assert_eq!(leader.propose(), [call(11, 0, NOTHING)]);
+    assert_eq!(leader.propose(), [call(13, 0, NOTHING)]);
+    // No call has the number 14 yet.
+    for (seqno, commit) in [(7, 4), (14, 4), (11, 6), (11, 6), (9, 6), (13, 7)] {
+        leader.reply(seqno, grant());
+        assert_eq!((leader.calls(), leader.commit()), (vec![], commit));
+    }
+    assert!(!leader.node.has_lost_tail(id(3)));
+}
+
+#[test]
+fn section_5_3_four_calls_are_in_flight_and_a_heartbeat_makes_up_for_lost_ones() {
+    let mut leader = Leader::granted();
+    let calls = [(); 6].map(|()| leader.propose().len());
+    assert_eq!(calls, [1, 1, 1, 1, 0, 0]);
+    assert_eq!(leader.timeout(), [call(19, 0, NOTHING)]);
+    assert_eq!(leader.commit(), 4);
+    leader.reply(19, grant());
+    assert_eq!(leader.commit(), 8);
+    assert_eq!(leader.calls(), [call(20, 0, NOTHING)]);
+    leader.reply(20, grant());
+    assert_eq!((leader.calls(), leader.commit()), (vec![], 10));
+}
+
+#[test]
+fn section_5_1_a_grant_of_an_earlier_term_counts_for_nothing() {
+    let mut leader = Leader::granted();
+    assert_eq!(leader.propose(), [call(9, 0, NOTHING)]);
+    // A restarted leader numbers its calls from the beginning.
+    let old = append_reply(3, 1, 9, at(1, u64::MAX));
+    leader.witnesses.handle_reply(&mut leader.node, old);
+    assert_eq!(leader.commit(), 4);
+    leader.reply(9, grant());
+    assert_eq!(leader.commit(), 5);
 }
 
 #[test]
 fn thesis_10_2_1_the_grant_counts_only_for_entries_on_the_leaders_disk() {
     let mut leader = Leader::granted();
     leader.node = with_options(leader.node, |it| it.asynchronous_storage = true);
-    assert_eq!(leader.propose(), [call(9, 0, NOTHING)]);
-    leader.reply(9, grant());
-    assert_eq!(leader.node.match_index(id(3)), Some(index(4)));
+    assert_eq!(leader.propose(), []);
+    assert_eq!(leader.timeout(), [call(10, 0, NOTHING)]);
     leader.node.handle_log_persisted(at(2, 5));
+    assert_eq!(leader.calls(), [call(11, 0, NOTHING)]);
+    leader.reply(10, grant());
+    assert_eq!(leader.node.match_index(id(3)), Some(index(4)));
+    leader.reply(11, grant());
     assert_eq!((leader.calls(), leader.commit()), (vec![], 5));
 }
 
@@ -87,7 +132,8 @@ fn section_8_the_grant_confirms_no_read() {
     let mut leader = Leader::granted();
     let token = leader.node.read_index().expect("it leads");
     assert_eq!(leader.calls(), [call(9, 0, NOTHING)]);
-    assert_eq!(leader.propose(), []);
+    assert_eq!(leader.propose(), [call(11, 0, NOTHING)]);
+    leader.reply(7, grant());
     assert_eq!(leader.node.read_status(token), ReadStatus::Pending);
     leader.reply(9, grant());
     assert_eq!(leader.node.read_status(token), ReadStatus::Ready(index(4)));

@@ -87,8 +87,8 @@ describe("a leader that goes on alone", () => {
     const { moment } = playScenario(scenario.replaceAll(/^settle$/gm, "deliver\ndeliver\nsettle"));
     expect(moment.notes.map(({ text }) => text)).toEqual(
       expect.arrayContaining([
-        "1 asks to go on alone from position 1/9. Witness 3 stores that once, and now counts for every entry on the disk of 1.",
-        "1 commits up to index 10: it goes on alone, so its own disk is enough.",
+        "1 asks to go on alone from position 1/9. Witness 3 stores that once, and each of its replies now counts for the entries that 1 had stored at the call.",
+        "1 commits up to index 10: it goes on alone, so its own disk and a reply of the witness are enough.",
         "The command at 1/10 is committed: a leader that goes on alone has stored it.",
         "1 no longer goes on alone. Witness 3 stores position 1/10, and votes for any log that reaches it.",
       ]),
@@ -103,7 +103,7 @@ describe("a leader that goes on alone", () => {
     const { trace, moment } = played("")[1]!;
     const rows = Array.from({ length: trace.length }, (_, row) => describeRow(trace, row)).join("\n");
     expect(rows).toContain("1 to 3: No other server keeps up in term 1. Let me go on alone from position 1/9.");
-    expect(rows).toContain("3 to 1: You can go on alone: I count for every entry on your disk.");
+    expect(rows).toContain("3 to 1: You can go on alone: I count for every entry that you had stored at your call.");
     expect(rows).toContain("Witness 3 stores term 1, its vote for 1 and position 1/9, from which it has let 1 go on alone.");
     expect(rows).not.toMatch(/\d{20}/);
     const text = `3 t1 #9 AppendEntriesReply last 1/${2n ** 64n - 1n}`;

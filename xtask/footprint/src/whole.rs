@@ -66,7 +66,6 @@ entry_points! {
     witness_handle_timeout: any::<&mut Witness>().handle_timeout();
     witnesses_handle_reply: any::<&mut Witnesses>().handle_reply(any::<&mut Node>(), any::<Message>());
     witnesses_note_timeout: any::<&mut Witnesses>().note_timeout(any::<&Node>());
-    witnesses_note_stored: any::<&mut Witnesses>().note_stored(any::<&mut Node>());
     witnesses_next_call: any::<&mut Witnesses>().next_call(any::<&mut Node>());
     witnesses_in_use: any::<&Witnesses>().in_use(any::<&Node>());
 }

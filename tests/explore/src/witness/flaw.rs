@@ -17,4 +17,6 @@ pub enum WitnessFlaw {
     ForgetsGrant,
     /// The leader ends a grant at the position where it began.
     EndsGrantAtItsStart,
+    /// Under a grant, the leader takes any reply for the answer to its newest call.
+    CountsOldReply,
 }

@@ -1,7 +1,7 @@
 //! [`Leading`]: the real `Witnesses` beside a server's node, and a record of whether the other server keeps up.
 
 use raftbare::witness::Witnesses;
-use raftbare::{LogEntries, LogPosition, Message, MessageSeqNo, Node, NodeId};
+use raftbare::{LogEntries, LogIndex, LogPosition, Message, MessageSeqNo, Node, NodeId};
 use raftbare_sim::checker::Violation;
 use raftbare_sim::disk::Disk;
 use raftbare_sim::server::Payload;
@@ -19,6 +19,10 @@ pub struct Leading {
     is_late: bool,
     /// The position of the newest request to go on alone, if a flaw needs it.
     request: Option<LogPosition>,
+    /// The first call with each new end of the disk, from the first request for a grant in this term.
+    calls: Vec<(MessageSeqNo, LogIndex)>,
+    /// The highest index for which the replies of the witness may count in this term.
+    answered: LogIndex,
     /// The newest end of the log while the other server was late. It outlasts crashes.
     pub(crate) excused: LogPosition,
 }
@@ -34,6 +38,8 @@ impl Leading {
             unanswered: None,
             is_late: false,
             request: None,
+            calls: Vec::new(),
+            answered: LogIndex::ZERO,
             excused: LogPosition::ZERO,
         }
     }
@@ -55,7 +61,8 @@ impl Leading {
     /// Takes a message of the witness, or looks at one of the other server. Returns whether it has taken the message.
     pub(crate) fn takes(&mut self, node: &mut Node, message: &Message) -> bool {
         if message.from() == WITNESS {
-            self.witnesses.handle_reply(node, message.clone());
+            let reply = self.note_reply(node, message.clone());
+            self.witnesses.handle_reply(node, reply);
         } else if let Message::AppendEntriesReply {
             header,
             last_position,
@@ -67,6 +74,28 @@ impl Leading {
             (self.unanswered, self.is_late) = (None, false);
         }
         message.from() == WITNESS
+    }
+
+    /// Notes what a reply of the witness proves. Returns the reply as a faulty leader sees it.
+    fn note_reply(&mut self, node: &Node, mut reply: Message) -> Message {
+        if let Message::AppendEntriesReply {
+            header,
+            last_position,
+        } = &mut reply
+            && header.term == node.current_term()
+            && last_position.term == header.term
+        {
+            let mut index = last_position.index;
+            if index.get() == u64::MAX {
+                let call = self.calls.iter().rfind(|it| it.0 <= header.seqno);
+                index = call.map_or(LogIndex::ZERO, |it| it.1);
+                if self.flaw == Some(WitnessFlaw::CountsOldReply) {
+                    header.seqno = self.calls.last().map_or(header.seqno, |it| it.0);
+                }
+            }
+            self.answered = self.answered.max(index);
+        }
+        reply
     }
 
     /// Looks at a message of the node. Returns whether it is sent.
@@ -89,19 +118,28 @@ impl Leading {
     ) -> Result<Option<Message>, Violation> {
         if !node.role().is_leader() {
             (self.unanswered, self.is_late) = (None, false);
+            (self.calls, self.answered) = (Vec::new(), LogIndex::ZERO);
         } else if self.is_late {
             self.excused = node.log().last_position();
         }
-        self.witnesses.note_stored(node);
+        if let Some(counted) = node.match_index(WITNESS).filter(|it| *it > self.answered) {
+            let (id, answered) = (node.id(), self.answered);
+            let detail = format!("{id} counts the witness up to {counted}, not {answered}");
+            violation("Answered before counted", detail)?;
+        }
         let mut call = self.witnesses.next_call(node).map(|(_, call)| call);
         if let Some(Message::AppendEntriesCall {
+            header,
             entries,
             commit_index,
-            ..
         }) = &mut call
         {
             let right = entries.prev_position();
             let asks = *commit_index > right.index;
+            let stored = disk.entries.last_position().index;
+            if self.calls.last().map_or(asks, |it| it.1 < stored) {
+                self.calls.push((header.seqno, stored));
+            }
             if asks && self.flaw == Some(WitnessFlaw::EndsGrantAtItsStart) {
                 self.request = Some(right);
             }

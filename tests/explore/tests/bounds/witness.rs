@@ -82,6 +82,11 @@ fn every_flaw_is_found_as_the_harm_that_it_does() {
             "Own disk first",
         ),
         (WitnessFlaw::ForgetsGrant, &alone, "Committed is stored"),
+        (
+            WitnessFlaw::CountsOldReply,
+            &alone,
+            "Answered before counted",
+        ),
         (WitnessFlaw::VotesBeforeStoring, &crash, "Election Safety"),
         (WitnessFlaw::LosesNewestRecord, &crash, "Election Safety"),
         (

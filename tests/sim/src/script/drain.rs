@@ -21,10 +21,6 @@ impl World {
         let mut executed = Vec::new();
         let verdict = self
             .execute_some(id, limit, &mut executed)
-            .and_then(|()| match self.count_witnesses(id) {
-                true => self.execute_some(id, limit - executed.len(), &mut executed),
-                false => Ok(()),
-            })
             .and_then(|()| self.call_witnesses(id, &mut executed));
         if !executed.is_empty() {
             self.events.push(Event::Executed(id, executed));

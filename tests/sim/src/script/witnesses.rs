@@ -127,16 +127,6 @@ impl World {
             || matches!(payload, Payload::Raft(message, _) if Witnesses::is_passed_on(message))
     }
 
-    /// Counts the witnesses that let a leader go on alone, once its actions are executed. Returns whether it has new ones.
-    pub(super) fn count_witnesses(&mut self, id: NodeId) -> bool {
-        let node = self.servers.get_mut(&id).and_then(|it| it.node.as_mut());
-        node.filter(|it| it.actions().is_empty())
-            .is_some_and(|node| {
-                self.witnessing.view(id).note_stored(node);
-                !node.actions().is_empty()
-            })
-    }
-
     /// Sends the calls of a leader to its witnesses, once its actions are executed and its term is stored.
     pub(super) fn call_witnesses(&mut self, id: NodeId, executed: &mut Vec<Action>) -> Verdict {
         while let Some(server) = self.servers.get_mut(&id)

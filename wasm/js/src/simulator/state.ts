@@ -55,8 +55,8 @@ export interface WitnessRecord {
   /** The newest position that it has acknowledged. */
   readonly lastPosition: LogPosition;
   /**
-   * Present while the witness lets this leader go on alone in the term of `lastPosition`. The witness then counts for
-   * every entry on that leader's disk, and votes only for that leader or for a log with a later term.
+   * Present while the witness lets this leader go on alone in the term of `lastPosition`. Each reply then counts for
+   * the entries that the leader had stored at the call. The witness votes only for that leader or for a log with a later term.
    */
   readonly alone?: bigint;
 }

@@ -52,7 +52,7 @@ export function narrate(moment: Moment, step: Step): void {
 }
 
 function reasonToCommit(moment: Moment, { currentTerm, commitIndex }: NodeSummary): string {
-  if (isAlone(moment, currentTerm, commitIndex)) return "it goes on alone, so its own disk is enough";
+  if (isAlone(moment, currentTerm, commitIndex)) return "it goes on alone, so its own disk and a reply of the witness are enough";
   const counts = isWitnessed(moment, currentTerm, commitIndex);
   return counts ? "the position that a witness has stored counts for the majority" : "a majority has it stored";
 }

@@ -181,8 +181,7 @@ export class Playback implements Timeline {
       transferTarget: undefined,
       log,
       actions: this.#idle,
-      matchIndexes:
-        small.role === "leader" ? this.#matches(id, small.term, rows, stored.lastPosition.index) : new Map(),
+      matchIndexes: small.role === "leader" ? this.#matches(id, small.term, rows, BigInt(small.commit)) : new Map(),
       lostTails: [],
     };
     const server = {
@@ -262,14 +261,14 @@ export class Playback implements Timeline {
   }
 
   /** How much of the log of a leader the others have said to have: what they said last. */
-  #matches(id: number, term: number, rows: number, durable: bigint): Map<bigint, bigint> {
+  #matches(id: number, term: number, rows: number, commit: bigint): Map<bigint, bigint> {
     const matches = new Map<bigint, bigint>();
     for (const row of this.#received(id, term, ["reply"], rows)) {
       const [, from, of, index] = /^(\d+) .* AppendEntriesReply last (\d+)\/(\d+)$/.exec(this.trace.text(row)) ?? [];
       if (from === undefined || index === undefined || matches.has(BigInt(from))) continue;
-      // A witness that lets a leader go on alone counts for that leader's disk, in that term only.
+      // A grant names no index. The leader has no other server then, so its commit index shows how far the reply counts.
       const isGrant = BigInt(index) === END && this.trace.witnesses.has(Number(from));
-      matches.set(BigInt(from), isGrant ? (Number(of) === term ? durable : 0n) : BigInt(index));
+      matches.set(BigInt(from), isGrant ? (Number(of) === term ? commit : 0n) : BigInt(index));
       if (matches.size === this.#ids.length - 1) break;
     }
     return matches;

@@ -41,7 +41,7 @@ function changeText(name: string, was: WitnessRecord | undefined, record: Witnes
     return `${name} stores ${recordText(record)}.`;
   }
   if (alone === undefined) return `${name} stands in for a server: it stores ${position}, but not the entry.`;
-  const grant = `${name} stores that once, and now counts for every entry on the disk of ${alone}`;
+  const grant = `${name} stores that once, and each of its replies now counts for the entries that ${alone} had stored at the call`;
   return `${alone} asks to go on alone from ${position}. ${grant}.`;
 }
 

@@ -77,7 +77,7 @@ export const witness: Lesson = {
     },
     {
       says: "To spare its flash, the witness lets a busy leader go on alone.",
-      more: "After six positions, it stores that once, and counts for every entry on the leader's disk. Meanwhile, it would not vote for server 1.",
+      more: "After six positions, it stores that once. Then it only replies, which counts for the leader's new entries. Meanwhile, it would not vote for server 1.",
       plot: [crash(1), ...Array.from({ length: 10 }, () => [send(2, 1), until(allAre("committed"))]).flat(), answer],
       nodes: [3, 2],
       speed: 0.1,

@@ -81,9 +81,11 @@ export function logTable(
 
 function witnessed(witness: ServerState, servers: readonly ServerState[], from: number, to: number): Witnessed {
   const { term, index } = witness.disk.log.lastPosition;
-  const entries = servers.find(({ id }) => id === witness.alone)?.disk.log.entries;
+  const leader = servers.find(({ id }) => id === witness.alone);
+  const entries = leader?.disk.log.entries;
+  const answered = leader?.node?.currentTerm === term ? leader.node.matchIndexes.get(witness.id) : undefined;
   const indexes = Array.from({ length: Math.max(0, to - from + 1) }, (_, at) => from + at);
-  const counted = indexes.filter((it) => it > index && entries?.getTerm(BigInt(it)) === term);
+  const counted = indexes.filter((it) => it > index && it <= (answered ?? it) && entries?.getTerm(BigInt(it)) === term);
   return { term, index, label: witnessLabel(witness), counted };
 }
 

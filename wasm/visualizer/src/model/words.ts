@@ -120,7 +120,7 @@ export function payloadText(payload: Payload, isOfWitness = false): string {
     case "appendEntriesReply":
       if (isOfWitness && message.lastPosition.index === END) {
         return message.lastPosition.term === message.term
-          ? "You can go on alone: I count for every entry on your disk."
+          ? "You can go on alone: I count for every entry that you had stored at your call."
           : `I follow you. In term ${message.lastPosition.term}, I let the leader go on alone.`;
       }
       if (isOfWitness) return `I follow you, and have stored ${positionText(message.lastPosition)}.`;

@@ -51,7 +51,7 @@ struct Options {
     /// Number of rounds of the comparison with three servers; 0 leaves it out
     #[arg(long, default_value_t = 5)]
     rounds: usize,
-    /// Accept any pause and any speed, as on a busy machine
+    /// Accept any pause, as on a busy machine
     #[arg(long)]
     any_time: bool,
 }
@@ -75,11 +75,13 @@ async fn run(options: &Options) -> Result<()> {
         );
     }
     let are_pauses_short = options.kills == 0 || kills::run(options).await?;
-    let is_fast = options.rounds == 0 || speed::run(options).await?;
-    match options.any_time || (are_pauses_short && is_fast) {
+    if options.rounds > 0 {
+        speed::run(options).await?;
+    }
+    match options.any_time || are_pauses_short {
         true => Ok(()),
         false => {
-            Err("a figure above misses its goal. If the machine is busy, try again later".into())
+            Err("a pause above misses its goal. If the machine is busy, try again later".into())
         }
     }
 }

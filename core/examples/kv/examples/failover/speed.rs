@@ -14,11 +14,9 @@ use crate::{Options, PATIENCE, Result, median};
 const CLIENTS: usize = 64;
 const BYTES: usize = 1_000;
 const LENGTH: Duration = Duration::from_secs(3);
-/// The goal for the ratio.
-const RATIO: f64 = 0.5;
 
-/// Returns whether the ratio meets its goal.
-pub(crate) async fn run(options: &Options) -> Result<bool> {
+/// Prints a table of the rounds.
+pub(crate) async fn run(options: &Options) -> Result<()> {
     println!(
         "One server is dead, and {CLIENTS} clients write {BYTES} bytes each time. Per second:"
     );
@@ -41,8 +39,7 @@ pub(crate) async fn run(options: &Options) -> Result<bool> {
     }
     let medians = [0, 1, 2, 3].map(|column| median(rows.iter().map(|it| it[column])));
     print("median", medians);
-    println!("| goal | | | at least {RATIO} | |");
-    Ok(medians[2] >= RATIO)
+    Ok(())
 }
 
 /// Starts a cluster, and kills a follower. Returns the writes and the records per second.

@@ -171,6 +171,20 @@ fn a_cut_between_the_servers_causes_no_change_of_the_leader() {
     }
 }
 
+#[test]
+fn a_disk_that_is_faster_than_the_serial_link_builds_no_queue() {
+    let mut site = Site::pair(14);
+    site.server(1).disk_ms = 0;
+    site.clients.every_ms = 1;
+    site.stop(2);
+    site.pass(2_000);
+    let count = site.clients.count;
+    site.clients.longest_wait_ms = 0;
+    site.pass(3_000);
+    let (writes, wait_ms) = (site.clients.count - count, site.clients.longest_wait_ms);
+    assert!(writes > 2_950 && wait_ms <= 20, "{writes}, {wait_ms} ms");
+}
+
 /// A write waits for the rest of one record, and then for its own.
 #[test]
 fn a_store_that_is_slower_than_the_heartbeats_builds_no_queue() {
@@ -186,16 +200,18 @@ fn a_store_that_is_slower_than_the_heartbeats_builds_no_queue() {
 }
 
 #[test]
-fn an_outage_of_any_length_takes_eight_records_and_writes_do_not_wait_for_the_line() {
+fn an_outage_of_any_length_takes_eight_records_and_writes_do_not_wait_for_the_flash() {
     let mut site = Site::pair(12);
     let writes = site.board.writes;
     site.stop(2);
     site.pass(1_000);
     assert_eq!(site.board.record().alone, Some(1));
+    site.board.flash_ms = 100;
     site.clients.longest_wait_ms = 0;
     site.pass(10_000);
     let wait_ms = site.clients.longest_wait_ms;
-    assert!(wait_ms <= 2 * site.server(1).disk_ms, "{wait_ms} ms");
+    // The leader's disk, and then one round trip on the serial link, behind a heartbeat at worst.
+    assert!(wait_ms <= 12, "{wait_ms} ms");
     site.start(2);
     site.pass(2_000);
     assert_eq!(site.board.record().alone, None);
