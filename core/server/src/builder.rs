@@ -281,8 +281,9 @@ impl<M: StateMachine + Send> Builder<M> {
 
     /// As [`recover`](crate::recover), for a cluster with a witness. Call it in place of [`start`](Self::start).
     ///
-    /// The witness must answer, and first stores that it has left the cluster. So the other server cannot go on with it, even
-    /// if it is only cut off. Afterwards, the witness can be added again, under a new number.
+    /// The witness must answer, and first stores that this node has dismissed it. That fences the other server, even if it is
+    /// only partitioned or frozen: it acknowledges no later write, and cannot be recovered, too. Both guarantees need version
+    /// 0.1.5 on the servers, and the second one on the witness. Afterwards, you can add the witness again with a new node ID.
     pub async fn recover(self, others: &[u64]) -> Result<(), Stop> {
         let places = self.places(&self.nodes()?)?;
         let recovery = Recovery::prepare(self.id, &self.folder, others)?;

@@ -19,7 +19,9 @@ use tracing::{info, warn};
 use crate::connection::Connections;
 use crate::input::Input;
 use crate::internal::tasks::task;
-use crate::lines::{Place, Seen, Spawn, Verdict, Wire};
+use crate::lines::{
+    Place, RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED, Seen, Spawn, Verdict, Wire,
+};
 use crate::{Problem, Role};
 
 /// A witness that shows no card for this time is out of reach, and its line is opened again.
@@ -126,7 +128,12 @@ impl<M: StateMachine + Send> Line<M> {
             writes_left: card.writes_left,
             ..Seen::default()
         };
-        let foreign = Problem::WitnessForeign { witness };
+        let troubled = |trouble| {
+            Some(Problem::Troubled {
+                node: witness,
+                trouble,
+            })
+        };
         seen.problem = match verdict {
             _ if (card.record, card.writes_left) == (None, Some(0)) => {
                 self.log("the board cannot use its flash: type `status` at its console".into());
@@ -137,16 +144,25 @@ impl<M: StateMachine + Send> Line<M> {
                 self.log("the witness has no record: it was erased, or this is another one".into());
                 Some(Problem::MemberLostData(witness))
             }
-            Verdict::Left => {
-                self.log("the witness has left, because another server was recovered: leave this node off".into());
-                Some(foreign)
+            Verdict::Dismissed(server) => {
+                self.log(format!(
+                    "`recover` on node {server} has dismissed the witness"
+                ));
+                match server == self.node.identity.id() {
+                    true => troubled(RECOVERY_UNFINISHED),
+                    false => troubled(RECOVERED_ELSEWHERE),
+                }
+            }
+            Verdict::Superseded => {
+                self.log("the witness has left the membership that this node knows".into());
+                troubled(SUPERSEDED)
             }
             Verdict::Foreign(seat) => {
                 self.log(format!(
                     "this is witness {} of the cluster {:016x}",
                     seat.id, seat.cluster
                 ));
-                Some(foreign)
+                Some(Problem::WitnessForeign { witness })
             }
             _ => self.add(verdict, cluster, wire).await?,
         };

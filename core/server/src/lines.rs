@@ -17,7 +17,9 @@ mod place;
 mod verdict;
 
 pub(crate) use place::{Place, Wire};
-pub(crate) use verdict::{Seen, Verdict};
+pub(crate) use verdict::{
+    RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED, Seen, Verdict, is_of_cluster,
+};
 
 /// Most calls that wait for a line. Later ones are dropped, and the next heartbeat makes up for them.
 const QUEUE: usize = 16;

@@ -6,13 +6,13 @@ use std::path::Path;
 
 use raftbare::NodeId;
 use raftbare::replica::{Replica, ReplicaOptions, Snapshot, Stored};
-use raftbare_service::engine::{Member, Standing, entry_of, roster_in_log};
+use raftbare_service::engine::{Member, Roster, Standing, entry_of, roster_in_log};
 
 use crate::Stop;
 use crate::internal::store::Payload;
 use crate::internal::store::{LogStore, Store, StoreError};
 use crate::internal::tls::Tls;
-use crate::lines::Place;
+use crate::lines::{Place, is_of_cluster};
 use crate::opening::{MAX_ROSTER, STORE, open};
 
 /// Makes node `id` the only member of its cluster, because a majority of the nodes is lost forever.
@@ -76,6 +76,7 @@ pub(crate) struct Recovery {
     replica: Replica<Payload>,
     removed: Vec<Member>,
     witnesses: Vec<Member>,
+    roster: Roster,
     pub(crate) has_roster: bool,
 }
 
@@ -121,29 +122,51 @@ impl Recovery {
         Ok(Self {
             removed: removed.collect(),
             has_roster: !roster.members().is_empty(),
+            roster,
             store,
             replica,
             witnesses,
         })
     }
 
-    /// Makes each witness store that it has left. `places` count more than the addresses in the roster.
+    /// Makes each witness store that this node has dismissed it. `places` count more than the addresses in the roster.
     pub(crate) async fn dismiss_witnesses(
         &self,
         places: &BTreeMap<u64, Place>,
         tls: Option<&Tls>,
         remedy: &str,
     ) -> Result<(), Stop> {
+        let own = self.replica.node().id().get();
         for witness in &self.witnesses {
             let id = witness.id;
             let listed = Place::of_roster(witness.witness_address().unwrap_or_default());
             let place = places.get(&id).unwrap_or(&listed);
-            place.dismiss(witness.store, tls).await.map_err(|error| {
+            let has_not_left = |reason: &dyn std::fmt::Display| {
                 Stop::failed(format!(
-                    "witness {id} has not left the cluster, so nothing is recovered: {error}. If the witness and the \
+                    "witness {id} has not left the cluster, so nothing is recovered: {reason}. If the witness and the \
                      other servers stay off forever, {remedy}"
                 ))
-            })?;
+            };
+            let record = place.dismiss((witness.store, own), tls).await;
+            let reason = match record.map_err(|error| has_not_left(&error))? {
+                Some(record) if record.seat.store == witness.store => match record.dismissed_by() {
+                    Some(other) if other != own => format!(
+                        "its cluster was already recovered on node {other}, which has dismissed witness {id}. Continue \
+                         with node {other}, and keep the data directory of this node"
+                    ),
+                    _ => continue,
+                },
+                Some(record) if is_of_cluster(record.seat, &self.roster) => format!(
+                    "witness {} of the same cluster answers in place of witness {id}. Either the device or address is \
+                     wrong, or another server has replaced the witness or was already recovered. Check the other \
+                     servers, and keep the data directory of this node",
+                    record.seat.id
+                ),
+                _ => return Err(has_not_left(&"another witness answers, or it was erased")),
+            };
+            return Err(Stop::failed(format!(
+                "node {own} cannot be recovered: {reason}"
+            )));
         }
         Ok(())
     }

@@ -111,6 +111,7 @@ fn disables(problem: Problem, id: u64) -> bool {
     match problem {
         Problem::Unreachable { node }
         | Problem::RefusedBy { node }
+        | Problem::Troubled { node, .. }
         | Problem::MemberSilent(node)
         | Problem::MemberLostData(node)
         | Problem::WitnessForeign { witness: node } => node.get() == id,

@@ -5,7 +5,7 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use raftbare_service::engine::Member;
-use raftbare_service::witness::{Frame, Reader, Sealed};
+use raftbare_service::witness::{Frame, Reader, Record, Sealed};
 use serial2_tokio::SerialPort;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::time::timeout;
@@ -65,29 +65,32 @@ impl Place {
         }
     }
 
-    /// Makes the witness with this store leave its cluster, and waits until it has stored that.
-    pub(crate) async fn dismiss(&self, store: u64, tls: Option<&Tls>) -> io::Result<()> {
+    /// Makes the witness with this store leave its cluster, in the name of `server`, and waits until it has stored that.
+    ///
+    /// Returns the record of the witness that answers, which can be another one.
+    pub(crate) async fn dismiss(
+        &self,
+        (store, server): (u64, u64),
+        tls: Option<&Tls>,
+    ) -> io::Result<Option<Record>> {
         let mut wire = self.open(tls).await?;
         // Another witness drops the first frame, and answers the second.
         let ping = Frame::Ping {
             server: 0,
             store: 0,
         };
-        let frames = [Frame::Leave, ping].map(|it| it.encode(store, 0)).concat();
+        let frames = [Frame::dismissal(store, server), ping.encode(0, 0)].concat();
         for _ in 0..3 {
             wire.send(&frames).await?;
             while let Ok(frame) = timeout(BLOCKED, wire.receive()).await {
                 let Some(Frame::Card(card)) = frame?.open(store, 0) else {
                     continue;
                 };
-                match card.record.filter(|it| it.seat.store == store) {
-                    Some(record) if record.has_left => return Ok(()),
-                    Some(_) => {}
-                    None => {
-                        return Err(io::Error::other(
-                            "another witness answers, or it was erased",
-                        ));
-                    }
+                if card
+                    .record
+                    .is_none_or(|it| it.has_left || it.seat.store != store)
+                {
+                    return Ok(card.record);
                 }
             }
         }

@@ -1,9 +1,23 @@
 //! [`Verdict`]: whether the witness on a line is the one that the cluster expects.
 
-use raftbare::replica::Problem;
+use raftbare::replica::{Problem, Trouble};
 use raftbare::witness;
 use raftbare_service::engine::{Roster, Standing};
 use raftbare_service::witness::{Record, Seat};
+
+// Each of these follows the node ID of a witness.
+pub(crate) const RECOVERED_ELSEWHERE: Trouble = Trouble::new(
+    "no longer votes for this server, because its cluster was recovered on another server: send the clients there. Stop \
+     this server and keep its data directory, which may hold the only copy of recent writes",
+);
+pub(crate) const RECOVERY_UNFINISHED: Trouble = Trouble::new(
+    "no longer votes, because a `recover` on this server has dismissed it and did not finish: stop this server and repeat \
+     `recover`, or replace the witness if the other servers still work",
+);
+pub(crate) const SUPERSEDED: Trouble = Trouble::new(
+    "no longer votes for this server. Unless the witness was replaced, its cluster was recovered on another server: then \
+     stop this server and keep its data directory, which may hold the only copy of recent writes",
+);
 
 /// The report of a line about its witness.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -26,22 +40,34 @@ pub(crate) enum Verdict {
     Unknown,
     /// The member has lost its record, or this is a new witness in its place.
     Erased,
-    /// It was dismissed by a recovery.
-    Left,
+    /// A `recover` on this server has dismissed it.
+    Dismissed(u64),
+    /// It has left, or has taken a seat in this cluster that this node does not know. Another server has removed it, or was
+    /// recovered.
+    Superseded,
     /// It has another seat.
     Foreign(Seat),
+}
+
+/// Returns whether a seat is in the cluster of this roster, whose ID is the store of its first member. A restarted node
+/// knows its members before it knows which was the first.
+pub(crate) fn is_of_cluster(seat: Seat, roster: &Roster) -> bool {
+    roster.members().iter().any(|it| it.store == seat.cluster)
 }
 
 impl Verdict {
     /// Judges the record of the witness that answers for the number `id`.
     pub(crate) fn of(id: u64, record: Option<Record>, roster: &Roster) -> Self {
         let is_listed = |seat: Seat| roster.get(seat.id).filter(|it| it.store == seat.store);
-        let Some(Record { seat, has_left, .. }) = record else {
+        let Some(record @ Record { seat, has_left, .. }) = record else {
             return roster.get(id).map_or(Self::Free, |_| Self::Erased);
         };
         match (roster.get(id), is_listed(seat)) {
-            (Some(_), Some(_)) if seat.id == id && has_left => Self::Left,
+            (Some(_), Some(_)) if seat.id == id && has_left => record
+                .dismissed_by()
+                .map_or(Self::Superseded, Self::Dismissed),
             (Some(_), Some(_)) if seat.id == id => Self::Seated(seat.store),
+            (Some(_), None) if is_of_cluster(seat, roster) => Self::Superseded,
             (Some(_), _) => Self::Foreign(seat),
             (None, _) if has_left => Self::Free,
             (None, Some(it)) if it.standing == Standing::Removed => Self::Former(seat.store),

@@ -66,7 +66,7 @@ impl Joining<'_> {
             .map(|it| it.seat);
         match seat.map(|it| it.id).filter(|it| *it != self.id) {
             Some(other) => Err(Stop::usage(format!(
-                "the folder belongs to witness {other}, not {}: correct the number, or choose an empty folder",
+                "the data directory belongs to witness {other}, not {}: correct the node ID, or choose another directory",
                 self.id
             ))),
             None => Ok(seat),
@@ -88,11 +88,13 @@ impl Joining<'_> {
         };
         match self.request(seat).await {
             Ok(Err(refusal)) if refusal.is_final() => {
-                let has_left = true;
-                self.voter.replace(Record {
-                    has_left,
-                    ..Record::new(seat)
-                })?;
+                // A `recover` can have dismissed the witness meanwhile, and its record must stay.
+                if self.seat()?.is_some() {
+                    self.voter.replace(Record {
+                        has_left: true,
+                        ..Record::new(seat)
+                    })?;
+                }
                 Err(Stop::store(refusal.to_string()))
             }
             result => Ok(result.and_then(|it| it.map_err(|it| io::Error::other(it.to_string())))),

@@ -1,6 +1,7 @@
 //! Two servers and a witness: the loss of each, changes of the members, recovery, and witnesses that are mixed up.
 
 use std::fs;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use raftbare::NodeId;
@@ -77,6 +78,18 @@ pub(crate) async fn await_problem(node: &Service<Numbers>, problem: Problem) {
         node.status().problems.contains(&problem)
     })
     .await;
+}
+
+/// Waits for a problem with this text. No problem may then advise erasing anything.
+async fn await_advice(node: &Service<Numbers>, text: &str) {
+    let says = |text| {
+        node.status()
+            .problems
+            .iter()
+            .any(|it| it.to_string().contains(text))
+    };
+    until(text, || says(text)).await;
+    assert!(!says("erase"), "{:?}", node.status().problems);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -171,7 +184,10 @@ async fn a_recovery_makes_the_witness_leave_first() {
     cluster.nodes[&1].write(push(1)).await.unwrap();
     cluster.await_health().await;
     cluster.kill(2).await;
-    cluster.nodes[&1].write(push(2)).await.unwrap();
+    // Enough writes for a grant.
+    for _ in 0..15 {
+        cluster.nodes[&1].write(push(2)).await.unwrap();
+    }
 
     let refused = recover(2, cluster.path(2), &[1, 3])
         .unwrap_err()
@@ -188,9 +204,23 @@ async fn a_recovery_makes_the_witness_leave_first() {
     let _witness = cluster.witness("witness").start().await.unwrap();
     cluster.of_pair(2).recover(&[1, 3]).await.unwrap();
     // Node 1 was only cut off, and must not go on.
-    await_problem(&cluster.nodes[&1], Problem::NoLeader).await;
-    logged("the witness has left, because another server was recovered").await;
+    tokio::select! {
+        Ok(_) = cluster.nodes[&1].write(push(3)) => panic!("the old leader acknowledges a write"),
+        () = await_problem(&cluster.nodes[&1], Problem::NoLeader) => {}
+    }
+    await_advice(
+        &cluster.nodes[&1],
+        "because its cluster was recovered on another server",
+    )
+    .await;
     cluster.kill(1).await;
+    let refused = cluster
+        .of_pair(1)
+        .recover(&[2, 3])
+        .await
+        .unwrap_err()
+        .to_string();
+    assert!(refused.contains("already recovered on node 2"), "{refused}");
 
     let builder = cluster.at(2, 2).witness(4, &cluster.wires[PLACE].front);
     cluster.run(2, 2, builder).await.unwrap();
@@ -199,9 +229,69 @@ async fn a_recovery_makes_the_witness_leave_first() {
     assert_eq!(cluster.numbers(5).await, [1]);
 
     cluster.kill_all().await;
+    // The witness now votes in the recovered cluster, where it must stay.
+    let refused = cluster
+        .of_pair(1)
+        .recover(&[2, 3])
+        .await
+        .unwrap_err()
+        .to_string();
+    assert!(
+        refused.contains("witness 4 of the same cluster"),
+        "{refused}"
+    );
+    cluster.start_with_witness(1).await;
+    await_advice(&cluster.nodes[&1], "Unless the witness was replaced").await;
+    cluster.kill(1).await;
+
     recover_without_witness(5, cluster.path(5), &[2, 4]).unwrap();
     cluster.start(5, 5).await;
     assert_eq!(cluster.agree().await.iter().sum::<u64>(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_server_that_has_dismissed_the_witness_can_repeat_an_interrupted_recovery() {
+    let (mut cluster, witness) = Cluster::with_witness().await;
+    cluster.kill_all().await;
+    // With this copy, the recovery has ended before it could change the store.
+    let copy = copy_of(&cluster.path(2));
+    cluster.of_pair(2).recover(&[1, 3]).await.unwrap();
+    fs::remove_dir_all(cluster.path(2)).unwrap();
+    fs::rename(copy, cluster.path(2)).unwrap();
+    witness.shutdown().await;
+    let _witness = cluster.witness("witness").start().await.unwrap();
+
+    let refused = cluster
+        .of_pair(1)
+        .recover(&[2, 3])
+        .await
+        .unwrap_err()
+        .to_string();
+    assert!(refused.contains("already recovered on node 2"), "{refused}");
+    cluster.start_with_witness(2).await;
+    await_advice(&cluster.nodes[&2], "repeat `recover`").await;
+    cluster.kill(2).await;
+    cluster.of_pair(2).recover(&[1, 3]).await.unwrap();
+    cluster.start(2, 2).await;
+    cluster.nodes[&2].write(push(1)).await.unwrap();
+}
+
+/// Copies a data directory, and returns the path of the copy.
+fn copy_of(path: &Path) -> PathBuf {
+    fn copy(from: &Path, to: &Path) {
+        fs::create_dir(to).unwrap();
+        for entry in fs::read_dir(from).unwrap() {
+            let name = entry.unwrap().file_name();
+            let (from, to) = (from.join(&name), to.join(&name));
+            match from.is_dir() {
+                true => copy(&from, &to),
+                false => drop(fs::copy(from, to).unwrap()),
+            }
+        }
+    }
+    let to = path.with_extension("copy");
+    copy(path, &to);
+    to
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -218,7 +308,7 @@ async fn an_erased_witness_and_that_of_another_cluster_do_not_vote() {
         ("stranger", Problem::WitnessForeign { witness }),
     ] {
         let witness = cluster.witness(folder).start().await.unwrap();
-        await_problem(&cluster.nodes[&1], problem).await;
+        await_advice(&cluster.nodes[&1], &problem.to_string()).await;
         cluster.nodes[&1].write(push(1)).await.unwrap();
         cluster.kill(2).await;
         let alone = timeout(Duration::from_secs(2), cluster.nodes[&1].write(push(2))).await;

@@ -75,6 +75,7 @@ impl Engine {
     pub fn receive(&mut self, frame: Sealed, now_ms: u64) -> Step {
         let before = self.record;
         let store = before.map_or(0, |it| it.seat.store);
+        let dismisser = frame.dismisser(store);
         let reply = match frame.open(store, 0) {
             Some(Frame::Ping { server, store: of }) => {
                 if of == store && self.witness.is_some() {
@@ -87,7 +88,7 @@ impl Engine {
                 self.card()
             }
             Some(Frame::Leave) => {
-                self.record.iter_mut().for_each(|it| it.has_left = true);
+                self.record.iter_mut().for_each(|it| it.leave(dismisser));
                 (self.witness, self.servers) = (None, Vec::new());
                 self.card()
             }

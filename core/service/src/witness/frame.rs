@@ -3,11 +3,14 @@
 //! On the line, a frame stands between zeros, in COBS: its postcard encoding, then a CRC-32. For all frames that make or
 //! carry a promise, the CRC also covers a key that is not sent, as that of TCP covers the addresses. So a line needs no
 //! connection: after a cable is moved, the other end drops the frames that are not meant for it.
+//!
+//! A [dismissal](Frame::dismissal) is a `Leave` with a trailer: the byte 1, a node ID, and a second CRC-32. Witnesses of
+//! version 0.1.4 ignore the trailer, so one frame works with every version.
 
 use alloc::vec::Vec;
 
 use crc::{CRC_32_ISO_HDLC, Crc, NoTable};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use super::record::{Record, Seat};
 use crate::format;
@@ -45,9 +48,14 @@ impl Frame {
     /// Returns the bytes for the line between this store of a witness and this server.
     #[must_use]
     pub fn encode(&self, store: u64, server: u64) -> Vec<u8> {
-        let sealed = postcard::to_allocvec_cobs(&(self, self.checksum(store, server)));
-        // The first zero ends what noise may have left in the reader.
-        [&[0], sealed.unwrap_or_default().as_slice()].concat()
+        delimit(&(self, self.checksum(store, server)))
+    }
+
+    /// Returns the bytes of a [`Leave`](Self::Leave) that names the server on which the cluster is being recovered.
+    #[must_use]
+    pub fn dismissal(store: u64, server: u64) -> Vec<u8> {
+        let trailer = Some((server, checksum(&(store, server))));
+        delimit(&(Self::Leave, Self::Leave.checksum(store, 0), trailer))
     }
 
     fn checksum(&self, store: u64, server: u64) -> [u8; 4] {
@@ -56,22 +64,55 @@ impl Frame {
             Self::Leave | Self::Call(_) => (store, 0),
             Self::Reply(_) => (store, server),
         };
-        let mut bytes = Vec::new();
-        // Numbers and bytes can always be written.
-        let _ = format::write(&(key, self), &mut bytes);
-        CRC.checksum(&bytes).to_le_bytes()
+        checksum(&(key, self))
     }
+}
+
+fn delimit(value: &impl Serialize) -> Vec<u8> {
+    let bytes = postcard::to_allocvec_cobs(value);
+    // The first zero ends what noise may have left in the reader.
+    [&[0], bytes.unwrap_or_default().as_slice()].concat()
+}
+
+fn checksum(value: &impl Serialize) -> [u8; 4] {
+    let mut bytes = Vec::new();
+    // Numbers and bytes can always be written.
+    let _ = format::write(value, &mut bytes);
+    CRC.checksum(&bytes).to_le_bytes()
 }
 
 /// A frame that has arrived, and is not checked yet.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-pub struct Sealed(Frame, [u8; 4]);
+pub struct Sealed {
+    frame: Frame,
+    checksum: [u8; 4],
+    /// The first byte after the checksum. It distinguishes a damaged trailer from a missing one.
+    #[serde(deserialize_with = "if_present")]
+    tag: Option<u8>,
+    #[serde(deserialize_with = "if_present")]
+    trailer: Option<(u64, [u8; 4])>,
+}
+
+/// Reads a value at which the bytes may already have ended.
+#[expect(clippy::unnecessary_wraps, reason = "serde needs this signature")]
+fn if_present<'a, D: Deserializer<'a>, T: Deserialize<'a>>(from: D) -> Result<Option<T>, D::Error> {
+    Ok(T::deserialize(from).ok())
+}
 
 impl Sealed {
     /// Returns the frame, unless it is damaged, or meant for another store or server.
     #[must_use]
     pub fn open(self, store: u64, server: u64) -> Option<Frame> {
-        (self.0.checksum(store, server) == self.1).then_some(self.0)
+        // A damaged dismissal must not pass for a plain `Leave`, after which any server could claim the recovery.
+        let is_complete =
+            self.frame != Frame::Leave || self.tag.is_none() || self.dismisser(store).is_some();
+        (is_complete && self.frame.checksum(store, server) == self.checksum).then_some(self.frame)
+    }
+
+    /// Returns the server in the trailer of a [dismissal](Frame::dismissal) for this store.
+    pub(super) fn dismisser(&self, store: u64) -> Option<u64> {
+        let (server, sum) = self.trailer?;
+        (sum == checksum(&(store, server))).then_some(server)
     }
 }
 

@@ -36,6 +36,10 @@ impl Record {
     /// The most bytes of a record. Usually it has 30 to 35.
     pub const MAX_LEN: usize = 84;
 
+    /// A dismissal is stored as the vote of this term. So it needs no format of its own, and version 0.1.4 reads both the
+    /// record and the card.
+    const FINAL_TERM: u64 = u64::MAX;
+
     /// The record of a witness that has just taken a seat.
     #[must_use]
     pub fn new(seat: Seat) -> Self {
@@ -63,6 +67,23 @@ impl Record {
             [2, fields @ ..] => format::read(fields),
             _ => Err(FormatError),
         }
+    }
+
+    /// Returns the server on which the cluster was recovered, if that server has made the witness leave.
+    ///
+    /// `None` after a removal, and if the server or the witness ran version 0.1.4.
+    #[must_use]
+    pub fn dismissed_by(&self) -> Option<u64> {
+        self.vote
+            .filter(|_| self.has_left && self.term == Self::FINAL_TERM)
+    }
+
+    /// Gives up the seat. The first server that dismisses the witness stays in the record.
+    pub(super) fn leave(&mut self, dismisser: Option<u64>) {
+        if dismisser.is_some() && self.dismissed_by().is_none() {
+            (self.term, self.vote) = (Self::FINAL_TERM, dismisser);
+        }
+        self.has_left = true;
     }
 
     #[must_use]

@@ -7,6 +7,7 @@ mod frames;
 mod line; // the harness: links with a speed
 mod members;
 mod pauses;
+mod recovery;
 mod seats;
 mod server; // the harness: an engine and its disk
 mod site; // the harness: all of them together

@@ -4,6 +4,8 @@
 mod check;
 #[cfg(unix)]
 mod clients;
+#[cfg(unix)]
+mod fencing;
 mod nodes;
 #[cfg(unix)]
 mod strangers;

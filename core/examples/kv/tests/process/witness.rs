@@ -12,7 +12,7 @@ use crate::{KV, free_address, kv, said};
 
 impl Nodes {
     /// Starts servers 1 and 2 as a cluster, each with these arguments. Server 3 has an address.
-    fn pair(arguments: [&[&str]; 2]) -> Self {
+    pub(crate) fn pair(arguments: [&[&str]; 2]) -> Self {
         let peers = [1, 2, 3].map(|id| format!("{id}={}", free_address()));
         let mut nodes = Self {
             dir: tempfile::tempdir().unwrap(),
@@ -24,11 +24,11 @@ impl Nodes {
         nodes
     }
 
-    fn address(&self, id: usize) -> String {
+    pub(crate) fn address(&self, id: usize) -> String {
         self.peers.split(',').nth(id - 1).unwrap()[2..].to_owned()
     }
 
-    fn start_witness(&mut self, id: u64, address: &str, arguments: &[&str]) {
+    pub(crate) fn start_witness(&mut self, id: u64, address: &str, arguments: &[&str]) {
         let mut command = Command::new(KV);
         command.args(["witness", "--address", address, "--dir"]);
         command.arg(self.dir.path()).args(arguments);
@@ -43,7 +43,7 @@ impl Nodes {
     }
 
     /// Repeats a command until its output or its error has this text. Returns its exit code.
-    fn until(&self, arguments: &[&str], expected: &str) -> Option<i32> {
+    pub(crate) fn until(&self, arguments: &[&str], expected: &str) -> Option<i32> {
         let begun = Instant::now();
         loop {
             let (code, text, error) = self.client(arguments);

@@ -20,6 +20,8 @@ pub(super) struct Board {
     pub(super) flash_ms: u64,
     /// Number of records that it has stored.
     pub(super) writes: u64,
+    /// Whether it has stored that it left the cluster.
+    pub(super) has_left: bool,
     readers: BTreeMap<u64, Reader>,
     /// The frames that wait for the flash, with their senders.
     waiting: VecDeque<(u64, Sealed)>,
@@ -36,6 +38,7 @@ impl Board {
             flash: Record::new(SEAT).encode(),
             flash_ms: 2,
             writes: 0,
+            has_left: false,
             readers: BTreeMap::new(),
             waiting: VecDeque::new(),
             writing: None,
@@ -87,6 +90,7 @@ impl Board {
         if let Some(record) = step.record {
             self.flash = record.encode();
             self.writes += 1;
+            self.has_left = record.has_left;
         }
     }
 }

@@ -28,6 +28,8 @@ pub(super) struct Clients {
     pub(super) written_ms: u64,
     /// The longest time from a request to its answer.
     pub(super) longest_wait_ms: u64,
+    /// When the witness has left the cluster. No request that begins later may succeed.
+    pub(super) fenced_ms: Option<u64>,
     open: BTreeMap<u64, BTreeMap<RequestId, Request>>,
     digests: BTreeMap<u64, u64>,
 }
@@ -79,6 +81,8 @@ impl Clients {
             return false;
         };
         let Some(answer) = answer else { return true };
+        let is_fenced = self.fenced_ms.is_some_and(|it| it <= request.began_ms);
+        assert!(!is_fenced, "server {server} answers after the witness left");
         self.longest_wait_ms = self.longest_wait_ms.max(now_ms - request.began_ms);
         let mut seen = Tally::default();
         if request.is_read {

@@ -1,7 +1,7 @@
 //! The bytes of records and frames, which must never change, and a reader on a line with noise.
 
 use raftbare_service::FormatError;
-use raftbare_service::witness::{Card, Frame, Reader, Record, Sealed, Seat};
+use raftbare_service::witness::{Card, Engine, Frame, Reader, Record, Sealed, Seat};
 use raftbare_sim::random::Random;
 
 const SEAT: Seat = Seat {
@@ -118,6 +118,17 @@ fn the_bytes_of_the_frames_stay_as_they_are() {
         assert_eq!(hex(&frame.encode(77, 2)), bytes, "{frame:?}");
         assert_eq!(open(&frame.encode(77, 2), 77, 2), [frame]);
     }
+}
+
+#[test]
+fn a_dismissal_is_a_leave_with_a_trailer_and_is_stored_in_format_1() {
+    let bytes = Frame::dismissal(77, 2);
+    assert_eq!(hex(&bytes), "00 0a 02 ad a6 0d 69 01 02 9b 42 02 ea 00");
+    let step = Engine::restart(Some(RECORD)).receive(read(&bytes).remove(0), 0);
+    assert_eq!(
+        hex(&step.record.expect("it has left").encode()),
+        "01 ac 02 03 4d 01 ff ff ff ff ff ff ff ff ff 01 01 02 04 e8 07"
+    );
 }
 
 #[test]

@@ -133,6 +133,45 @@ fn a_witness_that_has_left_takes_only_another_seat() {
 }
 
 #[test]
+fn only_the_first_server_that_dismisses_a_witness_is_stored() {
+    let dismiss = |engine: &mut Engine, server| {
+        engine.receive(read(&Frame::dismissal(SEAT.store, server)).remove(0), 0)
+    };
+    let (seated, _) = voted();
+    // Its vote for server 1 is no dismissal.
+    let (mut removed, _) = voted();
+    let left = give(&mut removed, &Frame::Leave, SEAT.store, 0).record;
+    assert_eq!(left.map(|it| it.dismissed_by()), Some(None));
+    for mut engine in [seated, removed] {
+        let record = dismiss(&mut engine, 2).record.expect("it is stored");
+        assert_eq!((record.has_left, record.dismissed_by()), (true, Some(2)));
+        let stored = Record::decode(&record.encode()).ok();
+        for mut engine in [engine, Engine::restart(stored)] {
+            let step = give(&mut engine, &Frame::Leave, SEAT.store, 0);
+            for step in [step, dismiss(&mut engine, 1), dismiss(&mut engine, 2)] {
+                assert_eq!(step, card(Some(record), false));
+            }
+        }
+    }
+}
+
+#[test]
+fn no_damaged_byte_makes_a_witness_leave_for_another_server_or_for_none() {
+    for server in [0, 2, 300, u64::MAX] {
+        let bytes = Frame::dismissal(SEAT.store, server);
+        for (place, byte) in (0..bytes.len()).flat_map(|at| (0..=255).map(move |it| (at, it))) {
+            let (mut damaged, mut engine) = (bytes.clone(), voted().0);
+            damaged[place] = byte;
+            for frame in read(&damaged) {
+                if let Some(record) = engine.receive(frame, 0).record {
+                    assert_eq!(record.dismissed_by(), Some(server), "{damaged:?}");
+                }
+            }
+        }
+    }
+}
+
+#[test]
 fn its_own_frames_and_calls_without_a_message_get_no_answer() {
     let (mut engine, record) = voted();
     let echo = read(&card(Some(record), false).reply).remove(0);

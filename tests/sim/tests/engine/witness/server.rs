@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use raftbare::replica::{Batch, ReplicaOptions};
+use raftbare::replica::{Batch, Replica, ReplicaOptions};
 use raftbare::{LogPosition, NodeId};
 use raftbare_service::engine::{Done, Engine, Job, Options, Output, RequestId};
 use raftbare_service::witness::{Frame, Reader};
@@ -112,6 +112,18 @@ impl Server {
             self.store(&batch);
         }
         (self.engine, self.reader) = (None, Reader::default());
+    }
+
+    /// Makes this stopped server the only member of its cluster.
+    pub(super) fn recover(&mut self, id: u64, others: &[u64]) {
+        let (id, options) = (NodeId::new(id), ReplicaOptions::default());
+        let others: Vec<_> = others.iter().copied().map(NodeId::new).collect();
+        let replica = Replica::recover(id, options, self.disk.stored(), &others);
+        let mut replica = replica.expect("these are the other members");
+        while let Some(batch) = replica.next_batch() {
+            self.store(&batch);
+            replica.persisted(batch).for_each(drop);
+        }
     }
 
     pub(super) fn receive(&mut self, from: u64, bytes: &[u8], now_ms: u64) {

@@ -20,6 +20,8 @@ pub(super) struct Site {
     pub(super) servers: BTreeMap<u64, Server>,
     pub(super) board: Board,
     pub(super) clients: Clients,
+    /// The server that was recovered, with its clients. Its history forks from that of the old cluster.
+    pub(super) recovered: Option<(u64, Clients)>,
     /// The options of servers that start from now on.
     pub(super) options: ReplicaOptions,
     /// The links by sender and receiver.
@@ -43,6 +45,7 @@ impl Site {
             servers: BTreeMap::new(),
             board: Board::new(),
             clients: Clients::default(),
+            recovered: None,
             options: ReplicaOptions::default(),
             lines: BTreeMap::new(),
             cuts: BTreeSet::new(),
@@ -97,6 +100,28 @@ impl Site {
         self.clients.disconnect(id);
     }
 
+    /// Runs `recover` at one of two servers, which stay partitioned. Returns `false` if the witness was dismissed by the other.
+    pub(super) fn recover(&mut self, id: u64) -> bool {
+        self.stop(id);
+        for _ in 0..100 {
+            self.send(id, WITNESS, Frame::dismissal(SEAT.store, id));
+            self.pass(50);
+            if self.board.record().has_left {
+                break;
+            }
+        }
+        if self.board.record().dismissed_by().expect("it has left") != id {
+            return false;
+        }
+        self.cuts.extend([(1, 2), (2, 1)]);
+        self.server(id).recover(id, &[3 - id, WITNESS]);
+        let mut clients = Clients::default();
+        clients.every_ms = self.clients.every_ms;
+        self.recovered = Some((id, clients));
+        self.start(id);
+        true
+    }
+
     /// The running leader of the newest term.
     pub(super) fn leader(&self) -> Option<u64> {
         let engines = self.servers.values().filter_map(|it| it.engine.as_ref());
@@ -117,6 +142,9 @@ impl Site {
             self.deliver();
             while let Some((to, reply)) = self.board.next_reply(self.now_ms) {
                 self.send(WITNESS, to, reply);
+            }
+            if self.board.has_left {
+                self.clients.fenced_ms.get_or_insert(self.now_ms);
             }
             let ids: Vec<_> = self.servers.keys().copied().collect();
             ids.into_iter().for_each(|id| self.turn(id));
@@ -142,17 +170,20 @@ impl Site {
         let Some(engine) = &mut server.engine else {
             return;
         };
-        server.has_input |= self.clients.ask(engine, &mut self.random, now_ms);
+        let recovered = self.recovered.as_mut().filter(|it| it.0 == id);
+        let is_recovered = recovered.is_some();
+        let clients = recovered.map_or(&mut self.clients, |it| &mut it.1);
+        server.has_input |= clients.ask(engine, &mut self.random, now_ms);
         let turn = server.turn(now_ms);
         let engine = server.engine.as_ref().expect("it runs");
         let (node, state) = (engine.replica().node(), engine.machine());
-        if node.role().is_leader() {
+        if node.role().is_leader() && !is_recovered {
             let first = *self.leaders.entry(node.current_term()).or_insert(id);
             assert_eq!(first, id, "two leaders of term {}", node.current_term());
         }
-        self.clients.compare(state);
+        clients.compare(state);
         for (request, answer) in turn.answers {
-            if !(self.clients).end((id, request), answer.as_deref(), state, now_ms) {
+            if !clients.end((id, request), answer.as_deref(), state, now_ms) {
                 self.ends.insert((id, request), answer.is_some());
             }
         }
