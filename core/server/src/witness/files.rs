@@ -40,16 +40,18 @@ impl Files {
             found = read(file)?.map(|it| (place, it)).or(found);
         }
         match found {
-            // The good copy is synced, too: an earlier process can have ended before its sync.
+            // The good copy is synced first, because an earlier process can have ended before its sync. It is rewritten
+            // last: after a failed fsync, the page cache serves bytes that no later fsync writes.
             Some((place, record)) => {
                 files[place].sync_data()?;
                 write(&mut files[1 - place], &record)?;
+                write(&mut files[place], &record)?;
             }
             // Otherwise the first record was never complete, so the witness has never answered.
             None if files[1].metadata()?.len() > 0 => {
                 return Err(io::Error::other(
                     "both copies of the record are damaged, so the witness has forgotten its votes: remove it from \
-                     its cluster, then start it with an empty folder and a number that was never used",
+                     its cluster, then start it with a new data directory and a node ID that was never used",
                 ));
             }
             None => {}
@@ -92,6 +94,7 @@ fn read(file: &mut File) -> io::Result<Option<Record>> {
 #[cfg(test)]
 mod tests {
     use std::fs;
+    use std::time::UNIX_EPOCH;
 
     use raftbare_service::witness::Seat;
 
@@ -146,6 +149,23 @@ mod tests {
         assert_eq!(open([&new[..60], &[]]).unwrap(), None);
         let text = open([&torn, &torn]).unwrap_err().to_string();
         assert!(text.contains("has forgotten its votes"), "{text}");
+    }
+
+    /// A copy that reads well can still be missing on the disk, if its fsync has failed.
+    #[test]
+    fn both_copies_are_written_again_at_each_start() {
+        for contents in [[image(2), image(1)], [Vec::new(), image(1)]] {
+            let folder = tempfile::tempdir().unwrap();
+            let paths = NAMES.map(|it| folder.path().join(it));
+            for (path, content) in paths.iter().zip(contents) {
+                let mut file = File::create(path).unwrap();
+                file.write_all(&content).unwrap();
+                file.set_modified(UNIX_EPOCH).unwrap();
+            }
+            Files::open(folder.path()).unwrap();
+            let is_written = |path| fs::metadata(path).unwrap().modified().unwrap() > UNIX_EPOCH;
+            assert_eq!(paths.map(is_written), [true, true]);
+        }
     }
 
     #[test]
