@@ -186,7 +186,7 @@ async fn a_node_that_sends_a_damaged_snapshot_stops_and_says_why() {
     let stop = tokio::time::timeout(std::time::Duration::from_secs(60), first.stopped());
     let text = stop.await.unwrap().to_string();
     assert!(text.contains("for node 2 has the wrong checksum"), "{text}");
-    assert!(text.contains("Remove this node"), "{text}");
+    assert!(text.contains("keep its data directory"), "{text}");
 }
 
 #[tokio::test]
