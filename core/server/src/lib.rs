@@ -117,6 +117,8 @@ pub use raftbare_service::engine::{Cause, LeaderChange};
 pub use raftbare_service::{Context, Difference, Queries, StateMachine, check, decode};
 pub use recovery::{last_entry, recover, recover_without_witness};
 pub use restoring::restore;
+#[cfg(feature = "sqlite")]
+pub use restoring::restore_unsealed;
 pub use service::{Changes, Service};
 pub use status::{Member, Status};
 pub use witness::{Witness, WitnessBuilder};

@@ -1,5 +1,6 @@
 //! [`restore`]: begins a new cluster with a backup.
 
+use std::fmt::Display;
 use std::fs;
 use std::path::Path;
 
@@ -41,12 +42,43 @@ use crate::{Stop, naming};
 /// # Ok(())
 /// # }
 /// ```
+///
+/// With the feature `sqlite`, `file` can also be the `state.sqlite` of a node that was shut down. The file of a running or
+/// crashed node is refused, because it may lack acknowledged writes.
 pub fn restore(file: impl AsRef<Path>, id: u64, folder: impl AsRef<Path>) -> Result<(), Stop> {
-    let (file, folder) = (file.as_ref(), folder.as_ref());
-    let cannot = |reason: &dyn std::fmt::Display| {
-        let file = file.display();
-        Stop::store(format!("cannot restore the backup {file}: {reason}"))
-    };
+    let file = file.as_ref();
+    #[cfg(feature = "sqlite")]
+    if database::files::is_unsealed(file).map_err(|error| cannot(file, &error))? {
+        return Err(cannot(file, &UNSEALED));
+    }
+    restore_any(file, id, folder.as_ref())
+}
+
+#[cfg(feature = "sqlite")]
+const UNSEALED: &str = "it is the database of a node that is running or was not shut down, so it may lack acknowledged writes \
+     that are only in that node's log or WAL. To keep them, start that node in its own data directory (after `recover`, if \
+     the other members are lost), and take a backup. To accept their loss, call `restore_unsealed`";
+
+/// As [`restore`], but also accepts the `state.sqlite` of a node that has crashed. Needs the feature `sqlite`.
+///
+/// **Acknowledged writes that were only in the log of that node are lost**, and so are those in `state.sqlite-wal` unless
+/// that file is beside the database. If you still have the node's data directory, [`recover`](crate::recover) keeps them.
+#[cfg(feature = "sqlite")]
+pub fn restore_unsealed(
+    file: impl AsRef<Path>,
+    id: u64,
+    folder: impl AsRef<Path>,
+) -> Result<(), Stop> {
+    restore_any(file.as_ref(), id, folder.as_ref())
+}
+
+fn cannot(file: &Path, reason: &dyn Display) -> Stop {
+    let file = file.display();
+    Stop::store(format!("cannot restore the backup {file}: {reason}"))
+}
+
+fn restore_any(file: &Path, id: u64, folder: &Path) -> Result<(), Stop> {
+    let cannot = |reason: &dyn Display| cannot(file, reason);
     let path = folder.join(STORE);
     if fs::symlink_metadata(&path).is_ok() {
         let path = path.display();

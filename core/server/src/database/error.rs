@@ -8,8 +8,9 @@ use rusqlite::{ErrorCode, ffi};
 
 use crate::opening::failure;
 
-const REPLACE: &str = "If other members are running, delete the files `state.sqlite*` in the folder of this node, and start \
-     it again: it copies their database. Otherwise, restore a backup. A disk that fails can look the same: check it first";
+const REPLACE: &str = "If `status()` of another member shows that it applies commands, move the files `state.sqlite*` of this \
+     node aside, and start the node again: it copies that member's database. Otherwise these files may be the last copy: \
+     keep them, and restore a backup into a new data directory. A failing disk can look the same: check it first";
 
 pub(crate) type Result<T, E = DatabaseError> = std::result::Result<T, E>;
 

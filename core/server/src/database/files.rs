@@ -21,6 +21,7 @@ pub(super) const MAGIC: &[u8; 16] = b"SQLite format 3\0";
 /// The place of the "write version" in the header. With a value above 2, SQLite only reads the file.
 const WRITE_VERSION: u64 = 18;
 const WRITABLE: u8 = 1;
+const WITH_WAL: u8 = 2;
 const SEALED: u8 = 3;
 
 #[derive(Debug, Clone)]
@@ -97,6 +98,8 @@ pub(crate) fn connect(path: &Path) -> rusqlite::Result<Connection> {
     let connection = Connection::open_with_flags(Path::new(".").join(path), flags)?;
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
     connection.pragma_update(None, "wal_autocheckpoint", 0)?;
+    // On macOS, a plain fsync leaves the pages in the cache of the drive while the WAL is reused.
+    connection.pragma_update(None, "checkpoint_fullfsync", true)?;
     Ok(connection)
 }
 
@@ -150,15 +153,25 @@ pub(crate) fn remove(path: &Path) -> io::Result<()> {
     Ok(())
 }
 
+/// Returns whether a node is using this file, or has ended without sealing it. Backups and sealed files have no WAL.
+pub(crate) fn is_unsealed(path: &Path) -> io::Result<bool> {
+    Ok(write_version(path)? == Some(WITH_WAL))
+}
+
 fn unseal(path: &Path) -> io::Result<()> {
+    match write_version(path)? {
+        Some(SEALED) => set_write_version(path, WRITABLE),
+        _ => Ok(()),
+    }
+}
+
+fn write_version(path: &Path) -> io::Result<Option<u8>> {
     let mut header = Vec::new();
     File::open(path)?
         .take(WRITE_VERSION + 1)
         .read_to_end(&mut header)?;
-    match header.starts_with(MAGIC) && header.get(WRITE_VERSION as usize) == Some(&SEALED) {
-        true => set_write_version(path, WRITABLE),
-        false => Ok(()),
-    }
+    let version = header.get(WRITE_VERSION as usize).copied();
+    Ok(version.filter(|_| header.starts_with(MAGIC)))
 }
 
 fn set_write_version(path: &Path, version: u8) -> io::Result<()> {
@@ -166,4 +179,17 @@ fn set_write_version(path: &Path, version: u8) -> io::Result<()> {
     file.seek(SeekFrom::Start(WRITE_VERSION))?;
     file.write_all(&[version])?;
     file.sync_data()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn checkpoints_flush_the_cache_of_the_drive() -> Result<()> {
+        let folder = tempfile::tempdir()?;
+        let connection = Files::of(folder.path()).open()?;
+        assert!(connection.pragma_query_value(None, "checkpoint_fullfsync", |it| it.get(0))?);
+        Ok(())
+    }
 }

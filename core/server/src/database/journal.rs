@@ -10,13 +10,31 @@ use std::time::Duration;
 
 use rusqlite::{Connection, Error, ffi};
 
-use super::error::Result;
+use super::error::{DatabaseError, Result};
 use super::files::{connect, wal_of};
 use crate::lock::lock;
 
 /// Numbers of bytes at the beginning of a WAL, and before each page in it.
 pub(super) const HEADER: u64 = 32;
 const FRAME_HEADER: u64 = 24;
+
+/// Returns an error unless this version of SQLite knows `wal_checkpoint(NOOP)`. Older versions take an unknown mode for
+/// `PASSIVE`, so [`Journal::fill`] would change the file during a copy.
+pub(crate) fn check_library(version: i32) -> Result<()> {
+    if version >= 3_051_000 {
+        return Ok(());
+    }
+    let (major, minor, patch) = (
+        version / 1_000_000,
+        version / 1_000 % 1_000,
+        version % 1_000,
+    );
+    Err(DatabaseError::new(format!(
+        "this binary uses SQLite {major}.{minor}.{patch}, with which backups and copies of the database would be corrupt: \
+         link SQLite 3.51.0 or newer. For the bundled version, build without LIBSQLITE3_SYS_USE_PKG_CONFIG and without \
+         the feature `sqlcipher`"
+    )))
+}
 
 /// Drop this after all other connections: on Unix, closing any handle of a file ends all locks that the process has on it.
 #[derive(Debug)]
@@ -69,8 +87,22 @@ impl Journal {
     }
 
     /// Makes all commits durable. SQLite syncs the database itself before it reuses the WAL.
-    pub(crate) fn sync(&self) -> io::Result<()> {
-        self.files[1].sync_data()
+    pub(crate) fn sync(&self) -> Result<()> {
+        self.files[1].sync_data()?;
+        self.check_linked()
+    }
+
+    /// Returns an error if the WAL was unlinked. A crash would then lose its commits, even after a sync.
+    pub(crate) fn check_linked(&self) -> Result<()> {
+        #[cfg(unix)]
+        if std::os::unix::fs::MetadataExt::nlink(&self.files[1].metadata()?) == 0 {
+            return Err(DatabaseError::new(
+                "`state.sqlite-wal` was deleted while the node was running: start the node again. Never open or copy \
+                 `state.sqlite*` as files in the node's own process: that releases SQLite's locks, and the next reader \
+                 deletes the WAL. Use `backup` instead",
+            ));
+        }
+        Ok(())
     }
 
     /// Returns the number of bytes of the database without its WAL.
@@ -105,6 +137,18 @@ impl Journal {
         self.unless_copied("RESTART").map(drop)
     }
 
+    /// Moves the commits of an unlinked WAL into the database. Call this after [`close`](Self::close), when no other
+    /// connection is left: copies fail anyway then.
+    pub(crate) fn rescue_unlinked(&self) -> Result<()> {
+        if self.check_linked().is_ok() {
+            return Ok(());
+        }
+        match self.run(&lock(&self.connection), "FULL")?.pending {
+            0 => Ok(self.files[0].sync_data()?),
+            _ => Err(DatabaseError::new("another process is reading it")),
+        }
+    }
+
     /// Lets the copies that are under way fail.
     pub(crate) fn close(&self) {
         self.is_closed.store(true, SeqCst);
@@ -133,5 +177,17 @@ impl Journal {
             ffi::Error::new(ffi::SQLITE_BUSY),
             None,
         ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::check_library;
+
+    #[test]
+    fn a_library_without_noop_checkpoints_is_refused() {
+        let error = check_library(3_050_004).unwrap_err().to_string();
+        assert!(error.contains("uses SQLite 3.50.4"), "{error}");
+        check_library(3_051_000).unwrap();
     }
 }

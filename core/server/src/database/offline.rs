@@ -101,7 +101,12 @@ pub(crate) fn check_recovery(folder: &Path, stored: &Stored<Payload>) -> Result<
             "its database is missing or older than its log: take another node",
         )),
         it if it > stored.last_position().index.get() => Err(DatabaseError::new(format!(
-            "its database is newer than its log: call `restore` with {} and an empty folder",
+            "its database is newer than its log, so it has all writes of this node: call `{}` with {} and a new data \
+             directory",
+            match files::is_unsealed(&path)? {
+                true => "restore_unsealed",
+                false => "restore",
+            },
             path.display()
         ))),
         _ => Ok(()),

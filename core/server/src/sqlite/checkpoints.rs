@@ -97,6 +97,7 @@ fn run(journal: &Journal, orders: &Receiver<Order>, tell: &impl Fn(News)) -> Res
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return Ok(()),
         }
+        journal.check_linked()?;
         if next.is_some_and(|it| it <= Instant::now()) && copy_most(journal)? {
             tell(News::WantsPause);
             next = None;

@@ -20,6 +20,7 @@ use super::state::Sqlite;
 use crate::database::Outgoing;
 use crate::database::error::{DatabaseError, Result};
 use crate::database::files::Files;
+use crate::database::journal::check_library;
 use crate::input::{Export, Exported, Input, Then};
 use crate::internal::disk::Disk;
 use crate::internal::spool::Spool;
@@ -53,6 +54,7 @@ impl<D: Database> OnDisk<D> {
         around: Surroundings<Sqlite<D>>,
         engine: &mut Host<D>,
     ) -> Result<Box<dyn Keeper<Sqlite<D>>>, Stop> {
+        check_library(rusqlite::version_number()).map_err(|it| Stop::failed(it.to_string()))?;
         schema::rehearse(D::SCHEMA)?;
         let files = Files::of(around.folder.parent().unwrap_or(Path::new("")));
         claim(&around.folder, &files).map_err(stop)?;
@@ -107,7 +109,8 @@ impl<D: Database> OnDisk<D> {
             donors.extend(engine.replica().servers());
             if donors.is_empty() {
                 return Err(DatabaseError::new(
-                    "the database is missing or older than the log: restore a backup",
+                    "the database is missing or older than the log, and no other member has a copy: put the files \
+                     `state.sqlite*` back, or restore a backup into a new data directory",
                 ));
             }
         }
@@ -227,7 +230,7 @@ fn claim(store: &Path, files: &Files) -> Result<()> {
     let path = files.database();
     match path.try_exists()? {
         true => Err(DatabaseError::new(format!(
-            "the database {} has no log: call `restore` with it and an empty folder",
+            "the database {} has no log: call `restore` with it and a new data directory",
             path.display()
         ))),
         false => Ok(naming::note_database(store)?),

@@ -111,9 +111,14 @@ pub(super) fn take_writer<D: Database>(engine: &mut Host<D>) {
 
 /// Closes the database of a node that stops.
 pub(super) fn seal<D: Database>(mut open: Open<D>, files: &Files, engine: &mut Host<D>) {
-    let is_whole = open.commit(engine).is_some();
+    let (is_whole, journal) = (open.commit(engine).is_some(), open.journal.clone());
     take_writer(engine);
     drop(open.close());
+    // The next connection would not find the commits in an unlinked WAL.
+    if let Err(error) = journal.rescue_unlinked() {
+        return warn!(%error, "the database lacks the commits of its deleted WAL");
+    }
+    drop(journal);
     let connection = files::connect(&files.database()).map_err(DatabaseError::from);
     if is_whole && let Err(error) = connection.and_then(|it| files.seal(it)) {
         warn!(%error, "the database keeps its WAL, which belongs to it");
@@ -134,7 +139,9 @@ fn check<D: Database>(connection: &Connection) -> Result<()> {
     match schema::first_changed(connection, D::SCHEMA)? {
         None => Ok(()),
         Some((number, text)) => Err(DatabaseError::new(format!(
-            "step {number} of SCHEMA has changed since it has run: put back {text:?}, and add a new step at the end"
+            "step {number} of SCHEMA has changed since it has run: put back {text:?}, and add a new step at the end. If \
+             `raftbare_schema` of another member shows that it has run the text in this binary, move the files \
+             `state.sqlite*` aside instead: this node then copies a member's database"
         ))),
     }
 }

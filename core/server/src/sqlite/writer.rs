@@ -17,9 +17,10 @@ use crate::database::error::{DatabaseError, Result, is_local};
 const FOR_COMMANDS: &str = "PRAGMA cache_spill = 2000000001; PRAGMA temp_store = MEMORY";
 /// An index can be larger than memory.
 const FOR_STEPS: &str = "PRAGMA cache_spill = 2001; PRAGMA temp_store = FILE";
-/// Of the cache, 8 MB are kept.
+/// Of the cache, 8 MB are kept. The default for foreign keys depends on how SQLite was compiled.
 const SETTINGS: &str =
-    "PRAGMA synchronous = NORMAL; PRAGMA cache_size = -8000; PRAGMA journal_size_limit = 134217728";
+    "PRAGMA synchronous = NORMAL; PRAGMA cache_size = -8000; PRAGMA journal_size_limit = 134217728;
+    PRAGMA foreign_keys = ON";
 
 pub(super) struct Writer {
     pub(super) connection: Connection,
@@ -189,4 +190,18 @@ fn data_version(connection: &Connection) -> rusqlite::Result<i64> {
     connection
         .prepare_cached("PRAGMA data_version")?
         .query_one([], |row| row.get(0))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn foreign_keys_are_on_whatever_the_default_of_the_library_is() -> Result<()> {
+        let connection = Connection::open_in_memory()?;
+        connection.pragma_update(None, "foreign_keys", false)?;
+        let connection = Writer::new(connection, 0, None)?.connection;
+        assert!(connection.pragma_query_value(None, "foreign_keys", |it| it.get(0))?);
+        Ok(())
+    }
 }

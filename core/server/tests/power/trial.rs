@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::fs;
 
-use raftbare_server::{recover, restore};
+use raftbare_server::{recover, restore, restore_unsealed};
 
 use crate::cluster::{Cluster, Mark, SMALL, connect, note};
 use crate::common;
@@ -93,7 +93,11 @@ impl<'a> Trial<'a> {
 fn leave_cluster(id: u64, node: &Node, others: &[u64]) -> Result<(), Box<dyn Error>> {
     match recover(id, node.folder(), others) {
         // The database is ahead of the log.
-        Err(stop) if stop.to_string().contains("call `restore`") => {
+        Err(stop) if stop.to_string().contains("newer than its log") => {
+            let restore = match stop.to_string().contains("call `restore_unsealed`") {
+                true => restore_unsealed,
+                false => restore,
+            };
             let old = node.disk().join("old");
             fs::rename(node.folder(), &old)?;
             Ok(restore(old.join("state.sqlite"), id, node.folder())?)

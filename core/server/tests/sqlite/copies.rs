@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use raftbare_server::{Service, recover, restore};
+use raftbare_server::{Service, recover, restore, restore_unsealed};
 
 use crate::cluster::{Cluster, Node, assert_stop, names};
 use crate::scripts::{Scripts, add, script};
@@ -109,7 +109,7 @@ async fn the_last_node_goes_on_alone_unless_its_database_is_not_that_of_its_log(
     assert_stop(
         &recover(2, cluster.path(2), &[1]).unwrap_err(),
         3,
-        "newer than its log: call `restore`",
+        "has all writes of this node: call `restore` with",
     );
     restore(cluster.database(2), 2, cluster.path("new")).unwrap();
     let two: Node = Service::builder(2, cluster.path("new"))
@@ -117,4 +117,30 @@ async fn the_last_node_goes_on_alone_unless_its_database_is_not_that_of_its_log(
         .await
         .unwrap();
     assert_eq!(two.write(add("tea")).await, Ok(12));
+}
+
+#[tokio::test]
+async fn the_file_of_a_killed_node_is_restored_only_if_the_loss_is_accepted() {
+    let (old, [node]) = Cluster::of().await;
+    node.write(add("milk")).await.unwrap();
+    node.shutdown().await.unwrap();
+    let node: Node = old.start(1).await;
+    node.write(add("tea")).await.unwrap();
+    assert_eq!(names(&node).await, "milk,tea");
+
+    // The files of an idle node are those that a kill leaves.
+    let (new, copy) = (Cluster::new(1), old.path("copy"));
+    fs::copy(old.database(1), &copy).unwrap();
+    for file in [&copy, &old.database(1)] {
+        let stop = restore(file, 1, new.path(1)).unwrap_err();
+        for text in [
+            "may lack acknowledged writes",
+            "`recover`",
+            "`restore_unsealed`",
+        ] {
+            assert_stop(&stop, 3, text);
+        }
+    }
+    restore_unsealed(&copy, 1, new.path(1)).unwrap();
+    assert_eq!(names(&new.start::<Scripts>(1).await).await, "milk");
 }

@@ -5,8 +5,9 @@ use std::fs;
 use raftbare_server::sqlite::rusqlite::Connection;
 use raftbare_server::{Context, Error, StateMachine};
 use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
 
-use crate::cluster::{Cluster, Node, assert_stop, names};
+use crate::cluster::{Cluster, FOREVER, Node, assert_stop, names};
 use crate::scripts::{NAMES, Scripts, add};
 
 #[tokio::test]
@@ -46,7 +47,7 @@ async fn a_node_whose_file_is_changed_while_it_runs_stops_and_gets_a_copy() {
     assert_stop(
         &three.stopped().await,
         3,
-        "another program has changed it. If other members are running, delete",
+        "another program has changed it. If `status()` of another member shows",
     );
     assert!(matches!(
         three.write(add("lost")).await,
@@ -55,6 +56,23 @@ async fn a_node_whose_file_is_changed_while_it_runs_stops_and_gets_a_copy() {
 
     fs::remove_file(cluster.database(3)).unwrap();
     assert_eq!(names(&cluster.start::<Scripts>(3).await).await, "milk,tea");
+}
+
+#[cfg(unix)]
+#[tokio::test]
+async fn a_node_whose_wal_is_unlinked_stops_and_keeps_its_writes() {
+    let (cluster, [node]) = Cluster::of().await;
+    node.write(add("milk")).await.unwrap();
+    // From here on, only the WAL has the row.
+    cluster.compact(&node, &[1]).await;
+    fs::remove_file(cluster.path(1).join("state.sqlite-wal")).unwrap();
+    let stop = timeout(FOREVER, node.stopped()).await;
+    assert_stop(
+        &stop.expect("the node stops"),
+        3,
+        "`state.sqlite-wal` was deleted",
+    );
+    assert_eq!(names(&cluster.start::<Scripts>(1).await).await, "milk");
 }
 
 #[derive(Default, Serialize, Deserialize)]
