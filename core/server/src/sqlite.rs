@@ -7,10 +7,12 @@
 #[doc = include_str!("../SQLITE.md")]
 struct Manual;
 
+mod cascades;
 mod checkpoints;
 mod database;
 mod dump;
 mod fetching;
+mod finalizer;
 mod functions;
 mod keeper;
 mod machine;

@@ -4,6 +4,7 @@
 //! [`Engine::next_job`], and waits for a frame, the end of a job, a request, or [`Engine::deadline`]. All times are in
 //! milliseconds since the start of the process.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use raftbare::replica::{Payload, Replica, Stored, StoredError};
@@ -25,6 +26,7 @@ mod frame;
 mod healing;
 mod leading;
 mod members;
+mod migrations;
 mod options;
 mod recovery;
 mod replay;
@@ -50,6 +52,7 @@ pub use explaining::{Cause, Explaining, History, LeaderChange, Times};
 pub use frame::Packet;
 pub use healing::Healing;
 pub use members::{About, Change};
+pub use migrations::{Finalization, Mismatch, StepHash};
 pub use options::Options;
 pub use recovery::{entry_of, roster_in_log};
 pub use replay::Replay;
@@ -61,6 +64,7 @@ pub use trial::{Judge, Trial, Veto};
 use error::End;
 use leading::Leading;
 use members::{Changes, Steps};
+use migrations::Migrations;
 use reports::Reports;
 use requests::Requests;
 
@@ -89,6 +93,8 @@ pub struct Engine<M, P> {
     reports: Reports,
     /// The last version that this node has proposed as the leader.
     proposed: (Term, u32),
+    /// Only for a database.
+    migrations: Option<Box<Migrations>>,
     clock: Clock,
     random: Random,
     /// Frames that leave in the next turn.
@@ -136,6 +142,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             steps: Steps::default(),
             reports: Reports::default(),
             proposed: (Term::ZERO, 0),
+            migrations: None,
             clock: Clock::default(),
             random,
             frames: Vec::new(),

@@ -53,6 +53,12 @@ pub(crate) enum Entry<'a> {
         time_ms: u64,
         before_ms: u64,
     },
+    /// As `Version`, for a database: a step fails if its `DROP TABLE` would change the rows of another table. Versions
+    /// before 0.1.5 stop at this entry.
+    Migrate {
+        time_ms: u64,
+        version: u32,
+    },
 }
 
 impl<'a> Entry<'a> {
@@ -63,6 +69,7 @@ impl<'a> Entry<'a> {
             | Self::Wake { time_ms }
             | Self::Member { time_ms, .. }
             | Self::Version { time_ms, .. }
+            | Self::Migrate { time_ms, .. }
             | Self::Skip { time_ms, .. }
             | Self::Expire { time_ms, .. } => Some(time_ms),
             Self::Reserved0 | Self::Reserved1 | Self::Reserved2 => None,
@@ -102,10 +109,11 @@ mod tests {
             Entry::Version { time_ms, version },
             Entry::Skip { time_ms, index },
             Entry::Expire { time_ms, before_ms },
+            Entry::Migrate { time_ms, version },
         ];
         assert_eq!(
             entries.map(|it| it.encode().unwrap()),
-            [[6, 1, 2], [7, 1, 3], [8, 1, 4]]
+            [[6, 1, 2], [7, 1, 3], [8, 1, 4], [9, 1, 2]]
         );
     }
 }

@@ -136,7 +136,9 @@ impl Ledger {
     fn admit(&self, machine: &impl RawMachine, entry: &Entry<'_>) -> Result<(), Fault> {
         let (versions, agreed) = (machine.versions_raw(), &self.agreed);
         match *entry {
-            Entry::Version { version, .. } if version > *versions.end() => {
+            Entry::Version { version, .. } | Entry::Migrate { version, .. }
+                if version > *versions.end() =>
+            {
                 Err(Fault::Newer(version))
             }
             Entry::Write { .. } | Entry::Wake { .. } if agreed.version < *versions.start() => {
@@ -196,9 +198,11 @@ impl Ledger {
                 return Ok(self.write((session, number), open_from, apply)?);
             }
             Entry::Member { member, .. } => self.roster.note(member),
-            Entry::Version { version, .. } => {
-                self.agreed.version = version.max(context.version);
-                machine.agree_raw(self.agreed.version);
+            Entry::Version { version, .. } | Entry::Migrate { version, .. } => {
+                let version = version.max(context.version);
+                // If a step panics, the status must not show its version.
+                machine.agree_raw(version, matches!(entry, Entry::Migrate { .. }));
+                self.agreed.version = version;
             }
             Entry::Expire { before_ms, .. } => self.expire(before_ms),
             _ => {}

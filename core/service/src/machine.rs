@@ -158,8 +158,8 @@ pub trait Queries: StateMachine {
 pub struct External<M> {
     /// Takes the place of [`StateMachine::apply`], because a command can fail there.
     pub apply: ApplyBytes<M>,
-    /// Runs at the entry with which the cluster agrees on a version.
-    pub agree: fn(&mut M, u32),
+    /// Runs at the entry with which the cluster agrees on a version. The flag forbids a `DROP TABLE` that cascades.
+    pub agree: fn(&mut M, u32, bool),
     /// Returns the part of the runtime that looks after the database.
     pub keeper: fn() -> Box<dyn Any>,
 }

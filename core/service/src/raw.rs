@@ -64,8 +64,17 @@ pub trait RawMachine: 'static {
     }
 
     #[doc(hidden)]
-    fn agree_raw(&mut self, version: u32) {
-        let _ = version;
+    fn agree_raw(&mut self, version: u32, forbids_cascades: bool) {
+        let _ = (version, forbids_cascades);
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    fn is_external_raw() -> bool
+    where
+        Self: Sized,
+    {
+        false
     }
 
     #[doc(hidden)]
@@ -132,10 +141,14 @@ impl<M: StateMachine> RawMachine for M {
         self.wake(context);
     }
 
-    fn agree_raw(&mut self, version: u32) {
+    fn agree_raw(&mut self, version: u32, forbids_cascades: bool) {
         if let Some(external) = M::EXTERNAL {
-            (external.agree)(self, version);
+            (external.agree)(self, version, forbids_cascades);
         }
+    }
+
+    fn is_external_raw() -> bool {
+        const { M::EXTERNAL.is_some() }
     }
 
     fn predecessor_raw() -> Option<Predecessor<Self>> {

@@ -38,8 +38,11 @@ pub trait Database: 'static {
 
     /// The steps that make and change the tables. Only add steps at the end.
     ///
-    /// A step runs once, at the same index on all nodes, when all members have a program with it. [`Context::version`]
+    /// A step runs once, at the same index on all nodes, when all members have the same text for it. [`Context::version`]
     /// is the number of steps that have run. To change only what `apply` does, add an empty step.
+    ///
+    /// Begin a step that rebuilds a table with `PRAGMA foreign_keys=OFF;`. Without it, the step is not finalized while its
+    /// `DROP TABLE` would delete or change rows of another table.
     const SCHEMA: &'static [&'static str];
 
     /// Applies a committed command, in a transaction.

@@ -42,7 +42,7 @@ impl<D: Database> Sqlite<D> {
         }: Dump,
     ) -> rusqlite::Result<Self> {
         let mut this = Self::default();
-        this.agree(version);
+        this.agree(version, false);
         let switch = |this: &Self, is_on| {
             this.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_TRIGGER, is_on)?;
             this.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_FKEY, is_on)

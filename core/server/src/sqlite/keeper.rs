@@ -9,10 +9,11 @@ use std::sync::mpsc::Sender;
 
 use raftbare::replica::{NewSnapshot, Snapshot};
 use raftbare::{LogPosition, NodeId};
-use raftbare_service::engine::{Done, marker};
+use raftbare_service::engine::{Done, Finalization, marker};
 
 use super::database::Database;
 use super::fetching::Fetching;
+use super::finalizer::Finalizer;
 use super::open::{self, Host, Open};
 use super::retention::Retention;
 use super::schema;
@@ -25,14 +26,20 @@ use crate::input::{Export, Exported, Input, Then};
 use crate::internal::disk::Disk;
 use crate::internal::spool::Spool;
 use crate::keeper::{Keeper, Surroundings};
-use crate::{Problem, Stop, naming};
+use crate::{Problem, Stop, Trouble, naming};
 
 /// A transaction collects commands for this time, unless somebody reads.
 const COMMIT_MS: u64 = 50;
 /// A member that has got a copy takes no entries until it has synced it, which can take this time.
 const SETTLE_MS: u64 = 60_000;
 
+const NO_DONOR: Trouble = Trouble::new(
+    "finds no member whose database is new enough to replace its own: start the members that are down, or put back the \
+     files `state.sqlite*` where they were moved aside. Keep all such files. If they are lost, restore a backup",
+);
+
 pub(super) struct OnDisk<D> {
+    id: NodeId,
     files: Files,
     store: Arc<Path>,
     inbox: Sender<Input<Sqlite<D>>>,
@@ -42,7 +49,10 @@ pub(super) struct OnDisk<D> {
     retention: Retention,
     /// When this node last gave out a copy, if that was lately.
     gave_ms: Option<u64>,
+    finalizer: Finalizer,
     fetching: Fetching,
+    /// This node needs a newer database, and no member reports one.
+    lacks_donor: bool,
     /// The last snapshot that was held back: its sender, its index, and the frame.
     offer: Option<(NodeId, u64, Vec<u8>)>,
     /// The reads that wait for tables.
@@ -55,11 +65,15 @@ impl<D: Database> OnDisk<D> {
         engine: &mut Host<D>,
     ) -> Result<Box<dyn Keeper<Sqlite<D>>>, Stop> {
         check_library(rusqlite::version_number()).map_err(|it| Stop::failed(it.to_string()))?;
-        schema::rehearse(D::SCHEMA)?;
+        let finalizer = Finalizer::new(NodeId::new(around.id), schema::rehearse(D::SCHEMA)?);
+        engine.set_step_hashes(D::SCHEMA.iter().map(|it| schema::hash(it)).collect());
         let files = Files::of(around.folder.parent().unwrap_or(Path::new("")));
         claim(&around.folder, &files).map_err(stop)?;
         let open = Open::start(&files, engine, around.inbox.clone()).map_err(stop)?;
         Ok(Box::new(Self {
+            id: NodeId::new(around.id),
+            finalizer,
+            lacks_donor: false,
             fetching: Fetching::new(around.peers, files.staged()),
             files,
             store: around.folder,
@@ -115,6 +129,14 @@ impl<D: Database> OnDisk<D> {
             }
         }
         self.fetching.begin(&donors, now_ms);
+        let needed = self.offer.as_ref().map_or(first, |it| it.1.max(first));
+        let needs_copy = engine.applied() < needed;
+        self.lacks_donor = needs_copy && engine.lacks_donor(needed);
+        let finalization = self.finalizer.step(engine, now_ms);
+        engine.set_finalization(
+            finalization,
+            needs_copy || finalization == Finalization::Blocked,
+        );
         Ok(())
     }
 
@@ -205,7 +227,11 @@ impl<D: Database> Keeper<Sqlite<D>> for OnDisk<D> {
     }
 
     fn add_problems(&self, problems: &mut Vec<Problem>) {
-        if let Some(node) = self.fetching.donor() {
+        problems.extend(self.finalizer.problems());
+        if self.lacks_donor {
+            let (node, trouble) = (self.id, NO_DONOR);
+            problems.push(Problem::Troubled { node, trouble });
+        } else if let Some(node) = self.fetching.donor() {
             problems.retain(|it| *it != Problem::NotJoined);
             problems.push(Problem::FetchingDatabase { node });
         }

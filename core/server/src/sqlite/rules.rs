@@ -1,47 +1,75 @@
 //! [`Rules`]: the statements that commands and steps of the schema can run.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
+use std::sync::{Arc, Mutex};
 
 use rusqlite::hooks::{AuthAction, AuthContext, Authorization};
 use rusqlite::{Connection, ErrorCode};
+
+use crate::lock::lock;
 
 /// The code that runs on a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mode {
     Runtime,
     Schema,
+    /// A step that runs with foreign keys off.
+    Rebuild,
     Command,
 }
 
 /// The mode of a connection, shared with its hooks.
 #[derive(Debug, Default, Clone)]
-pub(super) struct Rules(Arc<AtomicU8>);
+pub(super) struct Rules {
+    mode: Arc<AtomicU8>,
+    /// The table of the last `DROP TABLE` that was prepared.
+    dropped: Arc<Mutex<Option<String>>>,
+}
 
 impl Rules {
     pub(super) fn enforce(connection: &mut Connection) -> rusqlite::Result<Self> {
         let rules = Self::default();
         let (statements, commits) = (rules.clone(), rules.clone());
-        connection.authorizer(Some(move |it: AuthContext<'_>| {
-            match statements.is(Mode::Runtime) || allows(&it, statements.is(Mode::Schema)) {
-                true => Authorization::Allow,
-                false => Authorization::Deny,
-            }
-        }))?;
+        connection.authorizer(Some(move |it: AuthContext<'_>| statements.authorize(&it)))?;
         // After a rollback of the whole transaction, each further statement would commit on its own.
         connection.commit_hook(Some(move || !commits.is(Mode::Runtime)))?;
         Ok(rules)
     }
 
+    fn authorize(&self, context: &AuthContext<'_>) -> Authorization {
+        match context.action {
+            AuthAction::DropTable { table_name } => *lock(&self.dropped) = Some(table_name.into()),
+            // SQLite's recipe for a rebuild has these, and the runtime does their work around the step.
+            AuthAction::Pragma { pragma_name, .. }
+                if self.is(Mode::Rebuild)
+                    && ["foreign_keys", "foreign_key_check"]
+                        .iter()
+                        .any(|it| it.eq_ignore_ascii_case(pragma_name)) =>
+            {
+                return Authorization::Ignore;
+            }
+            _ => {}
+        }
+        match self.is(Mode::Runtime) || allows(context, !self.is(Mode::Command)) {
+            true => Authorization::Allow,
+            false => Authorization::Deny,
+        }
+    }
+
+    /// Returns the table of a `DROP TABLE` that was prepared since the last call.
+    pub(super) fn take_dropped(&self) -> Option<String> {
+        lock(&self.dropped).take()
+    }
+
     fn is(&self, mode: Mode) -> bool {
-        self.0.load(Relaxed) == mode as u8
+        self.mode.load(Relaxed) == mode as u8
     }
 
     /// After a panic, the mode stays, and the connection commits nothing.
     pub(super) fn during<T>(&self, mode: Mode, work: impl FnOnce() -> T) -> T {
-        self.0.store(mode as u8, Relaxed);
+        let before = self.mode.swap(mode as u8, Relaxed);
         let result = work();
-        self.0.store(Mode::Runtime as u8, Relaxed);
+        self.mode.store(before, Relaxed);
         result
     }
 }

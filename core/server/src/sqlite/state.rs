@@ -35,12 +35,12 @@ impl<D: Database> Sqlite<D> {
 
     /// Runs the steps of the schema up to this version. A step that fails cannot be skipped, so the node waits as after a
     /// panic: for the database of a member at which it has worked, or for a corrected program.
-    pub(super) fn agree(&mut self, version: u32) {
+    pub(super) fn agree(&mut self, version: u32, forbids_cascades: bool) {
         let steps = (1..=version)
             .zip(D::SCHEMA)
             .skip(self.writer.version as usize);
         for (number, step) in steps {
-            match self.writer.run(Mode::Schema, |it| schema::run(it, step)) {
+            match schema::run(&self.writer, step, forbids_cascades) {
                 None => return,
                 Some(Err(error)) => panic!("{}", schema::failure(number, &error)),
                 Some(Ok(())) => drop(self.writer.attempt(|it| schema::note(it, number, step))),
@@ -59,7 +59,7 @@ impl<D: Database> Sqlite<D> {
     ) -> Option<Result<T, String>> {
         if context.version > self.writer.version {
             // `check` has no log.
-            self.agree(context.version);
+            self.agree(context.version, false);
         }
         let result = self.writer.run(Mode::Command, |it| {
             D::apply(it, command, context).and_then(finish)

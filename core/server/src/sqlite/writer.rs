@@ -24,7 +24,7 @@ const SETTINGS: &str =
 
 pub(super) struct Writer {
     pub(super) connection: Connection,
-    rules: Rules,
+    pub(super) rules: Rules,
     /// Number of steps of the schema that have run.
     pub(super) version: u32,
     /// `None` in memory.

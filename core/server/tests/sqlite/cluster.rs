@@ -70,6 +70,25 @@ impl Cluster {
         started.expect("the start ends").unwrap()
     }
 
+    pub(crate) async fn start_all<D: DatabaseQueries>(&self) -> Vec<Service<Sqlite<D>>> {
+        let mut nodes = Vec::new();
+        for id in 1..=self.first as u64 {
+            nodes.push(self.start(id).await);
+        }
+        nodes
+    }
+
+    /// Stops all nodes, and starts them with another schema.
+    pub(crate) async fn redeploy<D: DatabaseQueries>(
+        &self,
+        nodes: Vec<Service<Sqlite<impl Database>>>,
+    ) -> Vec<Service<Sqlite<D>>> {
+        for node in nodes {
+            node.shutdown().await.unwrap();
+        }
+        self.start_all().await
+    }
+
     /// Returns why a node does not start.
     pub(crate) async fn refusal<D: Database>(&self, id: u64) -> Stop {
         self.builder::<Sqlite<D>>(id).start().await.unwrap_err()
@@ -117,6 +136,16 @@ pub(crate) async fn until_problem<M: StateMachine + Send>(
     is_it: fn(&Problem) -> bool,
 ) {
     until("a problem", || node.status().problems.iter().any(is_it)).await;
+}
+
+pub(crate) async fn until_version<M: StateMachine + Send>(node: &Service<M>, version: u32) {
+    until("the version", || node.status().version == version).await;
+}
+
+/// Returns whether a problem in the status of a node contains this text.
+pub(crate) fn reports<M: StateMachine + Send>(node: &Service<M>, text: &str) -> bool {
+    let problems = node.status().problems;
+    problems.iter().any(|it| it.to_string().contains(text))
 }
 
 #[track_caller]

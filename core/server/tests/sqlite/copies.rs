@@ -4,7 +4,7 @@ use std::fs;
 
 use raftbare_server::{Service, recover, restore, restore_unsealed};
 
-use crate::cluster::{Cluster, Node, assert_stop, names};
+use crate::cluster::{Cluster, Node, assert_stop, names, reports, until};
 use crate::scripts::{Scripts, add, script};
 
 #[tokio::test]
@@ -143,4 +143,32 @@ async fn the_file_of_a_killed_node_is_restored_only_if_the_loss_is_accepted() {
     }
     restore_unsealed(&copy, 1, new.path(1)).unwrap();
     assert_eq!(names(&new.start::<Scripts>(1).await).await, "milk");
+}
+
+#[tokio::test]
+async fn nodes_report_that_no_member_has_a_database_that_is_new_enough() {
+    const NO_SOURCE: &str = "finds no member whose database is new enough";
+    let (cluster, nodes) = Cluster::of::<3>().await;
+    nodes[0].write(add("milk")).await.unwrap();
+    cluster.compact(&nodes[0], &[1, 2, 3]).await;
+    for node in nodes {
+        node.shutdown().await.unwrap();
+    }
+    let mut nodes: Vec<Node> = Vec::new();
+    for id in 1..=3 {
+        fs::rename(cluster.database(id), cluster.path(format!("aside-{id}"))).unwrap();
+        nodes.push(cluster.start(id).await);
+    }
+    for node in &nodes {
+        until("the problem", || reports(node, NO_SOURCE)).await;
+        assert!(!reports(node, "copies the database"));
+    }
+
+    nodes.pop().unwrap().shutdown().await.unwrap();
+    fs::rename(cluster.path("aside-3"), cluster.database(3)).unwrap();
+    nodes.push(cluster.start(3).await);
+    for node in &nodes {
+        assert_eq!(names(node).await, "milk");
+        assert!(!reports(node, NO_SOURCE));
+    }
 }

@@ -6,9 +6,11 @@ mod commands;
 mod common;
 mod copies;
 mod files;
+mod finalization;
 #[path = "../common/log.rs"]
 mod log;
 mod reads;
+mod rebuilds;
 mod scripts;
 mod simulated;
 mod steps;

@@ -85,3 +85,43 @@ pub(crate) fn ballast() -> Vec<String> {
 
 pub(crate) const NAMES: &str =
     "SELECT coalesce(group_concat(name), '') FROM (SELECT name FROM items ORDER BY id)";
+
+/// Defines [`Scripts`] with other steps.
+macro_rules! with_steps {
+    ($name:ident, $($step:expr),+) => {
+        struct $name;
+
+        const _: () = {
+            use raftbare_server::Context;
+            use raftbare_server::sqlite::rusqlite::{Connection, Result};
+            use raftbare_server::sqlite::{Database, DatabaseQueries};
+            use $crate::scripts::Scripts;
+
+            impl Database for $name {
+                type Command = Vec<String>;
+                type Answer = u64;
+                const SERVICE_NAME: &str = "scripts";
+                const SCHEMA: &[&str] = &[$($step),+];
+
+                fn apply(tables: &Connection, script: Vec<String>, context: &Context) -> Result<u64> {
+                    Scripts::<1>::apply(tables, script, context)
+                }
+
+                fn needs_version(script: &Vec<String>) -> u32 {
+                    1 + u32::from(script.iter().any(|it| it.ends_with("-- needs step 2")))
+                }
+            }
+
+            impl DatabaseQueries for $name {
+                type Query = String;
+                type Found = String;
+
+                fn find(tables: &Connection, sql: String) -> Result<String> {
+                    Scripts::<1>::find(tables, sql)
+                }
+            }
+        };
+    };
+}
+
+pub(crate) use with_steps;

@@ -1,12 +1,12 @@
 //! Steps of the schema: upgrades, the way back, and steps that fail.
 
-use raftbare_server::sqlite::rusqlite::{Connection, Result};
+use raftbare_server::Problem;
+use raftbare_server::sqlite::rusqlite::Connection;
 use raftbare_server::sqlite::{Database, Sqlite};
-use raftbare_server::{Context, Problem};
 
 use crate::cluster::{Cluster, Node, assert_invalid, assert_stop, names, until, until_problem};
 use crate::log::logged;
-use crate::scripts::{Scripts, add, script};
+use crate::scripts::{Scripts, add, script, with_steps};
 
 const STOCK: &str = "SELECT sum(stock) FROM items";
 
@@ -33,24 +33,6 @@ async fn a_step_runs_when_the_last_member_has_it() {
     let three: Node<1> = cluster.start(3).await;
     until_problem(&three, |it| matches!(it, Problem::Outdated { version: 2 })).await;
     assert_eq!(one.write(add("rice")).await, Ok(3));
-}
-
-/// [`Scripts`] with other steps.
-macro_rules! with_steps {
-    ($name:ident, $($step:expr),+) => {
-        struct $name;
-
-        impl Database for $name {
-            type Command = Vec<String>;
-            type Answer = u64;
-            const SERVICE_NAME: &str = "scripts";
-            const SCHEMA: &[&str] = &[$($step),+];
-
-            fn apply(tables: &Connection, script: Vec<String>, context: &Context) -> Result<u64> {
-                Scripts::<1>::apply(tables, script, context)
-            }
-        }
-    };
 }
 
 const STEPS: &[&str] = Scripts::<2>::SCHEMA;

@@ -20,6 +20,16 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.driver.is_spoiled()
     }
 
+    /// Returns whether the other members had the time to report, and no state has reached this index.
+    pub fn lacks_donor(&self, index: u64) -> bool {
+        // A new member asks nobody until it has accepted a snapshot with the membership.
+        let node = self.replica().node();
+        let knows_members = node
+            .leader_id()
+            .is_some_and(|it| node.config().contains(it));
+        knows_members && self.reports.has_waited() && self.reports.past(index).next().is_none()
+    }
+
     /// Stops applying commands for a moment, or goes on. All other work continues.
     pub fn set_paused(&mut self, is_paused: bool) {
         self.driver.set_paused(is_paused);

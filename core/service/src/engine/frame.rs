@@ -92,6 +92,8 @@ pub(super) enum Frame<'a> {
     NeverApplied {
         index: u64,
     },
+    /// Precedes a report: four bytes for each step in the schema of a database. Versions before 0.1.5 drop this frame, too.
+    StepHashes(&'a [u8]),
 }
 
 impl<'a> Frame<'a> {

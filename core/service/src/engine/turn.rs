@@ -50,7 +50,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             } => {
                 return self.drop_answers(session, open_from, now_ms);
             }
+            Frame::StepHashes(bytes) => return self.note_step_hashes(from, bytes),
             Frame::Report { report, asks } => {
+                let report = self.pair_with_steps(from, report);
                 self.reports.note(from, report, now_ms);
                 if asks {
                     self.report_to(from, false);

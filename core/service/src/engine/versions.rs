@@ -6,6 +6,7 @@ use raftbare::NodeId;
 use raftbare::replica::{Payload, Problem};
 
 use super::frame::Frame;
+use super::migrations::Finalization;
 use super::reports::Report;
 use super::{Engine, Error};
 use crate::entry::Entry;
@@ -75,8 +76,19 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// begins in the version of its programs.
     pub(super) fn takes_commands(&self) -> bool {
         let (version, versions) = (self.version_in_log(), self.machine().versions_raw());
-        let is_final = || version >= *versions.end() || self.not_upgraded().next().is_some();
-        self.driver.keeps_up() && version >= *versions.start() && is_final()
+        let is_final = || version >= *versions.end() || self.is_version_blocked();
+        let is_draining = self.finalization() == Finalization::Draining;
+        self.driver.keeps_up() && version >= *versions.start() && !is_draining && is_final()
+    }
+
+    /// Returns whether the version of this binary cannot be finalized for now.
+    fn is_version_blocked(&self) -> bool {
+        self.finalization() == Finalization::Blocked || self.not_upgraded().next().is_some()
+    }
+
+    fn finalization(&self) -> Finalization {
+        let migrations = self.migrations();
+        migrations.map_or(Finalization::Idle, |it| it.finalization)
     }
 
     /// Returns the version in which the next entry of this leader will be applied.
@@ -89,7 +101,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Asks for the reports that this node needs, and acts on those that it has.
     pub(super) fn use_reports(&mut self, now_ms: u64) {
         let is_ahead = self.own_version() > self.replicated().version();
-        let is_needed = is_ahead || self.stall().is_some();
+        let is_needed = is_ahead
+            || self.stall().is_some()
+            || self.migrations().is_some_and(|it| it.wants_reports);
         if self
             .reports
             .must_ask(self.driver.replica().node(), is_needed, now_ms)
@@ -99,8 +113,10 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         if let Some(stall) = self.stall() {
             self.step_aside(stall);
         } else if is_ahead {
-            self.agree(now_ms);
-            if self.not_upgraded().next().is_some() {
+            if self.migrations().is_none() {
+                self.agree(now_ms);
+            }
+            if self.is_version_blocked() {
                 self.requests
                     .refuse_above(self.agreed_version(), &mut self.ends);
             }
@@ -153,7 +169,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     pub(super) fn report_to(&mut self, to: NodeId, asks: bool) {
-        let report = self.report();
+        let report = self.announce_steps(to, self.report());
         self.send(to, &Frame::Report { report, asks });
         if let index @ 1.. = report.never_applied {
             self.send(to, &Frame::NeverApplied { index });

@@ -83,6 +83,11 @@ impl RawMachine for Notes {
     fn needs_raw(&self, command: &[u8]) -> u32 {
         (command[0] % POISON).into()
     }
+
+    /// This has no effect on a node without step hashes.
+    fn is_external_raw() -> bool {
+        true
+    }
 }
 
 pub(crate) struct Process {

@@ -8,6 +8,7 @@ mod cluster;
 mod disk;
 mod fleet;
 mod members;
+mod migrations;
 mod narrow;
 mod panics;
 mod upkeep;

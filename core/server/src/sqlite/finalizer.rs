@@ -1,0 +1,120 @@
+//! [`Finalizer`]: decides whether the next steps of the schema can run.
+//!
+//! All nodes make the checks, so that each can report why the version waits. Only the leader finalizes it.
+
+use raftbare::NodeId;
+use raftbare_service::engine::{Finalization, Mismatch};
+use tracing::warn;
+
+use super::cascades::Cascade;
+use super::database::Database;
+use super::open::Host;
+use crate::{Problem, Trouble};
+
+const CASCADES: Trouble = Trouble::new(
+    "has a new step in SCHEMA whose DROP TABLE would change the rows of another table, so its version is not finalized: \
+     begin that step with `PRAGMA foreign_keys=OFF;`. Its log names the step and the tables",
+);
+const DIFFERS: Trouble = Trouble::new(
+    "has a different text for a step of SCHEMA than this node, so no further version is finalized: deploy the same steps \
+     on all nodes. The log of this node names the step",
+);
+const NO_HASHES: Trouble = Trouble::new(
+    "cannot compare the steps of SCHEMA, so the new version is not finalized: upgrade it to raftbare 0.1.5 or newer",
+);
+
+/// While the version waits, the rows are checked this often.
+const CHECK_MS: u64 = 1_000;
+
+pub(super) struct Finalizer {
+    id: NodeId,
+    /// The cascades that each step starts.
+    cascades: Vec<Vec<Cascade>>,
+    /// The step whose rows were last checked, and when.
+    checked: (u32, u64),
+    /// The cascade of that step that would change rows.
+    cascade: Option<Cascade>,
+    mismatch: Option<Mismatch>,
+}
+
+impl Finalizer {
+    pub(super) fn new(id: NodeId, cascades: Vec<Vec<Cascade>>) -> Self {
+        Self {
+            id,
+            cascades,
+            checked: (0, 0),
+            cascade: None,
+            mismatch: None,
+        }
+    }
+
+    /// Call this before each turn.
+    pub(super) fn step<D: Database>(&mut self, engine: &mut Host<D>, now_ms: u64) -> Finalization {
+        let (version, (shared, mismatch)) = (engine.replicated().version(), engine.compare_steps());
+        self.note_mismatch(mismatch, version);
+        let is_due = shared > version && engine.is_drained();
+        self.check_rows(engine, is_due, now_ms);
+        if self.cascade.is_some() || (shared <= version && mismatch.is_some()) {
+            return Finalization::Blocked;
+        }
+        if is_due {
+            // A later step with a cascade is checked when the steps before it have run.
+            let unchecked = (version + 2..=shared).find(|it| !self.of(*it).is_empty());
+            let last = unchecked.filter(|_| version > 0).map(|it| it - 1);
+            engine.finalize(last.unwrap_or(shared), now_ms);
+        }
+        match shared > version {
+            true => Finalization::Draining,
+            false => Finalization::Idle,
+        }
+    }
+
+    fn of(&self, step: u32) -> &[Cascade] {
+        self.cascades.get(step as usize - 1).map_or(&[], |it| it)
+    }
+
+    /// Looks for rows that the next step would change. If the step `is_due`, only a fresh result can permit it.
+    fn check_rows<D: Database>(&mut self, engine: &Host<D>, is_due: bool, now_ms: u64) {
+        let step = engine.replicated().version() + 1;
+        if step == 1 || step != self.checked.0 || engine.stall().is_some() {
+            (self.checked, self.cascade) = ((0, 0), None);
+        }
+        let is_stale = step != self.checked.0 || now_ms >= self.checked.1 + CHECK_MS;
+        if step == 1 || !engine.is_current() || !(is_stale || (is_due && self.cascade.is_none())) {
+            return;
+        }
+        let mut cascades = self.of(step).iter();
+        let found = cascades
+            .find(|it| it.may_have_rows(engine.machine()))
+            .cloned();
+        if let Some(cascade) = found.as_ref().filter(|_| found != self.cascade) {
+            warn!("step {step} of SCHEMA is not finalized: {cascade}");
+        }
+        (self.checked, self.cascade) = ((step, now_ms), found);
+    }
+
+    fn note_mismatch(&mut self, mismatch: Option<Mismatch>, version: u32) {
+        if std::mem::replace(&mut self.mismatch, mismatch) != mismatch
+            && let Some(Mismatch::Differs { node, step }) = mismatch
+        {
+            let remedy = match step > version {
+                true => "deploy the same text on all nodes",
+                false => {
+                    "this node has run its text already. Deploy one of the texts on all nodes: a node that has run the \
+                     other one then says how to replace its database"
+                }
+            };
+            warn!("step {step} of SCHEMA has a different text on node {node}: {remedy}");
+        }
+    }
+
+    pub(super) fn problems(&self) -> impl Iterator<Item = Problem> {
+        let mismatch = self.mismatch.map(|it| match it {
+            Mismatch::Differs { node, .. } => (node, DIFFERS),
+            Mismatch::NoHashes { node } => (node, NO_HASHES),
+        });
+        let cascade = self.cascade.as_ref().map(|_| (self.id, CASCADES));
+        let troubles = mismatch.into_iter().chain(cascade);
+        troubles.map(|(node, trouble)| Problem::Troubled { node, trouble })
+    }
+}

@@ -1,0 +1,92 @@
+//! The comparison of the steps before a version is finalized.
+
+use raftbare_server::Problem;
+use raftbare_server::sqlite::Database;
+
+use crate::cluster::{Cluster, assert_stop, reports, until, until_problem, until_version};
+use crate::log::logged;
+use crate::scripts::{Scripts, add, script, with_steps};
+
+const TABLES: &str = Scripts::<1>::SCHEMA[0];
+const DIFFERS: &str = "has a different text for a step of SCHEMA";
+
+with_steps!(Plain, TABLES, "CREATE INDEX by_data ON items (data)");
+with_steps!(
+    Unique,
+    TABLES,
+    "CREATE UNIQUE INDEX by_data ON items (data)"
+);
+
+#[tokio::test]
+async fn a_step_is_not_finalized_while_its_texts_differ() {
+    with_steps!(
+        Spaced,
+        TABLES,
+        " CREATE UNIQUE INDEX by_data\n\tON items (data)"
+    );
+    let (cluster, nodes) = Cluster::of::<3>().await;
+    for node in nodes {
+        node.shutdown().await.unwrap();
+    }
+    let one = cluster.start::<Plain>(1).await;
+    let (two, three) = (
+        cluster.start::<Unique>(2).await,
+        cluster.start::<Unique>(3).await,
+    );
+    assert_eq!(two.write(add("milk")).await, Ok(1));
+    assert_eq!(two.status().version, 1);
+    until("the problem", || {
+        let of_one = format!("node 1 {DIFFERS}");
+        reports(&one, DIFFERS) && reports(&two, &of_one) && reports(&three, &of_one)
+    })
+    .await;
+    logged("step 2 of SCHEMA has a different text on node 1").await;
+    assert_eq!(two.status().version, 1);
+
+    one.shutdown().await.unwrap();
+    let one = cluster.start::<Spaced>(1).await;
+    until_version(&one, 2).await;
+    until("the end of the problem", || !reports(&two, DIFFERS)).await;
+}
+
+#[tokio::test]
+async fn a_new_cluster_finalizes_only_the_steps_that_are_equal() {
+    let cluster = Cluster::new(2);
+    let (one, two) = (
+        cluster.start::<Plain>(1).await,
+        cluster.start::<Unique>(2).await,
+    );
+    assert_eq!(one.write(add("milk")).await, Ok(1));
+    assert_eq!(one.status().version, 1);
+    until("the problem", || reports(&two, DIFFERS)).await;
+}
+
+#[tokio::test]
+async fn different_corrections_of_a_failed_step_are_reported() {
+    with_steps!(Empty, TABLES, "");
+    let cluster = Cluster::new(2);
+    let nodes = cluster.start_all::<Scripts>().await;
+    let equal = script(&["INSERT INTO items (data) VALUES (1), (1)"]);
+    nodes[0].write(equal).await.unwrap();
+    let nodes = cluster.redeploy::<Unique>(nodes).await;
+    for node in &nodes {
+        until_problem(node, |it| matches!(it, Problem::CommandPanicked { .. })).await;
+    }
+    for node in nodes {
+        node.shutdown().await.unwrap();
+    }
+
+    let (one, two) = (
+        cluster.start::<Plain>(1).await,
+        cluster.start::<Empty>(2).await,
+    );
+    until_version(&one, 2).await;
+    until_version(&two, 2).await;
+    until("the problem", || {
+        reports(&one, DIFFERS) && reports(&two, DIFFERS)
+    })
+    .await;
+    two.shutdown().await.unwrap();
+    let stop = cluster.refusal::<Plain>(2).await;
+    assert_stop(&stop, 3, "move the files `state.sqlite*` aside");
+}

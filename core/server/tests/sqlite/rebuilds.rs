@@ -1,0 +1,249 @@
+//! Steps that drop a table which other tables reference.
+
+use std::fs;
+
+use raftbare_server::sqlite::{DatabaseQueries, Sqlite};
+use raftbare_server::{Problem, Service};
+
+use crate::cluster::{
+    Cluster, assert_invalid, assert_stop, reports, until, until_problem, until_version,
+};
+use crate::log::logged;
+use crate::scripts::{script, with_steps};
+
+const TABLES: &str = "
+    CREATE TABLE items (id INTEGER PRIMARY KEY, name TEXT UNIQUE);
+    CREATE TABLE parts (item REFERENCES ITEMS ON DELETE CASCADE)";
+const ROWS: [&str; 2] = [
+    "INSERT INTO items VALUES (1, 'bike'), (2, 'car')",
+    "INSERT INTO parts VALUES (1), (1), (2)",
+];
+const WAITS: &str = "whose DROP TABLE would change the rows of another table";
+
+/// A step that removes `UNIQUE` from `items`.
+macro_rules! rebuild {
+    ($before:literal, $after:literal) => {
+        concat!(
+            $before,
+            "CREATE TABLE new (id INTEGER PRIMARY KEY, name TEXT);
+             INSERT INTO new SELECT * FROM items;
+             DROP TABLE items;
+             ALTER TABLE new RENAME TO items;",
+            $after
+        )
+    };
+}
+
+with_steps!(First, TABLES);
+with_steps!(Cascading, TABLES, rebuild!("", ""));
+with_steps!(
+    Recipe,
+    TABLES,
+    rebuild!(
+        "-- Keeps the parts.\n /* ; */ pragma Foreign_Keys = OFF;",
+        "PRAGMA foreign_key_check; PRAGMA foreign_keys=ON"
+    )
+);
+
+async fn with_rows(nodes: usize) -> (Cluster, Vec<Service<Sqlite<First>>>) {
+    let cluster = Cluster::new(nodes);
+    let nodes = cluster.start_all::<First>().await;
+    nodes[0].write(script(&ROWS)).await.unwrap();
+    (cluster, nodes)
+}
+
+/// Returns the number of parts that reference an item.
+async fn parts<D>(node: &Service<Sqlite<D>>) -> String
+where
+    D: DatabaseQueries<Query = String, Found = String>,
+{
+    let count = node.query("SELECT count(item) FROM parts".into());
+    count.await.unwrap()
+}
+
+#[tokio::test]
+async fn a_rebuild_with_foreign_keys_off_keeps_the_child_rows() {
+    let (cluster, nodes) = with_rows(3).await;
+    let nodes = cluster.redeploy::<Recipe>(nodes).await;
+    for node in &nodes {
+        until_version(node, 2).await;
+        assert_eq!(parts(node).await, "3");
+    }
+    // Foreign keys are on again.
+    let orphan = nodes[0].write(script(&["INSERT INTO parts VALUES (9)"]));
+    assert_invalid(orphan.await, "FOREIGN KEY constraint failed");
+    let delete = script(&["DELETE FROM items WHERE id = 1"]);
+    nodes[0].write(delete).await.unwrap();
+    assert_eq!(parts(&nodes[1]).await, "1");
+}
+
+#[tokio::test]
+async fn a_step_with_foreign_keys_off_fails_if_it_leaves_orphans() {
+    with_steps!(
+        Orphaning,
+        TABLES,
+        rebuild!("PRAGMA foreign_keys=OFF;", "DELETE FROM items WHERE id = 2")
+    );
+    let (cluster, nodes) = with_rows(1).await;
+    let nodes = cluster.redeploy::<Orphaning>(nodes).await;
+    until_problem(&nodes[0], |it| {
+        matches!(it, Problem::CommandPanicked { .. })
+    })
+    .await;
+    logged("step 2 of SCHEMA has failed: a row of `parts` references a row that `ITEMS` lacks")
+        .await;
+
+    let nodes = cluster.redeploy::<Recipe>(nodes).await;
+    assert_eq!(parts(&nodes[0]).await, "3");
+}
+
+#[tokio::test]
+async fn the_pragma_is_refused_where_it_would_have_no_effect() {
+    with_steps!(
+        Late,
+        TABLES,
+        rebuild!("SELECT 1; PRAGMA foreign_keys=OFF;", "")
+    );
+    let stop = Cluster::new(1).refusal::<Late>(1).await;
+    assert_stop(
+        &stop,
+        2,
+        "`PRAGMA foreign_keys=OFF` is allowed as the first statement",
+    );
+}
+
+#[tokio::test]
+async fn a_drop_that_would_cascade_is_not_finalized() {
+    let (cluster, nodes) = with_rows(3).await;
+    let nodes = cluster.redeploy::<Cascading>(nodes).await;
+    assert_eq!(
+        nodes[0]
+            .write(script(&["INSERT INTO parts VALUES (2)"]))
+            .await,
+        Ok(2)
+    );
+    for node in &nodes {
+        assert_eq!(parts(node).await, "4");
+        until("the problem", || reports(node, WAITS)).await;
+        assert_eq!(node.status().version, 1);
+        let early = node.write(script(&["SELECT 1 -- needs step 2"]));
+        assert_invalid(early.await, "needs version 2");
+    }
+    logged("step 2 of SCHEMA is not finalized: dropping `items` would delete or change rows of `parts`").await;
+
+    for node in &cluster.redeploy::<Recipe>(nodes).await {
+        until_version(node, 2).await;
+        assert_eq!(parts(node).await, "4");
+        assert_eq!(node.status().problems, []);
+    }
+}
+
+#[tokio::test]
+async fn rows_that_are_only_in_the_log_hold_back_a_drop() {
+    let cluster = Cluster::new(1);
+    let node = cluster.start::<First>(1).await;
+    node.write(script(&ROWS[..1])).await.unwrap();
+    node.shutdown().await.unwrap();
+    fs::copy(cluster.database(1), cluster.path("older")).unwrap();
+    let node = cluster.start::<First>(1).await;
+    node.write(script(&ROWS[1..])).await.unwrap();
+    node.shutdown().await.unwrap();
+    // As after a power failure.
+    fs::rename(cluster.path("older"), cluster.database(1)).unwrap();
+
+    let node = cluster.start::<Cascading>(1).await;
+    assert_eq!(parts(&node).await, "3");
+    until("the problem", || reports(&node, WAITS)).await;
+    assert_eq!(node.write(script(&[])).await, Ok(2));
+    assert_eq!(node.status().version, 1);
+}
+
+#[tokio::test]
+async fn a_drop_is_finalized_once_no_row_references_the_table() {
+    let (cluster, nodes) = with_rows(1).await;
+    let node = &cluster.redeploy::<Cascading>(nodes).await[0];
+    until("the problem", || reports(node, WAITS)).await;
+    let detach = script(&["UPDATE parts SET item = NULL"]);
+    node.write(detach).await.unwrap();
+    until_version(node, 2).await;
+    assert!(!reports(node, WAITS));
+}
+
+#[tokio::test]
+async fn the_steps_before_a_cascading_drop_are_finalized() {
+    with_steps!(
+        Copying,
+        TABLES,
+        "CREATE TABLE stock (item REFERENCES items ON DELETE SET NULL);
+         INSERT INTO stock SELECT item FROM parts;
+         DROP TABLE parts",
+        "ALTER TABLE stock RENAME TO parts; ALTER TABLE items RENAME TO old; DROP TABLE old"
+    );
+    let (cluster, nodes) = with_rows(1).await;
+    let node = &cluster.redeploy::<Copying>(nodes).await[0];
+    until("the problem", || reports(node, WAITS)).await;
+    assert_eq!(node.status().version, 2);
+    let count = node.query("SELECT count(item) FROM stock".into());
+    assert_eq!(count.await.unwrap(), "3");
+}
+
+#[tokio::test]
+async fn a_step_that_drops_the_child_table_first_is_finalized() {
+    with_steps!(
+        Both,
+        TABLES,
+        "CREATE TABLE new_items (id INTEGER PRIMARY KEY, name TEXT);
+         CREATE TABLE new_parts (item REFERENCES new_items ON DELETE CASCADE);
+         INSERT INTO new_items SELECT * FROM items;
+         INSERT INTO new_parts SELECT * FROM parts;
+         DROP TABLE parts;
+         DROP TABLE items;
+         ALTER TABLE new_items RENAME TO items;
+         ALTER TABLE new_parts RENAME TO parts"
+    );
+    let (cluster, nodes) = with_rows(1).await;
+    let node = &cluster.redeploy::<Both>(nodes).await[0];
+    until_version(node, 2).await;
+    assert_eq!(parts(node).await, "3");
+}
+
+/// Such steps have run in other clusters, so they cannot be edited.
+#[tokio::test]
+async fn a_new_cluster_runs_all_steps_even_if_they_cascade_into_their_own_rows() {
+    with_steps!(Seeded, TABLES, ROWS[0], ROWS[1], rebuild!("", ""));
+    let cluster = Cluster::new(1);
+    let node = cluster.start::<Seeded>(1).await;
+    assert_eq!(parts(&node).await, "0");
+    assert_eq!(node.status().version, 4);
+}
+
+#[tokio::test]
+async fn the_correction_of_a_failed_step_cannot_cascade() {
+    with_steps!(
+        Failing,
+        TABLES,
+        "ALTER TABLE items ADD COLUMN size NOT NULL"
+    );
+    let has_failed = |it: &Problem| matches!(it, Problem::CommandPanicked { .. });
+    let (cluster, nodes) = with_rows(3).await;
+    let nodes = cluster.redeploy::<Failing>(nodes).await;
+    for node in &nodes {
+        until_problem(node, has_failed).await;
+    }
+
+    let nodes = cluster.redeploy::<Cascading>(nodes).await;
+    for node in &nodes {
+        let has_run = || node.status().version == 2;
+        until("the step", || {
+            has_run() || node.status().problems.iter().any(has_failed)
+        })
+        .await;
+        assert!(!has_run());
+    }
+    logged("step 2 of SCHEMA has failed: dropping `items` would delete or change rows of `parts`")
+        .await;
+
+    for node in &cluster.redeploy::<Recipe>(nodes).await {
+        assert_eq!(parts(node).await, "3");
+    }
+}
