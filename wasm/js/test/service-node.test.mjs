@@ -55,6 +55,26 @@ test("a folder keeps rows, and drops what a crash has cut short", { timeout: TIM
   await assert.rejects(folder(other).open(), /rows is damaged at byte 0\. Leave this node off/);
 });
 
+test("a damaged length is not taken for a torn write, which would drop acknowledged rows", { timeout: TIMEOUT }, async () => {
+  const path = newFolder();
+  const [file, store] = [join(path, "rows"), folder(path)];
+  await store.open();
+  const starts = [];
+  for (const key of [1, 2, 3]) {
+    starts.push(statSync(file).size);
+    await store.write(new Map([[key, bytes(key)]]));
+  }
+  await store.close();
+  const whole = readFileSync(file);
+  for (const start of starts) {
+    const damaged = Buffer.from(whole);
+    damaged[start + 7] ^= 1;
+    writeFileSync(file, damaged);
+    await assert.rejects(store.open(), new RegExp(`rows is damaged at byte ${start}\\.`));
+    assert.deepEqual(readFileSync(file), damaged);
+  }
+});
+
 test("a folder does not grow forever", { timeout: TIMEOUT }, async () => {
   const path = newFolder();
   const store = folder(path);

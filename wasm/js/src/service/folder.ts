@@ -151,20 +151,37 @@ function encode(changes: Changes): Buffer {
 /** Reads all changes. Returns where the last whole ones are: a crash can have cut the ones after them short. */
 function decode(bytes: Buffer, rows: Rows, file: string): Span {
   let [last, at] = [0, 0];
-  while (at + HEAD <= bytes.length) {
-    const start = at + HEAD;
-    const end = start + bytes.readDoubleLE(at);
-    const body = bytes.subarray(start, Math.max(start, end));
-    if (end > bytes.length || !hash(body).equals(bytes.subarray(at + 8, start))) break;
+  for (let body; (body = bodyAt(bytes, at)) !== undefined;) {
     merge(rows, decodeChanges(body));
-    [last, at] = [at, end];
+    [last, at] = [at, at + HEAD + body.length];
   }
   const rest = bytes.subarray(at);
   const isLast = rest.length < HEAD || !(at + HEAD + rest.readDoubleLE(0) < bytes.length);
-  if (!isLast && rest.some((byte) => byte !== 0)) {
-    throw new Error(`${file} is damaged at byte ${at}. Leave this node off: the others go on without it`);
+  if (isLast ? hasWholeChanges(rest) : rest.some((byte) => byte !== 0)) {
+    throw new Error(`${file} is damaged at byte ${at}. Leave this node off, and keep the file: it may be the only copy`);
   }
   return { start: last, end: at };
+}
+
+/** Returns the body of the changes that begin at an offset, if they are whole. */
+function bodyAt(bytes: Buffer, at: number): Buffer | undefined {
+  const start = at + HEAD;
+  const length = start > bytes.length ? -1 : bytes.readDoubleLE(at);
+  if (!Number.isInteger(length) || length < 0 || start + length > bytes.length) return undefined;
+  const body = bytes.subarray(start, start + length);
+  return hash(body).equals(bytes.subarray(at + 8, start)) ? body : undefined;
+}
+
+/** Returns whether bytes that look like a torn write are whole except for their length. They may be acknowledged. */
+function hasWholeChanges(rest: Buffer): boolean {
+  const [expected, sum] = [rest.subarray(8, HEAD), createHash("sha256")];
+  for (let at = HEAD; at + 16 <= rest.length;) {
+    const end = at + 16 + Math.max(rest.readDoubleLE(at + 8), 0);
+    if (!Number.isInteger(end) || end > rest.length) break;
+    if (sum.update(rest.subarray(at, end)).copy().digest().subarray(0, 8).equals(expected)) return true;
+    at = end;
+  }
+  return false;
 }
 
 function decodeChanges(body: Buffer): Changes {

@@ -12,32 +12,55 @@ function classOf(value: object): string {
   return typeof constructor === "function" && constructor.name !== "" ? `a ${constructor.name}` : describe(value);
 }
 
-/** Whether a value needs no further look. That is much faster than to make a name for it. */
+/** Whether a value needs no further look. */
 function isChecked(value: unknown): boolean {
   if (typeof value !== "object") return typeof value === "string" || typeof value === "boolean" || Number.isFinite(value);
   return value === null || (Object.isFrozen(value) && (Array.isArray(value) || isPlainObject(value)));
 }
 
+/** An array or object whose parts are being checked. An array has no `keys`. */
+interface Level {
+  readonly object: object;
+  readonly keys: readonly string[] | undefined;
+  readonly parts: readonly unknown[];
+  next: number;
+}
+
 /**
  * Checks that JSON keeps a value as it is, and freezes it, so that it cannot change later.
  *
- * Frozen parts were checked before. So a new state costs only its new parts.
+ * Frozen parts were checked before. So a new state costs only its new parts, and can become deeper than the call stack. A
+ * loaded state is new as a whole, so this function must not be recursive.
  */
 export function plain<T>(value: T, name: string, advice: string): T {
+  /** The objects from `value` down to the part that is being checked. */
+  const path: Level[] = [];
+  const ancestors = new Set<object>();
   const refuse = (what: string): never => {
-    throw new TypeError(`${name} is ${what}, which JSON does not keep: ${advice}`);
+    const steps = path.map(({ keys, next }) => (keys === undefined ? `[${next - 1}]` : `.${keys[next - 1]}`));
+    throw new TypeError(`${name}${steps.join("")} is ${what}, which JSON does not keep: ${advice}`);
   };
-  if (isChecked(value)) return value;
-  if (typeof value !== "object" || value === null) return refuse(describe(value));
-  if (Array.isArray(value)) {
-    for (let at = 0; at < value.length; at += 1) {
-      if (!isChecked(value[at])) plain<unknown>(value[at], `${name}[${at}]`, advice);
-    }
-  } else {
-    if (!isPlainObject(value)) return refuse(classOf(value));
-    for (const [key, part] of Object.entries(value)) {
-      if (part !== undefined && !isChecked(part)) plain<unknown>(part, `${name}.${key}`, advice);
+  const enter = (object: unknown): void => {
+    if (typeof object !== "object" || object === null) return refuse(describe(object));
+    if (!Array.isArray(object) && !isPlainObject(object)) return refuse(classOf(object));
+    if (ancestors.has(object)) return refuse("a circular reference");
+    ancestors.add(object);
+    const [keys, parts] = Array.isArray(object) ? [undefined, object] : [Object.keys(object), Object.values(object)];
+    path.push({ object, keys, parts, next: 0 });
+  };
+  if (!isChecked(value)) enter(value);
+  for (let level; (level = path.at(-1)) !== undefined;) {
+    const { object, keys, parts } = level;
+    let at = level.next;
+    // JSON leaves out a property that is `undefined`, but would change such an element.
+    while (at < parts.length && (isChecked(parts[at]) || (keys !== undefined && parts[at] === undefined))) at += 1;
+    level.next = at + 1;
+    if (at < parts.length) {
+      enter(parts[at]);
+    } else {
+      ancestors.delete(Object.freeze(object));
+      path.pop();
     }
   }
-  return Object.freeze(value);
+  return value;
 }

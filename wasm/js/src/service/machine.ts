@@ -80,9 +80,6 @@ const HAS_SERIALS = 4;
 const ADVICE = "use plain objects, arrays, strings, numbers and booleans";
 const SAVE_ADVICE = `${ADVICE}, or give the machine \`save\` and \`load\``;
 
-/** The most bytes of a saved state. */
-const MOST_BYTES = 1 << 26;
-
 let isApplying = false;
 
 /** Throws if `apply` runs: it runs on every node, and again after a restart, so it must not start anything. */
@@ -176,9 +173,6 @@ export class MachineState<State, Command> {
       const saved = save === undefined ? this.#state : save(this.#state);
       const isBytes = saved instanceof Uint8Array;
       const content = isBytes ? saved : new TextEncoder().encode(JSON.stringify(plain(saved, "the saved state", ADVICE)));
-      if (content.length > MOST_BYTES) {
-        throw new RangeError(`it has ${content.length} bytes, and ${MOST_BYTES} are allowed`);
-      }
       const hasCurrent = needsVersion !== undefined;
       const start = hasCurrent ? 9 : 5;
       const serials = this.#serials.save();
