@@ -14,5 +14,6 @@ const list = await Service.start({
   transport,
   machine: { initial: [], apply: (items, text) => [...items, text] },
 });
-await list.create(); // Only the first start begins a cluster.
+// Only at the first start: without its data directory, the server must not create a second cluster.
+if (process.argv.includes("--create")) await list.create();
 list.subscribe((items) => console.log(items.join(", ")));

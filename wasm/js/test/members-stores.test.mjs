@@ -165,7 +165,9 @@ test("a damaged store says what to do, and other packets are ignored", async (t)
   assert.equal((await ended(bob.write("item"))).outcome, "done");
   await bob.close();
   bob.disk.rows.set(1, new Uint8Array(3));
-  await assert.rejects(bob.open(), { code: "stopped", message: /cannot be read\. If other members have the data, delete/ });
+  await assert.rejects(bob.open(), { code: "stopped", message: /cannot be read\. Keep this store.*move it aside/ });
+  bob.disk.rows.set(-4, Buffer.from("["));
+  await assert.rejects(bob.open(), { code: "stopped", message: /cannot be read\. Keep this store.*move it aside/ });
   bob.disk.rows.set(-4, Buffer.from("[2]"));
   await assert.rejects(bob.open(), { detail: "outdated" });
 });

@@ -280,7 +280,7 @@ test("two clusters that meet never mix, say so, and one can join the other", asy
   const bob = await (await alone("Bob")).open();
   await pass(5_000);
   assert.deepEqual([ann.state, bob.state, ann.status.seesOtherCluster], [["Ann"], ["Bob"], true]);
-  assert.match(bob.status.problems.join(), /another group/);
+  assert.match(bob.status.problems.join(), /another group.*Keep a copy/);
   await ended(bob.member.join());
   assert.deepEqual(await ended(bob.member.read()), ["Ann"]);
   await until(() => !ann.status.seesOtherCluster);

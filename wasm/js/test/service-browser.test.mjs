@@ -61,12 +61,12 @@ async function sharedList(t) {
   const program = readFileSync(join(process.env.RAFTBARE_JS, "examples/relay.mjs"), "utf8");
   writeFileSync(join(place, "relay.mjs"), program.replace("port: 8080", `port: ${port}`));
   linkTool("ws");
-  const startServer = () => {
-    const server = spawn(process.execPath, ["relay.mjs"], { cwd: place, stdio: ["ignore", "ignore", "inherit"] });
+  const startServer = (...args) => {
+    const server = spawn(process.execPath, ["relay.mjs", ...args], { cwd: place, stdio: ["ignore", "ignore", "inherit"] });
     t.after(() => server.kill());
     return server;
   };
-  return { server: startServer(), startServer, ...await example(t, "shared-list.html", `#${port}`) };
+  return { server: startServer("--create"), startServer, ...await example(t, "shared-list.html", `#${port}`) };
 }
 
 test("the second example goes on whoever leaves, and a newcomer can write at once", { timeout: TIMEOUT }, async (t) => {

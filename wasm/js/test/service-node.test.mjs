@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -119,13 +119,13 @@ test("nodes behind a relay share a list with its server, which is killed and com
   const program = readFileSync(join(process.env.RAFTBARE_JS, "examples/relay.mjs"), "utf8");
   writeFileSync(join(place, "relay.mjs"), program.replace("port: 8080", `port: ${port}`));
   let printed = "";
-  const start = () => {
-    const server = spawn(process.execPath, ["relay.mjs"], { cwd: place, stdio: ["ignore", "pipe", "inherit"] });
+  const start = (...args) => {
+    const server = spawn(process.execPath, ["relay.mjs", ...args], { cwd: place, stdio: ["ignore", "pipe", "inherit"] });
     server.stdout.on("data", (data) => { printed += data; });
     t.after(() => server.kill("SIGKILL"));
     return server;
   };
-  const server = start();
+  const server = start("--create");
   const open = () => Service.start({
     name: "list", store: memory(), transport: webSocket(`ws://127.0.0.1:${port}`, { WebSocket }), machine: list,
   });
@@ -140,8 +140,19 @@ test("nodes behind a relay share a list with its server, which is killed and com
   await until(() => nodes.every(({ status }) => status.condition === "offline"));
   assert.match(nodes[0].status.problems.join(), /the connection to 127.0.0.1:\d+ is lost/);
   const written = nodes[0].write("rice");
-  start();
+  const restarted = start();
   await written;
+  await until(() => printed.endsWith("milk, eggs, rice\n"));
+
+  // Without its volume, the server creates no second cluster. It gets the list back after a recovery.
+  restarted.kill("SIGKILL");
+  await once(restarted, "exit");
+  renameSync(join(place, "list"), join(place, "unmounted"));
+  printed = "";
+  start();
+  await until(() => nodes[0].status.condition === "no-majority");
+  assert.equal(nodes[0].status.seesOtherCluster, false);
+  await nodes[0].recover();
   await until(() => printed.endsWith("milk, eggs, rice\n"));
 });
 

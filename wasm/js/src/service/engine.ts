@@ -1,6 +1,7 @@
 import * as glue from "../wasm/service.js";
 import { base64 } from "../wasm/service_inline.js";
 import { ServiceError } from "./error.js";
+import { KEEP_STORE } from "./failures.js";
 import { type Changes, type Item, ItemReader, type Outcome, outcomeOf } from "./items.js";
 import type { Encoded } from "./machine.js";
 import { type Status, readStatus } from "./status.js";
@@ -26,7 +27,6 @@ function loadModule(): Promise<WebAssembly.Memory> {
 const NEWER = "a newer version of raftbare has written it, or a program that starts with `name`";
 const DAMAGED = "a part of it is missing or cannot be read";
 const KEEP_OUT = "Do not start this node with an empty store: it has forgotten its votes, and the cluster could lose data";
-const JOIN_AGAIN = "If other members have the data, delete this store: then this member joins them again";
 
 /** A node in the module; see `wasm/src/service.rs`. No call of the module calls JavaScript. */
 export class Engine {
@@ -65,7 +65,7 @@ export class Engine {
     if (owner > 0) {
       throw new ServiceError("stopped", `this store belongs to node ${owner}, not to node ${id}: give each node its own`);
     }
-    const advice = owner === -2 ? NEWER : `${DAMAGED}. ${firstNodes.length > 0 ? KEEP_OUT : JOIN_AGAIN}`;
+    const advice = owner === -2 ? NEWER : `${DAMAGED}. ${firstNodes.length > 0 ? KEEP_OUT : KEEP_STORE}`;
     const detail = owner === -2 ? "outdated" : undefined;
     const what = firstNodes.length > 0 ? `the store of node ${id}` : "the store";
     throw new ServiceError("stopped", `${what} cannot be used: ${advice}`, undefined, detail);

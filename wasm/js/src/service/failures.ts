@@ -2,6 +2,10 @@ import { ServiceError, reason } from "./error.js";
 import type { Outcome, StopReason } from "./items.js";
 import { RELOAD, type Versions } from "./versions.js";
 
+/** The advice for a member whose store is damaged. Such a member cannot know whether others have its data. */
+export const KEEP_STORE = "Keep this store: it may be the only copy. To get the data from other members, move it aside or "
+  + "use another store";
+
 /** Returns the error of a call. `problems` are those of the status. */
 export function callError(outcome: Exclude<Outcome, "done">, problems: readonly string[] = []): ServiceError {
   const advice = (otherwise: string): string => problems.join("; ") || otherwise;

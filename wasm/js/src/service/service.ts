@@ -114,7 +114,10 @@ export class Service<State, Command, Shown extends Status = Status> {
     return this.#backend.read();
   }
 
-  /** Begins a new cluster, unless this machine has one. Call it on one machine only, for example when a person asks for it. */
+  /**
+   * Begins a new cluster, unless this machine has one. Call it on one machine only, for example when a person asks for it. Do
+   * not call it at every start: a server whose data directory is missing would create a second cluster.
+   */
   create(): Promise<void> {
     checkNotApplying();
     return this.#backend.act("create");

@@ -1,4 +1,5 @@
 import { ServiceError } from "../error.js";
+import { KEEP_STORE } from "../failures.js";
 import type { Position } from "../view.js";
 
 /** The leader's record of a member. It is sent to the others, so that the next leader has it, too. */
@@ -55,8 +56,7 @@ export function decodeBelonging(row: Uint8Array): Belonging {
   try {
     [format, belonging] = JSON.parse(new TextDecoder().decode(row)) as [number, Belonging];
   } catch (error) {
-    throw new ServiceError("stopped", "the store cannot be used: the row with its cluster cannot be read. If other members "
-      + "have the data, delete this store: then this member joins them again", error);
+    throw new ServiceError("stopped", `the store cannot be used: the row with its cluster cannot be read. ${KEEP_STORE}`, error);
   }
   if (format === FORMAT) return belonging;
   throw new ServiceError("stopped", "the store cannot be used: a newer version of raftbare has written it", undefined, "outdated");

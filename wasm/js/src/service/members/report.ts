@@ -44,8 +44,8 @@ export interface MemberStatus extends Status {
 /** Members without a leader call about once a second. */
 const HEARD_MS = 3_500;
 
-const OTHER_CLUSTER = "another group has begun the same thing separately, and its changes do not appear here: "
-  + "one group must give up its data and join the other";
+const OTHER_CLUSTER = "another group has the same name, and its changes do not appear here. A server may have started "
+  + "without its data. Keep a copy of this group's data before you join the other group, which replaces it";
 
 function peersOf({ view, leader, belonging, label }: Situation, link: Link): Peer[] {
   const people = new Map(belonging.people.map((person) => [person.id, person]));
