@@ -47,7 +47,7 @@ if (process.platform !== "win32") {
 }
 
 if (process.platform === "linux") {
-  test("a lock does not count once another process has its number", async () => {
+  test("the PID file of an older version does not count once another process has its PID", async () => {
     const path = newPath();
     const [store, lock] = [folder(path), join(path, "lock")];
     await store.open();

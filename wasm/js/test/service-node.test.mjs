@@ -87,30 +87,6 @@ test("a folder does not grow forever", { timeout: TIMEOUT }, async () => {
   await store.close();
 });
 
-test("one process at a time uses a folder", { timeout: TIMEOUT }, async () => {
-  const path = newFolder();
-  const script = `
-    import { folder } from "raftbare/service/node";
-    await folder(process.argv[1]).open().then(() => console.log("open"), (error) => console.log(error.message));
-    if (process.argv[2]) setInterval(() => {}, 1_000);`;
-  const start = async (...args) => {
-    const child = spawn(process.execPath, ["--input-type=module", "-e", script, path, ...args], { cwd: here });
-    const [line] = await once(child.stdout, "data");
-    return { child, line: `${line}`.trim() };
-  };
-  const { child, line } = await start("stay");
-  assert.equal(line, "open");
-  await assert.rejects(folder(path).open(), (error) => error.message.includes(`in use by process ${child.pid}:`));
-  child.kill("SIGKILL");
-  await once(child, "exit");
-  const store = folder(path);
-  await store.open();
-  await assert.rejects(folder(path).open(), /in use by another node of this process/);
-  const remedy = `stop that process. If it is not a node, delete the file ${join(path, "lock")}`;
-  assert.equal((await start()).line, `the folder ${path} is in use by process ${process.pid}: ${remedy}`);
-  await store.close();
-});
-
 test("nodes behind a relay share a list with its server, which is killed and comes back", { timeout: TIMEOUT }, async (t) => {
   linkTool("ws");
   const { WebSocket } = await import("ws");

@@ -4,6 +4,7 @@ import { type FileHandle, mkdir, open, readFile, rename, truncate } from "node:f
 import { dirname, join, resolve } from "node:path";
 import { text } from "../check.js";
 import { lock } from "./lock.js";
+import type { Unlock } from "./lock/kernel.js";
 import type { Store } from "./store.js";
 
 type Rows = Map<number, Uint8Array>;
@@ -20,7 +21,8 @@ const PRIVATE = 0o600;
 /**
  * Keeps the data of a node in a folder, in Node.js. Each write is synced to the disk.
  *
- * Only one process at a time can use a folder.
+ * One node at a time can use a folder: a kernel lock excludes other processes, containers and worker threads of the same
+ * machine. It does not exclude other machines that mount the folder.
  */
 export function folder(path: string): Store {
   const place = resolve(text(path, "path"));
@@ -28,7 +30,7 @@ export function folder(path: string): Store {
   let rows: Rows = new Map();
   let size = 0;
   let handle: FileHandle | undefined;
-  let unlock = async (): Promise<void> => {};
+  let unlock: Unlock | undefined;
 
   /** Writes all rows into a new file, which then takes the place of the old one. */
   const compact = async (): Promise<void> => {
@@ -50,7 +52,7 @@ export function folder(path: string): Store {
   return {
     async open() {
       await makeFolder(place);
-      unlock = await lock(join(place, "lock"), `the folder ${place}`);
+      unlock = await lock(place);
       try {
         const bytes = await readFile(file).catch((error: NodeJS.ErrnoException) => {
           if (error.code === "ENOENT") return Buffer.alloc(0);
@@ -84,7 +86,9 @@ export function folder(path: string): Store {
     async close() {
       await handle?.close();
       handle = undefined;
-      await unlock();
+      const release = unlock;
+      unlock = undefined;
+      await release?.();
     },
   };
 }
