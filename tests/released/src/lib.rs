@@ -5,6 +5,7 @@
 //! | [`server`] | a store of the key-value server |
 //! | [`service`] | a store of `raftbare-server` |
 //! | [`sqlite`] | the same with a database |
+//! | [`witness`] | two such stores and their witness |
 //! | [`boards`] | a flash image of the firmware with the table of settings |
 //! | [`applications`] | a flash image of an application on a board |
 //! | [`witness_board`] | a flash image of a witness |
@@ -23,4 +24,5 @@ pub mod server;
 pub mod service;
 pub mod sqlite;
 pub mod text;
+pub mod witness;
 pub mod witness_board;

@@ -35,6 +35,16 @@ pub fn image() -> Result<Vec<u8>> {
     Ok(flash.bytes())
 }
 
+/// Returns the flash after the witness in `image` has saved one more record, with this change.
+pub fn changed(image: Vec<u8>, change: fn(&mut Record)) -> Result<Vec<u8>> {
+    let flash = Flash::holding(image);
+    let mut store = store(&flash);
+    let mut record = block_on(store.open())?.context("there is no record")?;
+    change(&mut record);
+    block_on(store.save(record))?;
+    Ok(flash.bytes())
+}
+
 /// Describes the record in this flash image, and saves another one.
 pub fn describe(image: Vec<u8>) -> Result<String> {
     let (flash, mut text) = (Flash::holding(image), String::new());
@@ -59,6 +69,9 @@ pub fn describe(image: Vec<u8>) -> Result<String> {
              {last:?} records {}\n",
             store.records()
         );
+        if let Some(leader) = record.alone {
+            text += &format!("  granted to {leader}\n");
+        }
         record.last.1 += 1;
         block_on(store.save(record))?;
     }

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use raftbare_kv::processes::free_ports;
 use raftbare_kv::store::Form;
 use raftbare_released::files::{folder, read, released, unpack, unpack_folder, unpack_store};
-use raftbare_released::{applications, boards, server, service, sqlite, witness_board};
+use raftbare_released::{applications, boards, server, service, sqlite, witness, witness_board};
 use raftbare_sim::notation::{parse_message, parse_node};
 use raftbare_sim::script::Script;
 
@@ -41,8 +42,16 @@ const NEW_SERVERS: &[(&str, u64)] = &[
 const SERVICES: &[&str] = &["0.1.1/service/alone", "0.1.4/service/alone", VERSIONED];
 const VERSIONED: &str = "0.1.4/service/versioned";
 
-/// Folders of services with a state in SQLite.
-const DATABASES: &[&str] = &["0.1.4/sqlite/killed"];
+/// Data directories of services with a state in SQLite, each with the file to restore from and the other files.
+const DATABASES: &[(&str, &[&str])] = &[
+    ("0.1.4/sqlite/killed", &["backup", "sqlite", "sqlite-wal"]),
+    ("0.1.4/sqlite/sealed", &["sqlite"]),
+];
+
+/// The data directories of two servers and a witness, which has let server 1 commit alone.
+const GRANTED: &str = "0.1.4/witness/granted";
+/// The data directory of a witness that has left its cluster.
+const DISMISSED: &str = "0.1.4/witness/dismissed";
 
 /// Flash images of applications on boards.
 const APPLICATIONS: &[&str] = &[
@@ -53,7 +62,11 @@ const APPLICATIONS: &[&str] = &[
 ];
 
 /// Flash images of witnesses.
-const WITNESS_BOARDS: &[&str] = &["0.1.4/witness-board/moved"];
+const WITNESS_BOARDS: &[&str] = &[
+    "0.1.4/witness-board/dismissed",
+    "0.1.4/witness-board/granted",
+    "0.1.4/witness-board/moved",
+];
 
 /// Flash images of the firmware, each with the number of its node and the bytes of a word.
 const BOARDS: &[(&str, u64, u8)] = &[
@@ -69,15 +82,33 @@ const BOARDS: &[(&str, u64, u8)] = &[
     ("0.1.0/boards/pico-snapshot", 1, 1),
     ("0.1.0/boards/pico-torn-erase", 1, 1),
     ("0.1.0/boards/pico-torn-write", 1, 1),
+    ("0.1.4/boards/nrf-overwritten", 1, 4),
+    ("0.1.4/boards/nrf-plain", 1, 4),
+    ("0.1.4/boards/nrf-received-snapshot", 3, 4),
+    ("0.1.4/boards/nrf-snapshot", 1, 4),
+    ("0.1.4/boards/nrf-torn-erase", 1, 4),
+    ("0.1.4/boards/nrf-torn-write", 1, 4),
+    ("0.1.4/boards/pico-overwritten", 1, 1),
+    ("0.1.4/boards/pico-plain", 1, 1),
+    ("0.1.4/boards/pico-received-snapshot", 3, 1),
+    ("0.1.4/boards/pico-snapshot", 1, 1),
+    ("0.1.4/boards/pico-torn-erase", 1, 1),
+    ("0.1.4/boards/pico-torn-write", 1, 1),
 ];
 
-const SCENARIOS: &[&str] = &["0.1.0/scenarios/every-verb", "0.1.0/scenarios/page"];
+const SCENARIOS: &[&str] = &[
+    "0.1.0/scenarios/every-verb",
+    "0.1.0/scenarios/page",
+    "0.1.4/scenarios/every-verb",
+];
 
 const RECORDINGS: &[&str] = &[
     "0.1.0/recordings/every-verb",
     "0.1.0/recordings/page",
     "0.1.0/recordings/server",
     "0.1.0/recordings/wires",
+    "0.1.4/recordings/every-verb",
+    "0.1.4/recordings/server",
 ];
 
 /// Compares with an expected text, and names the first line that differs.
@@ -166,20 +197,49 @@ async fn a_backup_has_the_state_of_its_store() -> anyhow::Result<()> {
 
 #[tokio::test]
 async fn databases_and_their_backups_are_read_and_go_on() -> anyhow::Result<()> {
-    for name in DATABASES {
+    for (name, endings) in DATABASES {
         let (from, copy) = (folder().join(name), tempfile::tempdir()?);
         let (node, restored) = (copy.path().join("node"), copy.path().join("restored"));
         unpack_folder(&from.with_extension("store"), &node.join("store"))?;
-        for ending in ["sqlite", "sqlite-wal", "backup"] {
+        for ending in *endings {
             let bytes = unpack(&from.with_extension(format!("{ending}.gz")))?;
             std::fs::write(node.join("state").with_extension(ending), bytes)?;
         }
-        raftbare_server::restore(node.join("state.backup"), 1, &restored)?;
+        raftbare_server::restore(node.join("state").with_extension(endings[0]), 1, &restored)?;
         for folder in [node, restored] {
             compare(&format!("{name}.txt"), &sqlite::describe(&folder).await?);
         }
     }
     Ok(())
+}
+
+#[tokio::test]
+async fn a_witness_keeps_its_grant_and_its_servers_go_on() -> anyhow::Result<()> {
+    let (from, copy) = (
+        folder().join(format!("{GRANTED}.store")),
+        tempfile::tempdir()?,
+    );
+    for (node, to) in [("1", "1/store"), ("2", "2/store"), ("3", "witness")] {
+        unpack_folder(&from.join(node), &copy.path().join(to))?;
+    }
+    let cluster = witness::Cluster::new(copy.path(), &free_ports(3).expect("free ports"));
+    compare(&format!("{GRANTED}.txt"), &cluster.describe().await?);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_dismissed_witness_joins_another_cluster() -> anyhow::Result<()> {
+    let (from, copy) = (
+        folder().join(format!("{DISMISSED}.store")),
+        tempfile::tempdir()?,
+    );
+    unpack_folder(&from, &copy.path().join("witness"))?;
+    let cluster = witness::Cluster::new(copy.path(), &free_ports(3).expect("free ports"));
+    let _witness = cluster.witness().await?;
+    let [one, two] = cluster.bootstrap().await?;
+    two.shutdown().await?;
+    assert_eq!(one.write(7).await?, 7);
+    Ok(one.shutdown().await?)
 }
 
 #[test]
@@ -276,11 +336,18 @@ fn every_released_file_is_in_a_table() {
     let recordings = RECORDINGS
         .iter()
         .flat_map(|name| forms(name, &["jsonl", "events.jsonl"]));
-    let endings = ["sqlite.gz", "sqlite-wal.gz", "backup.gz", "txt"];
-    let databases = DATABASES.iter().flat_map(|name| forms(name, &endings));
-    let services = SERVICES.iter().flat_map(|name| forms(name, &["txt"]));
+    let databases = DATABASES.iter().flat_map(|(name, endings)| {
+        let files = endings.iter().map(move |end| format!("{name}.{end}.gz"));
+        files.chain(forms(name, &["txt"]))
+    });
+    let services = SERVICES.iter().chain([&GRANTED, &DISMISSED]);
+    let services = services.flat_map(|name| forms(name, &["txt"]));
     // `wasm/js/test/service-node.test.mjs` tests these.
-    let npm = ["0.1.2/npm/folder", "0.1.4/npm/member"];
+    let npm = [
+        "0.1.2/npm/folder",
+        "0.1.4/npm/member",
+        "0.1.4/npm/versioned",
+    ];
     let npm = npm.iter().flat_map(|name| forms(name, &["rows.gz", "txt"]));
     // And `wasm/js/test/tabs-storage.test.mjs` these.
     let npm = npm.chain(forms("0.1.4/npm/tabs", &["json.gz", "txt"]));

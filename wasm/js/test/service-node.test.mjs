@@ -195,3 +195,20 @@ for (const kept of ["0.1.2/npm/folder", "0.1.4/npm/member"]) {
     }
   });
 }
+
+test("a store of version 0.1.4 with an agreed version opens whole, and is upgraded", { timeout: TIMEOUT }, async () => {
+  const released = join(process.env.RAFTBARE_ROOT, "tests/released/0.1.4/npm/versioned");
+  const path = newFolder();
+  writeFileSync(join(path, "rows"), gunzipSync(readFileSync(`${released}.rows.gz`)));
+  let expected = JSON.parse(readFileSync(`${released}.txt`, "utf8"));
+  const apply = (items, text, { version }) => [...items, `${text}/${version}`].slice(-9);
+  for (const version of [2, 3]) {
+    const machine = { version, needsVersion: () => 1, initial: [], apply };
+    const service = await Service.start({ name: "list", store: folder(path), machine });
+    assert.deepEqual(await service.read(), expected);
+    await until(() => service.status.version === version);
+    expected = apply(expected, "one more", { version });
+    assert.deepEqual(await service.write("one more"), expected);
+    await service.stop();
+  }
+});

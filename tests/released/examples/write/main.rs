@@ -12,6 +12,7 @@ mod server;
 mod service;
 mod sqlite;
 mod wires;
+mod witness;
 mod witness_board;
 
 use std::fs;
@@ -20,7 +21,7 @@ use std::path::Path;
 use anyhow::{Context as _, Result, bail};
 
 /// Everything that a release can write.
-const KINDS: [&str; 8] = [
+const KINDS: [&str; 9] = [
     "applications",
     "boards",
     "recordings",
@@ -28,6 +29,7 @@ const KINDS: [&str; 8] = [
     "server",
     "service",
     "sqlite",
+    "witness",
     "witness-board",
 ];
 
@@ -58,6 +60,9 @@ fn main() -> Result<()> {
     }
     if is_wanted("sqlite") {
         runtime.block_on(sqlite::write(folder))?;
+    }
+    if is_wanted("witness") {
+        runtime.block_on(witness::write(folder))?;
     }
     if !["boards", "recordings", "scenarios", "server"]
         .into_iter()

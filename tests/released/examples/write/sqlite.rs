@@ -10,7 +10,8 @@ use raftbare_server::Service;
 use raftbare_server::sqlite::Sqlite;
 use tempfile::TempDir;
 
-/// A node with two steps, a failed command and a skipped one. Its files are taken while it runs, as a kill leaves them.
+/// A node with two steps, a failed command and a skipped one. Its files are taken while it runs, as a kill leaves them, and
+/// again after a shutdown, which seals the database.
 pub(crate) async fn write(folder: &Path) -> Result<()> {
     let (to, dir) = (folder.join("sqlite/killed"), TempDir::new()?);
     let service = Service::<Sqlite<Rows>>::builder(1, dir.path())
@@ -29,8 +30,13 @@ pub(crate) async fn write(folder: &Path) -> Result<()> {
         files::pack(&to.with_extension(format!("{ending}.gz")), &bytes)?;
     }
     service.shutdown().await?;
-    Ok(fs::write(
-        to.with_extension("txt"),
-        describe(dir.path()).await?,
-    )?)
+
+    let sealed = to.with_file_name("sealed");
+    files::pack_folder(&dir.path().join("store"), &sealed.with_extension("store"))?;
+    let database = fs::read(dir.path().join("state.sqlite"))?;
+    files::pack(&sealed.with_extension("sqlite.gz"), &database)?;
+
+    let text = describe(dir.path()).await?;
+    fs::write(sealed.with_extension("txt"), &text)?;
+    Ok(fs::write(to.with_extension("txt"), text)?)
 }

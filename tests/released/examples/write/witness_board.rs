@@ -1,14 +1,24 @@
-//! The flash image of a witness on a board.
+//! Flash images of a witness on a board.
 
 use std::fs;
 use std::path::Path;
 
 use anyhow::Result;
 use raftbare_released::files;
-use raftbare_released::witness_board::{describe, image};
+use raftbare_released::witness_board::{changed, describe, image};
 
 pub(crate) fn write(folder: &Path) -> Result<()> {
-    let (path, image) = (folder.join("witness-board/moved"), image()?);
-    files::pack(&path.with_extension("bin.gz"), &image)?;
-    Ok(fs::write(path.with_extension("txt"), describe(image)?)?)
+    let moved = image()?;
+    let granted = changed(moved.clone(), |record| record.alone = Some(1))?;
+    let dismissed = changed(moved.clone(), |record| record.has_left = true)?;
+    for (name, image) in [
+        ("moved", moved),
+        ("granted", granted),
+        ("dismissed", dismissed),
+    ] {
+        let path = folder.join("witness-board").join(name);
+        files::pack(&path.with_extension("bin.gz"), &image)?;
+        fs::write(path.with_extension("txt"), describe(image)?)?;
+    }
+    Ok(())
 }
