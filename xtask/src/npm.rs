@@ -283,7 +283,7 @@ fn consumer(name: &str) -> Result<(PathBuf, Command)> {
 }
 
 /// Whether a test can get a network of its own. Elsewhere, WebRTC would use the real networks of this machine.
-fn has_network_namespaces() -> bool {
+pub(crate) fn has_network_namespaces() -> bool {
     let start = "PATH=\"$PATH:/usr/sbin:/sbin\" ip link set lo up && echo up";
     ask(program("unshare").args(["--map-root-user", "--net", "sh", "-c", start])).is_some()
 }

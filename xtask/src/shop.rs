@@ -9,8 +9,12 @@ use crate::{
 use anyhow::{Result, ensure};
 use std::{fs, path::Path};
 
-/// Buys three of the two lamps, stops the nodes, and runs the commands that they print. It needs the signals of Unix.
 pub(crate) fn run(folder: &Path) -> Result<()> {
+    test(&workspace::example("raftbare-server", "shop")?, folder)
+}
+
+/// Buys three of the two lamps, stops the nodes, and runs the commands that they print. It needs the signals of Unix.
+pub(crate) fn test(file: &Path, folder: &Path) -> Result<()> {
     if !cfg!(unix) {
         return Ok(());
     }
@@ -19,10 +23,9 @@ pub(crate) fn run(folder: &Path) -> Result<()> {
         fs::remove_dir_all(folder)?;
     }
     fs::create_dir_all(folder)?;
-    let file = workspace::example("raftbare-server", "shop")?;
     let port = (free_port()? + 1).to_string();
     let shop = |arguments: &[&str]| {
-        let mut command = program(&file);
+        let mut command = program(file);
         command.env("SHOP_PORT", &port).env("TMPDIR", folder);
         command.args(arguments);
         command

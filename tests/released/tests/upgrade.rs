@@ -18,7 +18,7 @@ mod sum;
 use clients::{Clients, Once};
 use nodes::End::{Killed, Stopped};
 use nodes::{Nodes, block_on};
-use programs::Program::{Later, Released, Today, TodayInOldFormat, TodayWithRedb};
+use programs::Program::{Later, Latest, Released, Today, TodayInOldFormat, TodayWithRedb};
 
 /// Three released nodes are replaced by nodes of today, one by one and under load. One of them is rolled back to each
 /// released program, and upgraded again. All programs lead, and leaders are replaced, too. With the last node, the cluster
@@ -49,6 +49,31 @@ fn a_cluster_is_upgraded_and_rolled_back() {
         }
         nodes.expect_new_format().await;
         once.write_again(&nodes).await;
+        clients.end().await;
+        nodes.expect_equal_states().await;
+    });
+}
+
+/// The same in the new format: nodes of 0.1.4 and of today replace each other, and both lead.
+#[test]
+fn a_cluster_in_the_new_format_is_upgraded_and_rolled_back() {
+    block_on(async {
+        let mut nodes = Nodes::start(&[Latest, Latest, Today]);
+        nodes.expect_new_format().await;
+        let once = Once::write(&nodes).await;
+        let clients = Clients::start(&nodes);
+        for (id, end, program, leaders) in [
+            (2, Killed, Today, [2, 1]),
+            (1, Stopped, Today, [3, 1]),
+            (2, Killed, Latest, [2, 3]),
+        ] {
+            nodes.replace(id, end, program).await;
+            for leader in leaders {
+                nodes.hand_over_to(leader).await;
+                once.write_again(&nodes).await;
+                clients.expect_progress().await;
+            }
+        }
         clients.end().await;
         nodes.expect_equal_states().await;
     });

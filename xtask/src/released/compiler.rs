@@ -69,6 +69,12 @@ impl Compiler {
         })
     }
 
+    /// Enables these cargo features in all sources.
+    pub(super) fn enable(&mut self, features: &[&str]) {
+        let flags = features.iter().map(|it| format!("--cfg=feature=\"{it}\""));
+        self.flags.extend(flags);
+    }
+
     /// Compiles a released library. Later sources get it instead of today's library of that name.
     pub(super) fn add(&mut self, release: Release, name: &str, package: &str) -> Result<()> {
         let source = release.sources()?.join(package).join("src/lib.rs");
@@ -103,6 +109,7 @@ impl Compiler {
             .args(["--cap-lints=allow", "-Cmetadata=released"])
             .args(["--crate-name", &name.replace('-', "_"), flag, "-o"])
             .arg(&file)
+            .env("CARGO_MANIFEST_DIR", "")
             .env("CARGO_PKG_NAME", name)
             .env("CARGO_PKG_VERSION", release.version);
         let mut times = Vec::new();

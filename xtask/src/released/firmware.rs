@@ -23,7 +23,7 @@ const BOARDS: &str = "embedded-example/boards";
 const README: &str = "embedded-example/README.md";
 
 /// The packages with programs for the Pico. The Pico 2 has the same sources.
-const PICO: [&str; 3] = ["pico", "pico-pump", "pico-junction"];
+const PICO: [&str; 4] = ["pico", "pico-pump", "pico-junction", "pico-tank"];
 /// The boards without an emulator. Each has a package of its name.
 const CHIPS: [&str; 3] = ["esp32-c3", "nrf52840-dk", "nucleo-g474re"];
 
@@ -35,22 +35,29 @@ const LINK: [&str; 4] = [
     "-Clink-arg=-Tlink.x",
 ];
 
+/// The programs of a package, in its folder `src`.
+const MAIN: &str = "main.rs";
+const WITNESS: &str = "witness.rs";
+
 const SCRIPT: &str = "tests/released/firmware/qemu.txt";
 
 struct Firmware {
     release: Release,
     /// The name of its package, or `readme`.
-    name: &'static str,
+    package: &'static str,
     source: PathBuf,
 }
 
 /// Runs each released firmware that differs from today's in its emulator.
 pub(crate) fn test() -> Result<()> {
-    let qemu = in_packages(&["qemu-mps2"])?;
+    // The witness for QEMU runs the same library code as the one for the Pico, which is tested below.
+    let witness = in_packages(&["qemu-mps2"], &[WITNESS])?;
+    build_all("qemu-mps2", &witness, Output::Check, &[])?;
+    let qemu = in_packages(&["qemu-mps2"], &[MAIN])?;
     for built in build_all("qemu-mps2", &qemu, Output::Program, &[])? {
         in_qemu(&built)?;
     }
-    let mut pico = in_packages(&PICO)?;
+    let mut pico = in_packages(&PICO, &[MAIN, WITNESS])?;
     pico.extend(in_readmes()?);
     let built = build_all("pico", &pico, Output::Program, &["-Clink-arg=-Tlink-rp.x"])?;
     let images = built.iter().map(|built| convert("pico", built));
@@ -64,7 +71,8 @@ pub(crate) fn test() -> Result<()> {
 /// Checks the types of each released firmware for the other chips that differs from today's.
 pub(crate) fn check() -> Result<()> {
     for board in CHIPS {
-        build_all(board, &in_packages(&[board])?, Output::Check, &[])?;
+        let all = in_packages(&[board], &[MAIN, WITNESS])?;
+        build_all(board, &all, Output::Check, &[])?;
     }
     Ok(())
 }
@@ -86,17 +94,23 @@ fn build_all(
 }
 
 /// The released programs of these packages, each once, without those that the packages still have.
-fn in_packages(packages: &[&'static str]) -> Result<Vec<Firmware>> {
+fn in_packages(packages: &[&'static str], files: &[&str]) -> Result<Vec<Firmware>> {
     let mut all = Vec::new();
-    for &name in packages {
-        let path = format!("{BOARDS}/{name}/src/main.rs");
+    let programs = packages
+        .iter()
+        .flat_map(|&package| files.iter().map(move |file| (package, file)));
+    for (package, file) in programs {
+        let path = format!("{BOARDS}/{package}/src/{file}");
+        if *file == WITNESS && !root().join(&path).exists() {
+            continue;
+        }
         let mut seen = HashSet::from([code(&root().join(&path))?]);
         for release in RELEASES {
             let source = release.sources()?.join(&path);
             if source.exists() && seen.insert(code(&source)?) {
                 all.push(Firmware {
                     release,
-                    name,
+                    package,
                     source,
                 });
             }
@@ -120,7 +134,7 @@ fn in_readmes() -> Result<Vec<Firmware>> {
             let source = release.write("embedded_readme", &text)?;
             all.push(Firmware {
                 release,
-                name: "readme",
+                package: "readme",
                 source,
             });
         }
@@ -136,13 +150,18 @@ impl Firmware {
             compiler.add(self.release, "board_usb", &format!("{BOARDS}/usb"))?;
         }
         // A program that uses no board library brings its own memory map.
-        let package = self.release.sources()?.join(BOARDS).join(self.name);
+        let package = self.release.sources()?.join(BOARDS).join(self.package);
         if package.join("memory.x").exists() && !package.join("src/lib.rs").exists() {
             compiler.flags.push(format!("-L{}", package.display()));
         }
         let flags = LINK.iter().chain(flags);
         compiler.flags.extend(flags.map(ToString::to_string));
-        compiler.build(self.release, self.name, &self.source, output)
+        let name = if self.source.ends_with(WITNESS) {
+            "witness"
+        } else {
+            self.package
+        };
+        compiler.build(self.release, name, &self.source, output)
     }
 }
 

@@ -5,13 +5,13 @@ use super::{
     versions::{RELEASES, Release},
 };
 use crate::{
-    npm::{copy, find_browser, install_packed, node_tests, pack_all},
+    npm::{copy, find_browser, has_network_namespaces, install_packed, node_tests, pack_all},
     process::{root, run},
-    workspace,
+    say, workspace,
 };
 use anyhow::{Context, Result};
 use std::{
-    collections::HashSet,
+    collections::{BTreeSet, HashSet},
     fs,
     path::{Path, PathBuf},
 };
@@ -21,17 +21,26 @@ const JS: &str = "wasm/js";
 /// This test runs the short examples, and checks that each program of the pages is part of an example.
 const README_TEST: &str = "readme.test.mjs";
 
+/// This test runs a process with the released lock of a data directory beside today's.
+const LOCK_TEST: &str = "tests/released/javascript/lock.test.mjs";
+
 /// The tests for the examples that need servers or a browser, and the files of these examples.
 #[rustfmt::skip]
-const EXAMPLES: [(&str, &[&str]); 7] = [
+const EXAMPLES: [(&str, &[&str]); 10] = [
     ("client.test.mjs", &["poll.html"]),
+    ("members-example.test.mjs", &["members.mjs"]),
     ("recipes.test.mjs", &["server.mjs"]),
     ("recipes-browser.test.mjs", &["tabs.html", "tabs.js"]),
     ("ring-browser.test.mjs", &["ring/Ring.jsx", "ring/Ring.svelte", "ring/Ring.vue", "ring/places.js", "ring/ring.css"]),
     ("service-browser.test.mjs", &["list.html"]),
+    ("service-browser.test.mjs", &["shared-list.html"]),
     ("service-node.test.mjs", &["relay.mjs"]),
     ("ways-servers.test.mjs", &["client.mjs", "servers.mjs"]),
+    (WEB_RTC_TEST, &["direct.html", "invite.html", "signal.mjs"]),
 ];
+
+/// This test needs a network namespace.
+const WEB_RTC_TEST: &str = "ways-web-rtc.test.mjs";
 
 /// A released check of the files that Vite makes of a program.
 const FILES_OF_VITE: &str =
@@ -69,9 +78,20 @@ pub(crate) fn test() -> Result<()> {
         let mut node = node_tests(&folder, &packed, &browser);
         if sources.join(JS).join("examples").exists() {
             node.arg(README_TEST);
-            node.args(tests_of_new_examples(&sources, &mut seen));
+            let mut tests = tests_of_new_examples(&sources, &mut seen);
+            if !has_network_namespaces() && tests.remove(WEB_RTC_TEST) {
+                say::note(
+                    "the released WebRTC examples are not tested: that needs network namespaces",
+                );
+            }
+            node.args(tests);
         } else {
             adapt_first_tests(&folder)?;
+        }
+        if sources.join(JS).join("src/service/lock.ts").exists() {
+            let test = "released-lock.test.mjs";
+            fs::copy(root().join(LOCK_TEST), folder.join(test))?;
+            node.arg(test);
         }
         node.env("RAFTBARE_JS", sources.join(JS))
             .env("RAFTBARE_POLL", &poll)
@@ -84,7 +104,7 @@ pub(crate) fn test() -> Result<()> {
 }
 
 /// Adds the examples of a tree to `seen`. Returns the tests for the examples that were not in it.
-fn tests_of_new_examples(tree: &Path, seen: &mut HashSet<Vec<Vec<u8>>>) -> Vec<&'static str> {
+fn tests_of_new_examples(tree: &Path, seen: &mut HashSet<Vec<Vec<u8>>>) -> BTreeSet<&'static str> {
     let read = |name: &&str| fs::read(tree.join(JS).join("examples").join(name)).ok();
     let if_new = |(test, files): (_, &[&str])| {
         let contents = files.iter().map(read).collect::<Option<_>>()?;

@@ -8,14 +8,16 @@ use super::{
 use crate::{
     examples,
     process::{program, root, run, run_and_read},
-    readme,
+    readme::{self, Node, free_port},
+    shop,
 };
 use anyhow::{Context, Result, ensure};
 use std::{
     collections::HashSet,
     fs::{self, File},
+    io::{BufRead, BufReader},
     path::Path,
-    process::Command,
+    process::{Command, Stdio},
 };
 
 /// Runs a program, whose command has an empty working folder, and checks the result.
@@ -23,11 +25,14 @@ type Check = fn(&mut Command) -> Result<()>;
 
 /// The examples of all releases: name, source and check.
 #[rustfmt::skip]
-const EXAMPLES: [(&str, &str, Check); 15] = [
+const EXAMPLES: [(&str, &str, Check); 19] = [
     ("counter", "core/examples/counter.rs", examples::counter),
     ("three_nodes", "core/examples/three_nodes.rs", examples::three_nodes),
     ("grow", "core/server/examples/grow.rs", |it| run(it.args(["1", "8"]))),
+    ("jobs", "core/server/examples/jobs/main.rs", jobs),
     ("poll", "core/server/examples/poll.rs", readme::start_poll),
+    ("shop", "core/server/examples/shop/main.rs", |it| shop::test(it.get_program().as_ref(), working_folder(it)?)),
+    ("witness", "core/witness/src/main.rs", witness),
     ("decode", "embedded-example/examples/decode.rs", decode),
     ("junction", "embedded-example/examples/junction/main.rs", run),
     ("locks", "embedded-example/examples/locks/main.rs", run),
@@ -38,6 +43,7 @@ const EXAMPLES: [(&str, &str, Check); 15] = [
     ("trace", "tests/sim/examples/trace.rs", |it| run(it.args(["1000", "1"]))),
     ("your_integration", "tests/sim/examples/your_integration/main.rs", run),
     ("wasm_trace", "wasm/examples/trace.rs", |it| run(it.args(["basic", "1000", "1"]))),
+    ("wasm_traces", "wasm/examples/traces.rs", |it| run(it.args(["basic", "1000", "1"]))),
     ("consumer_std", "xtask/consumer/std/src/main.rs", run),
 ];
 
@@ -52,10 +58,12 @@ const READMES: [(&str, &str); 4] = [
 ];
 
 pub(super) fn test(compiler: &Compiler) -> Result<()> {
+    let mut compiler = compiler.clone();
+    compiler.enable(&["sqlite", "tls"]);
     let mut seen = HashSet::new();
     for release in RELEASES {
         let mut programs = Programs {
-            compiler,
+            compiler: &compiler,
             release,
             seen: &mut seen,
         };
@@ -63,6 +71,7 @@ pub(super) fn test(compiler: &Compiler) -> Result<()> {
         programs.examples(&sources)?;
         programs.without_std(&sources)?;
         programs.readmes(&sources)?;
+        programs.manual(&sources)?;
     }
     Ok(())
 }
@@ -134,6 +143,21 @@ impl Programs<'_> {
         Ok(())
     }
 
+    /// The first program of the SQLite manual names other hosts, so it is only type-checked.
+    fn manual(&self, sources: &Path) -> Result<()> {
+        let page = sources.join("core/server/SQLITE.md");
+        if !page.exists() {
+            return Ok(());
+        }
+        let page = read(&page)?;
+        let text = readme::blocks(&page, "rust").next();
+        let source = self.release.write("sqlite", text.context("no program")?)?;
+        let checked = self
+            .compiler
+            .build(self.release, "sqlite", &source, Output::Check);
+        checked.map(drop)
+    }
+
     /// Compiles and runs a program, unless an earlier release has the same code.
     fn test(&mut self, name: &str, source: &Path, output: Output, check: Check) -> Result<()> {
         if !self.seen.insert(code(source)?) {
@@ -168,5 +192,41 @@ fn decode(command: &mut Command) -> Result<()> {
     fs::write(&wires, "10 power 1 on\n20 wire 1 2 00\n30 power 1 off\n")?;
     let events = run_and_read(command.stdin(File::open(wires)?))?;
     ensure!(!events.is_empty(), "no event was decoded");
+    Ok(())
+}
+
+/// Another command for the same program, in the same working folder.
+fn again(command: &Command, arguments: &[&str]) -> Result<Command> {
+    let mut again = program(command.get_program());
+    again.args(arguments).current_dir(working_folder(command)?);
+    Ok(again)
+}
+
+/// Three nodes with SQLite take a job, and a worker gets it. The example has fixed ports, which no other test uses.
+fn jobs(command: &mut Command) -> Result<()> {
+    let start = |id| Node::start(&mut again(command, &["node", id, "--sqlite"])?);
+    let _nodes = [start("1")?, start("2")?, start("3")?];
+    run(&mut again(command, &["add", "sweep"])?)?;
+    let done = run_and_read(&mut again(command, &["work"])?)?;
+    ensure!(done.trim().ends_with(": sweep"), "the worker says {done:?}");
+    Ok(())
+}
+
+/// The witness listens, and locks its data directory. `upgrade.rs` runs it with servers.
+fn witness(command: &mut Command) -> Result<()> {
+    let address = format!("127.0.0.1:{}", free_port()? + 1);
+    let arguments = ["--address", &address, "--dir", "data"];
+    let mut first = Node::start(again(command, &arguments)?.stderr(Stdio::piped()))?;
+    let log = first.process.stderr.take().context("no log")?;
+    let mut lines = BufReader::new(log).lines().map_while(Result::ok);
+    ensure!(
+        lines.any(|line| line.contains(&address)),
+        "the witness does not listen"
+    );
+    let status = again(command, &arguments)?.output()?.status;
+    ensure!(
+        status.code() == Some(3),
+        "a second witness ends with {status}"
+    );
     Ok(())
 }

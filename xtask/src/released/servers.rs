@@ -16,9 +16,12 @@ use std::path::{Path, PathBuf};
 const KV: &str = "core/examples/kv";
 const KV_RELEASE: Release = RELEASES[0];
 
-/// A program on `raftbare-server`, and the release that it must form a cluster with.
-const SERVICE: &str = "tests/released/examples/sum.rs";
-const SERVICE_RELEASE: Release = RELEASES[3];
+/// Programs that the tests run in several versions: the name in their environment variables, and the source.
+type Program = (&'static str, &'static str);
+const KV_MAIN: Program = ("KV", "core/examples/kv/src/main.rs");
+const SUM: Program = ("SUM", "tests/released/examples/sum.rs");
+const SUM_SQLITE: Program = ("SUM_SQLITE", "tests/released/examples/sum_sqlite.rs");
+const WITNESS: Program = ("WITNESS", "core/witness/src/main.rs");
 
 /// Errors of the core that the released tests of the server compare word by word. They may be reworded.
 const TEXTS: [&str; 2] = [
@@ -41,25 +44,30 @@ const NO_SITE: &str = "mod site {
 const THREADS: &str = "--test-threads=4";
 
 pub(super) fn test(today: &Compiler) -> Result<()> {
-    let built = |source: &str| {
-        let program = today.libraries.program(&root().join(source));
-        program.with_context(|| format!("cargo has not built {source}"))
-    };
-    let released = kv(&mut with_released_core(today, KV_RELEASE)?)?;
-    let (service, later) = later_servers(today)?;
+    let mut programs = Vec::new();
+    for (name, source) in [KV_MAIN, SUM, SUM_SQLITE, WITNESS] {
+        let built = today.libraries.program(&root().join(source));
+        let built = built.with_context(|| format!("cargo has not built {source}"))?;
+        programs.push((variable(name, "today"), built.clone()));
+    }
+    let first = kv(&mut with_released_core(today, KV_RELEASE)?)?;
+    programs.push((variable(KV_MAIN.0, KV_RELEASE.version), first));
+    for &release in &RELEASES[3..] {
+        programs.extend(later_servers(today, release)?);
+    }
     let mut compiler = today.clone();
     let adapted = kv(&mut compiler)?;
     kv_tests(&compiler, &adapted)?;
+    programs.push((variable(KV_MAIN.0, "adapted"), adapted));
     let source = root().join("tests/released/tests/upgrade.rs");
-    let upgrade = today.build(SERVICE_RELEASE, "upgrade", &source, Output::Tests)?;
-    run(program(upgrade)
-        .arg(THREADS)
-        .env("RAFTBARE_KV_RELEASED", released)
-        .env("RAFTBARE_KV_LATER", later)
-        .env("RAFTBARE_KV_ADAPTED", adapted)
-        .env("RAFTBARE_KV_TODAY", built(&format!("{KV}/src/main.rs"))?)
-        .env("RAFTBARE_SUM_RELEASED", service)
-        .env("RAFTBARE_SUM_TODAY", built(SERVICE)?))
+    let upgrade = today.build(KV_RELEASE, "upgrade", &source, Output::Tests)?;
+    run(program(upgrade).arg(THREADS).envs(programs))
+}
+
+/// The environment variable with the path of a program, such as `RAFTBARE_KV_0_1_3`.
+fn variable(name: &str, version: &str) -> String {
+    let version = version.replace('.', "_").to_uppercase();
+    format!("RAFTBARE_{name}_{version}")
 }
 
 /// A compiler with the core of a release, and no other library of this workspace.
@@ -72,36 +80,37 @@ fn with_released_core(today: &Compiler, release: Release) -> Result<Compiler> {
     Ok(compiler)
 }
 
-/// Builds the service, and the key-value server of the same release.
-fn later_servers(today: &Compiler) -> Result<(PathBuf, PathBuf)> {
-    let release = SERVICE_RELEASE;
+/// Builds the programs that a release supports on its own libraries. Returns each with its environment variable.
+fn later_servers(today: &Compiler, release: Release) -> Result<Vec<(String, PathBuf)>> {
+    let sources = release.sources()?;
     let mut compiler = with_released_core(today, release)?;
+    compiler.enable(&["recording", "sqlite"]);
     compiler.add(release, "raftbare_service", "core/service")?;
     compiler.add(release, "raftbare_server", "core/server")?;
-    let service = compiler.build(release, "sum", &root().join(SERVICE), Output::Program)?;
+    let mut programs = vec![(KV_MAIN, sources.clone()), (SUM, root())];
+    if release.version == "0.1.3" {
+        let source = kv_without_site(release)?.join("lib.rs");
+        let library = compiler.build(release, "raftbare_kv", &source, Output::Library)?;
+        compiler.libraries.add("raftbare_kv", library);
+    } else {
+        compiler.add(release, "raftbare_rules", "core/rules")?;
+        compiler.add(release, "raftbare_kv", KV)?;
+        programs.extend([(SUM_SQLITE, root()), (WITNESS, sources)]);
+    }
+    let build = |((name, source), tree): (Program, PathBuf)| {
+        let file = name.to_lowercase();
+        let built = compiler.build(release, &file, &tree.join(source), Output::Program)?;
+        Ok((variable(name, release.version), built))
+    };
+    programs.into_iter().map(build).collect()
+}
+
+/// Copies the sources of the key-value server without the page of `--watch`. It needed a web framework, and no test opens it.
+fn kv_without_site(release: Release) -> Result<PathBuf> {
     let sources = release.folder().join("kv");
     copy(&release.sources()?.join(KV).join("src"), &sources)?;
-    // The page of `--watch` needed a web framework, and no test opens it.
     change(&sources.join("watch.rs"), "mod site;", NO_SITE)?;
-    change(
-        &sources.join("watch/page.rs"),
-        "env!(\"CARGO_MANIFEST_DIR\")",
-        "\"\"",
-    )?;
-    let library = compiler.build(
-        release,
-        "raftbare_kv",
-        &sources.join("lib.rs"),
-        Output::Library,
-    )?;
-    compiler.libraries.add("raftbare_kv", library);
-    let kv = compiler.build(
-        release,
-        "raftbare-kv",
-        &sources.join("main.rs"),
-        Output::Program,
-    )?;
-    Ok((service, kv))
+    Ok(sources)
 }
 
 /// Builds the released key-value server on the compiler's core.

@@ -1,14 +1,16 @@
 //! Scripts rely on these: flags, exit codes, and values on standard output. Messages may change.
 
+use std::collections::BTreeSet;
 use std::net::TcpListener;
-use std::process::Output;
+use std::process::{Command, Output};
 
 use raftbare::NodeId;
 use raftbare_kv::processes::free_ports;
 use raftbare_kv::store::{self, Form};
 
 use crate::nodes::{Nodes, block_on};
-use crate::programs::Program::{self, Adapted, Released, Today};
+use crate::programs::Program::{self, Adapted, Latest, Released, Today};
+use crate::programs::built;
 
 /// Every command of the released program with all of its flags.
 const COMMANDS: [&str; 11] = [
@@ -36,6 +38,13 @@ fn help(program: Program, command: &[&str]) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
+fn commands(program: Program) -> Vec<String> {
+    let help = help(program, &[]);
+    let lines = help.lines().skip_while(|line| *line != "Commands:").skip(1);
+    let names = lines.map_while(|line| line.split_whitespace().next());
+    names.map(str::to_owned).collect()
+}
+
 #[test]
 fn every_released_flag_is_taken() {
     assert!(!is_taken(Today, "status --no-such-flag"));
@@ -60,14 +69,35 @@ fn every_released_flag_is_taken() {
             assert!(!is_value || today.contains(default), "{command}: {default}");
         }
     }
-    let commands = help(Released, &[]);
-    let commands = commands
-        .lines()
-        .skip_while(|line| *line != "Commands:")
-        .skip(1);
-    let names = commands.map_while(|line| line.split_whitespace().next());
-    let untried = |name: &&str| !COMMANDS.iter().any(|line| line.starts_with(name));
-    assert_eq!(names.filter(untried).collect::<Vec<_>>(), ["help"]);
+    let mut untried = commands(Released);
+    untried.retain(|name| !COMMANDS.iter().any(|line| line.starts_with(name)));
+    assert_eq!(untried, ["help"]);
+}
+
+/// The commands of 0.1.4 and the witness program have too many flags to try each, so this compares their help texts.
+#[test]
+fn every_flag_of_the_latest_release_is_offered() {
+    let expect_all = |released: &str, today: &str| {
+        let flags = |help: &str| -> BTreeSet<String> {
+            let lines = help.lines().map(str::trim_start);
+            let options = lines.filter(|line| line.starts_with('-'));
+            let flags = options.filter_map(|line| line.split(' ').find(|it| it.starts_with("--")));
+            flags.map(str::to_owned).collect()
+        };
+        assert!(flags(released).len() > 1, "{released}");
+        assert!(
+            flags(released).is_subset(&flags(today)),
+            "{released}\n{today}"
+        );
+    };
+    for name in commands(Latest).iter().filter(|name| *name != "help") {
+        expect_all(&help(Latest, &[name]), &help(Today, &[name]));
+    }
+    let [released, today] = ["0_1_4", "TODAY"].map(|version| {
+        let mut witness = Command::new(built(&format!("RAFTBARE_WITNESS_{version}")));
+        String::from_utf8(witness.arg("--help").output().unwrap().stdout).unwrap()
+    });
+    expect_all(&released, &today);
 }
 
 #[test]
@@ -88,7 +118,7 @@ fn exit_codes_are_the_released_ones() {
         (serve("2=127.0.0.1:1"), 2),
         (serve(&free), 3),
     ] {
-        for program in [Released, Today] {
+        for program in [Released, Latest, Today] {
             let status = program.run(&arguments).status;
             assert_eq!(status.code(), Some(code), "{program:?}: {arguments:?}");
         }
@@ -111,11 +141,17 @@ fn a_released_server_refuses_the_log_of_todays() {
 
 #[test]
 fn clients_understand_the_servers_of_other_versions() {
-    for (client, server) in [(Released, Today), (Today, Released), (Released, Adapted)] {
+    for (client, server) in [
+        (Released, Today),
+        (Today, Released),
+        (Released, Adapted),
+        (Latest, Today),
+        (Today, Latest),
+    ] {
         block_on(async {
             let nodes = Nodes::start(&[server, server]);
             nodes.hand_over_to(1).await;
-            if server == Today {
+            if [Latest, Today].contains(&server) {
                 nodes.expect_new_format().await;
             }
             let peers = nodes.peers_argument();

@@ -16,6 +16,8 @@ pub(crate) enum Program {
     Released,
     /// As version 0.1.3 was released: the last one with a runtime of its own.
     Later,
+    /// As version 0.1.4 was released: the first one on `raftbare-server`.
+    Latest,
     /// The released server on today's core.
     Adapted,
     Today,
@@ -28,8 +30,9 @@ pub(crate) enum Program {
 impl Program {
     pub(crate) fn path(self) -> PathBuf {
         built(match self {
-            Self::Released => "RAFTBARE_KV_RELEASED",
-            Self::Later => "RAFTBARE_KV_LATER",
+            Self::Released => "RAFTBARE_KV_0_1_0",
+            Self::Later => "RAFTBARE_KV_0_1_3",
+            Self::Latest => "RAFTBARE_KV_0_1_4",
             Self::Adapted => "RAFTBARE_KV_ADAPTED",
             Self::Today | Self::TodayInOldFormat | Self::TodayWithRedb => "RAFTBARE_KV_TODAY",
         })

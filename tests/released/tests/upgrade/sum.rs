@@ -1,5 +1,6 @@
-//! Processes of `examples/sum.rs`.
+//! Processes of `examples/sum.rs` and `examples/sum_sqlite.rs`, and of `raftbare-witness`.
 
+use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -10,18 +11,32 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::time::timeout;
 
-use crate::nodes::PATIENCE;
+use crate::nodes::{PATIENCE, eventually};
 use crate::programs::built;
 
 /// The libraries that the program is built on.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Version {
-    Released,
+    V0_1_3,
+    V0_1_4,
     Today,
+}
+
+impl Version {
+    fn program(self, name: &str) -> PathBuf {
+        let version = match self {
+            Self::V0_1_3 => "0_1_3",
+            Self::V0_1_4 => "0_1_4",
+            Self::Today => "TODAY",
+        };
+        built(&format!("RAFTBARE_{name}_{version}"))
+    }
 }
 
 /// The folder and the addresses for the nodes 1 to 3, and the sum that they must have.
 pub(crate) struct Cluster {
+    /// `SUM` or `SUM_SQLITE`.
+    program: &'static str,
     folder: TempDir,
     addresses: Vec<String>,
     sum: u64,
@@ -31,9 +46,18 @@ impl Cluster {
     pub(crate) fn new() -> Self {
         let ports = free_ports(3).unwrap().into_iter();
         Self {
+            program: "SUM",
             folder: tempfile::tempdir().unwrap(),
             addresses: ports.map(|port| format!("127.0.0.1:{port}")).collect(),
             sum: 0,
+        }
+    }
+
+    /// A cluster whose nodes have their state in SQLite.
+    pub(crate) fn with_sqlite() -> Self {
+        Self {
+            program: "SUM_SQLITE",
+            ..Self::new()
         }
     }
 
@@ -62,6 +86,18 @@ impl Cluster {
             .await
     }
 
+    /// Starts or restarts the witness program as node 3, which joins at a server.
+    pub(crate) fn witness_program(&self, version: Version, member: usize) -> Child {
+        Command::new(version.program("WITNESS"))
+            .args(["--id", "3", "--dir", "3", "--address", &self.addresses[2]])
+            .args(["--join", &self.addresses[member - 1]])
+            .current_dir(&self.folder)
+            .stderr(Stdio::piped())
+            .kill_on_drop(true)
+            .spawn()
+            .expect("the program starts")
+    }
+
     /// Starts a client that is given the address of one node.
     pub(crate) fn client(&self, version: Version, node: usize) -> Process {
         self.start(version, "client", [node])
@@ -73,11 +109,7 @@ impl Cluster {
         role: &str,
         nodes: impl IntoIterator<Item = usize>,
     ) -> Process {
-        let program = built(match version {
-            Version::Released => "RAFTBARE_SUM_RELEASED",
-            Version::Today => "RAFTBARE_SUM_TODAY",
-        });
-        let mut child = Command::new(program)
+        let mut child = Command::new(version.program(self.program))
             .args(role.split(' '))
             .args(nodes.into_iter().map(|id| &self.addresses[id - 1]))
             .current_dir(&self.folder)
@@ -128,6 +160,12 @@ impl Process {
             Ok(Ok(Some(answer))) => answer.parse().unwrap(),
             other => panic!("{} does not answer `{request}`: {other:?}", self.name),
         }
+    }
+
+    /// Waits until the status of this node has no problems.
+    pub(crate) async fn expect_healthy(&mut self) {
+        let is_healthy = async || (self.ask("problems").await == 0).then_some(());
+        eventually("a status without problems", is_healthy).await;
     }
 
     pub(crate) async fn kill(&mut self) {
