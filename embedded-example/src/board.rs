@@ -14,7 +14,7 @@ pub trait Board {
     /// Turns the lamp on or off.
     fn lamp(&self, _is_on: bool) {}
 
-    /// Feeds the watchdog. Called at least once a second.
+    /// Feeds the watchdog. Called at least four times a second, unless the executor is blocked.
     fn feed(&self) {}
 
     /// Number of free bytes in the heap.
@@ -27,7 +27,7 @@ pub trait Board {
         0
     }
 
-    /// The reason for the last start of the board: `power`, `watchdog`, a text that begins with `panic`, or another one.
+    /// The reason for the last start of the board: `power`, `watchdog`, `hardfault`, a text that begins with `panic`, or another one.
     fn start_reason(&self) -> &'static str {
         "power"
     }
@@ -46,6 +46,9 @@ pub trait Board {
         Note::EMPTY
     }
 }
+
+/// The watchdog is fed at least this often.
+pub(crate) const FEED_MS: u64 = 250;
 
 /// Feeds the watchdog only while the clock runs. With a clock that has stopped, an old state would count as current forever.
 #[derive(Default)]

@@ -13,6 +13,7 @@ use raftbare::NodeId;
 use raftbare::replica::{Batch, ChunkToSend, NewSnapshot, Payload, Snapshot, Stored};
 use raftbare_service::driver;
 
+use crate::crash::{Crash, back_off};
 use crate::link::{MAX_PAYLOAD, payload};
 use crate::options::OPTIONS;
 use crate::store::{OpenError, Store, StoreError};
@@ -76,7 +77,13 @@ impl<P: Payload> Jobs<P> {
     }
 
     /// Opens the store of a node, then executes jobs one after the other, forever.
-    pub(crate) async fn work<F: NorFlash>(&self, id: NodeId, mut store: Store<F>) -> ! {
+    pub(crate) async fn work<F: NorFlash>(
+        &self,
+        id: NodeId,
+        mut store: Store<F>,
+        crash: Option<Crash>,
+    ) -> ! {
+        back_off(crash).await;
         let mut opened = open(&mut store, id).await;
         if matches!(opened, Err(OpenError::Foreign)) && store.is_half_made(id).await == Ok(true) {
             opened = Err(OpenError::Blank);

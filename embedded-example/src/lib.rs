@@ -3,6 +3,7 @@
 //! - [`link`]: frames over serial lines, routed by destination, so that boards with two UARTs form a ring; or over UDP;
 //! - [`store`]: the data of a replica in NOR flash, which survives any power cut;
 //! - [`service`]: runs an application of your own;
+//! - [`watchdog`]: how long a board must wait before it takes over an output;
 //! - [`node`]: runs a table of settings, which is in [`app`], with a [`console`];
 //! - [`witness`]: makes a board the third voter of two servers.
 //!
@@ -16,6 +17,7 @@ extern crate alloc;
 pub mod app;
 mod board;
 pub mod console;
+mod crash;
 mod exclusion;
 mod flash;
 pub mod link;
@@ -24,6 +26,7 @@ mod note;
 mod options;
 pub mod service;
 pub mod store;
+pub mod watchdog;
 pub mod witness;
 
 pub use board::{Board, Light};

@@ -18,6 +18,7 @@ use embedded_storage_async::nor_flash::NorFlash;
 
 use crate::board::Lamp;
 use crate::console::Console;
+use crate::crash::Crash;
 use crate::flash::Jobs;
 use crate::link::{Link, first_number};
 use crate::store::Store;
@@ -41,6 +42,10 @@ pub async fn run<const PORTS: usize, R: Read, W: Write>(
 ) {
     let link = Link::<PORTS>::new(config.address(), first_number(config.seed));
     let lines = Console::new();
+    let crash = Crash::of(&board);
+    if let Some(crash) = crash {
+        lines.say(format_args!("{crash}"));
+    }
     let jobs = Jobs::new();
     let light = Lamp::new(&board);
     let mut event_loop = EventLoop::new(&config, &link, &lines, &jobs, &light, &board);
@@ -48,7 +53,7 @@ pub async fn run<const PORTS: usize, R: Read, W: Write>(
     // Pinned here, all of them stay where they are made: on the way they would take the stack several times.
     let wires = pin!(link.carry(ports));
     let lines = pin!(join(lines.read_from(reader), lines.write_to(writer)));
-    let flash = pin!(jobs.work(config.id, store));
+    let flash = pin!(jobs.work(config.id, store, crash));
     let shining = pin!(light.shine());
     let turns = pin!(event_loop.run());
     join4(wires, lines, join(flash, shining), turns).await;

@@ -70,10 +70,10 @@
 //! }
 //! ```
 //!
-//! Another board can act on the old state for up to [`STALE_MS`] after a command was committed, and for as long as its chip
-//! stands still while it erases a sector of the flash. If two boards must never do something at the same time, leave more
-//! than that between the end of the first and the start of the second. Count from the moment at which a board has *seen* the
-//! end: the time of a command in its [`Context`](crate::Context) can be long before its commit.
+//! Another board can act on the old state for up to [`STALE_MS`] after a command was committed. If it hangs, it keeps its
+//! outputs until its watchdog resets it. If two boards must never do something at the same time, leave
+//! [`min_takeover_ms`](crate::watchdog::min_takeover_ms) between the end of the first and the start of the second. Count from the
+//! moment at which a board has *seen* the end: the time of a command in its [`Context`](crate::Context) can be long before its commit.
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -92,7 +92,8 @@ use raftbare::NodeId;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{Change, encode_command, read_answer};
 
-use crate::board::{Board, Lamp, Light};
+use crate::board::{Board, FEED_MS, Lamp, Light};
+use crate::crash::Crash;
 use crate::flash::Jobs;
 use crate::link::{Link, Network};
 use crate::store::Store;
@@ -127,6 +128,7 @@ use calls::{Answer, Call, Calls};
 use event_loop::Parts;
 use hearing::Heard;
 use limits::Room;
+use panics::fatal_work;
 use start::live;
 use versions::Versions;
 use view::Shown;
@@ -144,6 +146,7 @@ pub struct Service<M> {
     calls: Calls<M>,
     shown: Shown<M>,
     stop: Mutex<CriticalSectionRawMutex, Cell<Option<Stop>>>,
+    crash: Mutex<CriticalSectionRawMutex, Cell<Option<Crash>>>,
     versions: Mutex<CriticalSectionRawMutex, Cell<Versions>>,
     status: Mutex<CriticalSectionRawMutex, RefCell<Status>>,
     heard: Mutex<CriticalSectionRawMutex, Cell<Option<Heard>>>,
@@ -163,6 +166,7 @@ impl<M> Service<M> {
             calls: Calls::new(),
             shown: Shown::new(),
             stop: Mutex::new(Cell::new(None)),
+            crash: Mutex::new(Cell::new(None)),
             versions: Mutex::new(Cell::new(Versions::UNKNOWN)),
             status: Mutex::new(RefCell::new(Status::STARTING)),
             heard: Mutex::new(Cell::new(None)),
@@ -312,10 +316,15 @@ impl<M: StateMachine> Service<M> {
         };
         // Before the store is opened, which fills the log.
         let heap = board.heap_free();
-        let flash = pin!(jobs.work(id, store.for_service()));
+        let crash = Crash::of(&board);
+        self.crash.lock(|it| it.set(crash));
+        let fatal = fatal_work(&board);
+        // A node that knows which work to avoid can start at once.
+        let unexplained = crash.filter(|_| fatal.is_none());
+        let flash = pin!(jobs.work(id, store.for_service(), unexplained));
         let shining = pin!(lamp.shine());
         let node = pin!(async {
-            let stop = live(parts, config, room, heap).await;
+            let stop = live(parts, config, room, heap, fatal).await;
             lamp.set(Light::Stopped);
             self.stop.lock(|it| it.set(Some(stop)));
             self.versions.lock(|it| it.set(Versions::UNKNOWN));
@@ -326,7 +335,7 @@ impl<M: StateMachine> Service<M> {
             self.calls.end_all(Error::Stopped(stop));
             loop {
                 board.feed();
-                let pause = Timer::after_secs(1);
+                let pause = Timer::after_millis(FEED_MS);
                 if let Either::First((id, _)) = select(self.calls.next(), pause).await {
                     self.calls.end(id, Err(Error::Stopped(stop)));
                 }

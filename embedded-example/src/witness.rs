@@ -16,12 +16,13 @@ mod voter;
 
 use core::pin::pin;
 
-use embassy_futures::join::{join_array, join5};
+use embassy_futures::join::{join, join_array, join5};
 use embassy_time::Timer;
 use embedded_io_async::{Read, Write};
 use embedded_storage_async::nor_flash::NorFlash;
 
 use crate::board::{Board, Feeder, Lamp};
+use crate::crash::{Crash, back_off};
 use voter::Shared;
 
 pub use crate::store::witness::{WitnessError, WitnessStore};
@@ -36,8 +37,12 @@ pub async fn run<const PORTS: usize, R: Read, W: Write>(
     board: impl Board,
 ) {
     let shared = Shared::new(store);
-    shared.lock().await.open().await;
     let lamp = Lamp::new(&board);
+    let crash = Crash::of(&board);
+    let opening = pin!(async {
+        back_off(crash).await;
+        shared.lock().await.open().await;
+    });
     let watching = pin!(async {
         let mut feeder = Feeder::default();
         loop {
@@ -50,5 +55,5 @@ pub async fn run<const PORTS: usize, R: Read, W: Write>(
     let ports = pin!(join_array(ports.map(|it| port::serve(&shared, it))));
     let console = pin!(console::serve(&shared, console, &board));
     let (tidying, shining) = (pin!(shared.tidy()), pin!(lamp.shine()));
-    join5(ports, console, tidying, watching, shining).await;
+    join(opening, join5(ports, console, tidying, watching, shining)).await;
 }

@@ -28,6 +28,8 @@ mod site;
 mod task;
 #[path = "service/versions.rs"]
 mod versions;
+#[path = "service/watchdog.rs"]
+mod watchdog;
 #[path = "service/wear.rs"]
 mod wear;
 #[path = "support/wire.rs"]

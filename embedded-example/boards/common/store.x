@@ -1,5 +1,8 @@
 /* The flash area of the store, for `memory.x`: INCLUDE this behind its MEMORY, which must have a region STORE. */
 
+/* Every `memory.x` includes this file, so all programs get the handler. */
+INCLUDE fault.x
+
 /* The size of the parts that the flash erases, and the limit for the state. `memory.x` can set others before. */
 PROVIDE(_store_sector_len = 4K);
 PROVIDE(_store_snapshot_len = _store_sector_len);

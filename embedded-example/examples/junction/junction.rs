@@ -1,17 +1,22 @@
-//! The traffic lights where two roads cross. They are never green for both, whatever happens to the boards and wires.
+//! The traffic lights where two roads cross. They are never green for both, even if boards hang or lose power or wires.
 
 use embassy_futures::join::join;
 use embassy_time::{Duration, Instant, with_deadline, with_timeout};
-use raftbare_embedded::service::{STALE_MS, Service};
+use raftbare_embedded::service::Service;
+use raftbare_embedded::watchdog::min_takeover_ms;
 use raftbare_embedded::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 
 /// How long one road has green.
 const GREEN: Duration = Duration::from_secs(5);
 
-/// How long both roads have red between. A board that was cut off shows its old light for up to `STALE_MS`, and another
-/// half second is for a chip that stands still while it erases its flash.
-const RED: Duration = Duration::from_millis(STALE_MS + 500);
+/// The watchdog period that all boards must use.
+pub(crate) const WATCHDOG_MS: u32 = 1_500;
+
+/// How long both roads have red between. A board that is cut off or hung can show its old light for most of this time.
+const RED: Duration = Duration::from_secs(4);
+
+const _: () = assert!(RED.as_millis() >= min_takeover_ms(WATCHDOG_MS));
 
 /// A board ends a phase this much later than the one with the next lower number, which is usually faster.
 const STEP: Duration = Duration::from_millis(300);

@@ -51,7 +51,8 @@ impl StateMachine for Locks {
 
 /// Runs the pump while this board has the lock. When the board dies, another one takes over.
 ///
-/// Three writes a second are too many for most flashes: `examples/pump` does the same without them.
+/// Three writes a second are too many for most flashes: `examples/pump` does the same without them. It also allows for a
+/// board that hangs with its pump on, which this lease is too short for.
 pub(crate) async fn pump(locks: &Service<Locks>, id: u8, mut set_pin: impl FnMut(bool)) {
     loop {
         // The pump stops before the lease ends: at most 1 s here and 1 s below pass without a new one.

@@ -4,13 +4,18 @@ use alloc::string::String;
 
 use embassy_futures::join::join;
 use embassy_time::{Duration, Instant, with_deadline};
-use raftbare_embedded::service::{Presence, Roll, STALE_MS, Service};
+use raftbare_embedded::service::{Presence, Roll, Service};
+use raftbare_embedded::watchdog::min_takeover_ms;
 use raftbare_embedded::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 
-/// How long a board waits before it takes over. The last one can be cut off, and notices that after `STALE_MS`. Another
-/// half second is for a chip that stands still while it erases its flash.
-const PAUSE: Duration = Duration::from_millis(STALE_MS + 500);
+/// The watchdog period that all boards must use.
+pub(crate) const WATCHDOG_MS: u32 = 1_500;
+
+/// How long a board waits before it takes over. The previous board can be cut off or hung, with its pump still running.
+const TAKEOVER: Duration = Duration::from_secs(4);
+
+const _: () = assert!(TAKEOVER.as_millis() >= min_takeover_ms(WATCHDOG_MS));
 
 /// The board that has been there for the longest time runs the pump.
 #[derive(Default, Clone, Serialize, Deserialize)]
@@ -58,7 +63,7 @@ pub(crate) async fn run(pump: &Service<Pump>, id: u8, mut set_pin: impl FnMut(bo
             let own = first.filter(|(board, _since)| *board == id);
             if own != turn {
                 set_pin(false);
-                (turn, start) = (own, own.map_or(Instant::MAX, |_| Instant::now() + PAUSE));
+                (turn, start) = (own, own.map_or(Instant::MAX, |_| Instant::now() + TAKEOVER));
             }
         }
     };

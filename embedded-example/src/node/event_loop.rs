@@ -14,15 +14,15 @@ use super::config::Config;
 use super::events::EventHandler;
 use super::waiting::Waiting;
 use crate::app::{Payload, Settings};
-use crate::board::{Board, Feeder, Lamp, Light, now_ms};
+use crate::board::{Board, FEED_MS, Feeder, Lamp, Light, now_ms};
 use crate::console::{Console, MAX_VOTERS, Request, Usage};
 use crate::flash::{Done, Job, Jobs};
 use crate::link::{Frame, Kind, Link};
 use crate::options::address;
-use crate::store::OpenError;
+use crate::store::{OpenError, StoreError};
 
-/// The watchdog is fed at least this often.
-const TURN_MS: u64 = 1_000;
+/// The error of a node until its store has been read. Until then, the flash can hold anything.
+const OPENING: OpenError = OpenError::Store(StoreError::NotOpen);
 
 /// Most frames that are taken in one turn.
 const FRAMES_PER_TURN: usize = 8;
@@ -62,7 +62,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
     ) -> Self {
         Self {
             config: config.clone(),
-            driver: Err(OpenError::Blank),
+            driver: Err(OPENING),
             handler: EventHandler {
                 link,
                 console,
@@ -84,7 +84,13 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
         let mut feeder = Feeder::default();
         loop {
             feeder.feed(self.board);
-            match self.next_request.take_if(|it| self.handler.may_begin(it)) {
+            let is_opening = matches!(self.driver, Err(OPENING));
+            let may_begin = |request: &mut _| match request {
+                // Whether it needs a `yes` depends on the content of the flash.
+                Ok(Request::Format { .. }) if is_opening => false,
+                request => self.handler.may_begin(request),
+            };
+            match self.next_request.take_if(may_begin) {
                 Some(request) => self.take_request(request),
                 None => self.take_inputs().await,
             }
@@ -125,7 +131,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
         let driver = self.driver.as_ref();
         driver
             .map_or(u64::MAX, |driver| driver.deadline(now_ms))
-            .min(now_ms.saturating_add(TURN_MS))
+            .min(now_ms.saturating_add(FEED_MS))
     }
 
     fn take_frame(&mut self, frame: &Frame) {

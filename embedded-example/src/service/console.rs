@@ -1,5 +1,6 @@
 //! The console of a service: its status on request, and its problems when they begin.
 
+use core::cell::Cell;
 use core::fmt::Debug;
 
 use embassy_futures::join::join3;
@@ -13,7 +14,7 @@ use crate::console::{Console, Request};
 const HELP: &str = "status | echo on|off | help";
 
 impl<M: StateMachine<Command: Debug>> Service<M> {
-    /// Serves a console forever. It answers `status`, and reports a panic, a state that is nearly full, and why the node
+    /// Serves a console forever. It answers `status`, and reports a crash, a state that is nearly full, and why the node
     /// has stopped or needs another firmware.
     pub async fn console(&self, reader: impl Read, writer: impl Write) -> ! {
         let console = Console::new();
@@ -27,6 +28,7 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
                 }
                 let status = self.status();
                 let problems = Some((
+                    self.crash.lock(Cell::get),
                     status.panic,
                     status.usage.is_nearly_full(),
                     self.stopped(),
@@ -60,6 +62,9 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
 
     fn report(&self, console: &Console) {
         let status = self.status();
+        if let Some(crash) = self.crash.lock(Cell::get) {
+            console.say(format_args!("{crash}"));
+        }
         if let Some(panic) = status.panic {
             match panic.command::<M>() {
                 Some(command) => console.say(format_args!("* {panic}. The command is {command:?}")),

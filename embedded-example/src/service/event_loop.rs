@@ -18,7 +18,7 @@ use super::limits::{HEAP_RESERVE, Limits, Payload};
 use super::panics::noted;
 use super::roll_call::{RollCall, Standing, nodes};
 use super::{Error, Service, Stop};
-use crate::board::{Board, Feeder, Lamp, now_ms};
+use crate::board::{Board, FEED_MS, Feeder, Lamp, now_ms};
 use crate::exclusion::is_excluded;
 use crate::flash::{Done, Job, Jobs};
 use crate::link::{Kind, Network, payload};
@@ -26,8 +26,8 @@ use crate::note::Note;
 use crate::options::address;
 use crate::store::StoreError;
 
-/// The watchdog is fed at least this often.
-const TURN_MS: u64 = 1_000;
+/// The pause after a snapshot that was too long for the flash.
+const SNAPSHOT_RETRY_MS: u64 = 1_000;
 
 /// Most messages that are taken in one turn.
 const MESSAGES_PER_TURN: usize = 8;
@@ -159,7 +159,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             .deadline(now_ms)
             .min(confirm_ms)
             .min(roll_call_ms.unwrap_or(u64::MAX))
-            .min(now_ms.saturating_add(TURN_MS))
+            .min(now_ms.saturating_add(FEED_MS))
     }
 
     #[inline(never)]
@@ -198,7 +198,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             }
             Done::Saved(new, Ok(())) => engine::Done::Saved(new),
             Done::Saved(new, Err(StoreError::SnapshotTooLong)) => {
-                self.too_long = Some((new, now_ms().saturating_add(TURN_MS)));
+                self.too_long = Some((new, now_ms().saturating_add(SNAPSHOT_RETRY_MS)));
                 return Ok(());
             }
             Done::Saved(_, Err(error)) => return Err(error.into()),

@@ -1,6 +1,7 @@
 //! A board restarts when it panics. With a [`Note`], it avoids the same panic in its next life.
 
 use crate::board::Board;
+use crate::crash::Crash;
 use crate::note::{Note, Work};
 
 /// Runs code of the application, or code that needs memory in proportion to its state.
@@ -18,8 +19,7 @@ pub(super) fn guard<B: Board>(index: u64, apply: &mut dyn FnMut()) {
 
 /// Returns the work that has ended the last life of the board. A new firmware or a power cycle gets another attempt.
 pub(super) fn fatal_work<B: Board>(board: &B) -> Option<Work> {
-    let (reason, note) = (board.start_reason(), board.last_note());
+    let note = board.last_note();
     B::leave_note(&Note::EMPTY);
-    note.read()
-        .filter(|_| reason.starts_with("panic") || reason == "watchdog")
+    Crash::of(board).and(note.read())
 }

@@ -12,10 +12,10 @@ use raftbare_service::engine::Engine;
 use super::event_loop::{EventLoop, MAX_REQUESTS, Parts};
 use super::hearing::Hearing;
 use super::limits::{Limits, Payload, Room};
-use super::panics::{fatal_work, guard};
+use super::panics::guard;
 use super::roll_call::{Card, RollCall, Standing};
 use super::{Config, Stop};
-use crate::board::{Board, now_ms};
+use crate::board::{Board, FEED_MS, now_ms};
 use crate::flash::{Done, Job};
 use crate::link::Network;
 use crate::note::Work;
@@ -28,12 +28,13 @@ const REQUEST_MS: u64 = 9_500;
 /// With less free heap at the start, a board keeps its log shorter.
 const LARGE_HEAP: usize = 32 * 1024;
 
-/// Starts a node, and runs it until it cannot go on.
+/// Starts a node, and runs it until it cannot go on. It avoids the `fatal` work, at which the board has crashed.
 pub(super) async fn live<M: StateMachine, N: Network, B: Board>(
     parts: Parts<'_, M, N, B>,
     config: Config,
     room: Room,
     heap: usize,
+    fatal: Option<Work>,
 ) -> Stop {
     let full_log = match heap >= LARGE_HEAP {
         true => OPTIONS.snapshot_after,
@@ -44,7 +45,7 @@ pub(super) async fn live<M: StateMachine, N: Network, B: Board>(
         Err(stop) => return stop,
     };
     let mut limits = Limits::new(parts.board, room, full_log);
-    match fatal_work(parts.board) {
+    match fatal {
         Some(Work::State(index)) => limits.avoided = Some(engine.avoid(index)),
         Some(Work::Trial(command)) => limits.banned = Some(command),
         Some(Work::Copy(len)) => limits.max_copy = len / 2,
@@ -65,7 +66,13 @@ async fn start<M: StateMachine, N: Network, B: Board>(
     let first_nodes = config.checked_nodes()?;
     let mut roll_call = RollCall::new(config.id, first_nodes, Standing::Blank);
     loop {
-        let (stored, life) = match parts.flash.done().await {
+        // To format or convert a store can take longer than the watchdog period.
+        parts.board.feed();
+        let Either::First(done) = select(parts.flash.done(), Timer::after_millis(FEED_MS)).await
+        else {
+            continue;
+        };
+        let (stored, life) = match done {
             Done::Opened(Err(OpenError::Blank)) => {
                 wait_for_all(parts, &mut roll_call).await?;
                 parts.flash.start(Job::Format);

@@ -12,6 +12,7 @@ use super::port;
 use super::voter::Shared;
 use crate::board::{Board, now_ms};
 use crate::console::{Console, Request};
+use crate::crash::Crash;
 
 const HELP: &str = "status | format yes | echo on|off | help";
 
@@ -24,13 +25,16 @@ const SILENCE_MS: u64 = 1000;
 /// Removes the text that was typed so far.
 const CTRL_U: u8 = 0x15;
 
-/// Answers the frames and the lines of a port, forever. It sends text only in response to text.
+/// Answers the frames and the lines of a port, forever. It sends text only in response to text, and to report a crash.
 pub(super) async fn serve(
     shared: &Shared<impl NorFlash>,
     (reader, writer): (impl Read, impl Write),
     board: &impl Board,
 ) {
     let (console, typed, writer) = (Console::new(), Pipe::new(), Mutex::new(writer));
+    if let Some(crash) = Crash::of(board) {
+        console.say(format_args!("{crash}"));
+    }
     join4(
         sort(shared, reader, InTurn(&writer), &typed),
         console.read_from(&typed),

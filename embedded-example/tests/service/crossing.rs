@@ -172,9 +172,9 @@ fn never_green_for_both_roads_with_five_boards_and_noise() {
 fn lights_change_in_time_without_faults() {
     let mut crossing = Crossing::new(3, 1);
     crossing.run(140_000);
-    // Green goes on and off once in 7 seconds, and a little later: the boards react after one another.
+    // Green goes on and off once in 9 seconds, and a little later: the boards react after one another.
     assert!(
-        (34..=40).contains(&crossing.changes),
+        (27..=31).contains(&crossing.changes),
         "{}",
         crossing.changes
     );

@@ -41,6 +41,7 @@ export class Board {
   onByte: (port: Port, byte: number, time: number) => void = () => {};
   onLine: (line: Line) => void = () => {};
   onPin: (pin: number, isHigh: boolean) => void = () => {};
+  onBoot: (chip: Chip) => void = () => {};
   onRestart = (restart: Restart): void => {
     if (!this.isHung) throw new Error(`node ${this.id} has restarted unexpectedly: ${restart}`);
   };
@@ -69,6 +70,12 @@ export class Board {
     this.powerOff();
     write(image, this.flash);
     this.isNew = true;
+  }
+
+  /** Switches the board off and overwrites a part of its flash. */
+  writeFlash(offset: number, bytes: Uint8Array): void {
+    this.powerOff();
+    this.flash.set(bytes, offset);
   }
 
   get hasPower(): boolean {
@@ -174,6 +181,12 @@ export class Board {
     this.chip?.rom.hang();
   }
 
+  /** Raises a HardFault, as an invalid memory access does. */
+  fault(): void {
+    this.isHung = true;
+    this.chip?.fault();
+  }
+
   private begin(now: number, remains: Remains): void {
     const { flash, random } = this;
     this.start = now;
@@ -197,6 +210,7 @@ export class Board {
     });
     chip.flash.onBegin = (operation) => this.wear.see(operation, this.start + chip.clock.nanos);
     this.pins.connect(chip.rp);
+    this.onBoot(chip);
   }
 
   private seePin(pin: number, isHigh: boolean): void {

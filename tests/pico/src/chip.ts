@@ -10,6 +10,7 @@ import { Uart } from "./uart.js";
 /** Addresses of peripherals, in the emulator's numbering. */
 const [XIP_CTRL, UART0, UART1, WATCHDOG, ROSC, VREG] = [0x14000, 0x40034, 0x40038, 0x40058, 0x40060, 0x40064];
 const [UART0_IRQ, UART1_IRQ] = [20, 21];
+const HARD_FAULT = 3;
 const WATCHDOG_REASON = 0x08;
 /** A register of the core, and its bit for a reset that the firmware asks for. */
 const [AIRCR, SYSRESETREQ] = [0xd0c, 1 << 2];
@@ -91,6 +92,12 @@ export class Chip {
         clock.advance(clock.nanos + core.executeInstruction() * this.cycle);
       }
     }
+  }
+
+  /** Enters the HardFault handler. */
+  fault(): void {
+    this.rp.core.waiting = false;
+    this.rp.core.exceptionEntry(HARD_FAULT);
   }
 
   get remains(): Remains {

@@ -31,6 +31,25 @@ test("one of three boards runs the pump, and another one takes over", () => {
   assert.equal(pumping(cluster), second, "the old owner waits for the lock");
 });
 
+test("a board that hangs stops its pump before another board starts one", (t) => {
+  const cluster = new Cluster(image("RAFTBARE_PUMP_UF2"), 3, 42);
+  // The worst case is a board that was cut off, and hangs just before its state becomes stale.
+  for (const isolatedMs of [0, 1100]) {
+    const first = pumping(cluster);
+    const cables = cluster.cables.filter((cable) => cluster.boards.some((other) => other !== first && cable.connects(first, other)));
+    for (const cable of cables) cable.cut(cluster.now);
+    cluster.run(isolatedMs);
+    assert.ok(first.isHigh(OUTPUT));
+    first.hang();
+    cluster.until("the pump to stop", () => !first.isHigh(OUTPUT) || pumping(cluster) !== first);
+    const stopped = cluster.now;
+    assert.deepEqual(first.restarts, ["watchdog"]);
+    assert.notEqual(pumping(cluster), first);
+    t.diagnostic(`no pump runs for ${((cluster.now - stopped) / 1e9).toFixed(1)} s`);
+    for (const cable of cables) cable.mend();
+  }
+});
+
 /** Looks at the lights of a junction in each step. Boards 1 and 3 stand at one road, board 2 at the other. */
 class Junction {
   /** How often the lights have changed. */
@@ -83,4 +102,16 @@ test("a junction never has green for both roads", () => {
     // Each road has green for five seconds.
     cluster.until("lights that change", () => junction.changes > before + 2);
   }
+});
+
+test("a board that hangs with green is reset before the other road gets green", () => {
+  const { cluster } = new Junction(new Cluster(image("RAFTBARE_JUNCTION_UF2"), 3, 45));
+  const [one, two] = [cluster.board(1), cluster.board(2)];
+  cluster.until("green at board 2", () => two.isHigh(OUTPUT));
+  // Just before the end of the phase.
+  cluster.run(5000);
+  assert.ok(two.isHigh(OUTPUT));
+  two.hang();
+  cluster.until("green at board 1", () => one.isHigh(OUTPUT));
+  assert.deepEqual(two.restarts, ["watchdog"]);
 });

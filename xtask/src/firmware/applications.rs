@@ -19,6 +19,8 @@ const BOARD: &str = "pico";
 const MODEL: &str = "pico-pump";
 /// Applications in this repository: `boards/pico-pump` and so on.
 const EXAMPLES: [&str; 2] = ["pump", "junction"];
+/// A program with its own HardFault handler.
+const HANDLER: &str = "tests/pico/firmware/handler.rs";
 /// Only a long run links these programs. Other runs check their sources.
 pub(crate) const LONG_PROGRAMS: [(&str, &str); 2] = [
     ("tank", "embedded-example/boards/pico-tank/src/main.rs"),
@@ -46,7 +48,10 @@ pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
         main: main.to_owned(),
         modules: Vec::new(),
     };
-    let mut programs = vec![("lights", own)];
+    let mut programs = vec![
+        ("lights", own),
+        ("handler", example(&root().join(HANDLER))?),
+    ];
     for name in EXAMPLES {
         let source = boards().join(board_name(name)).join("src/main.rs");
         programs.push((name, example(&source)?));

@@ -51,7 +51,7 @@ const PICO: Board = Board {
     target: "thumbv6m-none-eabi",
     chip: Some("RP2040"),
     form: Some(Form::Uf2(Family::Rp2040)),
-    most: Sizes::new(205_500, 72_800),
+    most: Sizes::new(207_000, 72_800),
 };
 
 const PICO_2: Board = Board {
@@ -60,7 +60,7 @@ const PICO_2: Board = Board {
     target: "thumbv8m.main-none-eabihf",
     chip: Some("RP235x"),
     form: Some(Form::Uf2(Family::Rp2350)),
-    most: Sizes::new(203_000, 72_800),
+    most: Sizes::new(204_500, 72_800),
     ..PICO
 };
 
@@ -73,7 +73,7 @@ const QEMU: Board = Board {
     target: "thumbv7m-none-eabi",
     chip: None,
     form: None,
-    most: Sizes::new(185_500, 74_500),
+    most: Sizes::new(187_000, 74_500),
 };
 
 const ESP: Board = Board {
@@ -85,7 +85,7 @@ const ESP: Board = Board {
     target: "riscv32imc-unknown-none-elf",
     chip: Some("esp32c3"),
     form: Some(Form::Elf),
-    most: Sizes::new(232_500, 69_500),
+    most: Sizes::new(234_000, 69_500),
 };
 
 const NRF: Board = Board {
@@ -97,7 +97,7 @@ const NRF: Board = Board {
     target: "thumbv7em-none-eabihf",
     chip: Some("nRF52840_xxAA"),
     form: Some(Form::Hex),
-    most: Sizes::new(202_500, 72_900),
+    most: Sizes::new(204_000, 72_900),
 };
 
 const NUCLEO: Board = Board {
@@ -109,11 +109,11 @@ const NUCLEO: Board = Board {
     target: "thumbv7em-none-eabihf",
     chip: Some("STM32G474RETx"),
     form: Some(Form::Hex),
-    most: Sizes::new(195_500, 70_800),
+    most: Sizes::new(197_000, 70_800),
 };
 
-const PICO_WITNESS: Board = PICO.witness("pico-witness", Sizes::new(110_800, 67_400));
-const PICO_2_WITNESS: Board = PICO_2.witness("pico2-witness", Sizes::new(110_800, 67_400));
+const PICO_WITNESS: Board = PICO.witness("pico-witness", Sizes::new(112_300, 67_400));
+const PICO_2_WITNESS: Board = PICO_2.witness("pico2-witness", Sizes::new(112_300, 67_400));
 
 /// The feature for boards with a wireless chip.
 const WIRELESS: &[&str] = &["wireless"];
@@ -121,28 +121,28 @@ const WIRELESS: &[&str] = &["wireless"];
 /// Neighbours with the same chip and features are built together.
 static BOARDS: [Board; 19] = [
     QEMU,
-    QEMU.witness("qemu-witness", Sizes::new(93_000, 67_200)),
+    QEMU.witness("qemu-witness", Sizes::new(94_500, 67_200)),
     PICO,
     PICO_WITNESS,
     Board {
         name: "pico-pump",
         package: "pico-pump",
         is_example: true,
-        most: Sizes::new(274_500, 74_600),
+        most: Sizes::new(276_000, 74_600),
         ..PICO
     },
     Board {
         name: "pico-junction",
         package: "pico-junction",
         is_example: true,
-        most: Sizes::new(231_500, 66_700),
+        most: Sizes::new(233_000, 66_700),
         ..PICO
     },
     Board {
         name: "pico-tank",
         package: "pico-tank",
         is_example: true,
-        most: Sizes::new(230_500, 66_800),
+        most: Sizes::new(232_000, 66_800),
         ..PICO
     },
     Board {
@@ -168,11 +168,11 @@ static BOARDS: [Board; 19] = [
         ..PICO_2_WITNESS
     },
     ESP,
-    ESP.witness("esp32-c3-witness", Sizes::new(122_500, 63_700)),
+    ESP.witness("esp32-c3-witness", Sizes::new(124_000, 63_700)),
     NRF,
-    NRF.witness("nrf52840-dk-witness", Sizes::new(109_300, 67_300)),
+    NRF.witness("nrf52840-dk-witness", Sizes::new(110_800, 67_300)),
     NUCLEO,
-    NUCLEO.witness("nucleo-g474re-witness", Sizes::new(102_500, 65_200)),
+    NUCLEO.witness("nucleo-g474re-witness", Sizes::new(104_000, 65_200)),
 ];
 
 #[derive(Debug, Clone, Copy)]

@@ -1,5 +1,5 @@
-//! Shared by all Cortex-M boards: heap, stack measurement, the flash area of the store, and a panic handler that restarts
-//! the board and reports the panic.
+//! Shared by all Cortex-M boards: heap, stack measurement, the flash area of the store, and handlers for panics and
+//! HardFaults that restart the board and report the reason.
 #![no_std]
 
 mod heap;
@@ -168,6 +168,12 @@ pub fn restart(reason: fmt::Arguments<'_>) -> ! {
     // A text that is too long is cut.
     let _ = note.write_fmt(reason);
     cortex_m::peripheral::SCB::sys_reset()
+}
+
+/// `fault.x` installs this, unless the program has its own handler.
+#[unsafe(no_mangle)]
+extern "C" fn board_hard_fault() -> ! {
+    restart(format_args!("hardfault"))
 }
 
 #[panic_handler]

@@ -34,6 +34,7 @@ use raftbare_embedded::Note;
 use raftbare_embedded::link::Bus;
 use raftbare_embedded::node::Board;
 use raftbare_embedded::store::{Layout, Store};
+use raftbare_embedded::watchdog::{DEFAULT_MS, checked_ms};
 
 pub use free::FreePeripherals;
 
@@ -52,9 +53,6 @@ const PARTITION: &str = "store";
 
 /// The size of the parts that the flash erases.
 const SECTOR_LEN: u32 = 4096;
-
-/// The watchdog restarts a node that makes no progress for this long.
-const PATIENCE: Duration = Duration::from_secs(8);
 
 /// A reader and a writer of a link.
 pub type Port = (UartRx<'static, Async>, UartTx<'static, Async>);
@@ -96,13 +94,21 @@ impl Esp {
 
     /// Like [`take`](Self::take), but also returns the free peripherals, such as ADC, I2C and SPI. Call only one of the two.
     pub async fn take_all() -> (Self, FreePeripherals) {
+        Self::take_with_watchdog::<DEFAULT_MS>().await
+    }
+
+    /// Like [`take_all`](Self::take_all), with a watchdog period of `MS` milliseconds: 1,000 to the default of 8,000.
+    ///
+    /// See [`raftbare_embedded::watchdog`] for how to choose it.
+    pub async fn take_with_watchdog<const MS: u32>() -> (Self, FreePeripherals) {
         esp_alloc::heap_allocator!(size: HEAP_LEN);
         let mut parts = esp_hal::init(esp_hal::Config::default());
         let TimerGroup {
             timer0, mut wdt, ..
         } = TimerGroup::new(parts.TIMG0);
         esp_rtos::start(timer0, parts.FROM_CPU_INTR0);
-        wdt.set_timeout(MwdtStage::Stage0, PATIENCE);
+        let period = Duration::from_millis(checked_ms::<MS>().into());
+        wdt.set_timeout(MwdtStage::Stage0, period);
         wdt.enable();
         let pull_up = || InputConfig::default().with_pull(Pull::Up);
         let straps = [
@@ -228,6 +234,7 @@ impl Board for Rest {
     }
 }
 
+/// esp-hal turns each CPU exception into a panic, so those also reset the chip at once.
 #[panic_handler]
 fn panic(_: &PanicInfo<'_>) -> ! {
     software_reset()

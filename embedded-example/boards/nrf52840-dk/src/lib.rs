@@ -25,6 +25,7 @@ use embassy_nrf::wdt::{self, Watchdog, WatchdogHandle};
 use embassy_nrf::{bind_interrupts, pac, uarte, usb};
 use embassy_time::Timer;
 use raftbare_embedded::store::Store;
+use raftbare_embedded::watchdog::{DEFAULT_MS, checked_ms};
 use static_cell::StaticCell;
 
 pub use free::FreePeripherals;
@@ -35,9 +36,6 @@ const LINK_INPUTS: [usize; 2] = [1, 3];
 /// The time without a leader after which a node wants to lead, at least and at most: ten times as long as the erase of a
 /// sector, 85 ms, and a little more.
 pub const ELECTION_MS: (u64, u64) = (1000, 2000);
-
-/// A node that does nothing for eight seconds is started again.
-const PATIENCE_TICKS: u32 = 8 * 32_768;
 
 bind_interrupts!(struct Interrupts {
     UARTE0 => buffered_uarte::InterruptHandler<UARTE0>;
@@ -117,6 +115,13 @@ impl Dk {
 
     /// Like [`take`](Self::take), but also returns the free peripherals, such as ADC, I2C and SPI. Call only one of the two.
     pub async fn take_all() -> (Self, FreePeripherals) {
+        Self::take_with_watchdog::<DEFAULT_MS>().await
+    }
+
+    /// Like [`take_all`](Self::take_all), with a watchdog period of `MS` milliseconds: 1,000 to the default of 8,000.
+    ///
+    /// See [`raftbare_embedded::watchdog`] for how to choose it.
+    pub async fn take_with_watchdog<const MS: u32>() -> (Self, FreePeripherals) {
         let panic = board_common::start();
         let mut clocks = embassy_nrf::config::Config::default();
         // USB does nothing without the crystal, and the links' speed is exact with it.
@@ -130,9 +135,10 @@ impl Dk {
             "power" if reasons.lockup() => "lockup",
             _ => panic,
         };
-        let mut patience = wdt::Config::default();
-        patience.timeout_ticks = PATIENCE_TICKS;
-        let watchdog = Watchdog::try_new(parts.WDT, patience).ok();
+        let mut config = wdt::Config::default();
+        config.timeout_ticks = checked_ms::<MS>() * 32_768 / 1_000;
+        // A watchdog that already runs with another period is not fed, so it resets the chip, and the next start succeeds.
+        let watchdog = Watchdog::try_new(parts.WDT, config).ok();
         let watchdog = watchdog.map(|(_, [handle])| handle);
         let straps = [
             Input::new(parts.P0_11, Pull::Up),

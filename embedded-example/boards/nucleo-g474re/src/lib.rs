@@ -25,6 +25,7 @@ use embassy_stm32::{bind_interrupts, pac, rng};
 use embassy_time::Timer;
 use raftbare_embedded::link::Bus;
 use raftbare_embedded::store::Store;
+use raftbare_embedded::watchdog::{DEFAULT_MS, checked_ms};
 use static_cell::StaticCell;
 
 pub use free::FreePeripherals;
@@ -34,9 +35,6 @@ const FLASH_START: usize = 0x0800_0000;
 
 /// The crystal on the board.
 const CRYSTAL: Hertz = Hertz(24_000_000);
-
-/// The watchdog restarts a node that makes no progress for this number of microseconds.
-const PATIENCE_US: u32 = 8_000_000;
 
 /// The speed of the console.
 const CONSOLE_BAUD: u32 = 115_200;
@@ -109,6 +107,13 @@ impl Nucleo {
 
     /// Like [`take`](Self::take), but also returns the free peripherals, such as ADC, I2C and SPI. Call only one of the two.
     pub async fn take_all() -> (Self, FreePeripherals) {
+        Self::take_with_watchdog::<DEFAULT_MS>().await
+    }
+
+    /// Like [`take_all`](Self::take_all), with a watchdog period of `MS` milliseconds: 1,000 to the default of 8,000.
+    ///
+    /// See [`raftbare_embedded::watchdog`] for how to choose it.
+    pub async fn take_with_watchdog<const MS: u32>() -> (Self, FreePeripherals) {
         let panic = board_common::start();
         let mut config = embassy_stm32::Config::default();
         config.rcc.hse = Some(Hse {
@@ -130,7 +135,7 @@ impl Nucleo {
             "power" if has_hung => "watchdog",
             _ => panic,
         };
-        let mut watchdog = IndependentWatchdog::new(parts.IWDG, PATIENCE_US);
+        let mut watchdog = IndependentWatchdog::new(parts.IWDG, checked_ms::<MS>() * 1_000);
         watchdog.unleash();
         let straps = [
             Input::new(parts.PA8, Pull::Up),

@@ -26,7 +26,7 @@ static JUNCTION: Service<Junction> = Service::new();
 
 #[embassy_executor::main]
 async fn main(_spawner: Spawner) {
-    let pico = Pico::take().await;
+    let (pico, _) = Pico::take_with_watchdog::<{ junction::WATCHDOG_MS }>().await;
     let config = Config::new(pico.id, pico.seed).first_nodes(&[1, 2, 3]);
     let node = JUNCTION.run(config, pico.ports, pico.store, pico.rest);
 

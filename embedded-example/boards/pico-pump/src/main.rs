@@ -19,7 +19,7 @@ static PUMP: Service<Pump> = Service::new();
 
 #[embassy_executor::main]
 async fn main(_spawner: Spawner) {
-    let pico = Pico::take().await;
+    let (pico, _) = Pico::take_with_watchdog::<{ pump::WATCHDOG_MS }>().await;
     let config = Config::new(pico.id, pico.seed).first_nodes(&[1, 2, 3]);
     let node = PUMP.run(config, pico.ports, pico.store, pico.rest);
     let mut pin = Output::new(pico.pins.gp15, Level::Low);

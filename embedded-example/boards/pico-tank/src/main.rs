@@ -26,6 +26,9 @@ const THRESHOLD: u16 = 5;
 /// The shortest time between two writes of a board, however much its sensor jumps.
 const PAUSE: Duration = Duration::from_secs(10);
 
+/// A board that hangs raises its alarm after this time, when it restarts. No output is exclusive, so there is no takeover delay.
+const WATCHDOG_MS: u32 = 1_500;
+
 /// The last reported level of each tank, in percent.
 #[derive(Default, Clone, Serialize, Deserialize)]
 struct Tanks([u16; 3]);
@@ -74,7 +77,7 @@ async fn report(tank: u8, mut measure: impl FnMut() -> Option<u16>) -> ! {
 
 #[embassy_executor::main]
 async fn main(_spawner: Spawner) {
-    let (pico, free) = Pico::take_all().await;
+    let (pico, free) = Pico::take_with_watchdog::<WATCHDOG_MS>().await;
     let config = Config::new(pico.id, pico.seed).first_nodes(&[1, 2, 3]);
     let node = TANKS.run(config, pico.ports, pico.store, pico.rest);
 

@@ -25,6 +25,7 @@ use embassy_rp::{bind_interrupts, pac, usb, watchdog};
 use embassy_time::{Duration, Timer};
 use raftbare_embedded::link::Bus;
 use raftbare_embedded::store::Store;
+use raftbare_embedded::watchdog::{DEFAULT_MS, checked_ms};
 use static_cell::StaticCell;
 
 #[cfg(not(feature = "pico2"))]
@@ -39,9 +40,6 @@ const FLASH_START: usize = 0x1000_0000;
 
 /// The pins by which the links come in.
 const LINK_INPUTS: [usize; 2] = [1, 5];
-
-/// The watchdog restarts a node that makes no progress for this long.
-const PATIENCE: Duration = Duration::from_secs(8);
 
 /// Stands in a register that survives a restart while the watchdog is there for hangs. The boot ROM starts new firmware
 /// by the watchdog, too, and clears it.
@@ -59,12 +57,12 @@ pub type Port = (BufferedUartRx, BufferedUartTx);
 /// The flash on the board.
 pub type PicoFlash = BlockingAsync<Flash<'static, FLASH, Blocking, FLASH_LEN>>;
 
-/// The watchdog of the chip.
-pub struct ChipWatchdog(watchdog::Watchdog);
+/// The watchdog of the chip, and its period.
+pub struct ChipWatchdog(watchdog::Watchdog, Duration);
 
 impl board_common::Watchdog for ChipWatchdog {
     fn feed(&mut self) {
-        self.0.feed(PATIENCE);
+        self.0.feed(self.1);
     }
 }
 
@@ -120,6 +118,13 @@ impl Pico {
 
     /// Like [`take`](Self::take), but also returns the free peripherals, such as ADC, I2C and SPI. Call only one of the two.
     pub async fn take_all() -> (Self, FreePeripherals) {
+        Self::take_with_watchdog::<DEFAULT_MS>().await
+    }
+
+    /// Like [`take_all`](Self::take_all), with a watchdog period of `MS` milliseconds: 1,000 to the default of 8,000.
+    ///
+    /// See [`raftbare_embedded::watchdog`] for how to choose it.
+    pub async fn take_with_watchdog<const MS: u32>() -> (Self, FreePeripherals) {
         let panic = board_common::start();
         let parts = embassy_rp::init(embassy_rp::config::Config::default());
         let mut watchdog = watchdog::Watchdog::new(parts.WATCHDOG);
@@ -129,7 +134,8 @@ impl Pico {
             _ => panic,
         };
         watchdog.set_scratch(4, WATCHES);
-        watchdog.start(PATIENCE);
+        let period = Duration::from_millis(checked_ms::<MS>().into());
+        watchdog.start(period);
         let straps = [
             Input::new(parts.PIN_2, Pull::Up),
             Input::new(parts.PIN_3, Pull::Up),
@@ -190,7 +196,7 @@ impl Pico {
             rest: Rest::new(
                 Output::new(lamp, Level::Low),
                 false,
-                ChipWatchdog(watchdog),
+                ChipWatchdog(watchdog, period),
                 start_reason,
             ),
         };

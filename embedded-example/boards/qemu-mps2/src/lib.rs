@@ -10,6 +10,7 @@ mod watchdog;
 
 use embassy_executor::Spawner;
 use raftbare_embedded::Board;
+use raftbare_embedded::watchdog::checked_ms;
 use static_cell::StaticCell;
 
 use executor::Executor;
@@ -43,9 +44,18 @@ impl Board for Machine {
 
 /// Starts the heap, the clock and the watchdog, then runs the tasks that `spawn` starts. Call this once, first of all.
 pub fn start(spawn: impl FnOnce(Spawner, Machine)) -> ! {
+    run(watchdog::DEFAULT_MS, spawn)
+}
+
+/// Like [`start`], with a watchdog period of `MS` milliseconds, 1,000 to 8,000, in place of ten seconds.
+pub fn start_with_watchdog<const MS: u32>(spawn: impl FnOnce(Spawner, Machine)) -> ! {
+    run(checked_ms::<MS>(), spawn)
+}
+
+fn run(watchdog_ms: u32, spawn: impl FnOnce(Spawner, Machine)) -> ! {
     let start_reason = board_common::start();
     clock::start();
-    watchdog::start();
+    watchdog::start(watchdog_ms);
     static EXECUTOR: StaticCell<Executor> = StaticCell::new();
     let executor = EXECUTOR.init(Executor::new());
     executor.run(|spawner| spawn(spawner, Machine { start_reason }))

@@ -1,0 +1,3 @@
+/* The default HardFault handler. This comes before the endless loop that cortex-m-rt provides, and a program's own handler
+   replaces both. */
+PROVIDE(HardFault = board_hard_fault);
