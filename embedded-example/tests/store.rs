@@ -12,11 +12,14 @@ mod random;
 mod witness;
 
 use embassy_futures::block_on;
+use embedded_storage_async::nor_flash::NorFlashErrorKind;
 use nor::Nor;
 use power::{Bytes, Report, World};
-use raftbare::NodeId;
 use raftbare::codec::Limits;
-use raftbare_embedded::store::{Layout, OpenError, Store};
+use raftbare::replica::StoredError;
+use raftbare::{LogPosition, NodeId};
+use raftbare_embedded::service::Stop;
+use raftbare_embedded::store::{Layout, OpenError, Store, StoreError};
 
 const fn layout(sector_len: u32, log_sectors: u32, snapshot_sectors: u32) -> Layout {
     Layout {
@@ -100,7 +103,7 @@ fn foreign_contents_are_an_error_and_stay_as_they_are() {
     );
     assert_eq!(flash.bytes(), bytes);
     let message = OpenError::Foreign.to_string();
-    assert!(message.contains("`format`"), "{message}");
+    assert!(message.contains("`format yes`"), "{message}");
 }
 
 #[test]
@@ -114,4 +117,24 @@ fn a_first_format_that_was_cut_off_leaves_no_store() {
         left.0.borrow_mut().perform(&step);
     }
     assert_eq!(open(&left, 1), Ok(()));
+}
+
+#[test]
+fn no_error_advises_giving_up_a_flash_without_a_check() {
+    let damaged = [
+        OpenError::Damaged,
+        OpenError::Snapshot,
+        OpenError::Stored(StoredError::Payload(LogPosition::ZERO)),
+        OpenError::Store(StoreError::Damaged),
+        OpenError::Store(StoreError::Flash(NorFlashErrorKind::Other)),
+    ];
+    let foreign = [(OpenError::Foreign, "check that no other firmware needs it")];
+    let damaged = damaged.map(|it| (it, "until the other nodes have committed the removal"));
+    for (error, check) in damaged.into_iter().chain(foreign) {
+        for text in [error.to_string(), Stop::from(error).to_string()] {
+            assert!(text.contains(check), "{text}");
+        }
+    }
+    let other = OpenError::OtherNode(NodeId::new(2)).to_string();
+    assert!(!other.contains("erase"), "{other}");
 }

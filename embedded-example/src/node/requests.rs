@@ -105,7 +105,8 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         let is_blank = matches!(self.driver, Err(OpenError::Blank));
         if !is_blank && !is_certain {
             return self.handler.error(format_args!(
-                "this node already has data: remove it from its cluster, then erase the data with `format yes`"
+                "this node already has data, which may be the last copy: `format yes` erases it. Do that only after \
+                 `remove` has succeeded at another node, or to give up the whole cluster"
             ));
         }
         let ids = voters.iter().map(|&id| NodeId::new(u64::from(id)));

@@ -18,7 +18,7 @@ use crate::store::{OpenError, StoreError};
 /// | `StateTooLong` | no, unless it was sent to the leader twice | remove data from the state |
 /// | `Panicked` | the same | correct the firmware: see [`Status::panic`](super::Status::panic) |
 /// | `TimedOut` | unknown: perhaps later, at most once | read the state before you send it again |
-/// | `Excluded` | as for `TimedOut` | remove this node, erase its flash, and add it with a new number |
+/// | `Excluded` | as for `TimedOut` | call `remove_node` at another node. After that has succeeded, erase this flash and use a new node ID |
 /// | `Stopped` | unknown | see [`Stop`] |
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -166,15 +166,13 @@ impl fmt::Display for Stop {
             ),
             Self::Forgotten(id) => write!(
                 f,
-                "node {id} belongs to a cluster that has begun, and the flash of this node is empty. It cannot return, \
-                 since it has forgotten its votes: remove it from the cluster, and add it with a new number"
+                "node {id} belongs to a cluster that has begun, and the flash of this node is empty: check that this \
+                 firmware has not moved the store. A node that has lost its votes cannot return: remove it from the \
+                 cluster, and add it with a new node ID"
             ),
-            Self::Open(OpenError::Foreign) => {
-                f.write_str("the flash area contains unknown data: erase it with `Store::erase`")
-            }
-            Self::Open(OpenError::OtherNode(id)) => write!(
-                f,
-                "this is the store of node {id}: correct the number of this node"
+            Self::Open(OpenError::Foreign) => f.write_str(
+                "the flash area contains unknown data: check that no other firmware needs it before you erase it with \
+                 `Store::erase`",
             ),
             Self::Open(error) => error.fmt(f),
             Self::Flash(error) => error.fmt(f),

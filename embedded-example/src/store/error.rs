@@ -6,6 +6,9 @@ use embedded_storage_async::nor_flash::{NorFlashError, NorFlashErrorKind};
 use raftbare::NodeId;
 use raftbare::replica::StoredError;
 
+/// The other nodes can commit a removal only if they hold every committed entry. Until then, this flash may be the last copy.
+const KEEP: &str = "keep this flash until the other nodes have committed the removal of this node";
+
 /// Why something could not be stored or read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StoreError {
@@ -49,13 +52,16 @@ impl<E: NorFlashError> From<sequential_storage::Error<E>> for StoreError {
 impl fmt::Display for StoreError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Flash(kind) => write!(f, "the flash reports {kind:?}: replace the board"),
+            Self::Flash(kind) => write!(
+                f,
+                "the flash reports {kind:?}: {KEEP}, then replace the board"
+            ),
             Self::Full => f.write_str("the data does not fit into the store: give it more sectors"),
             Self::ItemTooLong => f.write_str("an entry is too long for the store"),
             Self::SnapshotTooLong => f.write_str("the snapshot is too long for the store"),
             Self::NoSnapshot => f.write_str("there is no snapshot"),
             Self::NotOpen => f.write_str("the store is not open"),
-            Self::Damaged => f.write_str("the store is damaged: replace this node by a new one"),
+            Self::Damaged => write!(f, "the store is damaged: {KEEP}, then replace the board"),
         }
     }
 }
@@ -93,25 +99,20 @@ impl fmt::Display for OpenError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Blank => f.write_str("there is no store yet: `format`"),
-            Self::Foreign => {
-                f.write_str("the flash area contains unknown data: `format` erases it")
-            }
-            Self::OtherNode(id) => write!(
-                f,
-                "this is the store of node {id}: correct the number pins, or `format` to erase it"
+            Self::Foreign => f.write_str(
+                "the flash area contains unknown data: check that no other firmware needs it before you erase it with \
+                 `format yes`",
             ),
+            Self::OtherNode(id) => write!(f, "this is the store of node {id}: set the node ID of this board to {id}"),
             Self::OtherLayout => {
                 f.write_str("this store has another layout: flash the image that made it")
             }
-            Self::Damaged => {
-                f.write_str("the store is damaged: remove this node, and add it with a new number")
-            }
-            Self::Snapshot => f.write_str(
-                "the snapshot is damaged: remove this node, and add it with a new number",
+            Self::Damaged => write!(f, "the store is damaged: {KEEP}, then use a new node ID"),
+            Self::Snapshot => write!(
+                f,
+                "the snapshot is damaged, or from another firmware: {KEEP}, then use a new node ID"
             ),
-            Self::Stored(error) => {
-                write!(f, "{error}: remove this node, and add it with a new number")
-            }
+            Self::Stored(error) => write!(f, "{error}: {KEEP}, then use a new node ID"),
             Self::Store(error) => error.fmt(f),
         }
     }

@@ -32,12 +32,13 @@ impl From<StoreError> for WitnessError {
 impl fmt::Display for WitnessError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Foreign => {
-                f.write_str("the flash area contains unknown data: `format yes` erases it")
-            }
+            Self::Foreign => f.write_str(
+                "the flash area contains unknown data, perhaps the store of a node: check that no other firmware needs \
+                 it before you erase it with `format yes`",
+            ),
             Self::Lost => f.write_str(
-                "both copies of the record are damaged: type `format yes`, remove this witness from its cluster, and \
-                 add it with a new number",
+                "both copies of the record are damaged: remove this witness from its cluster, then type `format yes` \
+                 and add it with a new node ID",
             ),
             Self::Store(error) => error.fmt(f),
         }
