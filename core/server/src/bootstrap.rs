@@ -11,8 +11,8 @@ use raftbare::replica::{Problem, Trouble};
 use raftbare::{Node, NodeId};
 use raftbare_service::engine::Roster;
 
-use crate::Stop;
 use crate::network::Addresses;
+use crate::{Status, Stop, joining};
 
 /// How long a node with an address waits for claims before it bootstraps alone.
 pub(crate) const LISTEN: Duration = Duration::from_secs(1);
@@ -20,8 +20,13 @@ pub(crate) const LISTEN: Duration = Duration::from_secs(1);
 const CLAIM: Duration = Duration::from_secs(10);
 
 const CLAIMED: Trouble = Trouble::new(
-    "is alone, but another cluster lists its node ID at its address. If its volume is missing, stop it and mount the \
-     volume. Otherwise, stop the other cluster or correct its addresses",
+    "is also listed by another cluster, at the same address. If its volume is missing, stop it, move its data directory \
+     aside, which can have the only copy of recent writes, and mount the volume. Otherwise, stop the other cluster or \
+     correct its addresses",
+);
+const NEVER_JOINED: Trouble = Trouble::new(
+    "has `join`, but is the only member of a cluster of its own, as after `restore`. Only one node of a cluster can be \
+     restored: start that node without `join`, and let the others join it with new data directories",
 );
 const NOT_A_MEMBER: Trouble = Trouble::new(
     "is in `first_nodes`, but was never a member of this cluster, as after `restore`: start it with `join` and a new \
@@ -37,12 +42,19 @@ pub(crate) struct Bootstrap {
     configured: Vec<u64>,
     /// This process bootstraps alone or has done so, and its cluster has never had another member.
     is_unconfirmed: bool,
+    /// The node has `join`, but has its data from elsewhere.
+    has_ignored_join: bool,
     last_claim: Option<Instant>,
 }
 
 impl Bootstrap {
     /// `may_bootstrap`: the node has no data, and nobody else decides which cluster it belongs to.
-    pub(crate) fn new(addresses: &Addresses, may_bootstrap: bool) -> Self {
+    pub(crate) fn new(
+        addresses: &Addresses,
+        store: &Path,
+        node: &Node,
+        may_bootstrap: bool,
+    ) -> Self {
         let mut nodes = addresses.nodes.clone();
         nodes
             .entry(addresses.id)
@@ -51,6 +63,9 @@ impl Bootstrap {
             configured: nodes.keys().copied().collect(),
             is_unconfirmed: may_bootstrap && nodes.len() == 1,
             initial_cluster: may_bootstrap.then_some(nodes),
+            has_ignored_join: addresses.join.is_some()
+                && node.config().voters.contains(&node.id())
+                && !joining::has_begun(store),
             last_claim: None,
         }
     }
@@ -83,7 +98,7 @@ impl Bootstrap {
     /// Follows the membership. Call this after each turn.
     pub(crate) fn update(&mut self, node: &Node) {
         if node.peers().next().is_some() {
-            (self.is_unconfirmed, self.last_claim) = (false, None);
+            (self.is_unconfirmed, self.has_ignored_join) = (false, false);
         }
     }
 
@@ -96,6 +111,9 @@ impl Bootstrap {
         if self.last_claim.is_some_and(|it| it.elapsed() < CLAIM) {
             problems.push(troubled(node.id(), CLAIMED));
         }
+        if self.has_ignored_join {
+            problems.push(troubled(node.id(), NEVER_JOINED));
+        }
         let unlisted = self
             .configured
             .iter()
@@ -105,6 +123,13 @@ impl Bootstrap {
             .filter(|id| !config.contains(*id));
         problems.extend(strangers.map(|id| troubled(id, NOT_A_MEMBER)));
     }
+}
+
+/// Returns whether this node is alone, and another cluster claims it.
+pub(crate) fn may_lack_volume(status: &Status) -> bool {
+    let is_claim =
+        |it: &Problem| matches!(it, Problem::Troubled { trouble, .. } if *trouble == CLAIMED);
+    status.members.len() == 1 && status.problems.iter().any(is_claim)
 }
 
 /// The error of a node that has no data and must not bootstrap.

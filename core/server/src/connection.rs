@@ -160,7 +160,10 @@ impl<M: StateMachine + Send> Connections<M> {
         if let Hello::Node { to, card } = hello
             && *to == self.identity.id()
             && card.cluster.is_some()
-            && card.cluster != self.identity.card().cluster
+            && match self.identity.card().cluster {
+                None => self.identity.waits_to_bootstrap_alone(),
+                own => own != card.cluster,
+            }
             && self.identity.check_service(service).is_ok()
         {
             let _ = self.inbox.send(Input::Claimed(card.id));

@@ -128,6 +128,11 @@ impl Identity {
             .is_some_and(|it| it.standing == Standing::Removed)
     }
 
+    /// Returns whether the log of this node lists its store, which the log of a node with lost data never does.
+    fn is_listed(&self) -> bool {
+        self.with_roster(|it| it.get(self.id).is_some_and(|it| it.store == self.store))
+    }
+
     /// Refuses other clusters from now on, although this node has no roster yet.
     pub(crate) fn expect_cluster(&self, cluster: Option<u64>) {
         let mut known = self.known();
@@ -197,6 +202,11 @@ impl Identity {
         answer: &[u8],
     ) -> io::Result<(Welcome, Option<Details>)> {
         match (decode(answer), &self.dialect) {
+            // A node knows the identity of its cluster only after the first commit since its start. Until then, members of
+            // two clusters take each other for nodes that have lost their data.
+            (Ok((Err(Refusal::NumberUsed(_)), details)), _) if self.is_listed() => {
+                Ok((Err(Refusal::OtherCluster(to)), details))
+            }
             (Err(error), Some(dialect)) => match dialect.check(answer) {
                 Ok(()) => Ok((Ok(Card::blank(to)), None)),
                 Err(reason) => Err(io::Error::new(error.kind(), reason)),

@@ -288,7 +288,7 @@ impl<M: StateMachine + Send> Node<M> {
         let is_initial_member = bootstrap.initial_cluster().is_some();
         let mut problems = problems::of(engine.replica(), is_initial_member, &self.scouted);
         bootstrap.add_problems(node, self.directory.roster(), &mut problems);
-        problems.extend(engine.problems().chain(comparing.problems()));
+        problems.extend(engine.problems().chain(self.upkeep.problems(engine)));
         problems.extend(self.explaining.problems());
         self.lines.add_problems(engine.replica(), &mut problems);
         self.keeper.add_problems(&mut problems);

@@ -198,7 +198,7 @@ fn begin<M: StateMachine + Send>(
     if may_bootstrap && !allows_bootstrap {
         return Err(bootstrap::forbidden(id, &folder));
     }
-    let bootstrap = Bootstrap::new(&addresses, may_bootstrap);
+    let bootstrap = Bootstrap::new(&addresses, &folder, node, may_bootstrap);
     let mut first_nodes = bootstrap.initial_cluster().cloned();
     // No other node can reach a node without a port.
     if nodes.is_empty()

@@ -2,6 +2,7 @@
 
 use std::thread;
 
+use raftbare::replica::{Problem, Trouble};
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{
     Comparing, Engine, Healing, Replicated, Stall, Tidying, describe, read_command,
@@ -10,6 +11,11 @@ use tracing::error;
 
 use crate::internal::store::Payload;
 use crate::internal::tasks::job;
+
+const MAY_BE_ACKNOWLEDGED: Trouble = Trouble::new(
+    "cannot rule out that the command which panics was acknowledged, so the cluster does not skip it: install the earlier \
+     binary, or a corrected one",
+);
 
 pub(crate) struct Upkeep {
     healing: Healing,
@@ -40,6 +46,16 @@ impl Upkeep {
         discard(self.healing.step(engine, now_ms));
         self.tidying.step(engine, now_ms);
         self.comparing.step(engine);
+    }
+
+    pub(crate) fn problems<M: StateMachine>(
+        &self,
+        engine: &Engine<M, Payload>,
+    ) -> impl Iterator<Item = Problem> {
+        let trouble = MAY_BE_ACKNOWLEDGED;
+        let doubter = self.healing.doubter(engine);
+        let doubt = doubter.map(|node| Problem::Troubled { node, trouble });
+        self.comparing.problems().chain(doubt)
     }
 
     fn name_command<M: StateMachine>(&mut self, engine: &Engine<M, Payload>) {

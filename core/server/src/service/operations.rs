@@ -15,7 +15,7 @@ use crate::greeting::Refusal;
 use crate::input::{Call, Exported, Input, Inside, export, visit};
 use crate::internal::tasks::job;
 use crate::metrics::metrics_of_none;
-use crate::{Error, Status, Stop, backup};
+use crate::{Error, Status, Stop, backup, bootstrap};
 
 impl<M: StateMachine + Send> Service<M> {
     /// Removes a node from the cluster, whether it is running or not. This works at every node.
@@ -57,6 +57,13 @@ impl<M: StateMachine + Send> Service<M> {
     pub async fn backup(&self, file: impl Into<PathBuf>) -> io::Result<()> {
         let file = file.into();
         self.read(|_| ()).await.map_err(io::Error::other)?;
+        if bootstrap::may_lack_volume(&self.status()) && file.exists() {
+            return Err(io::Error::other(format!(
+                "another cluster lists this node, so its volume may be missing, and it does not replace the backup {}: \
+                 choose a new file name, or solve the problem in its status",
+                file.display()
+            )));
+        }
         let Some(exported) = export(&self.inbox, true).await else {
             return Err(io::Error::other(Error::Stopped(self.stopped().await)));
         };
@@ -113,13 +120,24 @@ impl<M: StateMachine + Send> Service<M> {
     /// [`CommandUnreadable`](crate::Problem::CommandUnreadable). Nothing is skipped while a running member has applied the
     /// command. **If a member that is down or an earlier binary has applied it, an acknowledged write is lost.** A
     /// corrected binary keeps the write. [`Status::skipped_commands`] lists the skip.
+    ///
+    /// Fails if the command is the first one of a client whose later writes depend on the session that it has opened.
     pub async fn skip_command(&self, index: u64) -> Result<(), Error> {
-        let skip = move |it: Inside<'_, M>| match it.engine.order_skip(index) {
-            true => Ok(()),
-            false => Err(format!(
-                "this node does not wait before a command with the index {index}: take the index from its status. If \
-                 `wake` panics, correct the program"
-            )),
+        let skip = move |it: Inside<'_, M>| {
+            let waits = it.engine.stall().is_some_and(|it| it.index == index);
+            if waits && it.engine.skip_drops_later_writes() {
+                return Err(format!(
+                    "command {index} is the first one of its client, so skipping it would also drop the later writes of \
+                     that client: install a binary that applies or ignores this command"
+                ));
+            }
+            match it.engine.order_skip(index) {
+                true => Ok(()),
+                false => Err(format!(
+                    "this node does not wait before a command with the index {index}: take the index from its status. If \
+                     `wake` panics, correct the program"
+                )),
+            }
         };
         self.order(skip, |status| status.applied >= index).await
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
+use raftbare::NodeId;
 use raftbare_server::{Builder, Problem, Service, Stop, restore};
 use tokio::time::timeout;
 
@@ -72,8 +73,58 @@ async fn a_node_that_is_reached_late_stops_once_and_then_reports_it() {
     until("the node reports the other cluster", is_reported).await;
     assert_eq!(established.write(push(10)).await, Ok(1));
     logged("delete neither data directory").await;
+    let (old, new) = (cluster.path("old backup"), cluster.path("new backup"));
+    fs::write(&old, "the real data").unwrap();
+    established.backup(&old).await.unwrap_err();
+    assert_eq!(fs::read_to_string(old).unwrap(), "the real data");
+    established.backup(new).await.unwrap();
     cluster.kill_all().await;
     until("the problem ends", || !is_reported()).await;
+}
+
+#[tokio::test]
+async fn a_node_of_a_stray_cluster_does_not_stop_the_real_majority() {
+    let mut cluster = Cluster::new(3).await;
+    cluster.kill_all().await;
+    let volume = |cluster: &Cluster, id| cluster.path(format!("volume {id}"));
+    for id in 1..=3 {
+        fs::rename(cluster.path(id), volume(&cluster, id)).unwrap();
+    }
+    cluster
+        .start_all(&BTreeMap::from([(1, 1), (2, 2), (3, 3)]))
+        .await;
+    cluster.nodes[&1].write(push(9)).await.unwrap();
+    cluster.agree().await;
+    cluster.kill_all().await;
+    for id in [1, 2] {
+        fs::remove_dir_all(cluster.path(id)).unwrap();
+        fs::rename(volume(&cluster, id), cluster.path(id)).unwrap();
+    }
+    for id in [3, 1, 2] {
+        cluster.start(id, id as usize).await;
+    }
+    let refused = Problem::RefusedBy {
+        node: NodeId::new(3),
+    };
+    for id in [1, 2] {
+        let node = &cluster.nodes[&id];
+        let is_reported = || node.status().problems.contains(&refused);
+        tokio::select! {
+            stop = node.stopped() => panic!("node {id}: {stop}"),
+            () = until("the node names the stray one", is_reported) => {}
+        }
+        assert_eq!(node.read(|it| it.0.clone()).await, Ok(vec![0]));
+    }
+}
+
+#[tokio::test]
+async fn a_restored_node_with_join_says_that_it_has_not_joined() {
+    let mut cluster = Cluster::new(1).await;
+    let backup = cluster.path("backup");
+    cluster.nodes[&1].backup(&backup).await.unwrap();
+    restore(backup, 2, cluster.path(2)).unwrap();
+    cluster.join(2, 2).await;
+    assert_eq!(problems_with(&cluster.nodes[&2], "has `join`").len(), 1);
 }
 
 #[tokio::test]

@@ -1,12 +1,21 @@
 //! Mistakes in a state machine: it panics, or does not do the same on all nodes.
 
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::Duration;
 
-use raftbare_server::Problem;
+use raftbare_server::{Context, Problem, Service, StateMachine};
+use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::{Cluster, FOREVER, assert_invalid, push, until};
 use crate::log::logged;
+
+fn stalled_at<M: StateMachine + Send>(node: &Service<M>) -> Option<u64> {
+    node.status().problems.into_iter().find_map(|it| match it {
+        Problem::CommandPanicked { index } => Some(index),
+        _ => None,
+    })
+}
 
 #[tokio::test]
 async fn a_command_that_panics_everywhere_is_named_and_skipped() {
@@ -44,12 +53,7 @@ async fn an_operator_skips_a_command_while_a_member_is_down() {
     cluster.kill(3).await;
     let node = &cluster.nodes[&2];
     assert_invalid(node.skip_command(1).await, "does not wait");
-    let stalled = || {
-        node.status().problems.into_iter().find_map(|it| match it {
-            Problem::CommandPanicked { index } => Some(index),
-            _ => None,
-        })
-    };
+    let stalled = || stalled_at(node);
     let skip = async {
         until("the node names the command", || stalled().is_some()).await;
         assert_eq!(node.peek(|it| it.0.clone()).await, Ok(vec![0]));
@@ -61,6 +65,52 @@ async fn an_operator_skips_a_command_while_a_member_is_down() {
     );
     cluster.start(3, 3).await;
     assert_eq!(cluster.agree().await, [0]);
+}
+
+/// Whether the binary of [`Fragile`] has the bug.
+static IS_BROKEN: AtomicBool = AtomicBool::new(false);
+
+#[derive(Default, Serialize, Deserialize)]
+struct Fragile(Vec<u64>);
+
+impl StateMachine for Fragile {
+    type Command = u64;
+    type Answer = ();
+
+    fn apply(&mut self, number: u64, _context: &Context) {
+        assert!(number != 1 || !IS_BROKEN.load(SeqCst), "a planted panic");
+        self.0.push(number);
+    }
+}
+
+#[tokio::test]
+async fn acknowledged_writes_survive_a_binary_that_panics_at_the_first_one() {
+    let folder = tempfile::tempdir().unwrap();
+    let start = async |is_broken| {
+        IS_BROKEN.store(is_broken, SeqCst);
+        let builder = Service::<Fragile>::builder(1, folder.path());
+        builder.timeout(FOREVER).start().await.unwrap()
+    };
+    let node = start(false).await;
+    for number in 1..=3 {
+        node.write(number).await.unwrap();
+    }
+    node.shutdown().await.unwrap();
+
+    let node = start(true).await;
+    let says_why = |it: &Problem| it.to_string().contains("does not skip it");
+    until("the node waits", || {
+        node.status().problems.iter().any(says_why)
+    })
+    .await;
+    assert_invalid(
+        node.skip_command(stalled_at(&node).unwrap()).await,
+        "later writes",
+    );
+    node.shutdown().await.unwrap();
+
+    let node = start(false).await;
+    assert_eq!(node.read(|it| it.0.clone()).await, Ok(vec![1, 2, 3]));
 }
 
 #[tokio::test]

@@ -14,6 +14,7 @@ use super::Engine;
 use crate::driver::command_at;
 use crate::entry::Entry;
 use crate::fault::{Fault, Stall};
+use crate::ledger::{FIRST_NUMBER, RECEIPT};
 use crate::raw::RawMachine;
 use crate::replicated::Replicated;
 
@@ -83,6 +84,21 @@ impl Healing {
         };
         self.case.step(engine, stall.index, now_ms);
         None
+    }
+
+    /// Returns a node that prevents an automatic skip, because it cannot rule out that the command was acknowledged.
+    pub fn doubter<M: RawMachine, P: Payload>(&self, engine: &Engine<M, P>) -> Option<NodeId> {
+        let stall = engine
+            .skippable()
+            .filter(|it| it.fault == Fault::Panicked)?;
+        let has_new_members = self.case.index == stall.index && self.case.has_membership_changed;
+        if has_new_members || !self.was_never_applied(engine, stall) {
+            return Some(engine.replica().node().id());
+        }
+        let mut others = engine.reports.iter();
+        let other =
+            others.find(|it| it.1.stall == Some(stall) && it.1.never_applied != stall.index);
+        other.map(|it| it.0)
     }
 
     /// Returns whether this node has panicked at a command that none of its processes has ever applied.
@@ -162,7 +178,8 @@ impl Case {
         let has_all = engine.has_all_reports();
         if reports().any(|it| it.order == self.index) {
             return (has_all || engine.reports.has_waited())
-                && reports().all(|it| it.applied < self.index);
+                && reports().all(|it| it.applied < self.index)
+                && !engine.skip_drops_later_writes();
         }
         // Only a server that has applied a command can have acknowledged it. A former member does not report.
         let has_whole_log = self.searched == node.log().last_position().index.get();
@@ -212,6 +229,31 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             } => Some((session, command)),
             _ => None,
         }
+    }
+
+    /// Returns whether skipping the command before which the state waits would also drop later writes of its sender.
+    ///
+    /// The first write of a sender opens its session. Without it, a write that confirms its answer counts as expired.
+    pub fn skip_drops_later_writes(&self) -> bool {
+        let writes = |index| match self.entry_at(index)? {
+            Entry::Write {
+                session,
+                number,
+                open_from,
+                ..
+            } if number != RECEIPT => Some((session, number, open_from)),
+            _ => None,
+        };
+        let start = self.stall().map_or(u64::MAX, |it| it.index);
+        let last = self.replica().node().log().last_position().index.get();
+        let Some((session, number, _)) = writes(start) else {
+            return false;
+        };
+        let mut later = (start..=last).filter_map(writes);
+        self.replicated().ledger().open_from(session).is_none()
+            && later
+                .find(|it| it.0 == session && it.1 != number)
+                .is_some_and(|it| it.2 > FIRST_NUMBER)
     }
 
     /// Asks the leader to skip the command at this index. Returns whether this node waits before such a command.

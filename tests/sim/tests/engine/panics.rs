@@ -140,6 +140,26 @@ fn a_member_that_panics_only_when_it_replays_a_command_prevents_its_skip() {
 }
 
 #[test]
+fn an_order_to_skip_never_drops_other_writes() {
+    for (before, after) in [(0, 0), (1, 0), (1, 2), (0, 2)] {
+        let mut fleet = Fleet::new([version(0); 3]);
+        let kinds = [vec![0; before], vec![POISON], vec![0; after]].concat();
+        for kind in kinds {
+            fleet.write(2, kind, 7).unwrap();
+        }
+        (1..=3).for_each(|id| fleet.start(id, BAD));
+        fleet.pass(5_000);
+        let index = stalled_at(&fleet, 3);
+        assert!(fleet.node(3).engine.order_skip(index));
+        if (before, after) == (0, 2) {
+            assert_kept(fleet, version(0));
+        } else {
+            assert_eq!(fleet.settle().len(), before + after);
+        }
+    }
+}
+
+#[test]
 fn the_report_of_a_member_with_version_0_1_4_is_no_evidence() {
     let mut fleet = Fleet::new([BAD; 3]);
     fleet.settle();
