@@ -80,7 +80,7 @@ export const witness: Lesson = {
       more: "After six positions, it stores that once. Then it only replies, which counts for the leader's new entries. Meanwhile, it would not vote for server 1.",
       plot: [crash(1), ...Array.from({ length: 10 }, () => [send(2, 1), until(allAre("committed"))]).flat(), answer],
       nodes: [3, 2],
-      speed: 0.1,
+      speed: 0.15,
       code: { excerpt: follow, lines: ["self.alone = "] },
     },
   ],
