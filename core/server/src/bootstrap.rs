@@ -14,8 +14,6 @@ use raftbare_service::engine::Roster;
 use crate::network::Addresses;
 use crate::{Status, Stop, joining};
 
-/// How long a node with an address waits for claims before it bootstraps alone.
-pub(crate) const LISTEN: Duration = Duration::from_secs(1);
 /// How long a claim stays a problem. A member repeats its handshake more often.
 const CLAIM: Duration = Duration::from_secs(10);
 

@@ -154,7 +154,7 @@ impl<M: StateMachine + Send> Connections<M> {
         }
     }
 
-    /// Tells the node if this handshake shows that another cluster of its service lists it as a member.
+    /// Notifies the node if this handshake shows that another cluster of its service lists it as a member.
     pub(crate) fn report_claim(&self, hello: &Hello, details: Option<&Details>) {
         let service = details.map_or("", |it| &it.service);
         if let Hello::Node { to, card } = hello

@@ -13,11 +13,12 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
-use crate::bootstrap::LISTEN;
 use crate::greeting::Card;
 use crate::peers::Peers;
 use crate::{Problem, Status};
 
+/// How long a node waits for the handshakes of an existing cluster before it bootstraps alone.
+const LISTEN: Duration = Duration::from_secs(1);
 /// The pause between two rounds before the cluster begins.
 const FOUNDING: Duration = Duration::from_millis(100);
 /// The pause while this node has a problem.
