@@ -202,6 +202,15 @@ fn lamp(bench: &mut Bench, ports: &[usize]) -> (u32, u32) {
 }
 
 #[test]
+fn the_server_that_has_dismissed_the_witness_is_in_the_flash() {
+    let mut bench = Bench::seated();
+    assert_eq!(bench.dismiss(1), Some(2));
+    bench.restart();
+    bench.run(1000);
+    assert_eq!([0, 1].map(|port| bench.dismiss(port)), [Some(2); 2]);
+}
+
+#[test]
 fn the_lamp_says_who_is_there() {
     let mut bench = Bench::new();
     assert_eq!(lamp(&mut bench, &[]), (200, 4));

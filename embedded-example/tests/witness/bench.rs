@@ -155,6 +155,16 @@ impl Bench {
         }
     }
 
+    /// Dismisses the witness in the name of the server at this port. Returns the server that the card then names.
+    pub(crate) fn dismiss(&mut self, port: usize) -> Option<u64> {
+        let bytes = Frame::dismissal(SEAT.store, server(port));
+        self.ports[port].0.wire.feed(&bytes);
+        match self.receive(port, 1000)? {
+            Frame::Card(card) => card.record?.dismissed_by(),
+            other => panic!("{other:?} is no card"),
+        }
+    }
+
     pub(crate) fn ping(&mut self, port: usize) -> Option<Card> {
         let (server, store) = (server(port), SEAT.store);
         self.card(port, &Frame::Ping { server, store })
