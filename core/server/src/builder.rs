@@ -287,6 +287,7 @@ impl<M: StateMachine + Send> Builder<M> {
     pub async fn recover(self, others: &[u64]) -> Result<(), Stop> {
         let places = self.places(&self.nodes()?)?;
         let recovery = Recovery::prepare(self.id, &self.folder, others)?;
+        recovery.check_membership(self.tls.as_ref()).await?;
         let remedy = "call `recover_without_witness`";
         recovery
             .dismiss_witnesses(&places, self.tls.as_ref(), remedy)

@@ -141,6 +141,12 @@ impl<M: StateMachine + Send> Connections<M> {
         if welcome.is_ok() {
             own.nodes = self.members().nodes;
         }
+        if let Hello::Witness = hello {
+            // `recover` asks this way. The roster of the key-value server also lists the nodes that were removed.
+            let status = self.status.borrow();
+            own.nodes
+                .retain(|id, _| status.members.iter().any(|it| it.id == *id));
+        }
         write_value(&mut stream, &(&welcome, own), MAX_GREETING).await?;
         match (welcome, hello) {
             (Ok(_), Hello::Node { card, .. }) => self.take_frames(stream, card).await,

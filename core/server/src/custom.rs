@@ -80,6 +80,7 @@ pub async fn recover(
             "node {id} cannot be recovered, because its cluster has a format from before version 0.1.4"
         )));
     }
+    recovery.check_membership(None).await?;
     if let Witnesses::Dismiss(given) = witnesses {
         let parse = |(id, text): (u64, String)| Ok((id, lines::Place::parse(&text)?));
         let places: Result<_, String> = given.into_iter().map(parse).collect();

@@ -51,8 +51,8 @@ pub(crate) enum Hello {
     Node { to: u64, card: Card },
     /// A node that wants to become a member. The other end answers when it is one.
     Join(Card),
-    /// A server that looks for a witness, which answers with [`Refusal::Witness`], or a witness that asks for the card of a
-    /// server. Since version 0.1.4.
+    /// A server that looks for a witness, which answers with [`Refusal::Witness`], or a witness or `recover` that asks
+    /// for the card of a server. Since version 0.1.4.
     Witness,
 }
 

@@ -9,6 +9,7 @@ use raftbare::replica::{Replica, ReplicaOptions, Snapshot, Stored};
 use raftbare_service::engine::{Member, Roster, Standing, entry_of, roster_in_log};
 
 use crate::Stop;
+use crate::greeting::{Details, Hello, greet};
 use crate::internal::store::Payload;
 use crate::internal::store::{LogStore, Store, StoreError};
 use crate::internal::tls::Tls;
@@ -127,6 +128,28 @@ impl Recovery {
             replica,
             witnesses,
         })
+    }
+
+    /// Refuses a node that a running server no longer lists. The witness cannot tell, because it has no membership.
+    pub(crate) async fn check_membership(&self, tls: Option<&Tls>) -> Result<(), Stop> {
+        let own = self.replica.node().id().get();
+        let members = self.roster.members().iter();
+        for server in members.filter(|it| it.id != own && it.witness_address().is_none()) {
+            let greeted = greet(&server.address, &Hello::Witness, &Details::default(), tls).await;
+            if let Ok((_, Ok(card), Some(details))) = greeted
+                && card.store == server.store
+                && details.nodes.contains_key(&card.id)
+                && !details.nodes.contains_key(&own)
+            {
+                let id = card.id;
+                return Err(Stop::failed(format!(
+                    "node {own} cannot be recovered: node {id} is running and does not list it as a member. It was removed, \
+                     or its cluster was already recovered on node {id}. Continue with node {id}, and keep the data \
+                     directory of this node. If node {id} is the one that is out of date, stop it and repeat this"
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// Makes each witness store that this node has dismissed it. `places` count more than the addresses in the roster.

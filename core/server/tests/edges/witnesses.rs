@@ -250,6 +250,22 @@ async fn a_recovery_makes_the_witness_leave_first() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_removed_server_is_not_recovered_beside_its_running_cluster() {
+    let (mut cluster, _witness) = Cluster::with_witness().await;
+    cluster.nodes[&1].write(push(1)).await.unwrap();
+    cluster.await_health().await;
+    cluster.kill(2).await;
+    cluster.nodes[&1].remove_node(2).await.unwrap();
+    let refused = cluster.of_pair(2).recover(&[1, 3]).await.unwrap_err();
+    assert!(
+        refused.to_string().contains("does not list it"),
+        "{refused}"
+    );
+    // The witness still votes.
+    cluster.nodes[&1].write(push(2)).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn only_the_server_that_has_dismissed_the_witness_can_repeat_an_interrupted_recovery() {
     let (mut cluster, witness) = Cluster::with_witness().await;
     cluster.kill_all().await;
