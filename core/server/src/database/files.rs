@@ -130,6 +130,20 @@ pub(super) fn settle(path: &Path) -> Result<Connection> {
     Ok(connection)
 }
 
+/// Reads all pages of a copy, and returns an error if their structure is damaged, or as soon as `is_cancelled`.
+pub(crate) fn verify(
+    path: &Path,
+    is_cancelled: impl FnMut() -> bool + Send + 'static,
+) -> Result<()> {
+    let mut connection = connect(path)?;
+    connection.progress_handler(1_000, Some(is_cancelled))?;
+    let verdict: String = connection.query_row("PRAGMA quick_check(1)", [], |row| row.get(0))?;
+    match verdict.trim_start_matches("*** in database main ***\n") {
+        "ok" => Ok(()),
+        what => Err(DatabaseError::damaged(what)),
+    }
+}
+
 pub(super) fn wal_of(path: &Path) -> PathBuf {
     with_ending(path, "-wal")
 }

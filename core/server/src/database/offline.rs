@@ -51,20 +51,13 @@ fn stage(from: &Path, to: &Path) -> Result<Restored> {
             )?;
         }
     }
-    let damaged = |what: &str| {
-        DatabaseError::new(format!(
+    let verified = files::settle(to).and_then(|it| files::verify(to, || false).map(|()| it));
+    let connection = verified.map_err(|error| match error {
+        DatabaseError::Damaged(what) => DatabaseError::new(format!(
             "it is damaged or not complete ({what}): take another backup"
-        ))
-    };
-    let connection = files::settle(to).map_err(|error| match error {
-        DatabaseError::Damaged(what) => damaged(&what),
+        )),
         other => other,
     })?;
-    let verdict = connection.query_one("PRAGMA quick_check(1)", [], |row| row.get(0));
-    match verdict.unwrap_or_else(|error: rusqlite::Error| error.to_string()) {
-        verdict if verdict == "ok" => {}
-        verdict => return Err(damaged(&verdict)),
-    }
     let service = books::service(&connection)?;
     books::forget_members(&connection)?;
     let index = LogIndex::new(books::applied(&connection)?);

@@ -1,7 +1,9 @@
-//! [`Fetching`]: copies the database of another member into the staged file, and tries again after a failure.
+//! [`Fetching`]: copies the database of another member into the staged file, checks it, and tries again after a failure.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread::{self, JoinHandle};
 
 use raftbare::NodeId;
@@ -27,12 +29,16 @@ pub(super) struct Fetching {
     /// Number of transfers since the last one that was useful.
     attempts: u32,
     not_before_ms: u64,
+    /// The members whose last copy was damaged, while this node needs a copy.
+    damaged: BTreeSet<NodeId>,
 }
 
 struct Transfer {
     from: NodeId,
     network: AbortHandle,
     disk: JoinHandle<Result<u64>>,
+    /// Ends the check, which takes minutes for a large file.
+    is_cancelled: Arc<AtomicBool>,
 }
 
 impl Fetching {
@@ -43,6 +49,7 @@ impl Fetching {
             running: None,
             attempts: 0,
             not_before_ms: 0,
+            damaged: BTreeSet::new(),
         }
     }
 
@@ -51,8 +58,14 @@ impl Fetching {
         self.running.as_ref().map(|it| it.from)
     }
 
+    /// Returns the members that have sent a damaged database.
+    pub(super) fn damaged(&self) -> &BTreeSet<NodeId> {
+        &self.damaged
+    }
+
     /// Begins a copy from one of these members, unless one is under way or has just failed.
     pub(super) fn begin(&mut self, donors: &[NodeId], now_ms: u64) {
+        self.damaged.retain(|it| donors.contains(it));
         if donors.is_empty() && now_ms > self.not_before_ms + PAUSE_MS.1 {
             self.attempts = 0;
         }
@@ -63,7 +76,13 @@ impl Fetching {
         info!(%from, "fetches the database of another member");
         let ((sender, parts), peers, path) =
             (channel(BUFFERED), self.peers.clone(), self.path.clone());
-        let store = move || incoming::store(parts, &path);
+        let is_cancelled = Arc::new(AtomicBool::new(false));
+        let flag = is_cancelled.clone();
+        let store = move || {
+            let index = incoming::store(parts, &path)?;
+            // The file that this copy replaces can be the last healthy one.
+            files::verify(&path, move || flag.load(Relaxed)).map(|()| index)
+        };
         let Ok(disk) = thread::Builder::new()
             .name("raft-fetch".into())
             .spawn(store)
@@ -82,15 +101,17 @@ impl Fetching {
             from,
             network: network.abort_handle(),
             disk,
+            is_cancelled,
         });
     }
 
-    /// Returns whether the staged file is whole, and has entries after this index. An error is one of this node's disk.
+    /// Returns whether the staged file is intact, and has entries after this index. An error is one of this node's disk.
     pub(super) fn has_newer(&mut self, index: u64, now_ms: u64) -> Result<bool> {
         let Some(Transfer { from, disk, .. }) = self.running.take_if(|it| it.disk.is_finished())
         else {
             return Ok(false);
         };
+        self.damaged.remove(&from);
         match disk.join() {
             Ok(Ok(fetched)) if fetched > index => {
                 info!(%from, index = fetched, "has fetched a database");
@@ -102,6 +123,13 @@ impl Fetching {
                 let _ = files::remove(&self.path);
                 let text = format!("cannot copy the database of node {from}: {reason}");
                 return Err(DatabaseError::new(text));
+            }
+            Ok(Err(DatabaseError::Damaged(what))) => {
+                warn!(
+                    "node {from} has sent a damaged database ({what}), so this node keeps its own file and tries the \
+                     other members: check the disk of node {from}, and repair its database"
+                );
+                self.damaged.insert(from);
             }
             Ok(Err(reason)) => warn!(%from, %reason, "cannot fetch a database"),
             _ => info!(%from, "the database of that member is not new enough"),
@@ -120,6 +148,7 @@ impl Fetching {
     pub(super) fn cancel(&mut self) {
         if let Some(transfer) = self.running.take() {
             transfer.network.abort();
+            transfer.is_cancelled.store(true, Relaxed);
             let _ = transfer.disk.join();
             let _ = files::remove(&self.path);
         }

@@ -37,6 +37,10 @@ const NO_DONOR: Trouble = Trouble::new(
     "finds no member whose database is new enough to replace its own: start the members that are down, or put back the \
      files `state.sqlite*` where they were moved aside. Keep all such files. If they are lost, restore a backup",
 );
+const DAMAGED: Trouble = Trouble::new(
+    "has sent a damaged database, so this node keeps its own file and tries the other members: check that member's disk, \
+     and repair its database. Keep all files `state.sqlite*`, because this node may have the last healthy copy",
+);
 
 pub(super) struct OnDisk<D> {
     id: NodeId,
@@ -127,6 +131,11 @@ impl<D: Database> OnDisk<D> {
                      `state.sqlite*` back, or restore a backup into a new data directory",
                 ));
             }
+        }
+        if self.offer.is_some() && !self.fetching.damaged().is_empty() {
+            // Only the leader offers a snapshot, but the database of a follower can reach its index, too.
+            let others = engine.replica().servers().filter(|it| !donors.contains(it));
+            donors.extend(others.collect::<Vec<_>>());
         }
         self.fetching.begin(&donors, now_ms);
         let needed = self.offer.as_ref().map_or(first, |it| it.1.max(first));
@@ -228,6 +237,8 @@ impl<D: Database> Keeper<Sqlite<D>> for OnDisk<D> {
 
     fn add_problems(&self, problems: &mut Vec<Problem>) {
         problems.extend(self.finalizer.problems());
+        let (damaged, trouble) = (self.fetching.damaged().iter(), DAMAGED);
+        problems.extend(damaged.map(|&node| Problem::Troubled { node, trouble }));
         if self.lacks_donor {
             let (node, trouble) = (self.id, NO_DONOR);
             problems.push(Problem::Troubled { node, trouble });

@@ -5,6 +5,7 @@ mod commands;
 #[path = "../common/mod.rs"]
 mod common;
 mod copies;
+mod damage;
 mod files;
 mod finalization;
 #[path = "../common/log.rs"]

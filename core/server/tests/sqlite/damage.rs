@@ -1,0 +1,81 @@
+//! A damaged database never replaces a healthy file.
+
+use std::fs;
+use std::path::Path;
+
+use raftbare_server::sqlite::rusqlite::Connection;
+
+use crate::cluster::{Cluster, Node, names, reports, until};
+use crate::log::logged;
+use crate::scripts::add;
+
+/// Zeroes the root page of a table that the commands of these tests do not use. The node must be stopped.
+fn damage(path: &Path) {
+    let root =
+        "SELECT rootpage, page_size FROM sqlite_schema, pragma_page_size WHERE name = 'stamps'";
+    let (page, size): (usize, usize) = Connection::open(path)
+        .unwrap()
+        .query_one(root, [], |row| row.try_into())
+        .unwrap();
+    let mut bytes = fs::read(path).unwrap();
+    bytes[(page - 1) * size..][..size].fill(0);
+    fs::write(path, bytes).unwrap();
+}
+
+/// Stops node 3, lets the others drop the entries that it lacks, damages these nodes, and starts all with node 1 as leader.
+async fn with_lagging_member(damaged: &[u64]) -> (Cluster, [Node; 3]) {
+    let (cluster, [one, two, three]) = Cluster::of().await;
+    one.write(add("milk")).await.unwrap();
+    assert_eq!(names(&three).await, "milk");
+    three.shutdown().await.unwrap();
+    one.write(add("tea")).await.unwrap();
+    // Only a follower compacts its log while a member is down.
+    for (leader, follower) in [(2, 1), (1, 2)] {
+        lead(leader, [&one, &two]).await;
+        cluster.compact(&one, &[follower]).await;
+    }
+    one.shutdown().await.unwrap();
+    two.shutdown().await.unwrap();
+    for id in damaged {
+        damage(&cluster.database(*id));
+    }
+    let (one, two) = (cluster.start(1).await, cluster.start(2).await);
+    lead(1, [&one, &two]).await;
+    let three = cluster.start(3).await;
+    (cluster, [one, two, three])
+}
+
+async fn lead(id: u64, nodes: [&Node; 2]) {
+    let leader = || nodes.into_iter().find(|it| it.status().role.is_leader());
+    until("a leader", || leader().is_some()).await;
+    leader().unwrap().transfer_leadership(id).await.unwrap();
+    names(nodes[id as usize - 1]).await;
+}
+
+const STAMPS: &str = "SELECT count(*) FROM stamps";
+const DAMAGED: &str = "has sent a damaged database";
+
+#[tokio::test]
+async fn a_lagging_member_copies_a_follower_if_the_leader_is_damaged() {
+    let (_cluster, [_one, _two, three]) = with_lagging_member(&[1]).await;
+    assert_eq!(names(&three).await, "milk,tea");
+    assert_eq!(three.query(STAMPS.into()).await.unwrap(), "0");
+    logged(&format!("node 1 {DAMAGED}")).await;
+    until("the end of the problem", || !reports(&three, DAMAGED)).await;
+}
+
+#[tokio::test]
+async fn a_lagging_member_keeps_its_file_if_all_others_are_damaged() {
+    let (cluster, [one, _two, three]) = with_lagging_member(&[1, 2]).await;
+    let applied = one.status().applied;
+    for id in [1, 2] {
+        let problem = format!("node {id} {DAMAGED}");
+        until("a copy", || {
+            reports(&three, &problem) || three.status().applied >= applied
+        })
+        .await;
+    }
+    three.shutdown().await.unwrap();
+    let kept = Connection::open(cluster.database(3)).unwrap();
+    assert_eq!(kept.query_one(STAMPS, [], |row| row.get(0)), Ok(0));
+}
