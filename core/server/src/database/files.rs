@@ -23,6 +23,8 @@ const WRITE_VERSION: u64 = 18;
 const WRITABLE: u8 = 1;
 const WITH_WAL: u8 = 2;
 const SEALED: u8 = 3;
+/// The suffixes of a database and its journals.
+const ENDINGS: [&str; 4] = ["", "-wal", "-shm", "-journal"];
 
 #[derive(Debug, Clone)]
 pub(crate) struct Files {
@@ -46,6 +48,15 @@ impl Files {
 
     fn ready(&self) -> PathBuf {
         self.folder.join("state.ready")
+    }
+
+    /// Returns whether a path names the database, a staged copy, or one of their journals. Opens no file, because closing
+    /// it would release the locks of this process.
+    pub(super) fn contains(&self, path: &Path) -> bool {
+        let own = [self.database(), self.staged(), self.ready()];
+        let own = own.iter().filter_map(|it| resolve(it));
+        let mut all = own.flat_map(|own| ENDINGS.map(|it| with_ending(&own, it)));
+        resolve(path).is_some_and(|path| all.any(|it| it == path))
     }
 
     /// Opens or makes the database, and switches its WAL on.
@@ -154,9 +165,16 @@ fn with_ending(path: &Path, ending: &str) -> PathBuf {
     name.into()
 }
 
+/// Returns the canonical path of a file that need not exist.
+fn resolve(path: &Path) -> Option<PathBuf> {
+    let path = Path::new(".").join(path);
+    let in_parent = || Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?));
+    path.canonicalize().ok().or_else(in_parent)
+}
+
 /// Removes a database with its journals, as far as they exist.
 pub(crate) fn remove(path: &Path) -> io::Result<()> {
-    for path in ["", "-wal", "-shm", "-journal"].map(|it| with_ending(path, it)) {
+    for path in ENDINGS.map(|it| with_ending(path, it)) {
         // The space is freed when the file is closed.
         let open = File::open(&path).ok().filter(|_| cfg!(unix));
         match fs::remove_file(path) {

@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 use std::thread;
@@ -39,6 +39,8 @@ pub(crate) fn check_library(version: i32) -> Result<()> {
 /// Drop this after all other connections: on Unix, closing any handle of a file ends all locks that the process has on it.
 #[derive(Debug)]
 pub(crate) struct Journal {
+    /// The path of the database.
+    pub(super) path: PathBuf,
     /// Locked during a checkpoint.
     connection: Mutex<Connection>,
     /// The database and its WAL, for syncs.
@@ -74,6 +76,7 @@ impl Journal {
         let open = |path: &Path| File::options().read(true).write(true).open(path);
         let both = || io::Result::Ok([open(path)?, open(&wal_of(path))?]);
         let journal = Self {
+            path: path.to_owned(),
             connection: Mutex::new(connection),
             files: both()?,
             readable: both()?.map(Mutex::new),

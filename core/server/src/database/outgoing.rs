@@ -16,7 +16,7 @@ use tokio::time::timeout;
 use tracing::info;
 
 use super::error::{DatabaseError, Result};
-use super::files;
+use super::files::{self, Files};
 use super::incoming::{Arrival, DATABASE, PART};
 use super::journal::{HEADER, Journal};
 use crate::internal::folder;
@@ -77,12 +77,31 @@ impl Outgoing {
         result.await?.map_err(io::Error::other)
     }
 
-    /// Writes the copy as one file, which replaces an older one only when it is whole.
+    /// Writes the copy as one file, which replaces an older one only when it is whole and intact.
     pub(crate) fn back_up(self, path: &Path) -> io::Result<()> {
+        if Files::of(self.journal.path.parent().unwrap_or(Path::new(""))).contains(path) {
+            return Err(io::Error::new(
+                io::ErrorKind::InvalidInput,
+                format!(
+                    "cannot write a backup to {}, which belongs to the database of this node: choose another path",
+                    path.display()
+                ),
+            ));
+        }
         let parent = path.parent().unwrap_or(Path::new(""));
         let new = temporary(parent);
         let arrival = Arrival::create(&new)?;
-        let written = self.write(arrival).map_err(io::Error::other);
+        let written = self
+            .write(arrival)
+            .and_then(|()| files::verify(&new, || false));
+        let written = written.map_err(|error| match error {
+            DatabaseError::Damaged(what) => io::Error::other(format!(
+                "the copy of this node's database is damaged ({what}), so {} is unchanged: take the backup at another \
+                 member, then check the disk of this node and repair its database",
+                path.display()
+            )),
+            other => io::Error::other(other),
+        });
         if let Err(error) = written.and_then(|()| fs::rename(&new, path)) {
             let _ = files::remove(&new);
             return Err(error);
@@ -166,7 +185,7 @@ mod tests {
     #[test]
     fn a_checkpoint_does_not_change_the_file_under_a_copy() -> Result<()> {
         let folder = tempfile::tempdir()?;
-        let files = files::Files::of(folder.path());
+        let files = Files::of(folder.path());
         let tables = files.open()?;
         tables.execute_batch("CREATE TABLE raftbare AS SELECT 0 AS applied, NULL AS bytes")?;
         let journal = Arc::new(Journal::open(&files.database())?);

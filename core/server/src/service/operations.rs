@@ -40,6 +40,8 @@ impl<M: StateMachine + Send> Service<M> {
     /// The nodes go on meanwhile. When this returns `Ok`, the file is complete and
     /// on the disk; it replaces an older one of this name only then. [`restore`](crate::restore) begins a new cluster with it.
     ///
+    /// With the feature `sqlite`, this fails if the copy of the database is damaged, or if `file` belongs to the database.
+    ///
     /// ```no_run
     /// # use raftbare_server::{Context, Service, StateMachine};
     /// # #[derive(Default, serde::Serialize, serde::Deserialize)]

@@ -79,3 +79,37 @@ async fn a_lagging_member_keeps_its_file_if_all_others_are_damaged() {
     let kept = Connection::open(cluster.database(3)).unwrap();
     assert_eq!(kept.query_one(STAMPS, [], |row| row.get(0)), Ok(0));
 }
+
+#[tokio::test]
+async fn a_damaged_node_keeps_the_older_backup() {
+    let (cluster, [node]) = Cluster::of().await;
+    let backup = cluster.path("backup");
+    node.backup(&backup).await.unwrap();
+    let good = fs::read(&backup).unwrap();
+    node.shutdown().await.unwrap();
+    damage(&cluster.database(1));
+
+    let node: Node = cluster.start(1).await;
+    let error = node.backup(&backup).await.unwrap_err().to_string();
+    assert!(error.contains("database is damaged"), "{error}");
+    assert!(fs::read(&backup).unwrap() == good);
+    let files = cluster.path("").read_dir().unwrap();
+    assert_eq!(files.count(), 2, "the data directory and the backup");
+}
+
+#[tokio::test]
+async fn a_backup_does_not_replace_a_file_of_the_database() {
+    let (cluster, [node]) = Cluster::of().await;
+    for name in [
+        "state.sqlite",
+        "state.sqlite-wal",
+        "state.sqlite-journal",
+        "store/../state.sqlite-shm",
+        "state.ready",
+    ] {
+        let error = node.backup(cluster.path(1).join(name)).await.unwrap_err();
+        assert!(error.to_string().contains("choose another path"), "{error}");
+    }
+    node.backup(cluster.path("state.sqlite")).await.unwrap();
+    assert_eq!(node.write(add("milk")).await, Ok(1));
+}
