@@ -14,6 +14,7 @@ mod dump;
 mod fetching;
 mod finalizer;
 mod functions;
+mod hash;
 mod keeper;
 mod machine;
 mod open;

@@ -14,6 +14,7 @@ use raftbare_service::engine::{Done, Finalization, marker};
 use super::database::Database;
 use super::fetching::Fetching;
 use super::finalizer::Finalizer;
+use super::hash::hash;
 use super::open::{self, Host, Open};
 use super::retention::Retention;
 use super::schema;
@@ -70,7 +71,7 @@ impl<D: Database> OnDisk<D> {
     ) -> Result<Box<dyn Keeper<Sqlite<D>>>, Stop> {
         check_library(rusqlite::version_number()).map_err(|it| Stop::failed(it.to_string()))?;
         let finalizer = Finalizer::new(NodeId::new(around.id), schema::rehearse(D::SCHEMA)?);
-        engine.set_step_hashes(D::SCHEMA.iter().map(|it| schema::hash(it)).collect());
+        engine.set_step_hashes(D::SCHEMA.iter().map(|it| hash(it)).collect());
         let files = Files::of(around.folder.parent().unwrap_or(Path::new("")));
         claim(&around.folder, &files).map_err(stop)?;
         let open = Open::start(&files, engine, around.inbox.clone()).map_err(stop)?;

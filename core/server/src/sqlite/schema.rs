@@ -1,6 +1,5 @@
 //! The steps of a schema.
 
-use raftbare_service::engine::StepHash;
 use rusqlite::config::DbConfig::SQLITE_DBCONFIG_ENABLE_FKEY;
 use rusqlite::fallible_iterator::FallibleIterator as _;
 use rusqlite::{Batch, Connection, Error, ErrorCode, OptionalExtension as _};
@@ -9,7 +8,6 @@ use super::cascades::Cascade;
 use super::rules::{self, Mode};
 use super::writer::Writer;
 use crate::Stop;
-use crate::internal::checksum::checksum;
 
 /// Runs a step, and undoes its changes if it fails. `None`: the database has failed.
 pub(super) fn run(
@@ -98,12 +96,6 @@ fn check_not_deferred(connection: &Connection) -> rusqlite::Result<()> {
 
 fn mistake(text: String) -> Error {
     Error::UserFunctionError(text.into())
-}
-
-/// Changes of white space do not count, as in [`first_changed`].
-pub(super) fn hash(step: &str) -> StepHash {
-    let words: Vec<_> = step.split_whitespace().collect();
-    checksum(words.join(" ").as_bytes()).to_le_bytes()
 }
 
 pub(super) fn note(connection: &Connection, number: u32, step: &str) -> rusqlite::Result<usize> {

@@ -1,7 +1,7 @@
 //! The comparison of the steps before a version is finalized.
 
-use raftbare_server::Problem;
-use raftbare_server::sqlite::Database;
+use raftbare_server::sqlite::{Database, Sqlite};
+use raftbare_server::{Problem, Service};
 
 use crate::cluster::{Cluster, assert_stop, reports, until, until_problem, until_version};
 use crate::log::logged;
@@ -89,4 +89,25 @@ async fn different_corrections_of_a_failed_step_are_reported() {
     two.shutdown().await.unwrap();
     let stop = cluster.refusal::<Plain>(2).await;
     assert_stop(&stop, 3, "move the files `state.sqlite*` aside");
+}
+
+#[tokio::test]
+async fn white_space_that_changes_the_meaning_of_a_step_is_a_difference() {
+    async fn assert_differ<A: Database, B: Database>() {
+        let cluster = Cluster::new(2);
+        let start = (cluster.builder(1).start(), cluster.builder(2).start());
+        let one: Service<Sqlite<A>> = start.0.await.unwrap();
+        let _two: Service<Sqlite<B>> = start.1.await.unwrap();
+        until("the comparison", || {
+            reports(&one, DIFFERS) || one.status().version == 2
+        })
+        .await;
+        assert!(one.status().version < 2);
+    }
+    with_steps!(Narrow, TABLES, "UPDATE items SET name = 'a b'");
+    with_steps!(Wide, TABLES, "UPDATE items SET name = 'a  b'");
+    with_steps!(One, TABLES, "DELETE FROM items -- old\n WHERE id = 1");
+    with_steps!(All, TABLES, "DELETE FROM items -- old WHERE id = 1");
+    assert_differ::<Narrow, Wide>().await;
+    assert_differ::<One, All>().await;
 }
