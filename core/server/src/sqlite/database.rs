@@ -42,7 +42,7 @@ pub trait Database: 'static {
     /// is the number of steps that have run. To change only what `apply` does, add an empty step.
     ///
     /// Begin a step that rebuilds a table with `PRAGMA foreign_keys=OFF;`. Without it, the step is not finalized while its
-    /// `DROP TABLE` would delete or change rows of another table.
+    /// `DROP TABLE` would delete, change or orphan rows of another table.
     const SCHEMA: &'static [&'static str];
 
     /// Applies a committed command, in a transaction.

@@ -12,8 +12,8 @@ use super::open::Host;
 use crate::{Problem, Trouble};
 
 const CASCADES: Trouble = Trouble::new(
-    "has a new step in SCHEMA whose DROP TABLE would change the rows of another table, so its version is not finalized: \
-     begin that step with `PRAGMA foreign_keys=OFF;`. Its log names the step and the tables",
+    "has a new step in SCHEMA whose DROP TABLE would change or orphan rows, so its version is not finalized: \
+     begin that step with `PRAGMA foreign_keys=OFF;`. Its log names the step, the tables and an alternative",
 );
 const DIFFERS: Trouble = Trouble::new(
     "has a different text for a step of SCHEMA than this node, so no further version is finalized: deploy the same steps \
@@ -32,7 +32,7 @@ pub(super) struct Finalizer {
     cascades: Vec<Vec<Cascade>>,
     /// The step whose rows were last checked, and when.
     checked: (u32, u64),
-    /// The cascade of that step that would change rows.
+    /// The cascade of that step that would change or orphan rows.
     cascade: Option<Cascade>,
     mismatch: Option<Mismatch>,
 }
@@ -88,7 +88,10 @@ impl Finalizer {
             .find(|it| it.may_have_rows(engine.machine()))
             .cloned();
         if let Some(cascade) = found.as_ref().filter(|_| found != self.cascade) {
-            warn!("step {step} of SCHEMA is not finalized: {cascade}");
+            warn!(
+                "step {step} of SCHEMA is not finalized: {cascade}. If the step deletes or detaches these rows first, or \
+                 creates their table, move those statements into an earlier step"
+            );
         }
         (self.checked, self.cascade) = ((step, now_ms), found);
     }

@@ -16,7 +16,7 @@ pub(super) fn run(
     forbids_cascades: bool,
 ) -> Option<rusqlite::Result<()>> {
     run_with(writer, step, |it| {
-        match forbids_cascades && it.has_rows(&writer.connection)? {
+        match forbids_cascades && it.changes_rows && it.has_rows(&writer.connection)? {
             true => Err(mistake(it.to_string())),
             false => Ok(()),
         }

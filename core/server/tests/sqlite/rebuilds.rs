@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use raftbare_server::sqlite::{DatabaseQueries, Sqlite};
+use raftbare_server::sqlite::{Database, DatabaseQueries, Sqlite};
 use raftbare_server::{Problem, Service};
 
 use crate::cluster::{
@@ -18,7 +18,7 @@ const ROWS: [&str; 2] = [
     "INSERT INTO items VALUES (1, 'bike'), (2, 'car')",
     "INSERT INTO parts VALUES (1), (1), (2)",
 ];
-const WAITS: &str = "whose DROP TABLE would change the rows of another table";
+const WAITS: &str = "whose DROP TABLE would change or orphan rows";
 
 /// A step that removes `UNIQUE` from `items`.
 macro_rules! rebuild {
@@ -246,4 +246,53 @@ async fn the_correction_of_a_failed_step_cannot_cascade() {
     for node in &cluster.redeploy::<Recipe>(nodes).await {
         assert_eq!(parts(node).await, "3");
     }
+}
+
+#[tokio::test]
+async fn a_drop_that_would_violate_a_foreign_key_is_not_finalized() {
+    const PLAIN: &str = "
+        CREATE TABLE items (id INTEGER PRIMARY KEY, name TEXT UNIQUE);
+        CREATE TABLE parts (item REFERENCES items)";
+    with_steps!(Before, PLAIN);
+    with_steps!(Violating, PLAIN, rebuild!("", ""));
+    with_steps!(Emptying, PLAIN, rebuild!("DELETE FROM parts;", ""));
+    with_steps!(Split, PLAIN, "DELETE FROM parts", rebuild!("", ""));
+    let cluster = Cluster::new(1);
+    let nodes = cluster.start_all::<Before>().await;
+    nodes[0].write(script(&ROWS)).await.unwrap();
+
+    let nodes = cluster.redeploy::<Violating>(nodes).await;
+    assert_held_back(&nodes[0]).await;
+    logged(
+        "step 2 of SCHEMA is not finalized: dropping `items` would fail, because rows of `parts`",
+    )
+    .await;
+    let nodes = cluster.redeploy::<Emptying>(nodes).await;
+    assert_held_back(&nodes[0]).await;
+    logged("move those statements into an earlier step").await;
+    until_version(&cluster.redeploy::<Split>(nodes).await[0], 3).await;
+}
+
+#[tokio::test]
+async fn a_table_that_restricts_its_own_deletion_holds_back_a_drop() {
+    const TREE: &str =
+        "CREATE TABLE items (id INTEGER PRIMARY KEY, parent REFERENCES items ON DELETE RESTRICT)";
+    with_steps!(Before, TREE);
+    with_steps!(Violating, TREE, rebuild!("", ""));
+    let cluster = Cluster::new(1);
+    let nodes = cluster.start_all::<Before>().await;
+    let rows = script(&["INSERT INTO items VALUES (1, NULL), (2, 1)"]);
+    nodes[0].write(rows).await.unwrap();
+    assert_held_back(&cluster.redeploy::<Violating>(nodes).await[0]).await;
+}
+
+async fn assert_held_back<D: Database<Command = Vec<String>>>(node: &Service<Sqlite<D>>) {
+    let has_failed = |it: &Problem| matches!(it, Problem::CommandPanicked { .. });
+    until("the check", || {
+        reports(node, WAITS) || node.status().problems.iter().any(has_failed)
+    })
+    .await;
+    assert!(reports(node, WAITS), "the step was finalized");
+    node.write(script(&[])).await.unwrap();
+    assert_eq!(node.status().version, 1);
 }
