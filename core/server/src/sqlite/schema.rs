@@ -1,11 +1,11 @@
 //! The steps of a schema.
 
-use rusqlite::config::DbConfig::SQLITE_DBCONFIG_ENABLE_FKEY;
+use rusqlite::config::DbConfig::{SQLITE_DBCONFIG_DQS_DML, SQLITE_DBCONFIG_ENABLE_FKEY};
 use rusqlite::fallible_iterator::FallibleIterator as _;
 use rusqlite::{Batch, Connection, Error, ErrorCode, OptionalExtension as _};
 
 use super::cascades::Cascade;
-use super::rules::{self, Mode};
+use super::rules::{self, Mode, Rules};
 use super::writer::Writer;
 use crate::Stop;
 
@@ -32,12 +32,7 @@ fn run_with(
     let rules = &writer.rules;
     writer.run(Mode::Schema, |connection| {
         if turns_foreign_keys_off(step) {
-            // Unlike the PRAGMA, this works within a transaction.
-            connection.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, false)?;
-            let result = rules.during(Mode::Rebuild, || connection.execute_batch(step));
-            connection.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, true)?;
-            result?;
-            rules.during(Mode::Runtime, || check_foreign_keys(connection))?;
+            rebuild(connection, rules, step)?;
             return check_not_deferred(connection);
         }
         let mut statements = Batch::new(connection, step);
@@ -53,6 +48,42 @@ fn run_with(
         }
         check_not_deferred(connection)
     })
+}
+
+/// Runs a step with foreign keys off, and checks them afterwards.
+fn rebuild(connection: &Connection, rules: &Rules, step: &str) -> rusqlite::Result<()> {
+    // Other steps can reference a table that does not exist.
+    let before = rules.during(Mode::Runtime, || dangling_references(connection))?;
+    // A misspelt column in double quotes would be a string, and replace the value in every copied row.
+    let allows_strings = connection.db_config(SQLITE_DBCONFIG_DQS_DML)?;
+    connection.set_db_config(SQLITE_DBCONFIG_DQS_DML, false)?;
+    // Unlike the PRAGMA, this works within a transaction.
+    connection.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, false)?;
+    let result = rules.during(Mode::Rebuild, || connection.execute_batch(step));
+    connection.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, true)?;
+    connection.set_db_config(SQLITE_DBCONFIG_DQS_DML, allows_strings)?;
+    result?;
+    rules.during(Mode::Runtime, || {
+        let after = dangling_references(connection)?;
+        match after.iter().find(|it| !before.contains(it)) {
+            None => check_foreign_keys(connection),
+            Some((child, parent)) => Err(mistake(format!(
+                "`{child}` references the missing table `{parent}`. References follow a renamed table, so create the new \
+                 table under another name, copy the rows, drop the old table, and then rename the new table"
+            ))),
+        }
+    })
+}
+
+/// Returns the child and the parent of each foreign key whose parent table does not exist.
+fn dangling_references(connection: &Connection) -> rusqlite::Result<Vec<(String, String)>> {
+    let mut keys = connection.prepare(
+        r#"SELECT child.name, fk."table" FROM sqlite_schema AS child, pragma_foreign_key_list(child.name) AS fk
+           WHERE child.type = 'table'
+               AND fk."table" COLLATE NOCASE NOT IN (SELECT name FROM sqlite_schema WHERE type = 'table')
+           ORDER BY 1, 2"#,
+    )?;
+    keys.query_map([], |row| row.try_into())?.collect()
 }
 
 /// Returns whether the first statement of a step is `PRAGMA foreign_keys=OFF`.

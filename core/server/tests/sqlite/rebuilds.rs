@@ -296,3 +296,52 @@ async fn assert_held_back<D: Database<Command = Vec<String>>>(node: &Service<Sql
     node.write(script(&[])).await.unwrap();
     assert_eq!(node.status().version, 1);
 }
+
+#[tokio::test]
+async fn a_rebuild_that_leaves_a_reference_to_a_missing_table_is_refused() {
+    with_steps!(
+        RenamedFirst,
+        TABLES,
+        "PRAGMA foreign_keys=OFF;
+         ALTER TABLE items RENAME TO old;
+         CREATE TABLE items (id INTEGER PRIMARY KEY, name TEXT);
+         INSERT INTO items SELECT * FROM old;
+         DROP TABLE old"
+    );
+    let stop = Cluster::new(1).refusal::<RenamedFirst>(1).await;
+    assert_stop(&stop, 2, "`parts` references the missing table `old`");
+    assert_stop(
+        &stop,
+        2,
+        "drop the old table, and then rename the new table",
+    );
+}
+
+#[tokio::test]
+async fn a_rebuild_refuses_a_double_quoted_name_that_is_no_column() {
+    with_steps!(
+        Misspelt,
+        TABLES,
+        rebuild!(
+            "PRAGMA foreign_keys=OFF;",
+            r#"UPDATE items SET name = "full_name""#
+        )
+    );
+    let stop = Cluster::new(1).refusal::<Misspelt>(1).await;
+    assert_stop(&stop, 2, r#"no such column: "full_name""#);
+}
+
+#[tokio::test]
+async fn other_steps_keep_their_missing_tables_and_double_quoted_strings() {
+    with_steps!(
+        Lax,
+        TABLES,
+        "CREATE TABLE notes (author REFERENCES authors)",
+        rebuild!("PRAGMA foreign_keys=OFF;", ""),
+        r#"INSERT INTO items (name) VALUES ("bike")"#
+    );
+    let cluster = Cluster::new(1);
+    let node = cluster.start::<Lax>(1).await;
+    let insert = script(&[r#"INSERT INTO items (name) VALUES ("car")"#]);
+    assert_eq!(node.write(insert).await, Ok(2));
+}
