@@ -58,6 +58,16 @@ fn stage(from: &Path, to: &Path) -> Result<Restored> {
         )),
         other => other,
     })?;
+    let is_empty = !connection
+        .prepare("SELECT 1 FROM sqlite_schema")?
+        .exists([])?;
+    if is_empty && files::is_unsealed(from)? {
+        return Err(DatabaseError::new(format!(
+            "it has no tables, because a node keeps all data in its WAL until the first checkpoint: put that node's \
+             `state.sqlite-wal` at {}, or start the node in its own data directory",
+            files::wal_of(from).display()
+        )));
+    }
     let service = books::service(&connection)?;
     books::forget_members(&connection)?;
     let index = LogIndex::new(books::applied(&connection)?);

@@ -127,6 +127,12 @@ impl<M: StateMachine + Send> Service<M> {
     pub async fn skip_command(&self, index: u64) -> Result<(), Error> {
         let skip = move |it: Inside<'_, M>| {
             let waits = it.engine.stall().is_some_and(|it| it.index == index);
+            if waits && it.engine.has_failed_step() {
+                return Err(format!(
+                    "entry {index} runs a step of SCHEMA that has failed, and a step cannot be skipped: deploy a corrected \
+                     step on all nodes. An empty step works as a correction, but the old binary does not"
+                ));
+            }
             if waits && it.engine.skip_drops_later_writes() {
                 return Err(format!(
                     "command {index} is the first one of its client, so skipping it would also drop the later writes of \

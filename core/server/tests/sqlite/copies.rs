@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use raftbare_server::sqlite::rusqlite::Connection;
 use raftbare_server::{Service, recover, restore, restore_unsealed};
 
 use crate::cluster::{Cluster, Node, assert_stop, names, reports, until};
@@ -171,4 +172,16 @@ async fn nodes_report_that_no_member_has_a_database_that_is_new_enough() {
         assert_eq!(names(node).await, "milk");
         assert!(!reports(node, NO_SOURCE));
     }
+}
+
+#[tokio::test]
+async fn the_file_of_a_young_node_is_refused_without_its_wal() {
+    let cluster = Cluster::new(1);
+    // Until the first checkpoint, the file of a node has only this header.
+    let copy = cluster.path("copy");
+    let young = Connection::open(&copy).unwrap();
+    young.pragma_update(None, "journal_mode", "wal").unwrap();
+    drop(young);
+    let stop = restore_unsealed(&copy, 1, cluster.path("new")).unwrap_err();
+    assert_stop(&stop, 3, "copy-wal");
 }

@@ -152,3 +152,25 @@ async fn a_node_at_which_a_step_fails_takes_the_database_of_another() {
         "0"
     );
 }
+
+#[tokio::test]
+async fn a_failed_step_cannot_be_skipped_but_can_be_emptied() {
+    with_steps!(Emptied, STEPS[0], STEPS[1], "");
+    let cluster = Cluster::new(1);
+    let nodes = cluster.start_all::<Scripts<2>>().await;
+    nodes[0].write(script(&[EQUAL])).await.unwrap();
+    let nodes = cluster.redeploy::<Scripts<3>>(nodes).await;
+    let stalled = || {
+        let mut problems = nodes[0].status().problems.into_iter();
+        problems.find_map(|it| match it {
+            Problem::CommandPanicked { index } => Some(index),
+            _ => None,
+        })
+    };
+    until("the failure", || stalled().is_some()).await;
+    let skip = nodes[0].skip_command(stalled().unwrap()).await;
+    assert_invalid(skip, "a step cannot be skipped");
+
+    let nodes = cluster.redeploy::<Emptied>(nodes).await;
+    assert_eq!(nodes[0].write(add("rice")).await, Ok(3));
+}

@@ -209,7 +209,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         index
     }
 
-    fn entry_at(&self, index: u64) -> Option<Entry<'_>> {
+    pub(super) fn entry_at(&self, index: u64) -> Option<Entry<'_>> {
         Entry::decode(command_at(self.replica(), index)?.1.as_ref()).ok()
     }
 

@@ -15,6 +15,7 @@ use super::Engine;
 use super::frame::Frame;
 use super::reports::Report;
 use crate::entry::Entry;
+use crate::fault::Fault;
 use crate::raw::RawMachine;
 
 /// The hash of one step of a schema.
@@ -118,6 +119,14 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         };
         // If the log has no room, the runtime tries again in its next turn.
         entry.propose(self.replica_mut());
+    }
+
+    /// Returns whether the state of a database waits before a version because one of its steps has failed.
+    pub fn has_failed_step(&self) -> bool {
+        let stall = self.stall().filter(|it| it.fault == Fault::Panicked);
+        let entry = stall.and_then(|it| self.entry_at(it.index));
+        self.migrations().is_some()
+            && matches!(entry, Some(Entry::Version { .. } | Entry::Migrate { .. }))
     }
 
     /// The condition is constant, so firmware contains no code for databases.
