@@ -23,6 +23,8 @@ const WRITE_VERSION: u64 = 18;
 const WRITABLE: u8 = 1;
 const WITH_WAL: u8 = 2;
 const SEALED: u8 = 3;
+/// How `quick_check` reports a full-text index that does not match its table.
+const STALE_INDEX: [&str; 2] = ["malformed inverted index", "fts5: checksum mismatch"];
 /// The suffixes of a database and its journals.
 const ENDINGS: [&str; 4] = ["", "-wal", "-shm", "-journal"];
 
@@ -151,6 +153,8 @@ pub(crate) fn verify(
     let verdict: String = connection.query_row("PRAGMA quick_check(1)", [], |row| row.get(0))?;
     match verdict.trim_start_matches("*** in database main ***\n") {
         "ok" => Ok(()),
+        // Commands can leave a full-text index behind its table, on all nodes alike. SQLite checks that after all pages.
+        what if STALE_INDEX.iter().any(|it| what.starts_with(it)) => Ok(()),
         what => Err(DatabaseError::damaged(what)),
     }
 }

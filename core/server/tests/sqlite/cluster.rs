@@ -95,7 +95,11 @@ impl Cluster {
     }
 
     /// Lets the running nodes drop the beginning of their logs.
-    pub(crate) async fn compact(&self, node: &Node, ids: &[u64]) {
+    pub(crate) async fn compact<D: Database<Command = Vec<String>>>(
+        &self,
+        node: &Service<Sqlite<D>>,
+        ids: &[u64],
+    ) {
         for _ in 0..12 {
             node.write(ballast()).await.unwrap();
         }

@@ -3,11 +3,12 @@
 use std::fs;
 use std::path::Path;
 
+use raftbare_server::restore;
 use raftbare_server::sqlite::rusqlite::Connection;
 
 use crate::cluster::{Cluster, Node, names, reports, until};
 use crate::log::logged;
-use crate::scripts::add;
+use crate::scripts::{add, with_steps};
 
 /// Zeroes the root page of a table that the commands of these tests do not use. The node must be stopped.
 fn damage(path: &Path) {
@@ -112,4 +113,21 @@ async fn a_backup_does_not_replace_a_file_of_the_database() {
     }
     node.backup(cluster.path("state.sqlite")).await.unwrap();
     assert_eq!(node.write(add("milk")).await, Ok(1));
+}
+
+#[tokio::test]
+async fn a_stale_full_text_index_does_not_count_as_damage() {
+    with_steps!(
+        Indexed,
+        Scripts::<1>::SCHEMA[0],
+        "CREATE VIRTUAL TABLE words USING fts4 (name, content=items)"
+    );
+    let cluster = Cluster::new(1);
+    let one = cluster.start::<Indexed>(1).await;
+    one.write(add("milk")).await.unwrap();
+    cluster.compact(&one, &[1]).await;
+    let two = cluster.start::<Indexed>(2).await;
+    assert_eq!(two.write(add("tea")).await, Ok(2));
+    two.backup(cluster.path("backup")).await.unwrap();
+    restore(cluster.path("backup"), 1, cluster.path("new")).unwrap();
 }
