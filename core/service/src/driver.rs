@@ -51,13 +51,12 @@ pub struct Driver<S, P> {
     saving: Saving,
     /// The last turn has left work for the next one.
     has_more: bool,
+    /// Most commands that are applied in one turn, so that heartbeats need not wait.
+    pub(crate) commands_per_turn: usize,
     stop: Option<Stop>,
 }
 
 impl<S: ReplicatedState, P: Payload> Driver<S, P> {
-    /// Most commands that are applied in one turn, so that heartbeats need not wait.
-    const COMMANDS_PER_TURN: usize = 256;
-
     /// Starts a node from what its store holds, with the state at [`Stored::applied`].
     pub fn restart(
         id: NodeId,
@@ -79,6 +78,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
             chunks: VecDeque::new(),
             saving,
             has_more: false,
+            commands_per_turn: 256,
             stop: None,
             options,
         })
@@ -158,7 +158,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
 
     fn execute(&mut self, now_ms: u64, run: &mut impl FnMut(Event<'_, S, P>)) -> Result<(), Stop> {
         self.state
-            .catch_up(&self.replica, Self::COMMANDS_PER_TURN, run);
+            .catch_up(&self.replica, self.commands_per_turn, run);
         // A node whose state stalls leaves elections to the others.
         let patience = if self.stall().is_some() { 3 } else { 1 };
         let outputs = match self.stored.take() {
@@ -191,7 +191,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
                     self.saving.note_command(payload.as_ref());
                     self.state.take(position, payload, ticket, run);
                     commands = commands.saturating_add(1);
-                    if commands >= Self::COMMANDS_PER_TURN {
+                    if commands >= self.commands_per_turn {
                         self.has_more = true;
                         break;
                     }

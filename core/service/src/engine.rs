@@ -155,6 +155,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.about = Some(about);
     }
 
+    /// Limits the commands that one turn applies, for a runtime that must regain control in time. Default: 256.
+    pub fn set_commands_per_turn(&mut self, max: usize) {
+        self.driver.commands_per_turn = max.max(1);
+    }
+
     /// Founds a cluster of these voters. Returns whether it did: not if there is one.
     pub fn found(&mut self, voters: &[NodeId]) -> bool {
         self.driver.replica_mut().create_cluster(voters)

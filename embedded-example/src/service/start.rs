@@ -25,6 +25,9 @@ use crate::store::OpenError;
 /// The engine ends its requests a little earlier, since it can say why.
 const REQUEST_MS: u64 = 9_500;
 
+/// The watchdog is fed between turns, so the replay of a whole log must not be one turn.
+const COMMANDS_PER_TURN: usize = 4;
+
 /// With less free heap at the start, a board keeps its log shorter.
 const LARGE_HEAP: usize = 32 * 1024;
 
@@ -101,7 +104,9 @@ fn restart<M: StateMachine, B: Board>(
     options.driver.replica.snapshot_after = full_log;
     let id = NodeId::new(u64::from(config.id));
     let engine = Engine::restart(id, M::default(), options, stored, now_ms());
-    engine.map(Box::new).map_err(OpenError::Stored)
+    let mut engine = engine.map(Box::new).map_err(OpenError::Stored)?;
+    engine.set_commands_per_turn(COMMANDS_PER_TURN);
+    Ok(engine)
 }
 
 /// Waits until all first nodes are running, and are as new as this one.
