@@ -225,7 +225,11 @@ fn pasted_lines_are_all_answered_in_order() {
 fn a_store_is_formatted_only_when_that_is_certain() {
     let mut cluster = Cluster::new(3, 6);
     let blank = cluster.ask(1, "put a 1");
-    assert_eq!(blank, "error there is no store yet: `format`");
+    assert!(
+        blank.starts_with("error there is no store yet: `format`"),
+        "{blank}"
+    );
+    assert!(blank.ends_with("an unused node ID"), "{blank}");
     assert_eq!(cluster.ask(1, "format 1"), "ok formatting");
     cluster.wait_from(1, 0, "* leader of term 1", 5_000);
     assert!(cluster.ask(1, "put a 1").starts_with("ok added at 1/"));

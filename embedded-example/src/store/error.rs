@@ -98,7 +98,9 @@ impl From<StoreError> for OpenError {
 impl fmt::Display for OpenError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Blank => f.write_str("there is no store yet: `format`"),
+            Self::Blank => f.write_str(
+                "there is no store yet: `format`. If this board replaces a member, first give it an unused node ID",
+            ),
             Self::Foreign => f.write_str(
                 "the flash area contains unknown data: check that no other firmware needs it before you erase it with \
                  `format yes`",

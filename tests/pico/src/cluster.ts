@@ -112,7 +112,7 @@ export class Cluster {
   /** The first start: every board must be formatted, and one founds the cluster. */
   found(): void {
     for (const { id, lines } of this.boards) {
-      this.until(`node ${id} to start`, () => lines.some(({ text }) => text === NO_STORE(id)));
+      this.until(`node ${id} to start`, () => lines.some(({ text }) => text.startsWith(NO_STORE(id))));
     }
     const [first, ...others] = this.boards;
     for (const board of others) must(this.ask(board, "format"), "ok formatting");

@@ -9,7 +9,7 @@ test("new boards wait to be formatted, then found a cluster and commit", () => {
   cluster.run(2000);
   for (const board of cluster.boards) {
     assert.match(cluster.ask(board, "status"), new RegExp(`^ok node ${board.id} .* start power .*: there is no store`));
-    assert.match(cluster.ask(board, "put k v"), /^error there is no store yet: `format`$/);
+    assert.match(cluster.ask(board, "put k v"), /^error there is no store yet: `format`\. /);
   }
   assert.equal(cluster.bytes, 0, "without a store a board says nothing");
   cluster.found();
