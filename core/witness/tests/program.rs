@@ -85,7 +85,7 @@ async fn it_joins_and_votes_after_it_was_killed() {
     assert!(log.any(|line| line.unwrap().contains("the witness is a member")));
     assert_ends(&own, 3, "another process has it open");
     drop(witness);
-    assert_ends(&joining("4"), 2, "the folder belongs to witness 3");
+    assert_ends(&joining("4"), 2, "belongs to witness 3");
 
     assert_eq!(two.write(2).await, Ok(3));
     drop(one);
