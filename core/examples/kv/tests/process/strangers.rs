@@ -79,8 +79,9 @@ fn a_node_of_another_cluster_is_not_added_and_both_keep_their_writes() {
     const SPLIT: &str = "different clusters, of the nodes [1] and [2]";
     assert!(!first.client(&["status"]).1.contains("different clusters"));
     let both = Nodes::stopped(format!("{},{}", first.peers, other.peers));
-    let (code, status, _) = both.client(&["status"]);
-    assert!(code == Some(0) && status.contains(SPLIT), "{status}");
+    // A cluster gets its identity a moment after its first write.
+    both.until(&["status"], SPLIT);
+    both.expect_success(&["status"]);
     assert_eq!(
         [first, other].map(|it| it.client(&["get", "color"]).1),
         ["red", "blue"]
