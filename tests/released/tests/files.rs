@@ -66,6 +66,7 @@ const WITNESS_BOARDS: &[&str] = &[
     "0.1.4/witness-board/dismissed",
     "0.1.4/witness-board/granted",
     "0.1.4/witness-board/moved",
+    "0.1.4/witness-board/moved-release",
 ];
 
 /// Flash images of the firmware, each with the number of its node and the bytes of a word.
