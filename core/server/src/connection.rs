@@ -142,7 +142,7 @@ impl<M: StateMachine + Send> Connections<M> {
             own.nodes = self.members().nodes;
         }
         if let Hello::Witness = hello {
-            // `recover` asks this way. The roster of the key-value server also lists the nodes that were removed.
+            // `recover` asks this way. The key-value server also keeps the addresses of removed nodes.
             let status = self.status.borrow();
             own.nodes
                 .retain(|id, _| status.members.iter().any(|it| it.id == *id));

@@ -152,7 +152,7 @@ impl Recovery {
         Ok(())
     }
 
-    /// Makes each witness store that this node has dismissed it. `places` count more than the addresses in the roster.
+    /// Makes each witness store that this node has dismissed it. `places` override the addresses in the membership.
     pub(crate) async fn dismiss_witnesses(
         &self,
         places: &BTreeMap<u64, Place>,

@@ -35,7 +35,7 @@ const LINK: [&str; 4] = [
     "-Clink-arg=-Tlink.x",
 ];
 
-/// The programs of a package, in its folder `src`.
+/// The binaries of a package, in its directory `src`.
 const MAIN: &str = "main.rs";
 const WITNESS: &str = "witness.rs";
 

@@ -49,7 +49,7 @@ pub(crate) enum Verdict {
     Foreign(Seat),
 }
 
-/// Returns whether a seat is in the cluster of this roster, whose ID is the store of its first member. A restarted node
+/// Returns whether a seat is in the cluster of these members, whose ID is the store of its first member. A restarted node
 /// knows its members before it knows which was the first.
 pub(crate) fn is_of_cluster(seat: Seat, roster: &Roster) -> bool {
     roster.members().iter().any(|it| it.store == seat.cluster)
