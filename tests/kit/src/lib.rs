@@ -1,0 +1,6 @@
+//! The test kit for real clusters, on sockets of 127.0.0.1 and in temporary directories.
+//!
+//! Its functions panic where a library would return an error, because their callers are tests.
+
+pub mod ports;
+pub mod wait;
