@@ -11,15 +11,15 @@ use std::{fs, path::Path, process::Command};
 const RUN: &str = "cargo run -p raftbare-kv -- ";
 
 pub(crate) fn run() -> Result<()> {
-    three_nodes(&mut example("raftbare", "three_nodes")?)?;
-    counter(&mut example("raftbare", "counter")?)?;
+    three_nodes(&mut example("three_nodes")?)?;
+    counter(&mut example("counter")?)?;
     cluster(&target_dir().join("cluster-example"))?;
     shop::run(&target_dir().join("shop-example"))?;
-    process::run(&mut example("raftbare-sim", "your_integration")?)
+    process::run(&mut example("your_integration")?)
 }
 
-fn example(package: &str, name: &str) -> Result<Command> {
-    Ok(process::program(workspace::example(package, name)?))
+fn example(name: &str) -> Result<Command> {
+    Ok(process::program(workspace::example(name)?))
 }
 
 /// The loop in one thread: it must end with three nodes that agree.
@@ -71,7 +71,7 @@ fn cluster(folder: &Path) -> Result<()> {
     let readme = fs::read_to_string(root().join("README.md"))?;
     let line = first_command(&readme).context("the README has no first command")?;
     let arguments = line.strip_prefix(RUN).map(str::split_whitespace);
-    let mut command = process::program(workspace::program("raftbare-kv")?);
+    let mut command = process::program(workspace::kv_server()?);
     command
         .args(arguments.with_context(|| format!("`{line}` does not begin with `{RUN}`"))?)
         .args(["--port", "0", "--seconds", "20"])

@@ -48,10 +48,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
 /// Kills each server once as the leader and once as the follower, and judges no times.
 pub(crate) fn test() -> Result<()> {
     let board = board()?;
-    let (example, server) = (
-        workspace::example("raftbare-kv", "failover")?,
-        workspace::program("raftbare-kv")?,
-    );
+    let (example, server) = (workspace::example("failover")?, workspace::kv_server()?);
     process::run(command(&example, &server, &board).args(["--kills=4", "--rounds=0", "--any-time"]))
 }
 
@@ -63,7 +60,7 @@ fn board() -> Result<[PathBuf; 2]> {
     );
     Tool::Qemu.require()?;
     Ok([
-        workspace::program("raftbare-emulator")?,
+        workspace::binary("raftbare-emulator")?,
         firmware::emulated_witness()?,
     ])
 }

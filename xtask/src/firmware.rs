@@ -14,14 +14,15 @@ mod sizes;
 mod uf2;
 
 use anyhow::{Context, Result, ensure};
-pub(crate) use applications::{LONG_PROGRAMS, images as applications};
-pub(crate) use build::{board_build, cargo_like_boards, convert, fmt, image, images, other_chips};
+pub(crate) use applications::images as applications;
+pub(crate) use build::{board_build, cargo_like_boards, convert, fmt, image, images};
 use clap::{Args, Subcommand, builder::PossibleValuesParser};
 pub(crate) use picos::emulator as pico_emulator;
 use std::{
     fs::{self, File},
     io,
     path::{Path, PathBuf},
+    process::Command,
 };
 
 use crate::{
@@ -135,13 +136,19 @@ fn decode(wires: &Path, recording: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Builds the firmware that runs in emulators.
-pub(crate) fn emulated() -> Result<()> {
-    for name in build::EMULATED {
-        build::board(name)?;
-    }
+/// Builds all firmware, and checks its sizes.
+pub(crate) fn build_all() -> Result<()> {
+    // The examples are built as applications outside of the repository.
+    build::build(|board| !board.is_example)?;
     checks::compile()?;
     applications().map(drop)
+}
+
+/// The commands that lint all firmware.
+pub(crate) fn clippy_commands() -> Result<Vec<Command>> {
+    let mut commands = build::clippy_commands()?;
+    commands.extend(applications::clippy_commands()?);
+    Ok(commands)
 }
 
 /// Checks the core on an emulated one, and runs every script.
@@ -170,7 +177,7 @@ fn play_and_check(script: &Path) -> Result<()> {
             .arg("--wires")
             .arg(&wires),
     )?;
-    let mut decoder = program(workspace::example("raftbare-embedded", "decode")?);
+    let mut decoder = program(workspace::example("decode")?);
     run_command(
         decoder
             .stdin(File::open(wires)?)

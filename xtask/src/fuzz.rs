@@ -1,10 +1,7 @@
 //! `cargo xtask fuzz`: the fuzz targets, on any toolchain as in the test command, or under libFuzzer for as long as
 //! one likes.
 
-use crate::{
-    process::{ask, cargo, is_installed, program, root, run, target_dir},
-    workspace,
-};
+use crate::process::{ask, cargo, is_installed, program, root, run, target_dir};
 use anyhow::{Result, bail};
 use clap::{Args, builder::PossibleValuesParser};
 use std::{fs, process::Command};
@@ -49,8 +46,7 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
 
 /// The kept inputs, and a fixed number of seeded ones, as in the step `rust`.
 fn stable() -> Result<()> {
-    let tests = workspace::tests(&["raftbare-fuzz"])?;
-    workspace::run_alone(&tests)
+    run(cargo().args(["test", "--locked", "-p", "raftbare-fuzz"]))
 }
 
 /// One target under libFuzzer. New inputs go to the target folder, beside those of earlier runs.

@@ -52,6 +52,14 @@ fn installed_browser() -> Option<PathBuf> {
     candidates.into_iter().find(|path| path.is_file())
 }
 
+pub(crate) const NO_NAMESPACES: &str = "WebRTC is not tested: that needs Linux with user namespaces, `unshare` (util-linux) and `ip` (iproute2)";
+
+/// Whether a test can get a network of its own. Elsewhere, WebRTC would use the real networks of this machine.
+pub(crate) fn has_network_namespaces() -> bool {
+    let start = "PATH=\"$PATH:/usr/sbin:/sbin\" ip link set lo up && echo up";
+    ask(program("unshare").args(["--map-root-user", "--net", "sh", "-c", start])).is_some()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -4,10 +4,9 @@
 //! `target/npm/raftbare.tgz`.
 
 use crate::{
-    javascript::{browser, require_node},
+    javascript::{NO_NAMESPACES, browser, has_network_namespaces, require_node},
     long::share_of,
-    once::make_once,
-    process::{ask, npm, program, root, run, run_and_read, target_dir},
+    process::{npm, program, root, run, run_and_read, target_dir},
     say,
     toolchain::{Toolchain, remapped_paths},
     tools::Tool,
@@ -15,26 +14,39 @@ use crate::{
 };
 use anyhow::{Context, Result};
 use clap::Args;
-use std::{fs, panic::resume_unwind, path::Path, path::PathBuf, process::Command, thread};
+use std::{fs, path::Path, path::PathBuf, process::Command};
 
 const TARGET: &str = "wasm32-unknown-unknown";
 
 /// A module of the package.
 struct Module {
     name: &'static str,
-    /// Settings for the packages in [`OWN`]. The modules of a profile share everything else.
+    /// Settings for the packages in [`OWN`]. The modules share all other packages.
     settings: &'static [&'static str],
     features: &'static str,
 }
 
 impl Module {
-    fn has_messages(&self) -> bool {
-        self.features.contains("messages")
+    /// A cargo command for this module. It has the same flags on every machine.
+    fn cargo(&self, subcommand: &str) -> Result<Command> {
+        let mut command = Toolchain::for_target(TARGET)?.cargo(subcommand);
+        command
+            .args(["--locked", "-p", "raftbare-wasm", "--lib", "--profile=wasm"])
+            .args(["--no-default-features", "--features", self.features])
+            .arg("--target-dir")
+            .arg(folder().join("build"))
+            .env("CARGO_ENCODED_RUSTFLAGS", remapped_paths().join("\u{1f}"));
+        Ok(command)
     }
 
-    /// The result of the compiler.
-    fn file(&self) -> PathBuf {
-        folder().join(format!("build/{}.wasm", self.name))
+    /// Compiles the module, and returns its file. The next module overwrites that file.
+    fn compile(&self) -> Result<PathBuf> {
+        let mut command = self.cargo("build")?;
+        for setting in self.settings {
+            command.args(OWN.map(|name| format!("--config=profile.wasm.package.{name}.{setting}")));
+        }
+        run(&mut command)?;
+        Ok(folder().join(format!("build/{TARGET}/wasm/raftbare_wasm.wasm")))
     }
 }
 
@@ -69,14 +81,6 @@ const MODULES: [Module; 4] = [
     },
 ];
 
-/// Flags of the compiler for the module with `Node`.
-const SMALL: [&str; 4] = [
-    "-Zunstable-options",
-    "-Cpanic=immediate-abort",
-    "-Zinline-mir=yes",
-    "-Zinline-mir-threshold=25",
-];
-
 /// How many steps of how many worlds must have the same hash in both builds of the simulator: 10^7 basic ones, and of
 /// each other kind some. Only a long run takes all worlds, and other runs a fifth.
 const TRACES: [(&str, u64, u64); 4] = [
@@ -98,7 +102,7 @@ pub(crate) struct Options {
 
 pub(crate) fn run_with(options: &Options) -> Result<()> {
     if !options.pack {
-        return run_all();
+        return test();
     }
     let packed = pack_all()?;
     say::note(&format!(
@@ -108,54 +112,46 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
     Ok(())
 }
 
+/// Packs the package, and tests the packed file.
+pub(crate) fn test() -> Result<()> {
+    let packed = pack_all()?;
+    test_alone(&packed)?;
+    test_with_servers(&packed)
+}
+
+/// The commands that lint each module.
+pub(crate) fn clippy_commands() -> Result<Vec<Command>> {
+    MODULES
+        .iter()
+        .map(|module| module.cargo("clippy"))
+        .collect()
+}
+
 /// Runs the tests that need no server in Rust.
-pub(crate) fn run_all() -> Result<()> {
-    let (consumer, mut node) = consumer("consumer")?;
+fn test_alone(packed: &Path) -> Result<()> {
+    let (consumer, mut node) = consumer("consumer", packed)?;
     for file in CLIENT_TESTS {
         fs::remove_file(consumer.join(file))?;
     }
     if !has_network_namespaces() {
-        say::note(
-            "WebRTC is not tested: that needs Linux with user namespaces, `unshare` (util-linux) and `ip` (iproute2)",
-        );
+        say::note(NO_NAMESPACES);
         fs::remove_file(consumer.join("ways-web-rtc.test.mjs"))?;
     }
-    let mut trace = program(workspace::example("raftbare-wasm", "traces")?);
+    let mut trace = program(workspace::example("traces")?);
     for (kind, steps, worlds) in TRACES {
         let worlds = share_of(worlds);
         trace.args([kind.to_owned(), steps.to_string(), worlds.to_string()]);
     }
     fs::write(consumer.join("trace.txt"), run_and_read(&mut trace)?)?;
-    run(node.env("RAFTBARE_MOST_GZIP", most_gzip()?.to_string()))
+    run(node.env("RAFTBARE_MOST_GZIP", "31400"))
 }
 
-/// Runs the other tests.
-pub(crate) fn test_clients() -> Result<()> {
-    let (_, mut node) = consumer("clients")?;
-    let server = |name| workspace::example("raftbare-server", name);
+fn test_with_servers(packed: &Path) -> Result<()> {
+    let (_, mut node) = consumer("clients", packed)?;
     run(node
         .args(CLIENT_TESTS)
-        .env("RAFTBARE_POLL", server("poll")?)
-        .env("RAFTBARE_SHOP", server("shop")?))
-}
-
-/// The most bytes of the module with `Node`, compressed with gzip, of which 3,000 are what goes beyond the document:
-/// where the library of the toolchain is used as it is, it brings the messages of panics along, and is not made for
-/// size.
-fn most_gzip() -> Result<u32> {
-    let command = Toolchain::for_target(TARGET)?.cargo("build");
-    Ok(if builds_library(&command) {
-        25_000
-    } else {
-        31_400
-    })
-}
-
-/// Whether the command builds the standard library, too.
-fn builds_library(command: &Command) -> bool {
-    command
-        .get_args()
-        .any(|argument| argument.to_string_lossy().starts_with("-Zbuild-std"))
+        .env("RAFTBARE_POLL", workspace::example("poll")?)
+        .env("RAFTBARE_SHOP", workspace::example("shop")?))
 }
 
 fn js() -> PathBuf {
@@ -189,85 +185,25 @@ pub(crate) fn find_browser() -> Result<PathBuf> {
 /// `npm/raftbare.tgz` in the folder of builds.
 pub(crate) fn pack_all() -> Result<PathBuf> {
     require_node()?;
-    make_once("npm package", pack)?;
-    Ok(folder().join("raftbare.tgz"))
-}
-
-/// Compiles the modules and makes the package.
-fn pack() -> Result<()> {
-    let toolchain = Toolchain::for_target(TARGET)?;
-    // Most of a module is compiled on one core. The two profiles have a folder each, so cargo builds them side by side.
-    let compile_all = |has_messages| {
-        let mut modules = MODULES
-            .iter()
-            .filter(|module| module.has_messages() == has_messages);
-        modules.try_for_each(|module| compile(&toolchain, module))
-    };
-    let bindgen = thread::scope(|scope| {
-        let longest = scope.spawn(|| compile_all(true));
-        install_packages(&js())?;
-        compile_all(false)?;
-        let bindgen = workspace::program("raftbare-bindgen")?;
-        longest.join().unwrap_or_else(|it| resume_unwind(it))?;
-        anyhow::Ok(bindgen)
-    })?;
+    install_packages(&js())?;
+    let bindgen = workspace::binary("raftbare-bindgen")?;
     let modules = js().join("src/wasm");
     fs::create_dir_all(&modules)?;
     for module in &MODULES {
         run(program(&bindgen)
-            .arg(module.file())
+            .arg(module.compile()?)
             .arg(&modules)
             .arg(module.name))?;
     }
-    fs::create_dir_all(folder())?;
     run(program("node")
         .arg(js().join("scripts/pack.mjs"))
-        .arg(folder()))
-}
-
-/// Compiles one module to [`Module::file`].
-fn compile(toolchain: &Toolchain, module: &Module) -> Result<()> {
-    let build = folder().join("build");
-    let mut command = toolchain.cargo("build");
-    let has_messages = module.has_messages();
-    let profile = if has_messages {
-        "wasm-messages"
-    } else {
-        "wasm"
-    };
-    let builds_library = builds_library(&command);
-    command
-        .args(["--locked", "-p", "raftbare-wasm", "--lib"])
-        .args(["--profile", profile])
-        .args(["--no-default-features", "--features", module.features])
-        .arg("--target-dir")
-        .arg(&build);
-    for setting in module.settings {
-        command.args(
-            OWN.map(|package| format!("--config=profile.{profile}.package.{package}.{setting}")),
-        );
-    }
-    let mut flags = remapped_paths();
-    if builds_library && !has_messages {
-        // Nobody reads the messages of this module, so the library is compiled without them, and for size: small
-        // functions go into their callers before there is code for each, which LLVM leaves alone at this level.
-        command.arg("-Zbuild-std-features=optimize_for_size");
-        flags.extend(SMALL.map(str::to_owned));
-    }
-    command.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\u{1f}"));
-    run(&mut command)?;
-    // The next module is built to the same place.
-    fs::copy(
-        build.join(TARGET).join(profile).join("raftbare_wasm.wasm"),
-        module.file(),
-    )?;
-    Ok(())
+        .arg(folder()))?;
+    Ok(folder().join("raftbare.tgz"))
 }
 
 /// Installs the packed file beside a copy of the tests. Returns their folder, and the command that runs them.
-fn consumer(name: &str) -> Result<(PathBuf, Command)> {
-    require_node()?;
-    let (browser, packed) = (find_browser()?, pack_all()?);
+fn consumer(name: &str, packed: &Path) -> Result<(PathBuf, Command)> {
+    let browser = find_browser()?;
     let consumer = folder().join(name);
     if consumer.exists() {
         fs::remove_dir_all(&consumer)?;
@@ -277,15 +213,9 @@ fn consumer(name: &str) -> Result<(PathBuf, Command)> {
         consumer.join(".npmrc"),
         "omit-lockfile-registry-resolved=true\n",
     )?;
-    install_packed(&packed, &consumer)?;
-    let node = node_tests(&consumer, &packed, &browser);
+    install_packed(packed, &consumer)?;
+    let node = node_tests(&consumer, packed, &browser);
     Ok((consumer, node))
-}
-
-/// Whether a test can get a network of its own. Elsewhere, WebRTC would use the real networks of this machine.
-pub(crate) fn has_network_namespaces() -> bool {
-    let start = "PATH=\"$PATH:/usr/sbin:/sbin\" ip link set lo up && echo up";
-    ask(program("unshare").args(["--map-root-user", "--net", "sh", "-c", start])).is_some()
 }
 
 /// Installs the packed file in a folder with a program that uses it.

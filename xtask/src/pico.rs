@@ -2,37 +2,27 @@
 
 use crate::{
     firmware,
-    long::LONG,
-    process::{cores, program, root, run},
-    released::{Compiler, Libraries},
+    process::{program, run},
 };
 use anyhow::{Result, ensure};
 use std::{
-    env, fs,
+    fs,
     path::{Path, PathBuf},
+    thread::available_parallelism,
 };
 
 pub(crate) fn tests() -> Result<()> {
     let image = firmware::image("pico")?;
     let applications = firmware::applications()?.into_iter();
-    check_long_programs()?;
     let folder = firmware::pico_emulator()?;
     run(program("node")
         .current_dir(&folder)
         .args(["--test", "--test-reporter=spec"])
-        .arg(format!("--test-concurrency={}", cores()))
+        .arg(format!("--test-concurrency={}", available_parallelism()?))
         .args(compiled(&folder)?)
         .env("RAFTBARE_UF2", image)
         .env("RAFTBARE_WITNESS_UF2", firmware::image("pico-witness")?)
         .envs(applications.map(variable)))
-}
-
-/// Checks them against the libraries of the board. `cargo check` would first check all of these again.
-fn check_long_programs() -> Result<()> {
-    let (mut build, target) = firmware::board_build("pico")?;
-    let compiler = Compiler::for_board("pico", target, Libraries::of(&mut build, Some(target))?)?;
-    let mut programs = firmware::LONG_PROGRAMS.iter();
-    programs.try_for_each(|(_, source)| compiler.lint(&root().join(source)))
 }
 
 /// The variable by which the tests find the image of an application.
@@ -45,7 +35,7 @@ fn compiled(folder: &Path) -> Result<Vec<String>> {
     let mut tests = Vec::new();
     for entry in fs::read_dir(folder.join("dist/test"))? {
         let name = entry?.file_name().to_string_lossy().into_owned();
-        if name.ends_with(".test.js") && (name != "long.test.js" || env::var_os(LONG).is_some()) {
+        if name.ends_with(".test.js") {
             tests.push(format!("dist/test/{name}"));
         }
     }

@@ -1,15 +1,13 @@
 //! Running programs and knowing folders: the only file that starts a process.
 
-use crate::{once::once, say};
+use crate::say;
 use anyhow::{Context, Result, bail, ensure};
 use std::{
     env,
     ffi::OsStr,
     io::{BufRead, BufReader},
-    num::NonZero,
     path::{MAIN_SEPARATOR, Path, PathBuf},
     process::{Command, Stdio},
-    thread,
 };
 
 /// The root folder of the workspace.
@@ -23,16 +21,6 @@ pub(crate) fn root() -> PathBuf {
 pub(crate) fn target_dir() -> PathBuf {
     // `join` keeps an absolute path as it is.
     root().join(env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
-}
-
-/// The variable that limits the number of cores for cargo.
-pub(crate) const JOBS: &str = "CARGO_BUILD_JOBS";
-
-/// The number of cores that this task may use.
-pub(crate) fn cores() -> usize {
-    let jobs = env::var(JOBS).ok().and_then(|jobs| jobs.parse().ok());
-    jobs.or(thread::available_parallelism().ok())
-        .map_or(1, NonZero::get)
 }
 
 /// The cargo that runs this task, in the root of the workspace.
@@ -70,17 +58,10 @@ pub(crate) fn run(command: &mut Command) -> Result<()> {
     Ok(())
 }
 
-/// The argument with which cargo names the files that it has built, on standard output.
-pub(crate) const JSON: &str = "--message-format=json-render-diagnostics";
-
-/// Runs a compiler, and returns its standard output without showing it. The test command runs each such command once.
-pub(crate) fn compile_and_read(command: &mut Command) -> Result<String> {
+/// As [`run`], but returns the standard output without showing it.
+pub(crate) fn run_and_capture(command: &mut Command) -> Result<String> {
     let line = shown(command);
-    once(&line, || output_of_compiler(command, &line))
-}
-
-fn output_of_compiler(command: &mut Command, line: &str) -> Result<String> {
-    say::command(line);
+    say::command(&line);
     let output = command
         .stderr(Stdio::inherit())
         .output()
@@ -91,16 +72,6 @@ fn output_of_compiler(command: &mut Command, line: &str) -> Result<String> {
         output.status
     );
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
-}
-
-/// A program whose priority is lower by `niceness`, where there is a tool for that.
-pub(crate) fn nice(name: &Path, niceness: u8) -> Command {
-    if niceness == 0 || !(cfg!(unix) && is_installed("nice")) {
-        return Command::new(name);
-    }
-    let mut nice = Command::new("nice");
-    nice.args(["-n", &niceness.to_string()]).arg(name);
-    nice
 }
 
 /// As [`run`], and returns what the command wrote to standard output.

@@ -11,17 +11,17 @@ mod servers;
 mod sources;
 mod versions;
 
-use crate::workspace::cargo_all;
+use crate::workspace::cargo_build;
 use anyhow::Result;
-pub(crate) use compiler::Compiler;
-pub(crate) use firmware::{check as chips, test as boards};
-pub(crate) use libraries::Libraries;
+use compiler::Compiler;
+pub(crate) use firmware::test as boards;
+use libraries::Libraries;
 pub(crate) use package::test as npm;
 
 /// Runs the released programs for this machine, and clusters of released and current servers.
 pub(crate) fn run() -> Result<()> {
-    let mut build = cargo_all("build");
-    build.args(["--bins", "--examples", "--profile", "test"]);
+    let mut build = cargo_build();
+    build.args(["--bin=raftbare-kv", "--bin=raftbare-witness", "--examples"]);
     let compiler = Compiler::for_host(Libraries::of(&mut build, None)?);
     programs::test(&compiler)?;
     servers::test(&compiler)

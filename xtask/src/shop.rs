@@ -10,7 +10,7 @@ use anyhow::{Result, ensure};
 use std::{fs, path::Path};
 
 pub(crate) fn run(folder: &Path) -> Result<()> {
-    test(&workspace::example("raftbare-server", "shop")?, folder)
+    test(&workspace::example("shop")?, folder)
 }
 
 /// Buys three of the two lamps, stops the nodes, and runs the commands that they print. It needs the signals of Unix.

@@ -23,8 +23,8 @@ use std::{
     sync::LazyLock,
 };
 
-/// Debian's compiler, cargo and library sources, newer than its plain packages of these names.
-const DEBIAN_PACKAGES: [&str; 3] = ["rustc-web", "cargo-web", "rust-web-src"];
+/// Debian's compiler, cargo, clippy and library sources, newer than its plain packages of these names.
+const DEBIAN_PACKAGES: [&str; 4] = ["rustc-web", "cargo-web", "rust-web-clippy", "rust-web-src"];
 const DEBIAN_BIN: &str = "/usr/bin";
 
 /// The library of the active compiler from conda-forge. It is installed when it is first needed.
@@ -245,13 +245,6 @@ fn linker_variable(target: &str) -> String {
 /// The name of this machine's target, such as `x86_64-unknown-linux-gnu`.
 pub(crate) fn host() -> Result<String> {
     ask(rustc().args(["--print", "host-tuple"])).context("rustc does not print its host")
-}
-
-/// Clippy's compiler in the active toolchain.
-pub(crate) fn clippy_driver() -> Option<PathBuf> {
-    let sysroot = ask(rustc().args(["--print", "sysroot"]))?;
-    let driver = Path::new(&sysroot).join(format!("bin/clippy-driver{}", env::consts::EXE_SUFFIX));
-    driver.is_file().then_some(driver)
 }
 
 fn rustc() -> Command {

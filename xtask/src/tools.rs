@@ -1,9 +1,9 @@
 //! The programs that steps need: which are missing, and how to get them.
 
 use crate::{
-    debian::{Found, install, is_debian_root},
+    debian::{Found, has_package, install, is_debian_root},
     javascript,
-    process::{ask, is_installed, program},
+    process::{ask, cargo, is_installed, program},
     toolchain,
 };
 use anyhow::{Result, bail};
@@ -13,15 +13,19 @@ use anyhow::{Result, bail};
 pub(crate) enum Tool {
     /// A browser for the pages.
     Browser,
+    Clippy,
     /// The standard library for microcontrollers and WebAssembly.
     Cross,
     /// The git history, with the released versions.
     History,
     /// The linker and C compiler for Windows.
     MinGw,
+    /// Network namespaces, in which WebRTC is tested.
+    Namespaces,
     Node,
     /// The emulator of the boards.
     Qemu,
+    Rustfmt,
     /// The program `sqlite3`.
     Sqlite,
     Valgrind,
@@ -35,7 +39,20 @@ impl Tool {
             false if is_debian_root() => Found::Debian(vec![package]),
             false => Found::Missing(remedy.to_owned()),
         };
+        let component = |subcommand, name| match ask(cargo().args([subcommand, "--version"])) {
+            Some(_) => Found::Ready,
+            None => Found::Missing(format!(
+                "{name} is missing: install it (with rustup: `rustup component add {name}`)"
+            )),
+        };
         match self {
+            Self::Clippy => component("clippy", "clippy"),
+            Self::Rustfmt => component("fmt", "rustfmt"),
+            Self::Namespaces if javascript::has_network_namespaces() => Found::Ready,
+            Self::Namespaces if is_debian_root() && !has_package("iproute2") => {
+                Found::Debian(vec!["iproute2"])
+            }
+            Self::Namespaces => Found::Missing(javascript::NO_NAMESPACES.to_owned()),
             Self::Browser => by_package(
                 javascript::browser().is_some(),
                 "chromium-headless-shell",
@@ -83,6 +100,11 @@ impl Tool {
                 "valgrind is missing: install it (on Debian: `apt-get install valgrind`)",
             ),
         }
+    }
+
+    /// Whether steps run without the tool, and leave out the tests that need it.
+    pub(crate) fn is_optional(self) -> bool {
+        self == Self::Namespaces
     }
 
     /// Installs the tool, or says what to do.

@@ -3,8 +3,7 @@
 //! The page is one file, `target/visualizer/raft.html`, which opens without a server, too.
 
 use crate::{
-    firmware, javascript, npm,
-    once::make_once,
+    firmware, npm,
     process::{program, root, run as run_command, target_dir},
     recordings, say, workspace,
 };
@@ -48,18 +47,17 @@ const PREVIEW: &str = "preview.png";
 const LIVE: [&str; 2] = ["e2e/boards.test.ts", "e2e/live.test.ts"];
 
 pub(crate) fn run(options: &Options) -> Result<()> {
-    javascript::require_node()?;
     let (build, page) = built()?;
     if options.screenshots {
         return run_command(
-            in_browser()?
+            in_browser(&build, &page)?
                 .arg("scripts/screenshots.ts")
                 .env("RAFTBARE_SCREENSHOTS", screenshots())
-                .env("RAFTBARE_KV", server()?),
+                .env("RAFTBARE_KV", workspace::kv_server()?),
         );
     }
     if options.measure {
-        return run_command(in_browser()?.arg("scripts/speed.ts"));
+        return run_command(in_browser(&build, &page)?.arg("scripts/speed.ts"));
     }
     if let Some(folder) = &options.site {
         write_site(&page, folder, options.url.as_deref().unwrap_or_default())?;
@@ -82,7 +80,6 @@ pub(crate) fn run(options: &Options) -> Result<()> {
 
 /// Checks types and functions.
 pub(crate) fn test_units() -> Result<()> {
-    javascript::require_node()?;
     let (build, _) = built()?;
     run_command(tool(&build, "typescript").args(["--project", "."]))?;
     run_command(
@@ -92,16 +89,22 @@ pub(crate) fn test_units() -> Result<()> {
     )
 }
 
-/// Tests the page in a browser. Rust then checks the recording and replays the scenarios that were saved there.
+/// Tests the page in a browser.
 pub(crate) fn test() -> Result<()> {
-    javascript::require_node()?;
+    let (build, page) = built()?;
+    test_alone(&mut in_browser(&build, &page)?)?;
+    test_live(&mut in_browser(&build, &page)?)
+}
+
+/// Tests the page alone. Rust then checks the recording and replays the scenarios that were saved there.
+fn test_alone(vitest: &mut Command) -> Result<()> {
     let scenarios = folder().join("scenarios");
     if scenarios.exists() {
         fs::remove_dir_all(&scenarios)?;
     }
     let others = LIVE.map(|file| format!("--exclude={file}"));
     run_command(
-        in_browser()?
+        vitest
             .arg("e2e/")
             .args(others)
             .env("RAFTBARE_SCENARIOS", &scenarios),
@@ -111,24 +114,21 @@ pub(crate) fn test() -> Result<()> {
 }
 
 /// Tests the page on running servers and emulated boards.
-pub(crate) fn test_live() -> Result<()> {
+fn test_live(vitest: &mut Command) -> Result<()> {
     run_command(
-        in_browser()?
+        vitest
             .args(LIVE)
             .arg("--no-file-parallelism")
-            .env("RAFTBARE_KV", server()?)
-            .env(
-                "RAFTBARE_POLL",
-                workspace::example("raftbare-server", "poll")?,
-            )
+            .env("RAFTBARE_KV", workspace::kv_server()?)
+            .env("RAFTBARE_POLL", workspace::example("poll")?)
             .env("RAFTBARE_UF2", firmware::image("pico")?)
             .env("RAFTBARE_PICO", firmware::pico_emulator()?),
     )
 }
 
-fn in_browser() -> Result<Command> {
-    let (browser, (build, page)) = (npm::find_browser()?, built()?);
-    let mut command = tool(&build, "vitest");
+fn in_browser(build: &Path, page: &Path) -> Result<Command> {
+    let browser = npm::find_browser()?;
+    let mut command = tool(build, "vitest");
     command
         .args(["run", "--config", "vitest.e2e.ts"])
         .env("RAFTBARE_ROOT", root())
@@ -140,10 +140,8 @@ fn in_browser() -> Result<Command> {
 /// Builds the page. Returns the folder with its sources and tools, and its file.
 fn built() -> Result<(PathBuf, PathBuf)> {
     let (build, page) = (folder().join("build"), folder().join("raft.html"));
-    make_once("visualizer", || {
-        prepare(&build, &npm::pack_all()?)?;
-        make_page(&build, &page)
-    })?;
+    prepare(&build, &npm::pack_all()?)?;
+    make_page(&build, &page)?;
     Ok((build, page))
 }
 
@@ -158,7 +156,7 @@ fn play(scenarios: &Path) -> Result<()> {
             files.len()
         );
     }
-    run_command(program(workspace::example("raftbare-sim", "play")?).args(files))
+    run_command(program(workspace::example("play")?).args(files))
 }
 
 fn folder() -> PathBuf {
@@ -253,11 +251,6 @@ fn web_address(text: &str) -> Result<String> {
         "give the address of the folder, beginning with https://, and without spaces, quotes, ? or #"
     );
     Ok(format!("{}/", text.trim_end_matches('/')))
-}
-
-/// Builds the key-value server, which also serves the page.
-fn server() -> Result<PathBuf> {
-    workspace::program("raftbare-kv")
 }
 
 #[cfg(test)]

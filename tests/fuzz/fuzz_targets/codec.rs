@@ -1,3 +1,10 @@
 //! The target `codec` under libFuzzer: see `src/codec.rs`.
-#![no_main]
+#![cfg_attr(fuzzing, no_main)]
+
+#[cfg(fuzzing)]
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| raftbare_fuzz::codec::run(bytes, &mut |_| {}));
+
+#[cfg(not(fuzzing))]
+fn main() {
+    panic!("run this target with `cargo xtask fuzz --seconds N`");
+}

@@ -1,3 +1,10 @@
 //! The target `node` under libFuzzer: see `src/node.rs`.
-#![no_main]
+#![cfg_attr(fuzzing, no_main)]
+
+#[cfg(fuzzing)]
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| raftbare_fuzz::node::run(bytes, &mut |_| {}));
+
+#[cfg(not(fuzzing))]
+fn main() {
+    panic!("run this target with `cargo xtask fuzz --seconds N`");
+}

@@ -2,8 +2,7 @@
 
 use super::{boards::find, build};
 use crate::{
-    long::LONG,
-    process::{JSON, compile_and_read, root},
+    process::{root, run},
     readme::blocks,
 };
 use anyhow::{Context, Result};
@@ -11,21 +10,19 @@ use std::{
     env, fs,
     hash::{DefaultHasher, Hash, Hasher},
     path::{Path, PathBuf},
+    process::Command,
 };
 
 /// The board for which the README makes its package.
 const BOARD: &str = "pico";
 /// The board package whose files a new package begins with.
 const MODEL: &str = "pico-pump";
+/// The application in the README.
+const README: &str = "lights";
 /// Applications in this repository: `boards/pico-pump` and so on.
-const EXAMPLES: [&str; 2] = ["pump", "junction"];
-/// A program with its own HardFault handler.
-const HANDLER: &str = "tests/pico/firmware/handler.rs";
-/// Only a long run links these programs. Other runs check their sources.
-pub(crate) const LONG_PROGRAMS: [(&str, &str); 2] = [
-    ("tank", "embedded-example/boards/pico-tank/src/main.rs"),
-    ("faulty", "tests/pico/firmware/faulty.rs"),
-];
+const EXAMPLES: [&str; 3] = ["pump", "junction", "tank"];
+/// Firmware in `tests/pico/firmware`: one with its own HardFault handler, and one with deliberate faults.
+const TEST_FIRMWARE: [&str; 2] = ["handler", "faulty"];
 
 /// The name of an example in the table of boards.
 fn board_name(example: &str) -> String {
@@ -38,33 +35,46 @@ struct Program {
     modules: Vec<PathBuf>,
 }
 
-/// Builds the program of the README and the examples; returns the name and the image of each.
+/// Builds the README's application, the examples and the test firmware. Returns the name and the image of each.
 pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
+    let names = [&[README][..], &EXAMPLES, &TEST_FIRMWARE].concat();
+    let build = |name| {
+        let (mut cargo, binaries) = cargo_for("build", name)?;
+        run(&mut cargo)?;
+        let built = binaries.join(name);
+        if let Ok(board) = find(&board_name(name)) {
+            build::check_sizes(board, &built)?;
+        }
+        Ok((name, build::convert(BOARD, &built)?))
+    };
+    names.into_iter().map(build).collect()
+}
+
+/// The commands that lint the applications which are not in the workspace of the boards.
+pub(super) fn clippy_commands() -> Result<Vec<Command>> {
+    let names = [README].into_iter().chain(TEST_FIRMWARE);
+    names.map(|name| Ok(cargo_for("clippy", name)?.0)).collect()
+}
+
+/// Makes the package of an application. Returns a cargo command for the package, and the directory of its binary.
+fn cargo_for(subcommand: &str, name: &str) -> Result<(Command, PathBuf)> {
     let readme = fs::read_to_string(root().join("embedded-example/README.md"))?;
     let block = |language| blocks(&readme, language).next();
-    let main = block("rust").context("the README has no program")?;
-    let manifest = block("toml").context("the README has no manifest")?;
-    let own = Program {
-        main: main.to_owned(),
-        modules: Vec::new(),
-    };
-    let mut programs = vec![
-        ("lights", own),
-        ("handler", example(&root().join(HANDLER))?),
-    ];
-    for name in EXAMPLES {
-        let source = boards().join(board_name(name)).join("src/main.rs");
-        programs.push((name, example(&source)?));
-    }
-    if env::var_os(LONG).is_some() {
-        for (name, source) in LONG_PROGRAMS {
-            programs.push((name, example(&root().join(source))?));
+    let program = if name == README {
+        Program {
+            main: block("rust").context("the README has no program")?.into(),
+            modules: Vec::new(),
         }
-    }
-    let programs = programs.into_iter();
-    programs
-        .map(|(name, program)| Ok((name, image(name, &program, manifest)?)))
-        .collect()
+    } else if EXAMPLES.contains(&name) {
+        example(&boards().join(board_name(name)).join("src/main.rs"))?
+    } else {
+        example(&root().join(format!("tests/pico/firmware/{name}.rs")))?
+    };
+    let manifest = block("toml").context("the README has no manifest")?;
+    let manifest = write_package(name, &program, manifest)?;
+    let (mut cargo, binaries) = build::cargo_for(subcommand, find(BOARD)?.target)?;
+    cargo.arg("--manifest-path").arg(manifest);
+    Ok((cargo, binaries))
 }
 
 /// Takes a program out of this repository. Modules that it borrows from other folders go with it.
@@ -84,7 +94,8 @@ fn example(source: &Path) -> Result<Program> {
     })
 }
 
-fn image(name: &str, program: &Program, manifest: &str) -> Result<PathBuf> {
+/// Returns the path of the manifest.
+fn write_package(name: &str, program: &Program, manifest: &str) -> Result<PathBuf> {
     let package = folder().join(name);
     let model = boards().join(MODEL);
     for file in ["build.rs", ".cargo/config.toml"] {
@@ -93,7 +104,7 @@ fn image(name: &str, program: &Program, manifest: &str) -> Result<PathBuf> {
     fs::copy(boards().join("Cargo.lock"), package.join("Cargo.lock"))?;
     let repository = root().display().to_string().replace('\\', "/");
     let manifest = manifest
-        .replace("\"lights\"", &format!("\"{name}\""))
+        .replace(&format!("\"{README}\""), &format!("\"{name}\""))
         .replace("../raftbare", &repository);
     write(&package.join("Cargo.toml"), &manifest)?;
     write(&package.join("src/main.rs"), &program.main)?;
@@ -104,18 +115,7 @@ fn image(name: &str, program: &Program, manifest: &str) -> Result<PathBuf> {
             &fs::read_to_string(module)?,
         )?;
     }
-    let (mut cargo, programs) = build::cargo_build(find(BOARD)?.target)?;
-    compile_and_read(
-        cargo
-            .arg(JSON)
-            .arg("--manifest-path")
-            .arg(package.join("Cargo.toml")),
-    )?;
-    let built = programs.join(name);
-    if let Ok(board) = find(&board_name(name)) {
-        build::check_sizes(board, &built)?;
-    }
-    build::convert(BOARD, &built)
+    Ok(package.join("Cargo.toml"))
 }
 
 fn boards() -> PathBuf {

@@ -5,8 +5,7 @@ use super::elf;
 use super::published;
 use super::sizes::Sizes;
 use crate::{
-    once::once,
-    process::{JSON, cargo, compile_and_read, is_installed, program, root, run, target_dir},
+    process::{cargo, is_installed, program, root, run, target_dir},
     say,
     toolchain::{Toolchain, remapped_paths},
 };
@@ -20,35 +19,35 @@ use std::{
 /// The workspace of the boards.
 const MANIFEST: &str = "embedded-example/boards/Cargo.toml";
 
-/// Packages beside those of the boards.
-const OTHERS: [&str; 4] = ["board-common", "board-usb", "qemu-checks", "qemu-small"];
+/// The libraries that the boards share.
+const LIBRARIES: [&str; 2] = ["board-common", "board-usb"];
 
-/// The boards whose firmware runs in the tests.
-pub(crate) const EMULATED: [&str; 4] = ["qemu-mps2", "qemu-witness", "pico", "pico-witness"];
+/// The packages with the binaries that check the core in QEMU.
+pub(super) const QEMU_CHECKS: [&str; 2] = ["qemu-checks", "qemu-small"];
 
 /// Checks the formatting of all boards.
 pub(crate) fn fmt() -> Result<()> {
     let mut fmt = cargo();
     fmt.args(["fmt", "--check", "--manifest-path", MANIFEST]);
-    for package in OTHERS.into_iter().chain(boards::packages()) {
+    for package in [&LIBRARIES[..], &QEMU_CHECKS, &boards::packages()].concat() {
         fmt.args(["-p", package]);
     }
     run(&mut fmt)
 }
 
-/// Builds one firmware for each chip that has no emulator.
-pub(crate) fn other_chips() -> Result<()> {
-    build(|board| {
-        let is_variant = !board.features.is_empty();
-        !is_variant && !EMULATED.contains(&board.name) && !board.is_example
-    })?;
-    // The features of a board are in its library. The same program with others would take a minute more.
-    let variants = boards::groups().flatten();
-    for board in variants.filter(|board| !board.features.is_empty()) {
-        let (mut cargo, _) = package_build(&[board.package], board.target, board.features)?;
-        run(cargo.arg("--lib"))?;
+/// The commands that lint all packages: one for each chip and set of features.
+pub(super) fn clippy_commands() -> Result<Vec<Command>> {
+    let mut commands = Vec::new();
+    for group in boards::groups() {
+        let mut names: Vec<_> = group.iter().map(|board| board.package).collect();
+        let first = group.first().context("there is no board")?;
+        if first.chip.is_none() {
+            names.extend(QEMU_CHECKS);
+        }
+        let (clippy, _) = cargo_for_packages("clippy", &names, first.target, first.features)?;
+        commands.push(clippy);
     }
-    Ok(())
+    Ok(commands)
 }
 
 /// Builds all boards; returns the images for users, and how to install each.
@@ -56,7 +55,7 @@ pub(crate) fn images() -> Result<Vec<(PathBuf, &'static str)>> {
     build(|_| true)
 }
 
-fn build(is_wanted: impl Fn(&Board) -> bool) -> Result<Vec<(PathBuf, &'static str)>> {
+pub(super) fn build(is_wanted: impl Fn(&Board) -> bool) -> Result<Vec<(PathBuf, &'static str)>> {
     let mut images = Vec::new();
     for group in boards::groups() {
         let group: Vec<_> = group.iter().filter(|board| is_wanted(board)).collect();
@@ -74,8 +73,7 @@ fn build(is_wanted: impl Fn(&Board) -> bool) -> Result<Vec<(PathBuf, &'static st
 
 /// Builds one board; returns where its firmware is.
 pub(crate) fn board(name: &str) -> Result<PathBuf> {
-    let build = || Ok(board_with(name, &[])?.display().to_string());
-    once(name, build).map(PathBuf::from)
+    board_with(name, &[])
 }
 
 /// Builds the firmware of a board; returns the file that its boot loader takes.
@@ -137,21 +135,27 @@ pub(crate) fn flash(name: &str) -> Result<()> {
 
 /// Builds packages of the boards, with features or without; returns the folder of their programs.
 pub(crate) fn packages(names: &[&str], target: &str, features: &[&str]) -> Result<PathBuf> {
-    let (mut cargo, programs) = package_build(names, target, features)?;
-    compile_and_read(cargo.arg(JSON))?;
+    let (mut cargo, programs) = cargo_for_packages("build", names, target, features)?;
+    run(&mut cargo)?;
     Ok(programs)
 }
 
 /// The command with which [`board`] builds a board, and the target of the board.
 pub(crate) fn board_build(name: &str) -> Result<(Command, &'static str)> {
     let board = find(name)?;
-    let (mut cargo, _) = package_build(&[board.package], board.target, board.features)?;
+    let (mut cargo, _) =
+        cargo_for_packages("build", &[board.package], board.target, board.features)?;
     cargo.args(["--bin", board.program()]);
     Ok((cargo, board.target))
 }
 
-fn package_build(names: &[&str], target: &str, features: &[&str]) -> Result<(Command, PathBuf)> {
-    let (mut cargo, programs) = cargo_build(target)?;
+fn cargo_for_packages(
+    subcommand: &str,
+    names: &[&str],
+    target: &str,
+    features: &[&str],
+) -> Result<(Command, PathBuf)> {
+    let (mut cargo, programs) = cargo_for(subcommand, target)?;
     cargo
         .args(["--locked", "--manifest-path", MANIFEST])
         .args(names.iter().flat_map(|name| ["-p", name]))
@@ -159,10 +163,10 @@ fn package_build(names: &[&str], target: &str, features: &[&str]) -> Result<(Com
     Ok((cargo, programs))
 }
 
-/// `cargo build` for a board, without a manifest yet, and the folder of the programs. All packages share what they depend on.
-pub(crate) fn cargo_build(target: &str) -> Result<(Command, PathBuf)> {
+/// A cargo command for a board, without a manifest yet, and the folder of the programs. All packages share what they depend on.
+pub(crate) fn cargo_for(subcommand: &str, target: &str) -> Result<(Command, PathBuf)> {
     let folder = target_dir().join("boards");
-    let mut cargo = Toolchain::for_target(target)?.cargo("build");
+    let mut cargo = Toolchain::for_target(target)?.cargo(subcommand);
     cargo
         .arg("--release")
         // The code is the same without line tables, and compiles faster.
@@ -185,7 +189,7 @@ pub(crate) fn cargo_like_boards(target: &str) -> Result<Command> {
         .skip(1);
     let settings = profile.take_while(|line| !line.is_empty());
     let settings = settings.filter(|line| !line.starts_with("debug"));
-    let (mut cargo, _) = cargo_build(target)?;
+    let (mut cargo, _) = cargo_for("build", target)?;
     cargo.args(settings.map(|line| format!("--config=profile.release.{line}")));
     Ok(cargo)
 }
@@ -201,10 +205,14 @@ fn board_with(name: &str, features: &[&str]) -> Result<PathBuf> {
 fn compile(boards: &[&Board], features: &[&str]) -> Result<PathBuf> {
     let first = boards.first().context("there is no board")?;
     let names: Vec<_> = boards.iter().map(|board| board.package).collect();
-    let (mut cargo, programs) =
-        package_build(&names, first.target, &[first.features, features].concat())?;
+    let (mut cargo, programs) = cargo_for_packages(
+        "build",
+        &names,
+        first.target,
+        &[first.features, features].concat(),
+    )?;
     cargo.args(boards.iter().flat_map(|board| ["--bin", board.program()]));
-    compile_and_read(cargo.arg(JSON))?;
+    run(&mut cargo)?;
     Ok(programs)
 }
 

@@ -16,7 +16,7 @@ const SEEDS: [&str; 2] = ["1", "2"];
 
 /// Builds all of them; returns their folder.
 pub(crate) fn compile() -> Result<PathBuf> {
-    build::packages(&["qemu-checks", "qemu-small"], "thumbv7m-none-eabi", &[])
+    build::packages(&build::QEMU_CHECKS, "thumbv7m-none-eabi", &[])
 }
 
 /// Runs all of them.
@@ -34,8 +34,7 @@ pub(crate) fn all() -> Result<()> {
 fn compare_traces(program: &Path) -> Result<()> {
     let steps = share_of(STEPS).to_string();
     let arguments: Vec<&str> = [&*steps].into_iter().chain(SEEDS).collect();
-    let host =
-        run_and_read(self::program(workspace::example("raftbare-sim", "trace")?).args(&arguments))?;
+    let host = run_and_read(self::program(workspace::example("trace")?).args(&arguments))?;
     // Nothing in them depends on the time of this machine, so they can share it.
     let (first, second) = thread::scope(|scope| {
         let first = scope.spawn(|| emulate(program, &arguments));

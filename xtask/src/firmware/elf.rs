@@ -1,4 +1,10 @@
-//! Reads 32-bit ELF files, as linkers for microcontrollers write them.
+//! The loadable segments of a 32-bit ELF file.
+
+use object::{
+    LittleEndian,
+    elf::{FileHeader32, PF_W, PT_LOAD, ProgramHeader32},
+    read::elf::{FileHeader, ProgramHeader},
+};
 
 /// A piece that is loaded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -13,29 +19,18 @@ pub(crate) struct Segment<'a> {
 
 /// The pieces that are loaded; `None` if this is no such file.
 pub(crate) fn segments(elf: &[u8]) -> Option<Vec<Segment<'_>>> {
-    const LOADED: u32 = 1;
-    const WRITABLE: u32 = 1 << 1;
-    let half = |at: usize| Some(u16::from_le_bytes(*elf.get(at..)?.first_chunk()?));
-    let word = |at: usize| Some(u32::from_le_bytes(*elf.get(at..)?.first_chunk()?));
-    let size = |at: usize| usize::try_from(word(at)?).ok();
-    // The magic, and the class of 32 bits.
-    if !elf.starts_with(b"\x7fELF\x01") {
-        return None;
-    }
-    let (start, len, count) = (size(28)?, usize::from(half(42)?), usize::from(half(44)?));
-    let mut segments = Vec::new();
-    for header in (0..count).map(|number| start + number * len) {
-        if word(header)? == LOADED {
-            let bytes = elf.get(size(header + 4)?..)?.get(..size(header + 16)?)?;
-            segments.push(Segment {
-                address: word(header + 12)?,
-                bytes,
-                memory: word(header + 20)?,
-                is_writable: word(header + 24)? & WRITABLE != 0,
-            });
-        }
-    }
-    Some(segments)
+    let file = FileHeader32::<LittleEndian>::parse(elf).ok()?;
+    let segment = |header: &ProgramHeader32<LittleEndian>| {
+        Some(Segment {
+            address: header.p_paddr(LittleEndian),
+            bytes: header.data(LittleEndian, elf).ok()?,
+            memory: header.p_memsz(LittleEndian),
+            is_writable: header.p_flags(LittleEndian) & PF_W != 0,
+        })
+    };
+    let headers = file.program_headers(file.endian().ok()?, elf).ok()?.iter();
+    let loaded = headers.filter(|header| header.p_type(LittleEndian) == PT_LOAD);
+    loaded.map(segment).collect()
 }
 
 #[cfg(test)]
@@ -45,7 +40,7 @@ pub(crate) mod tests {
     /// A file with these segments: address, bytes, length in memory, whether it is writable.
     pub(crate) fn file(segments: &[(u32, &[u8], u32, bool)]) -> Vec<u8> {
         let mut elf = vec![0; 52 + 32 * segments.len()];
-        elf[..5].copy_from_slice(b"\x7fELF\x01");
+        elf[..7].copy_from_slice(b"\x7fELF\x01\x01\x01");
         elf[28] = 52;
         elf[42] = 32;
         elf[44] = segments.len() as u8;

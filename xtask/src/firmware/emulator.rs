@@ -28,7 +28,7 @@ fn with_firmware(board: &str) -> Result<Command> {
     );
     Tool::Qemu.require()?;
     let firmware = build::board(board)?;
-    let mut cluster = program(workspace::program("raftbare-emulator")?);
+    let mut cluster = program(workspace::binary("raftbare-emulator")?);
     cluster
         .arg(firmware)
         // The user's folder, to which the names of files are relative, and the user's keyboard.

@@ -4,7 +4,6 @@ use super::{boards, build::image};
 use crate::{
     javascript::require_node,
     npm::{copy, install_packages},
-    once::make_once,
     process::{program, root, run as run_command, target_dir},
     say,
 };
@@ -93,14 +92,12 @@ fn file(program: &Path) -> Result<PathBuf> {
 pub(crate) fn emulator() -> Result<PathBuf> {
     require_node()?;
     let folder = target_dir().join("pico");
-    make_once("emulator of the Pico", || {
-        bring(&folder)?;
-        run_command(
-            program("node")
-                .current_dir(&folder)
-                .arg("node_modules/typescript/bin/tsc"),
-        )
-    })?;
+    bring(&folder)?;
+    run_command(
+        program("node")
+            .current_dir(&folder)
+            .arg("node_modules/typescript/bin/tsc"),
+    )?;
     Ok(folder)
 }
 

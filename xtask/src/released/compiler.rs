@@ -5,7 +5,7 @@
 use super::{libraries::Libraries, sources::code, versions::Release};
 use crate::{
     checksums::sha256,
-    process::{program, run, target_dir},
+    process::{program, run},
     toolchain::{Toolchain, linker},
 };
 use anyhow::{Context, Result};
@@ -33,7 +33,7 @@ pub(super) enum Output {
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct Compiler {
+pub(super) struct Compiler {
     rustc: PathBuf,
     pub(super) libraries: Libraries,
     pub(super) flags: Vec<String>,
@@ -51,7 +51,7 @@ impl Compiler {
         }
     }
 
-    pub(crate) fn for_board(
+    pub(super) fn for_board(
         name: &'static str,
         target: &str,
         libraries: Libraries,
@@ -124,13 +124,6 @@ impl Compiler {
             fs::write(stamp, inputs)?;
         }
         Ok(file)
-    }
-
-    /// Checks a source of today without generating code. Warnings are errors.
-    pub(crate) fn lint(&self, source: &Path) -> Result<()> {
-        let mut rustc = self.command(&code(source)?);
-        rustc.arg(source).args(["-Dwarnings", "--emit=metadata"]);
-        run(rustc.arg("--out-dir").arg(target_dir().join("tmp")))
     }
 
     /// The compiler with its flags, and the libraries that some code uses.

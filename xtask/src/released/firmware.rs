@@ -50,6 +50,7 @@ struct Firmware {
 
 /// Runs each released firmware that differs from today's in its emulator.
 pub(crate) fn test() -> Result<()> {
+    check_other_chips()?;
     // The witness for QEMU runs the same library code as the one for the Pico, which is tested below.
     let witness = in_packages(&["qemu-mps2"], &[WITNESS])?;
     build_all("qemu-mps2", &witness, Output::Check, &[])?;
@@ -69,7 +70,7 @@ pub(crate) fn test() -> Result<()> {
 }
 
 /// Checks the types of each released firmware for the other chips that differs from today's.
-pub(crate) fn check() -> Result<()> {
+fn check_other_chips() -> Result<()> {
     for board in CHIPS {
         let all = in_packages(&[board], &[MAIN, WITNESS])?;
         build_all(board, &all, Output::Check, &[])?;
@@ -167,6 +168,6 @@ impl Firmware {
 
 fn in_qemu(firmware: &Path) -> Result<()> {
     Tool::Qemu.require()?;
-    let mut cluster = program(workspace::program("raftbare-emulator")?);
+    let mut cluster = program(workspace::binary("raftbare-emulator")?);
     run(cluster.arg(firmware).args(["--script", SCRIPT]))
 }

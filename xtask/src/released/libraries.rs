@@ -1,6 +1,6 @@
 //! The files that a cargo build has made, as its messages name them.
 
-use crate::process::compile_and_read;
+use crate::process::run_and_capture;
 use anyhow::{Context, Result};
 use serde_json::Value;
 use std::{
@@ -10,7 +10,7 @@ use std::{
 };
 
 #[derive(Debug, Default, Clone)]
-pub(crate) struct Libraries {
+pub(super) struct Libraries {
     /// The file of each library, by the name that programs use.
     pub(super) files: BTreeMap<String, PathBuf>,
     /// The values of `-L`: folders with indirect dependencies, native libraries and linker scripts.
@@ -21,8 +21,8 @@ pub(crate) struct Libraries {
 
 impl Libraries {
     /// Runs a build. With a `target`, libraries for this machine are left out.
-    pub(crate) fn of(build: &mut Command, target: Option<&str>) -> Result<Self> {
-        let messages = compile_and_read(build.arg("--message-format=json-render-diagnostics"))?;
+    pub(super) fn of(build: &mut Command, target: Option<&str>) -> Result<Self> {
+        let messages = run_and_capture(build.arg("--message-format=json-render-diagnostics"))?;
         Self::parse(&messages, target)
     }
 

@@ -5,7 +5,8 @@ use super::{
     versions::{RELEASES, Release},
 };
 use crate::{
-    npm::{copy, find_browser, has_network_namespaces, install_packed, node_tests, pack_all},
+    javascript::{NO_NAMESPACES, has_network_namespaces},
+    npm::{copy, find_browser, install_packed, node_tests, pack_all},
     process::{root, run},
     say, workspace,
 };
@@ -68,7 +69,7 @@ const LONG: [(&str, &str); 3] = [
 pub(crate) fn test() -> Result<()> {
     let browser = find_browser()?;
     let packed = pack_all()?;
-    let poll = workspace::example("raftbare-server", "poll")?;
+    let poll = workspace::example("poll")?;
     // `cargo xtask npm` runs today's examples.
     let mut seen = HashSet::new();
     tests_of_new_examples(&root(), &mut seen);
@@ -80,9 +81,7 @@ pub(crate) fn test() -> Result<()> {
             node.arg(README_TEST);
             let mut tests = tests_of_new_examples(&sources, &mut seen);
             if !has_network_namespaces() && tests.remove(WEB_RTC_TEST) {
-                say::note(
-                    "the released WebRTC examples are not tested: that needs network namespaces",
-                );
+                say::note(NO_NAMESPACES);
             }
             node.args(tests);
         } else {

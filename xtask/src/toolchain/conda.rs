@@ -15,8 +15,7 @@ pub(super) fn sysroot(version: &str) -> Option<PathBuf> {
     if done.exists() {
         return Some(folder);
     }
-    // Steps keep to the choice of the test command.
-    if !is_installed("micromamba") || std::env::var_os(crate::once::TOGETHER).is_some() {
+    if !is_installed("micromamba") {
         return None;
     }
     let mut install = program("micromamba");

@@ -1,9 +1,10 @@
 //! Before the steps run: installs and downloads what they need, or says at once what is missing.
 
+use super::{runner::logs, steps::Step};
 use crate::{
     debian::{Found, install},
     process::{ask, cargo, program, root, run, target_dir},
-    steps::Step,
+    say,
     tools::Tool,
 };
 use anyhow::{Context, Result, bail, ensure};
@@ -13,11 +14,10 @@ use std::fs;
 const SPACE: u64 = 12;
 
 /// The lock files with what is downloaded for the steps.
-const MANIFESTS: [&str; 4] = [
+const MANIFESTS: [&str; 3] = [
     "Cargo.toml",
     "embedded-example/boards/Cargo.toml",
     "tests/bench/Cargo.toml",
-    "tests/bench/servers/Cargo.toml",
 ];
 
 /// Installs and downloads what the steps need. If something is missing, the error names the steps that can run without it.
@@ -32,6 +32,7 @@ pub(crate) fn prepare(steps: &[&Step]) -> Result<()> {
         match tool.find() {
             Found::Ready => {}
             Found::Debian(more) => packages.extend(more.into_iter().map(|package| (package, tool))),
+            Found::Missing(remedy) if tool.is_optional() => say::note(&remedy),
             Found::Missing(remedy) => missing.push((remedy, tool)),
         }
     }
@@ -72,11 +73,7 @@ fn check_space() -> Result<()> {
     let folder = target_dir();
     fs::create_dir_all(&folder)?;
     // After the first run, most files are only replaced.
-    let needed = if folder.join("test").exists() {
-        1
-    } else {
-        SPACE
-    };
+    let needed = if logs().exists() { 1 } else { SPACE };
     let free = ask(program("df").arg("-Pk").arg(&folder)).and_then(|text| free_kilobytes(&text));
     let free = free.map_or(SPACE, |kilobytes| kilobytes / 1_000_000);
     ensure!(
@@ -99,11 +96,7 @@ mod tests {
 
     #[test]
     fn steps_without_a_tool_are_named() {
-        let browser = Step {
-            tools: &[Tool::Browser, Tool::Node],
-            ..Step::new("page", "", || Ok(()))
-        };
-        let steps = [&browser, &Step::new("docs", "", || Ok(()))];
+        let steps = ["page", "docs"].map(|name| crate::ci::find_step(name).unwrap());
         assert!(without(&steps, &[Tool::Node]).ends_with(" --skip page"));
     }
 

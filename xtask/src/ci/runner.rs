@@ -1,0 +1,139 @@
+//! Runs the steps. Each step is a child process whose output goes to a log file, so that two steps can run at once.
+
+use super::steps::{CROSS, HOST, REAL_TIME, Step};
+use crate::{
+    long::LONG,
+    process::target_dir,
+    say::{self, Look, paint},
+};
+use anyhow::{Context, Result};
+use std::{
+    env,
+    fs::{self, File},
+    path::{Path, PathBuf},
+    process::{Command, Stdio},
+    sync::{Mutex, MutexGuard, PoisonError},
+    thread,
+    time::{Duration, Instant},
+};
+
+/// The interval at which the last line of a running step is shown.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
+/// The number of lines that are shown from the log of a failed step.
+const SHOWN_LINES: usize = 400;
+
+#[derive(Debug)]
+pub(super) struct Outcome {
+    pub(super) step: &'static Step,
+    pub(super) time: Duration,
+    pub(super) is_success: bool,
+}
+
+impl Outcome {
+    pub(super) fn line(&self) -> String {
+        let result = match self.is_success {
+            true => paint(Look::Good, "ok"),
+            false => paint(Look::Bad, "failed"),
+        };
+        let (name, seconds) = (self.step.name, self.time.as_secs());
+        format!("{name:<15} {seconds:>5} s  {result}")
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Runner<'a> {
+    /// The steps to run. The lists give their order.
+    pub(super) chosen: &'a [&'static Step],
+    /// Whether further steps start after a failure.
+    pub(super) keeps_going: bool,
+    pub(super) is_long: bool,
+}
+
+type Outcomes = Mutex<Vec<Outcome>>;
+
+impl Runner<'_> {
+    /// Returns the outcome of each step that has run.
+    pub(super) fn run(&self) -> Result<Vec<Outcome>> {
+        fs::create_dir_all(logs())?;
+        let outcomes = Outcomes::default();
+        thread::scope(|scope| {
+            let cross = scope.spawn(|| self.run_list(CROSS, &outcomes));
+            self.run_list(HOST, &outcomes)?;
+            cross.join().expect("the runner does not panic")
+        })?;
+        self.run_list(REAL_TIME, &outcomes)?;
+        Ok(lock(&outcomes).drain(..).collect())
+    }
+
+    fn run_list(&self, list: &'static [Step], outcomes: &Outcomes) -> Result<()> {
+        let is_chosen = |step: &&Step| self.chosen.iter().any(|it| it.name == step.name);
+        for step in list.iter().filter(is_chosen) {
+            if !self.keeps_going && lock(outcomes).iter().any(|it| !it.is_success) {
+                break;
+            }
+            let outcome = self.run_step(step)?;
+            let mut outcomes = lock(outcomes);
+            let (done, count) = (outcomes.len() + 1, self.chosen.len());
+            eprintln!("{done:>2} of {count}  {}", outcome.line());
+            outcomes.push(outcome);
+        }
+        Ok(())
+    }
+
+    fn run_step(&self, step: &'static Step) -> Result<Outcome> {
+        let log = logs().join(step.name).with_extension("log");
+        let file = File::create(&log).with_context(|| format!("cannot write {}", log.display()))?;
+        let mut command = command(step, self.is_long)?;
+        command.stdout(file.try_clone()?).stderr(file);
+        let mut child = command.spawn().context("cannot start xtask again")?;
+        let (start, mut shown) = (Instant::now(), Instant::now());
+        show_progress(step, step.what);
+        while child.try_wait()?.is_none() {
+            thread::sleep(Duration::from_millis(100));
+            if shown.elapsed() > PROGRESS_INTERVAL {
+                show_progress(step, &last_lines(&log, 1)?);
+                shown = Instant::now();
+            }
+        }
+        let is_success = child.wait()?.success();
+        if !is_success {
+            eprintln!("{}", last_lines(&log, SHOWN_LINES)?);
+            say::note(&format!("the whole output is in {}", log.display()));
+        }
+        Ok(Outcome {
+            step,
+            time: start.elapsed(),
+            is_success,
+        })
+    }
+}
+
+/// The command `cargo xtask STEP`.
+pub(super) fn command(step: &Step, is_long: bool) -> Result<Command> {
+    let mut command = Command::new(env::current_exe()?);
+    command.arg(step.name).stdin(Stdio::null());
+    command.envs(is_long.then_some((LONG, "1")));
+    Ok(command)
+}
+
+/// The directory with the log of each step.
+pub(super) fn logs() -> PathBuf {
+    target_dir().join("test")
+}
+
+fn lock(outcomes: &Outcomes) -> MutexGuard<'_, Vec<Outcome>> {
+    outcomes.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn last_lines(log: &Path, count: usize) -> Result<String> {
+    let bytes = fs::read(log)?;
+    let text = String::from_utf8_lossy(&bytes);
+    let lines: Vec<_> = text.trim_end().lines().collect();
+    Ok(lines[lines.len().saturating_sub(count)..].join("\n"))
+}
+
+fn show_progress(step: &Step, text: &str) {
+    let text: String = text.trim().chars().take(100).collect();
+    let line = paint(Look::Dim, &format!("{}: {text}", step.name));
+    eprintln!("          {line}");
+}

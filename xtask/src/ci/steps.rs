@@ -1,0 +1,115 @@
+//! The steps of `cargo xtask test`. Each is also a subcommand.
+
+use crate::{
+    bench, compat, examples, failover, firmware, host, lint, npm, package, panics, pico, released,
+    targets,
+    tools::Tool::{self, *},
+    visualizer, windows,
+};
+use anyhow::Result;
+
+/// Steps for this machine. They run in order, beside [`CROSS`].
+#[rustfmt::skip]
+pub(super) const HOST: &[Step] = &[
+    step("fmt", "formatting of the Rust code", lint::format, &[Rustfmt]),
+    step("clippy", "lints of the workspace, with and without features", lint::workspace, &[Clippy]),
+    step("rust", "plain `cargo test`", host::test, &[]),
+    step("docs", "`cargo doc`, without warnings", host::docs, &[]),
+    step("package", "applications that use the packaged crates", package::run, &[Cross]),
+    step("limits", "limits for instruction counts", bench::check_limits, &[Valgrind]),
+    step("compat", "the test suite of raftbare 0.2.2", compat::run, &[]),
+    step("compare", "the same scenarios on other Raft crates", host::compare, &[Clippy]),
+    step("windows", "the servers compile for Windows", windows::check, &[Cross]),
+    step("bench-lint", "lints of the benchmarks against other servers", lint::benchmarks, &[Clippy]).long_only(),
+];
+
+/// Steps for WebAssembly and microcontrollers. They run in order, beside [`HOST`].
+#[rustfmt::skip]
+pub(super) const CROSS: &[Step] = &[
+    step("js-lint", "lints and formatting of TypeScript and JavaScript", lint::javascript, &[Node]),
+    step("page", "packs the npm package; types and unit tests of the visualizer", visualizer::test_units, &[Cross, Node]),
+    step("images", "all firmware, within its size limits", firmware::build_all, &[Cross]),
+    step("cross-lint", "lints of the firmware and of each WebAssembly module", lint::cross, &[Cross, Clippy]),
+    step("targets", "the core with defmt, and the simulator, for a Cortex-M0", targets::strictest, &[Cross]),
+    step("panics", "panics, code size and stack of the core on a microcontroller", panics::run_all, &[Cross]),
+    step("pico", "Pico firmware on emulated chips", pico::tests, &[Cross, Node]),
+];
+
+/// Steps that run in real time on the results of both other lists. They run last, in order, with nothing beside them.
+#[rustfmt::skip]
+pub(super) const REAL_TIME: &[Step] = &[
+    step("examples", "the examples, and the README's first command", examples::run, &[Sqlite]),
+    step("npm", "the npm package in Node.js and Chromium, also as a client of servers", npm::test, &[Cross, Node, Browser, Namespaces]),
+    step("e2e", "the visualizer in Chromium, also on servers and boards", visualizer::test, &[Cross, Node, Browser]),
+    step("firmware-test", "firmware in QEMU", firmware::tests, &[Cross, Qemu]),
+    step("kv-board", "two servers with a witness in QEMU", failover::test, &[Cross, Qemu]),
+    step("released", "released Rust programs, and clusters of mixed versions", released::run, &[History, Sqlite]),
+    step("released-npm", "released JavaScript programs", released::npm, &[History, Cross, Node, Browser, Namespaces]),
+    step("released-boards", "released firmware", released::boards, &[History, Cross, Qemu, Node]),
+];
+
+/// Deprecated names that are still accepted, and the step that includes each.
+pub(super) const ALIASES: [(&str, &str); 14] = [
+    ("boards", "firmware-test"),
+    ("build", "rust"),
+    ("chips", "images"),
+    ("documented", "compat"),
+    ("e2e-live", "e2e"),
+    ("embedded", "rust"),
+    ("gates", "limits"),
+    ("host", "rust"),
+    ("journeys", "e2e"),
+    ("kv", "rust"),
+    ("npm-clients", "npm"),
+    ("pack", "page"),
+    ("peers", "compare"),
+    ("worlds", "rust"),
+];
+
+#[derive(Debug)]
+pub(crate) struct Step {
+    pub(super) name: &'static str,
+    pub(super) what: &'static str,
+    pub(crate) run: fn() -> Result<()>,
+    /// The tools that the step needs besides Rust and a C compiler.
+    pub(super) tools: &'static [Tool],
+    pub(super) is_long_only: bool,
+}
+
+const fn step(
+    name: &'static str,
+    what: &'static str,
+    run: fn() -> Result<()>,
+    tools: &'static [Tool],
+) -> Step {
+    Step {
+        name,
+        what,
+        run,
+        tools,
+        is_long_only: false,
+    }
+}
+
+impl Step {
+    const fn long_only(self) -> Self {
+        Self {
+            is_long_only: true,
+            ..self
+        }
+    }
+
+    pub(super) fn aliases(&self) -> impl Iterator<Item = &'static str> {
+        let own = ALIASES.iter().filter(|(_, step)| *step == self.name);
+        own.map(|(alias, _)| *alias)
+    }
+}
+
+pub(super) fn all() -> impl Iterator<Item = &'static Step> {
+    [HOST, CROSS, REAL_TIME].into_iter().flatten()
+}
+
+/// The step with this name or alias.
+pub(crate) fn find(name: &str) -> Option<&'static Step> {
+    all().find(|step| step.name == name || step.aliases().any(|alias| alias == name))
+}
