@@ -1,4 +1,5 @@
 //! The target `codec` under libFuzzer: see `src/codec.rs`.
+#![allow(unexpected_cfgs, reason = "cargo-fuzz sets `fuzzing`")]
 #![cfg_attr(fuzzing, no_main)]
 
 #[cfg(fuzzing)]

@@ -1,4 +1,5 @@
 //! The target `node` under libFuzzer: see `src/node.rs`.
+#![allow(unexpected_cfgs, reason = "cargo-fuzz sets `fuzzing`")]
 #![cfg_attr(fuzzing, no_main)]
 
 #[cfg(fuzzing)]

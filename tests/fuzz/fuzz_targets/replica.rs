@@ -1,4 +1,5 @@
 //! The target `replica` under libFuzzer: see `src/replica.rs`.
+#![allow(unexpected_cfgs, reason = "cargo-fuzz sets `fuzzing`")]
 #![cfg_attr(fuzzing, no_main)]
 
 #[cfg(fuzzing)]

@@ -1,4 +1,5 @@
 //! The target `schedule` under libFuzzer: see `src/schedule.rs`.
+#![allow(unexpected_cfgs, reason = "cargo-fuzz sets `fuzzing`")]
 #![cfg_attr(fuzzing, no_main)]
 
 #[cfg(fuzzing)]
