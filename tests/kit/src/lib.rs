@@ -2,5 +2,9 @@
 //!
 //! Its functions panic where a library would return an error, because their callers are tests.
 
+mod cluster;
+pub mod log;
 pub mod ports;
 pub mod wait;
+
+pub use cluster::Cluster;
