@@ -5,6 +5,10 @@
 mod cluster;
 pub mod log;
 pub mod ports;
+pub mod process;
+pub mod proxy;
 pub mod wait;
 
 pub use cluster::Cluster;
+pub use process::{Process, Processes};
+pub use proxy::{Link, Proxy};

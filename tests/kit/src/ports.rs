@@ -10,8 +10,9 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::ops::Range;
 use std::sync::{Mutex, PoisonError};
 
-/// The ports for tests. Operating systems give higher ones to outgoing connections.
-const ALL: Range<u16> = 10_000..32_000;
+/// The ports for tests. `raftbare-kv` picks lower ones for `--port 0`, and operating systems give higher ones to outgoing
+/// connections.
+const ALL: Range<u16> = 20_000..32_000;
 /// The number of ports in a block, including the port that reserves the block.
 const BLOCK_LEN: u16 = 100;
 
@@ -99,7 +100,7 @@ mod tests {
     #[test]
     fn no_port_is_given_twice() {
         let runs = (1..40).flat_map(consecutive);
-        assert_eq!(runs.collect::<BTreeSet<_>>().len(), (1..40).sum());
+        assert_eq!(runs.collect::<BTreeSet<_>>().len(), (1..40).sum::<usize>());
     }
 
     /// A second process reserves its blocks by the same call.

@@ -24,6 +24,21 @@ pub async fn until_some<T>(what: &str, mut poll: impl AsyncFnMut() -> Option<T>)
     }
 }
 
+/// As [`until_some`], but a timeout shows the last error, which describes the state that `poll` found.
+pub async fn until_ok<T>(what: &str, mut poll: impl AsyncFnMut() -> Result<T, String>) -> T {
+    let start = Instant::now();
+    loop {
+        match poll().await {
+            Ok(value) => return value,
+            Err(found) => assert!(
+                start.elapsed() < TIMEOUT,
+                "timed out waiting until {what}: {found}"
+            ),
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
 /// As [`until_some`], for tests without an async runtime.
 #[track_caller]
 pub fn blocking<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T {

@@ -289,13 +289,13 @@ fn cannot_listen(error: impl std::fmt::Display) -> Failure {
     Failure::failed(format!("cannot listen: {error}"))
 }
 
-/// Ports that are free now, below those that systems give to outgoing connections.
+/// Ports that are free now, from 10000 to 19999. The test kit and outgoing connections get higher ports.
 pub fn free_ports(count: usize) -> Result<Vec<u16>, Failure> {
     use std::hash::{BuildHasher, RandomState};
     let mut listeners = Vec::new();
     for _ in 0..10_000 {
         let random = RandomState::new().hash_one(());
-        let port = 10_000 + u16::try_from(random % 20_000).unwrap_or_default();
+        let port = 10_000 + u16::try_from(random % 10_000).unwrap_or_default();
         if let Ok(listener) = TcpListener::bind(("127.0.0.1", port)) {
             listeners.push((port, listener));
         }
