@@ -2,7 +2,10 @@
 //!
 //! Its functions panic where a library would return an error, because their callers are tests.
 
+pub mod checker;
 mod cluster;
+#[cfg(feature = "kv")]
+pub mod kv;
 pub mod log;
 pub mod ports;
 pub mod process;

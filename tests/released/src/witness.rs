@@ -1,16 +1,13 @@
 //! Describes the data directories of two servers and their witness.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use raftbare::replica::Problem;
+use raftbare_kit::wait::{self, TIMEOUT};
 use raftbare_server::{Builder, Service, Status, Witness};
 
 use crate::service::Numbers;
-
-/// Only a cluster that hangs needs this long.
-const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The servers 1 and 2, and witness 3. Their data directories are `1`, `2` and `witness`.
 #[derive(Debug)]
@@ -51,7 +48,7 @@ impl<'a> Cluster<'a> {
             wait_for(server, |status| {
                 status.members.iter().any(|it| it.is_witness && it.is_voter)
             })
-            .await?;
+            .await;
         }
         Ok(servers)
     }
@@ -61,7 +58,7 @@ impl<'a> Cluster<'a> {
         let _witness = self.witness().await?;
         let two = self.server(2).start().await?;
         let is_ahead = |problem: &Problem| matches!(problem, Problem::WitnessAhead { .. });
-        wait_for(&two, |status| status.problems.iter().any(is_ahead)).await?;
+        wait_for(&two, |status| status.problems.iter().any(is_ahead)).await;
         two.shutdown().await?;
 
         let one = self.server(1).start().await?;
@@ -69,7 +66,7 @@ impl<'a> Cluster<'a> {
         one.write(1).await?;
         let two = self.server(2).start().await?;
         two.write(2).await?;
-        wait_for(&one, |status| status.problems.is_empty()).await?;
+        wait_for(&one, |status| status.problems.is_empty()).await;
         one.shutdown().await?;
 
         two.write(3).await?;
@@ -82,14 +79,12 @@ impl<'a> Cluster<'a> {
 }
 
 /// Waits until the status of a server meets a condition.
-pub async fn wait_for(server: &Service<Numbers>, is_met: impl Fn(&Status) -> bool) -> Result<()> {
-    let begun = Instant::now();
-    loop {
-        let status = server.status();
-        if is_met(&status) {
-            return Ok(());
+async fn wait_for(server: &Service<Numbers>, is_met: impl Fn(&Status) -> bool) {
+    wait::until_ok("the status is as expected", async || {
+        match server.status() {
+            status if is_met(&status) => Ok(()),
+            status => Err(format!("{status:?}")),
         }
-        ensure!(begun.elapsed() < TIMEOUT, "timed out at {status:?}");
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
+    })
+    .await;
 }

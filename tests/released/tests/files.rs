@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use raftbare_kv::processes::free_ports;
+use raftbare_kit::ports::port;
 use raftbare_kv::store::Form;
 use raftbare_released::files::{folder, read, released, unpack, unpack_folder, unpack_store};
 use raftbare_released::{applications, boards, server, service, sqlite, witness, witness_board};
@@ -223,7 +223,7 @@ async fn a_witness_keeps_its_grant_and_its_servers_go_on() -> anyhow::Result<()>
     for (node, to) in [("1", "1/store"), ("2", "2/store"), ("3", "witness")] {
         unpack_folder(&from.join(node), &copy.path().join(to))?;
     }
-    let cluster = witness::Cluster::new(copy.path(), &free_ports(3).expect("free ports"));
+    let cluster = witness::Cluster::new(copy.path(), &[port(), port(), port()]);
     compare(&format!("{GRANTED}.txt"), &cluster.describe().await?);
     Ok(())
 }
@@ -235,7 +235,7 @@ async fn a_dismissed_witness_joins_another_cluster() -> anyhow::Result<()> {
         tempfile::tempdir()?,
     );
     unpack_folder(&from, &copy.path().join("witness"))?;
-    let cluster = witness::Cluster::new(copy.path(), &free_ports(3).expect("free ports"));
+    let cluster = witness::Cluster::new(copy.path(), &[port(), port(), port()]);
     let _witness = cluster.witness().await?;
     let [one, two] = cluster.bootstrap().await?;
     two.shutdown().await?;

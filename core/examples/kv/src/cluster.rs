@@ -328,12 +328,9 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let processes = Processes::start(dir.path(), 0, 1, vec![]).unwrap();
         let mut show = Show::new(processes, Some(1), None);
-        let exit_code = loop {
-            if let [(1, status)] = show.processes.ended()[..] {
-                break status.code();
-            }
-            sleep(Duration::from_millis(10)).await;
-        };
+        let exit_code = raftbare_kit::wait::blocking("the node exits", || {
+            Some(show.processes.ended().pop()?.1.code())
+        });
         assert!(exit_code.is_some_and(|code| code != 0), "{exit_code:?}");
         let leader = Status {
             id: 1,

@@ -5,7 +5,7 @@ use std::mem::MaybeUninit;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use raftbare_kv::processes::free_ports;
+use raftbare_kit::ports;
 use rustix::fs::inotify::{self, CreateFlags, WatchFlags};
 
 fn kv(arguments: &[&str]) -> Command {
@@ -17,7 +17,7 @@ fn kv(arguments: &[&str]) -> Command {
 /// Starts a node with its store in this folder, and returns its log. The node stops at once, because its standard input
 /// is closed.
 fn start_and_stop(dir: &Path) -> String {
-    let peers = format!("1=127.0.0.1:{}", free_ports(1).unwrap()[0]);
+    let peers = format!("1={}", ports::address());
     let mut node = kv(&["serve", "--id", "1", "--peers", &peers, "--stop-with-stdin"]);
     let output = node.arg("--dir").arg(dir).output().unwrap();
     let log = String::from_utf8(output.stderr).unwrap();

@@ -8,6 +8,7 @@ use raftbare::replica::{Replica, ReplicaOptions, Snapshot};
 use raftbare_kv::state::{Command, Write, encode};
 use raftbare_kv::store::{self, Form, StoreError};
 use raftbare_server::internal::checksum::checksum;
+use raftbare_sim::random::Random;
 
 const ID: NodeId = NodeId::new(1);
 const PAGE: usize = 4_096;
@@ -80,18 +81,6 @@ fn files(folder: &Path) -> Vec<PathBuf> {
     files.flatten().collect()
 }
 
-/// The same numbers in every run.
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, end: usize) -> usize {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        (self.0 % end as u64) as usize
-    }
-}
-
 /// Damages stores that were closed in good order in many ways, one at a time. None may change anything unnoticed.
 ///
 /// A log has an exception: damage to the page where its last record begins can look like a write that a crash has cut short.
@@ -107,10 +96,10 @@ fn expect_noticed(form: Form, damage: impl Fn(&mut [u8], &mut Random)) {
         let pages = pages.filter(|(_, page)| page.iter().any(|&byte| byte != 0));
         used.extend(pages.map(|(page, _)| (file, page * PAGE)));
     }
-    let mut random = Random(0x9e37_79b9_7f4a_7c15);
+    let mut random = Random::new(1);
     let (mut noticed, mut cut) = (0, 0);
     for _ in 0..200 {
-        let (file, page) = used[random.below(used.len())];
+        let (file, page) = *random.pick(&used).unwrap();
         let mut damaged = bytes[file].clone();
         let end = damaged.len().min(page + PAGE);
         damage(&mut damaged[page..end], &mut random);
@@ -138,7 +127,7 @@ fn expect_noticed(form: Form, damage: impl Fn(&mut [u8], &mut Random)) {
 fn a_flipped_bit_is_noticed() {
     for form in FORMS {
         expect_noticed(form, |page, random| {
-            page[random.below(page.len())] ^= 1 << random.below(8);
+            page[random.below(page.len() as u64) as usize] ^= 1 << random.below(8);
         });
     }
 }

@@ -1,15 +1,13 @@
 //! Stores of the key-value server, and a recording of three nodes.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Result, ensure};
+use raftbare_kit::{Processes, kv};
 use raftbare_kv::client::Client;
 use raftbare_kv::pairs::{Pairs, Write};
-use raftbare_kv::processes::free_ports;
 use raftbare_released::{files, server};
 use tempfile::TempDir;
 use tokio::task::LocalSet;
@@ -25,8 +23,8 @@ pub(crate) async fn write(programs: &Programs, folder: &Path) -> Result<()> {
 
 /// A single voter with three clients, stopped by a signal.
 async fn alone(programs: &Programs, to: &Path) -> Result<()> {
-    let mut nodes = Nodes::new(programs, 1, &[])?;
-    nodes.start(1, &["--found", "1"])?;
+    let mut nodes = Nodes::new(programs, 1, &[]);
+    nodes.start(1, &["--found", "1"]);
     let [mut one, mut two, mut three] = [nodes.client(), nodes.client(), nodes.client()];
     one.write(put("color", "red")).await?;
     nodes.wait_for_roster().await?;
@@ -37,14 +35,14 @@ async fn alone(programs: &Programs, to: &Path) -> Result<()> {
     three.write(put("", "")).await?;
     let key = "size".into();
     three.write(Write::Delete { key }).await?;
-    nodes.stop(1)?;
+    nodes.processes[1].shut_down();
     nodes.keep(1, to, "alone-stopped")
 }
 
 /// A voter alone that was killed while eight clients were writing.
 async fn alone_under_load(programs: &Programs, to: &Path) -> Result<()> {
-    let mut nodes = Nodes::new(programs, 1, &["--snapshot-after", "60"])?;
-    nodes.start(1, &["--found", "1"])?;
+    let mut nodes = Nodes::new(programs, 1, &["--snapshot-after", "60"]);
+    nodes.start(1, &["--found", "1"]);
     nodes.wait_for_roster().await?;
     nodes.kill_under_load(1).await?;
     nodes.keep(1, to, "alone-killed")
@@ -52,10 +50,10 @@ async fn alone_under_load(programs: &Programs, to: &Path) -> Result<()> {
 
 /// Three voters whose members change, and who take snapshots of more than one chunk.
 async fn members(programs: &Programs, to: &Path) -> Result<()> {
-    let mut nodes = Nodes::new(programs, 5, &["--snapshot-after", "40"])?;
-    nodes.start(1, &["--found", "1,2,3"])?;
-    nodes.start(2, &[])?;
-    nodes.start(3, &[])?;
+    let mut nodes = Nodes::new(programs, 5, &["--snapshot-after", "40"]);
+    nodes.start(1, &["--found", "1,2,3"]);
+    nodes.start(2, &[]);
+    nodes.start(3, &[]);
     let mut client = nodes.client();
     for (number, letter) in ('a'..='l').enumerate() {
         let value = letter.to_string().repeat(1_500);
@@ -66,42 +64,45 @@ async fn members(programs: &Programs, to: &Path) -> Result<()> {
         client.write(put("count", &number.to_string())).await?;
     }
     // Its log is cut: node 4 gets the snapshot.
-    nodes.start(4, &[])?;
-    client.add_node(4, &nodes.peers[&4]).await?;
+    nodes.start(4, &[]);
+    client.add_node(4, &nodes.processes.addresses[&4]).await?;
     client.remove_node(2).await?;
     // Node 5 does not run, and so is no voter in the end.
-    let mut hasty = Client::new(nodes.peers.clone(), Duration::from_millis(200));
-    let added = hasty.add_node(5, &nodes.peers[&5]).await;
+    let mut hasty = Client::new(
+        nodes.processes.addresses.clone(),
+        Duration::from_millis(200),
+    );
+    let added = hasty.add_node(5, &nodes.processes.addresses[&5]).await;
     ensure!(added.is_err(), "node 5 is there");
     for number in 0..5 {
         client.write(put("count", &number.to_string())).await?;
     }
-    nodes.stop(4)?;
+    nodes.processes[4].shut_down();
     nodes.keep(4, to, "joined-and-stopped")?;
     client.transfer_leadership(1).await?;
-    nodes.start(4, &[])?;
+    nodes.start(4, &[]);
     nodes.kill_under_load(1).await?;
     nodes.keep(1, to, "leader-killed")?;
     client.write(put("count", "last")).await?;
-    nodes.stop(3)?;
+    nodes.processes[3].shut_down();
     nodes.keep(3, to, "member-stopped")
 }
 
 /// Three nodes elect one, write, lose it and elect another one.
 pub(crate) async fn record(programs: &Programs, folder: &Path) -> Result<()> {
     let file = folder.join("recordings/server.jsonl");
-    let mut nodes = Nodes::new(programs, 3, &["--record"])?;
+    let mut nodes = Nodes::new(programs, 3, &["--record"]);
     for id in [3, 2] {
-        nodes.start(id, &[])?;
+        nodes.start(id, &[]);
     }
-    nodes.start(1, &["--found", "1,2,3"])?;
+    nodes.start(1, &["--found", "1,2,3"]);
     let mut client = nodes.client();
     client.write(put("color", "red")).await?;
-    nodes.kill(1)?;
+    nodes.processes[1].kill();
     client.write(put("color", "blue")).await?;
-    nodes.stop(2)?;
-    nodes.stop(3)?;
-    let parts = (1..=3).map(|id| fs::read(nodes.dir.path().join(format!("node-{id}.jsonl"))));
+    nodes.processes[2].shut_down();
+    nodes.processes[3].shut_down();
+    let parts = (1..=3).map(|id| fs::read(nodes.processes.dir().join(format!("node-{id}.jsonl"))));
     Ok(fs::write(
         file,
         parts.collect::<std::io::Result<Vec<_>>>()?.concat(),
@@ -111,68 +112,37 @@ pub(crate) async fn record(programs: &Programs, folder: &Path) -> Result<()> {
 /// Processes on this machine.
 struct Nodes<'a> {
     programs: &'a Programs,
-    dir: TempDir,
-    peers: BTreeMap<u64, String>,
+    processes: Processes,
     arguments: &'a [&'a str],
-    children: BTreeMap<u64, Child>,
 }
 
 impl<'a> Nodes<'a> {
-    fn new(programs: &'a Programs, count: usize, arguments: &'a [&'a str]) -> Result<Self> {
-        let ports = free_ports(count)?.into_iter();
-        Ok(Self {
+    fn new(programs: &'a Programs, count: u64, arguments: &'a [&'a str]) -> Self {
+        Self {
             programs,
-            dir: TempDir::new()?,
-            peers: (1..)
-                .zip(ports.map(|port| format!("127.0.0.1:{port}")))
-                .collect(),
+            processes: Processes::new(count),
             arguments,
-            children: BTreeMap::new(),
-        })
+        }
     }
 
-    fn start(&mut self, id: u64, arguments: &[&str]) -> Result<()> {
-        let peers = self.peers.iter().map(|(id, at)| format!("{id}={at}"));
-        let mut serve = Command::new(&self.programs.kv);
-        serve.args(["serve", "--stop-with-stdin", "--log", "warn"]);
-        serve.args(["--id", &id.to_string()]);
-        serve.args(["--peers", &peers.collect::<Vec<_>>().join(",")]);
-        serve.arg("--dir").arg(self.dir.path());
+    fn start(&mut self, id: u64, arguments: &[&str]) {
+        let (addresses, dir) = (&self.processes.addresses, self.processes.dir());
+        let mut serve = kv::serve(&self.programs.kv, id, addresses, dir);
         serve.args(self.arguments).args(arguments);
-        self.children
-            .insert(id, serve.stdin(Stdio::piped()).spawn()?);
-        Ok(())
+        self.processes.start(id, &mut serve);
     }
 
     /// Only a cluster whose members are listed serves the client of a service.
     async fn wait_for_roster(&self) -> Result<()> {
         Ok(
-            raftbare_server::Client::<Pairs>::connect(self.peers.values())
+            raftbare_server::Client::<Pairs>::connect(self.processes.addresses.values())
                 .await
                 .map(drop)?,
         )
     }
 
     fn client(&self) -> Client {
-        Client::new(self.peers.clone(), Duration::from_secs(10))
-    }
-
-    /// Stops a node in good order.
-    fn stop(&mut self, id: u64) -> Result<()> {
-        let mut child = self.children.remove(&id).context("it runs")?;
-        drop(child.stdin.take());
-        match child.wait()?.success() {
-            true => Ok(()),
-            false => bail!("node {id} has failed"),
-        }
-    }
-
-    /// `kill -9`
-    fn kill(&mut self, id: u64) -> Result<()> {
-        let mut child = self.children.remove(&id).context("it runs")?;
-        child.kill()?;
-        child.wait()?;
-        Ok(())
+        Client::new(self.processes.addresses.clone(), Duration::from_secs(10))
     }
 
     /// Kills a node while eight clients are writing.
@@ -199,12 +169,13 @@ impl<'a> Nodes<'a> {
             }
         };
         writers.run_until(enough).await?;
-        self.kill(id)
+        self.processes[id].kill();
+        Ok(())
     }
 
     /// Keeps the store of a node that has ended, and what it holds.
     fn keep(&self, id: u64, to: &Path, name: &str) -> Result<()> {
-        let store = self.dir.path().join(format!("node-{id}.redb"));
+        let store = self.processes.dir().join(format!("node-{id}.redb"));
         let to = to.join(name);
         files::pack_store(&store, &to)?;
         let copy = TempDir::new()?;
@@ -212,15 +183,6 @@ impl<'a> Nodes<'a> {
         files::unpack_store(&to, &copy)?;
         let text = server::describe_as_service(&copy, id)?;
         Ok(fs::write(to.with_extension("txt"), text)?)
-    }
-}
-
-impl Drop for Nodes<'_> {
-    fn drop(&mut self) {
-        for child in self.children.values_mut() {
-            let _ = child.kill();
-            let _ = child.wait();
-        }
     }
 }
 

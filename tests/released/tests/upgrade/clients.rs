@@ -3,13 +3,14 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 
+use raftbare_kit::wait::until_some;
 use raftbare_kv::client::Client;
 use raftbare_kv::protocol::{Answer, Hello, Request};
 use raftbare_kv::state::{Outcome, Write};
 use raftbare_kv::transport::{connect, read_value, write_value};
 use tokio::task::JoinHandle;
 
-use crate::nodes::{Nodes, eventually};
+use crate::nodes::Nodes;
 
 const WRITERS: usize = 4;
 /// Number of operations of each client that count as progress.
@@ -54,7 +55,7 @@ impl Clients {
             writes.chain([self.shared.reads.load(SeqCst)])
         };
         let before: Vec<_> = counts().collect();
-        eventually("all clients make progress", async || {
+        until_some("all clients make progress", async || {
             let has_failed = self.tasks.iter().any(JoinHandle::is_finished);
             assert!(!has_failed, "a client has failed");
             let mut pairs = counts().zip(&before);
@@ -143,9 +144,9 @@ impl Once {
 }
 
 async fn ask_leader(nodes: &Nodes, request: &Request) -> Outcome {
-    eventually("the leader answers", async || {
+    until_some("the leader answers", async || {
         let leader = nodes.leader().await?;
-        let mut stream = connect(&nodes.peers[&leader.id], &Hello::Client)
+        let mut stream = connect(&nodes.processes.addresses[&leader.id], &Hello::Client)
             .await
             .ok()?;
         write_value(&mut stream, request).await.ok()?;

@@ -5,10 +5,10 @@ use std::net::TcpListener;
 use std::process::{Command, Output};
 
 use raftbare::NodeId;
-use raftbare_kv::processes::free_ports;
+use raftbare_kit::{kv, ports};
 use raftbare_kv::store::{self, Form};
 
-use crate::nodes::{Nodes, block_on};
+use crate::nodes::Nodes;
 use crate::programs::Program::{self, Adapted, Latest, Released, Today};
 use crate::programs::built;
 
@@ -46,6 +46,7 @@ fn commands(program: Program) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs the released servers: run `cargo xtask released`"]
 fn every_released_flag_is_taken() {
     assert!(!is_taken(Today, "status --no-such-flag"));
     assert!(!is_taken(Today, "cluster --port many"));
@@ -76,6 +77,7 @@ fn every_released_flag_is_taken() {
 
 /// The commands of 0.1.4 and the witness program have too many flags to try each, so this compares their help texts.
 #[test]
+#[ignore = "needs the released servers: run `cargo xtask released`"]
 fn every_flag_of_the_latest_release_is_offered() {
     let expect_all = |released: &str, today: &str| {
         let flags = |help: &str| -> BTreeSet<String> {
@@ -101,11 +103,12 @@ fn every_flag_of_the_latest_release_is_offered() {
 }
 
 #[test]
+#[ignore = "needs the released servers: run `cargo xtask released`"]
 fn exit_codes_are_the_released_ones() {
     let dir = tempfile::tempdir().unwrap();
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let taken = format!("1={}", taken.local_addr().unwrap());
-    let free = format!("1=127.0.0.1:{}", free_ports(1).unwrap()[0]);
+    let free = format!("1={}", ports::address());
     let folder = dir.path().to_str().unwrap();
     std::fs::write(dir.path().join("node-1.redb"), "no store").unwrap();
     let status = |peers| vec!["status", "--peers", peers];
@@ -127,20 +130,22 @@ fn exit_codes_are_the_released_ones() {
 
 /// It would take a node without its file for a new one, which has never voted.
 #[test]
+#[ignore = "needs the released servers: run `cargo xtask released`"]
 fn a_released_server_refuses_the_log_of_todays() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("node-1.redb");
     drop(store::open(&file, NodeId::new(1), Form::Log, true).unwrap());
     let before = std::fs::read(&file).unwrap();
-    let peers = format!("1=127.0.0.1:{}", free_ports(1).unwrap()[0]);
+    let peers = format!("1={}", ports::address());
     let folder = dir.path().to_str().unwrap();
     let serve = ["serve", "--id", "1", "--dir", folder, "--peers", &peers];
     assert_eq!(Released.run(&serve).status.code(), Some(3));
     assert_eq!(std::fs::read(&file).unwrap(), before);
 }
 
-#[test]
-fn clients_understand_the_servers_of_other_versions() {
+#[tokio::test]
+#[ignore = "needs the released servers: run `cargo xtask released`"]
+async fn clients_understand_the_servers_of_other_versions() {
     for (client, server) in [
         (Released, Today),
         (Today, Released),
@@ -148,32 +153,30 @@ fn clients_understand_the_servers_of_other_versions() {
         (Latest, Today),
         (Today, Latest),
     ] {
-        block_on(async {
-            let nodes = Nodes::start(&[server, server]);
-            nodes.hand_over_to(1).await;
-            if [Latest, Today].contains(&server) {
-                nodes.expect_new_format().await;
-            }
-            let peers = nodes.peers_argument();
-            let run = |line: &str| {
-                let words = line.split(' ').chain(["--peers", &peers]);
-                let Output { status, stdout, .. } = client.run(&words.collect::<Vec<_>>());
-                let text = String::from_utf8(stdout).unwrap();
-                (status.code(), text.trim().to_owned())
-            };
-            let code = |line: &str| run(line).0;
-            assert_eq!(code("put color red"), Some(0), "{client:?}, {server:?}");
-            assert_eq!(code("cas color blue --expect red"), Some(0));
-            assert_eq!(code("cas color green --expect red"), Some(1));
-            assert_eq!(code("transfer 2"), Some(0));
-            assert_eq!(code("transfer 9"), Some(1));
-            assert_eq!(run("get color"), (Some(0), "blue".into()));
-            let second = format!("2={}", nodes.peers[&2]);
-            assert_eq!(code("remove-node 2"), Some(0));
-            assert_eq!(code(&format!("add-node {second}")), Some(0));
-            assert_eq!(code("status"), Some(0));
-            assert_eq!(code("delete color"), Some(0));
-            assert_eq!(run("get color"), (Some(1), String::new()));
-        });
+        let nodes = Nodes::start(&[server, server]);
+        nodes.hand_over_to(1).await;
+        if [Latest, Today].contains(&server) {
+            nodes.expect_new_format().await;
+        }
+        let peers = kv::peers(&nodes.processes.addresses);
+        let run = |line: &str| {
+            let words = line.split(' ').chain(["--peers", &peers]);
+            let Output { status, stdout, .. } = client.run(&words.collect::<Vec<_>>());
+            let text = String::from_utf8(stdout).unwrap();
+            (status.code(), text.trim().to_owned())
+        };
+        let code = |line: &str| run(line).0;
+        assert_eq!(code("put color red"), Some(0), "{client:?}, {server:?}");
+        assert_eq!(code("cas color blue --expect red"), Some(0));
+        assert_eq!(code("cas color green --expect red"), Some(1));
+        assert_eq!(code("transfer 2"), Some(0));
+        assert_eq!(code("transfer 9"), Some(1));
+        assert_eq!(run("get color"), (Some(0), "blue".into()));
+        let second = format!("2={}", nodes.processes.addresses[&2]);
+        assert_eq!(code("remove-node 2"), Some(0));
+        assert_eq!(code(&format!("add-node {second}")), Some(0));
+        assert_eq!(code("status"), Some(0));
+        assert_eq!(code("delete color"), Some(0));
+        assert_eq!(run("get color"), (Some(1), String::new()));
     }
 }

@@ -1,17 +1,13 @@
 //! Processes of `examples/sum.rs` and `examples/sum_sqlite.rs`, and of `raftbare-witness`.
 
 use std::path::PathBuf;
-use std::process::Stdio;
+use std::process::Command;
 use std::time::Duration;
 
-use raftbare_kv::processes::free_ports;
+use raftbare_kit::{Process, ports, wait};
 use raftbare_server::{Stop, Witness};
 use tempfile::TempDir;
-use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
-use tokio::process::{Child, ChildStdout, Command};
-use tokio::time::timeout;
 
-use crate::nodes::{PATIENCE, eventually};
 use crate::programs::built;
 
 /// The libraries that the program is built on.
@@ -44,11 +40,10 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     pub(crate) fn new() -> Self {
-        let ports = free_ports(3).unwrap().into_iter();
         Self {
             program: "SUM",
             folder: tempfile::tempdir().unwrap(),
-            addresses: ports.map(|port| format!("127.0.0.1:{port}")).collect(),
+            addresses: ports::addresses(3).into_values().collect(),
             sum: 0,
         }
     }
@@ -87,15 +82,13 @@ impl Cluster {
     }
 
     /// Starts or restarts the witness program as node 3, which joins at a server.
-    pub(crate) fn witness_program(&self, version: Version, member: usize) -> Child {
-        Command::new(version.program("WITNESS"))
+    pub(crate) fn witness_program(&self, version: Version, member: usize) -> Process {
+        let mut command = Command::new(version.program("WITNESS"));
+        command
             .args(["--id", "3", "--dir", "3", "--address", &self.addresses[2]])
             .args(["--join", &self.addresses[member - 1]])
-            .current_dir(&self.folder)
-            .stderr(Stdio::piped())
-            .kill_on_drop(true)
-            .spawn()
-            .expect("the program starts")
+            .current_dir(&self.folder);
+        Process::start(&mut command)
     }
 
     /// Starts a client that is given the address of one node.
@@ -109,66 +102,44 @@ impl Cluster {
         role: &str,
         nodes: impl IntoIterator<Item = usize>,
     ) -> Process {
-        let mut child = Command::new(version.program(self.program))
+        let mut command = Command::new(version.program(self.program));
+        command
             .args(role.split(' '))
             .args(nodes.into_iter().map(|id| &self.addresses[id - 1]))
-            .current_dir(&self.folder)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .kill_on_drop(true)
-            .spawn()
-            .expect("the program starts");
-        Process {
-            name: format!("`{role}` ({version:?})"),
-            answers: BufReader::new(child.stdout.take().unwrap()).lines(),
-            child,
-        }
+            .current_dir(&self.folder);
+        Process::start(&mut command)
     }
 
     /// Each process reads the sum, and adds to it.
-    pub(crate) async fn expect_progress(&mut self, all: impl IntoIterator<Item = &mut Process>) {
+    #[allow(single_use_lifetimes, reason = "`impl Trait` cannot elide it")]
+    pub(crate) fn expect_progress<'a>(&mut self, all: impl IntoIterator<Item = &'a mut Process>) {
         for process in all {
-            assert_eq!(process.ask("read").await, self.sum, "{}", process.name);
+            assert_eq!(ask(process, "read"), self.sum, "{process}");
             self.sum += 7;
-            assert_eq!(process.ask("add 7").await, self.sum, "{}", process.name);
+            assert_eq!(ask(process, "add 7"), self.sum, "{process}");
         }
     }
 
     /// Waits until the watch of a client shows the current sum.
-    pub(crate) async fn expect_watched(&self, client: &mut Process) {
+    pub(crate) fn expect_watched(&self, client: &mut Process) {
         let mut seen = 0;
         while seen < self.sum {
-            seen = client.ask("watch").await;
+            seen = ask(client, "watch");
         }
-        assert_eq!(seen, self.sum, "{}", client.name);
+        assert_eq!(seen, self.sum, "{client}");
     }
 }
 
-/// A node or a client. It is killed when this is dropped.
-pub(crate) struct Process {
-    name: String,
-    child: Child,
-    answers: Lines<BufReader<ChildStdout>>,
+/// Sends a request to a node or a client, and returns the response.
+#[track_caller]
+pub(crate) fn ask(process: &mut Process, request: &str) -> u64 {
+    process.send_line(request);
+    process.read_line().parse().unwrap()
 }
 
-impl Process {
-    pub(crate) async fn ask(&mut self, request: &str) -> u64 {
-        let line = format!("{request}\n");
-        let input = self.child.stdin.as_mut().unwrap();
-        input.write_all(line.as_bytes()).await.expect(&self.name);
-        match timeout(PATIENCE, self.answers.next_line()).await {
-            Ok(Ok(Some(answer))) => answer.parse().unwrap(),
-            other => panic!("{} does not answer `{request}`: {other:?}", self.name),
-        }
-    }
-
-    /// Waits until the status of this node has no problems.
-    pub(crate) async fn expect_healthy(&mut self) {
-        let is_healthy = async || (self.ask("problems").await == 0).then_some(());
-        eventually("a status without problems", is_healthy).await;
-    }
-
-    pub(crate) async fn kill(&mut self) {
-        self.child.kill().await.unwrap();
-    }
+/// Waits until the status of a node has no problems.
+pub(crate) fn expect_healthy(node: &mut Process) {
+    wait::blocking("the node has no problems", || {
+        (ask(node, "problems") == 0).then_some(())
+    });
 }

@@ -2,16 +2,16 @@
 
 use std::time::{Duration, Instant};
 
+use raftbare_kit::kv::{Client, Workload, must_wait};
+use raftbare_kit::wait::{self, TIMEOUT};
+use raftbare_sim::random::Random;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
 use crate::board::Board;
-use crate::client::Client;
-use crate::random::Random;
 use crate::servers::Servers;
-use crate::witnessed::{must_wait, until_calm};
 use crate::writers::{Load, Writers};
-use crate::{Options, PATIENCE, Result, clients, median};
+use crate::{Options, median};
 
 /// The goals for the pause, in seconds.
 const MEDIAN: f64 = 1.0;
@@ -37,17 +37,14 @@ struct Cluster {
 }
 
 /// Returns whether the pauses meet their goals.
-pub(crate) async fn run(options: &Options) -> Result<bool> {
-    let board = Board::start(options).await?;
-    let servers = Servers::start(options, Some(&board))?;
-    println!(
-        "Two servers and an emulated board; the stores and logs are in {}.",
-        servers.dir.display()
-    );
-    until_calm(&servers.peers).await;
-    let (_sender, addresses) = watch::channel(servers.peers.clone());
+pub(crate) async fn run(options: &Options) -> bool {
+    let board = Board::start(options).await;
+    let servers = Servers::start(options, Some(&board));
+    println!("Two servers and an emulated board:");
+    servers.until_calm().await;
+    let (_sender, addresses) = watch::channel(servers.processes.addresses.clone());
     let mut random = Random::new(1);
-    let clients = clients::start(true, &addresses, &mut random);
+    let clients = Workload::start(true, &addresses, &mut random);
     let writers = Writers::start(&servers, 4, Load::Chain);
     let mut cluster = Cluster {
         board,
@@ -55,21 +52,21 @@ pub(crate) async fn run(options: &Options) -> Result<bool> {
         writers,
         random,
     };
-    cluster.until_written(None).await?;
+    cluster.until_written(None).await;
     let (begun, mut rounds) = (Instant::now(), Vec::new());
     for number in 1..=options.kills {
         print!("kill {number} of {}: ", options.kills);
-        rounds.push(cluster.round(number % 2 == 1).await?);
+        rounds.push(cluster.round(number % 2 == 1).await);
     }
     let Cluster {
         mut board,
-        servers,
+        mut servers,
         writers,
         ..
     } = cluster;
     let (writes, seconds) = (writers.writes(), begun.elapsed().as_secs());
     writers.end().await;
-    let mut client = Client::new(true, addresses, PATIENCE);
+    let mut client = Client::new(true, addresses, TIMEOUT);
     let seen = clients.end(&mut client).await;
     println!(
         "{} kills in {seconds} s: {writes} acknowledged writes, none lost. Other clients: {seen}.",
@@ -78,38 +75,36 @@ pub(crate) async fn run(options: &Options) -> Result<bool> {
     let are_short = print_pauses(&rounds);
     println!(
         "The board stored {} records in all, and {} in the {:.0} s in which both servers were up and had caught up.",
-        board.records().await?,
+        board.records().await,
         rounds.iter().map(|it| it.calm_records).sum::<u64>(),
         rounds.iter().map(|it| it.calm.as_secs_f64()).sum::<f64>(),
     );
     // On a busy machine, the follower can fall behind just before a kill, but not each time.
-    if !rounds.iter().any(|it| it.kills_leader && it.has_gone_on) {
-        return Err("the follower has never taken over".into());
-    }
-    servers.remove().await?;
-    board.stop().await?;
-    Ok(are_short)
+    let has_taken_over = rounds.iter().any(|it| it.kills_leader && it.has_gone_on);
+    assert!(has_taken_over, "the follower has never taken over");
+    assert_eq!(servers.processes.running(), [1, 2]);
+    are_short
 }
 
 impl Cluster {
-    async fn round(&mut self, kills_leader: bool) -> Result<Round> {
-        let (leader, follower) = until_calm(&self.servers.peers).await;
+    async fn round(&mut self, kills_leader: bool) -> Round {
+        let (leader, follower) = self.servers.until_calm().await;
         let (victim, other, role) = match kills_leader {
             true => (leader, follower, "leader"),
             false => (follower, leader, "follower"),
         };
-        self.servers.kill(victim).await?;
-        let has_gone_on = self.until_written(Some(other)).await?;
+        self.servers.processes[victim].kill();
+        let has_gone_on = self.until_written(Some(other)).await;
         self.wait().await;
-        self.servers.start_one(victim)?;
-        until_calm(&self.servers.peers).await;
-        let (records, calm) = (self.board.records().await?, Instant::now());
+        self.servers.start_one(victim);
+        self.servers.until_calm().await;
+        let (records, calm) = (self.board.records().await, Instant::now());
         self.wait().await;
-        self.until_written(None).await?;
+        self.until_written(None).await;
         let round = Round {
             kills_leader,
             has_gone_on,
-            calm_records: self.board.records().await? - records,
+            calm_records: self.board.records().await - records,
             calm: calm.elapsed(),
             pause: self.writers.take_longest_gap().as_secs_f64(),
         };
@@ -122,22 +117,21 @@ impl Cluster {
             "server {victim}, the {role}; pause {:.2} s{note}",
             round.pause
         );
-        Ok(round)
+        round
     }
 
     /// Waits until a new write is acknowledged. Returns `false` if the lone server still must wait when its time is over.
-    async fn until_written(&mut self, lone: Option<u64>) -> Result<bool> {
+    async fn until_written(&mut self, lone: Option<u64>) -> bool {
         let begun = Instant::now();
-        while !self.writers.have_written_since(begun)? {
-            if let Some(id) = lone
-                && begun.elapsed().as_secs_f64() > LONGEST
-                && must_wait(&self.servers.peers[&id]).await
-            {
-                return Ok(false);
+        wait::until_some("a write is acknowledged", async || {
+            if self.writers.have_written_since(begun) {
+                return Some(true);
             }
-            sleep(Duration::from_millis(10)).await;
-        }
-        Ok(true)
+            let address = &self.servers.processes.addresses[&lone?];
+            let is_late = begun.elapsed().as_secs_f64() > LONGEST;
+            (is_late && must_wait(address).await).then_some(false)
+        })
+        .await
     }
 
     /// The time varies, so that kills and restarts meet the timers in every phase.

@@ -1,34 +1,18 @@
 //! Two key-value servers and a witness on an emulated board: `cargo xtask failover` builds the parts and runs this.
 //!
-//! It uses the clients and the checker of the chaos test. A lost write or a history that is not linearizable is a panic.
+//! It uses the workload of the chaos test. It panics if a write is lost, a history is not linearizable, or a process fails.
 
 mod board;
-#[path = "../../tests/chaos/checker.rs"]
-mod checker;
-#[path = "../../tests/chaos/client.rs"]
-mod client;
-#[path = "../../tests/chaos/clients.rs"]
-mod clients;
 mod kills;
-#[path = "../../tests/chaos/random.rs"]
-mod random;
 mod servers;
 mod speed;
-#[path = "../../tests/chaos/witnessed.rs"]
-mod witnessed;
 mod writers;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::time::Duration;
 
 use clap::Parser;
 use raftbare_kv::folder;
-
-type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
-
-/// The machine may be busy.
-const PATIENCE: Duration = Duration::from_secs(120);
 
 /// Kill the servers beside a witness on an emulated board, and measure pauses and speed
 #[derive(Debug, Parser)]
@@ -58,32 +42,22 @@ struct Options {
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> ExitCode {
-    match run(&Options::parse()).await {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("error: {error}");
-            ExitCode::FAILURE
-        }
-    }
-}
-
-async fn run(options: &Options) -> Result<()> {
+    let options = &Options::parse();
     if folder::is_in_memory(&options.dir) {
         let dir = options.dir.display();
         println!(
             "{dir} is in memory (tmpfs), where syncs cost nothing: name a folder on a disk with --dir."
         );
     }
-    let are_pauses_short = options.kills == 0 || kills::run(options).await?;
+    let are_pauses_short = options.kills == 0 || kills::run(options).await;
     if options.rounds > 0 {
-        speed::run(options).await?;
+        speed::run(options).await;
     }
-    match options.any_time || are_pauses_short {
-        true => Ok(()),
-        false => {
-            Err("a pause above misses its goal. If the machine is busy, try again later".into())
-        }
+    if options.any_time || are_pauses_short {
+        return ExitCode::SUCCESS;
     }
+    eprintln!("error: a pause above misses its goal. If the machine is busy, try again later");
+    ExitCode::FAILURE
 }
 
 /// Returns the median; of an even number of values, the upper one. 0 without values.

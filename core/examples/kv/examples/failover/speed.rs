@@ -2,21 +2,21 @@
 
 use std::time::{Duration, Instant};
 
+use raftbare_kit::wait;
 use raftbare_kv::client::{has_new_format, status};
 use tokio::time::sleep;
 
 use crate::board::Board;
 use crate::servers::Servers;
-use crate::witnessed::until_calm;
 use crate::writers::{Load, Writers};
-use crate::{Options, PATIENCE, Result, median};
+use crate::{Options, median};
 
 const CLIENTS: usize = 64;
 const BYTES: usize = 1_000;
 const LENGTH: Duration = Duration::from_secs(3);
 
 /// Prints a table of the rounds.
-pub(crate) async fn run(options: &Options) -> Result<()> {
+pub(crate) async fn run(options: &Options) {
     println!(
         "One server is dead, and {CLIENTS} clients write {BYTES} bytes each time. Per second:"
     );
@@ -29,69 +29,66 @@ pub(crate) async fn run(options: &Options) -> Result<()> {
     };
     let mut rows = Vec::new();
     for round in 1..=options.rounds {
-        let (three, _) = measure(options, None).await?;
-        let mut board = Board::start(options).await?;
-        let (two, records) = measure(options, Some(&mut board)).await?;
-        board.stop().await?;
+        let (three, _) = measure(options, None).await;
+        let mut board = Board::start(options).await;
+        let (two, records) = measure(options, Some(&mut board)).await;
         let row = [three, two, two / three, records];
         print(&round.to_string(), row);
         rows.push(row);
     }
     let medians = [0, 1, 2, 3].map(|column| median(rows.iter().map(|it| it[column])));
     print("median", medians);
-    Ok(())
 }
 
 /// Starts a cluster, and kills a follower. Returns the writes and the records per second.
-async fn measure(options: &Options, mut board: Option<&mut Board>) -> Result<(f64, f64)> {
-    let mut servers = Servers::start(options, board.as_deref())?;
+async fn measure(options: &Options, mut board: Option<&mut Board>) -> (f64, f64) {
+    let mut servers = Servers::start(options, board.as_deref());
     let follower = match board {
-        Some(_) => until_calm(&servers.peers).await.1,
-        None => follower_of_three(&servers).await?,
+        Some(_) => servers.until_calm().await.1,
+        None => follower_of_three(&servers).await,
     };
-    servers.kill(follower).await?;
+    servers.processes[follower].kill();
     let (killed, mut writers) = (
         Instant::now(),
         Writers::start(&servers, CLIENTS, Load::Puts(BYTES)),
     );
-    while !writers.have_written_since(killed)? {
-        sleep(Duration::from_millis(10)).await;
-    }
+    wait::until("a write is acknowledged", || {
+        writers.have_written_since(killed)
+    })
+    .await;
     // All clients find the leader, and open their sessions.
     sleep(Duration::from_secs(1)).await;
-    let before = (records(&mut board).await?, writers.writes(), Instant::now());
+    let before = (records(&mut board).await, writers.writes(), Instant::now());
     sleep(LENGTH).await;
-    let records = records(&mut board).await? - before.0;
+    let records = records(&mut board).await - before.0;
     let (writes, seconds) = (
         writers.writes() - before.1,
         before.2.elapsed().as_secs_f64(),
     );
     writers.end().await;
-    servers.remove().await?;
-    Ok((writes as f64 / seconds, records as f64 / seconds))
+    assert_eq!(
+        servers.processes.running().len(),
+        servers.processes.addresses.len() - 1
+    );
+    (writes as f64 / seconds, records as f64 / seconds)
 }
 
-async fn records(board: &mut Option<&mut Board>) -> Result<u64> {
+async fn records(board: &mut Option<&mut Board>) -> u64 {
     match board {
         Some(board) => board.records().await,
-        None => Ok(0),
+        None => 0,
     }
 }
 
 /// Waits until the cluster has left the old format, which is slower, and returns a follower.
-async fn follower_of_three(servers: &Servers) -> Result<u64> {
-    let begun = Instant::now();
-    while begun.elapsed() < PATIENCE {
-        for (&id, address) in &servers.peers {
-            if has_new_format(address).await && status(address).await?.role == "follower" {
-                return Ok(id);
+async fn follower_of_three(servers: &Servers) -> u64 {
+    wait::until_some("the three servers form a cluster", async || {
+        for (&id, address) in &servers.processes.addresses {
+            if has_new_format(address).await && status(address).await.ok()?.role == "follower" {
+                return Some(id);
             }
         }
-        sleep(Duration::from_millis(50)).await;
-    }
-    Err(format!(
-        "the three servers form no cluster: their logs are in {}",
-        servers.dir.display()
-    )
-    .into())
+        None
+    })
+    .await
 }

@@ -7,7 +7,6 @@ use raftbare_kv::client::Client;
 use raftbare_kv::pairs::{Outcome, Write};
 use tokio::task::JoinSet;
 
-use crate::Result;
 use crate::servers::Servers;
 
 /// The writes of a client.
@@ -56,9 +55,9 @@ impl Writers {
     }
 
     /// Returns whether a write that began after this time is acknowledged. Fails if a client has.
-    pub(crate) fn have_written_since(&mut self, time: Instant) -> Result<bool> {
-        self.tasks.try_join_next().transpose()?;
-        Ok(self.seen.lock().unwrap().last_begun > time)
+    pub(crate) fn have_written_since(&mut self, time: Instant) -> bool {
+        self.tasks.try_join_next().transpose().unwrap();
+        self.seen.lock().unwrap().last_begun > time
     }
 
     /// Returns the longest time without any acknowledgement that has ended since the last call.

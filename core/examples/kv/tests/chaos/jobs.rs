@@ -4,16 +4,17 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use raftbare_kit::kv::Addresses;
+use raftbare_kit::wait::{self, TIMEOUT};
 use raftbare_server::sqlite::Sqlite;
 use raftbare_server::{Builder, Client, Error};
+use raftbare_sim::random::Random;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::client::Addresses;
-use crate::program::{Load, PATIENCE};
+use crate::program::Load;
 use crate::queue::{Command, Jobs};
-use crate::random::Random;
 use crate::service::State;
 use crate::sightings::Sightings;
 use crate::tables::JobTables;
@@ -36,7 +37,7 @@ impl State for Sqlite<JobTables> {
     fn configure(builder: Builder<Self>) -> Builder<Self> {
         match std::env::var_os(BACKUP) {
             // The checksum reads all jobs.
-            Some(_) => builder.queries().timeout(PATIENCE),
+            Some(_) => builder.queries().timeout(TIMEOUT),
             None => builder.queries(),
         }
     }
@@ -67,7 +68,7 @@ pub(crate) struct JobLoad {
 impl Load for JobLoad {
     async fn prepare(addresses: Addresses) -> Self {
         let seen = Arc::default();
-        let caller = Caller::connect(&addresses, &seen, PATIENCE).await;
+        let caller = Caller::connect(&addresses, &seen, TIMEOUT).await;
         let (count, _) = caller.client.query((0, 0)).await.unwrap();
         let id = caller.add("first", 0).await.expect("nothing is broken yet");
         Self {
@@ -82,7 +83,7 @@ impl Load for JobLoad {
     fn start(&mut self, random: &mut Random) {
         for number in 0..CLIENTS {
             let (addresses, seen) = (self.addresses.clone(), self.seen.clone());
-            let mut random = Random::new(random.below(u64::MAX));
+            let mut random = Random::new(random.next_u64());
             let is_over = self.is_over.subscribe();
             self.clients.spawn(async move {
                 while !*is_over.borrow() {
@@ -103,7 +104,7 @@ impl Load for JobLoad {
     async fn end(self) -> String {
         self.is_over.send_replace(true);
         self.clients.join_all().await;
-        let caller = Caller::connect(&self.addresses, &self.seen, PATIENCE).await;
+        let caller = Caller::connect(&self.addresses, &self.seen, TIMEOUT).await;
         let healed = "a healed cluster answers";
         // Jobs whose `Add` had no answer are only found here.
         let (mut next, mut expected) = self.first;
@@ -139,13 +140,14 @@ impl<'a> Caller<'a> {
         seen: &'a Arc<Mutex<Sightings>>,
         timeout: Duration,
     ) -> Self {
-        loop {
-            let addresses = addresses.borrow().clone();
-            if let Ok(client) = Client::connect(addresses.into_values()).await {
-                let client = client.with_timeout(timeout);
-                return Self { client, seen };
-            }
-        }
+        let addresses = addresses.clone();
+        let connect = async move || {
+            let addresses = Vec::from_iter(addresses.borrow().values().cloned());
+            Client::connect(addresses).await.ok()
+        };
+        let client = wait::until_some("a node accepts a client", connect).await;
+        let client = client.with_timeout(timeout);
+        Self { client, seen }
     }
 
     fn seen(&self) -> MutexGuard<'a, Sightings> {

@@ -1,16 +1,17 @@
 //! [`Kv`]: five key-value servers, which are removed and added again.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use raftbare_kit::{kv, wait};
 use raftbare_kv::client::{Client, status};
 use raftbare_kv::protocol::Status;
-use tokio::process::Command;
 use tokio::task::JoinHandle;
-use tokio::time::sleep;
 
 use crate::nodes::Nodes;
 use crate::pairs::PairLoad;
-use crate::program::{PATIENCE, Program};
+use crate::program::Program;
+
+pub(crate) const BINARY: &str = env!("CARGO_BIN_EXE_raftbare-kv");
 
 #[derive(Default)]
 pub(crate) struct Kv {
@@ -23,31 +24,16 @@ impl Program for Kv {
     const IS_KV: bool = true;
     const NODES: u64 = 5;
 
-    fn command(&self, nodes: &Nodes, id: u64) -> Command {
-        let peers: Vec<_> = nodes
-            .ids()
-            .into_iter()
-            .map(|id| format!("{id}={}", nodes.door(id)))
-            .collect();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_raftbare-kv"));
-        command
-            .args([
-                "serve",
-                "--id",
-                &id.to_string(),
-                "--peers",
-                &peers.join(","),
-            ])
-            .args(["--listen", &nodes.address(id), "--snapshot-after", "300"])
-            .args(["--stop-with-stdin", "--dir"])
-            .arg(&nodes.dir)
-            .args((id == 1).then_some("--create-cluster=1,2,3"));
-        command
+    fn start(&self, nodes: &mut Nodes, id: u64) {
+        let mut command = kv::serve(BINARY, id, &nodes.proxy_addresses(), nodes.processes.dir());
+        command.args(["--listen", &nodes.address(id), "--snapshot-after", "300"]);
+        command.args((id == 1).then_some("--create-cluster=1,2,3"));
+        nodes.processes.start(id, &mut command);
     }
 
     fn begin_change(&mut self, nodes: &mut Nodes, choice: u64) {
         let id = 1 + choice % Self::NODES;
-        let door = nodes.door(id);
+        let address = nodes.proxy_address(id);
         let mut client = Client::new(nodes.addresses().borrow().clone(), Duration::from_secs(5));
         // In these troubles it may well fail.
         self.changing = Some(tokio::spawn(async move {
@@ -56,13 +42,17 @@ impl Program for Kv {
                     client.remove_node(id).await.ok().map(|()| "removals")
                 }
                 true => None,
-                false => client.add_node(id, &door).await.ok().map(|()| "additions"),
+                false => client
+                    .add_node(id, &address)
+                    .await
+                    .ok()
+                    .map(|()| "additions"),
             }
         }));
     }
 
     async fn continue_change(&mut self, nodes: &mut Nodes) -> Option<&'static str> {
-        assert_eq!(nodes.ended(), None, "a node has ended on its own");
+        assert_eq!(nodes.exited(), None, "a node has ended on its own");
         self.changing.take_if(|it| it.is_finished())?.await.unwrap()
     }
 
@@ -71,8 +61,7 @@ impl Program for Kv {
     }
 
     async fn expect_agreement(&mut self, nodes: &mut Nodes) {
-        let begun = Instant::now();
-        loop {
+        wait::until_ok("the voters agree", async || {
             let mut statuses = Vec::new();
             for id in nodes.ids() {
                 statuses.extend(status(&nodes.address(id)).await);
@@ -82,17 +71,13 @@ impl Program for Kv {
                     .iter()
                     .any(|it| it.id == id && it.applied == leader.last)
             };
-            if statuses
-                .iter()
-                .any(|it| it.role == "leader" && it.voters.iter().all(|&id| has_all(it, id)))
-            {
-                return;
-            }
-            assert!(
-                begun.elapsed() < PATIENCE,
-                "the voters do not agree: {statuses:#?}"
-            );
-            sleep(Duration::from_millis(100)).await;
-        }
+            let leaders = statuses.iter().filter(|it| it.role == "leader");
+            let mut complete = leaders.filter(|it| it.voters.iter().all(|&id| has_all(it, id)));
+            complete
+                .next()
+                .map(drop)
+                .ok_or_else(|| format!("{statuses:#?}"))
+        })
+        .await;
     }
 }

@@ -3,9 +3,6 @@
 //! `cargo xtask chaos` runs longer, and with other seeds. A seed chooses the faults, but not what the processes do meanwhile.
 #![cfg(unix)]
 
-mod checker;
-mod client;
-mod clients;
 mod jobs;
 mod kv;
 mod nodes;
@@ -13,27 +10,25 @@ mod pairs;
 mod program;
 #[path = "../../../../server/examples/jobs/queue.rs"]
 mod queue;
-mod random;
 mod service;
 mod sightings;
 #[path = "../../../../server/examples/jobs/tables.rs"]
 mod tables;
 mod witness;
-mod witnessed;
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::time::{Duration, Instant};
 
+use raftbare_kit::Link;
+use raftbare_kit::process::{Signal, child_settings};
+use raftbare_kit::wait::{self, TIMEOUT};
 use raftbare_kv::pairs::Pairs;
-use raftbare_kv::wires::Wire;
 use raftbare_server::sqlite::Sqlite;
-use rustix::process::Signal;
+use raftbare_sim::random::Random;
 use tokio::time::sleep;
 
 use nodes::Nodes;
-use program::{Load, PATIENCE, Program};
-use random::Random;
+use program::{Load, Program};
 use service::Plain;
 use tables::JobTables;
 
@@ -60,16 +55,16 @@ const MAX_CHANGE_AGE: usize = 15;
 
 #[tokio::test]
 async fn a_service_survives() {
-    match std::env::var(service::SETTINGS) {
-        Ok(settings) => service::run_node::<Pairs>(&settings).await,
-        Err(_) => run(Plain::<Pairs>::new(None), FULL).await,
+    match child_settings() {
+        Some(settings) => service::run_node::<Pairs>(settings).await,
+        None => run(Plain::<Pairs>::new(None), FULL).await,
     }
 }
 
 #[tokio::test]
 async fn the_job_queue_on_sqlite_survives() {
-    if let Ok(settings) = std::env::var(service::SETTINGS) {
-        return service::run_node::<Sqlite<JobTables>>(&settings).await;
+    if let Some(settings) = child_settings() {
+        return service::run_node::<Sqlite<JobTables>>(settings).await;
     }
     let is_set = |variable| std::env::var_os(variable).is_some();
     let is_long = is_set("RAFTBARE_LONG") || is_set("RAFTBARE_CHAOS_SECONDS");
@@ -102,17 +97,15 @@ async fn run<P: Program>(program: P, (seconds, least): Least) {
         number("RAFTBARE_CHAOS_SEED", 1),
         number("RAFTBARE_CHAOS_SECONDS", seconds),
     );
-    // After a failure they stay, to be looked at.
-    let dir = tempfile::tempdir().unwrap().keep();
-    println!(
-        "{}: seed {seed}; the stores and logs are in {}",
-        P::NAME,
-        dir.display()
-    );
-    Chaos::new(program, &dir, seed)
-        .run(Duration::from_secs(seconds), least)
-        .await;
-    std::fs::remove_dir_all(dir).unwrap();
+    println!("{}: seed {seed}", P::NAME);
+    let chaos = Chaos {
+        program,
+        nodes: Nodes::new(P::NODES),
+        random: Random::new(seed),
+        counts: BTreeMap::new(),
+        change_age: 0,
+    };
+    chaos.run(Duration::from_secs(seconds), least).await;
 }
 
 struct Chaos<P> {
@@ -125,18 +118,6 @@ struct Chaos<P> {
 }
 
 impl<P: Program> Chaos<P> {
-    fn new(program: P, dir: &Path, seed: u64) -> Self {
-        let mut nodes = Nodes::new(dir);
-        (1..=P::NODES).for_each(|id| nodes.give_address(id));
-        Self {
-            program,
-            nodes,
-            random: Random::new(seed),
-            counts: BTreeMap::new(),
-            change_age: 0,
-        }
-    }
-
     async fn run(mut self, length: Duration, least: &[(&str, usize)]) {
         self.start(&self.nodes.ids());
         let mut clients = P::Load::prepare(self.nodes.addresses()).await;
@@ -145,7 +126,7 @@ impl<P: Program> Chaos<P> {
         let (begun, mut minutes) = (Instant::now(), 0);
         while begun.elapsed() < length || !self.is_enough(least) {
             assert!(
-                begun.elapsed() < length + 5 * PATIENCE,
+                begun.elapsed() < length + 5 * TIMEOUT,
                 "too little has succeeded: {:?}",
                 self.counts
             );
@@ -203,9 +184,9 @@ impl<P: Program> Chaos<P> {
             6 => self.restart(&ids, None).await,
             7 | 8 => {
                 // Then it goes on with what it believed before.
-                self.nodes.signal(victim, Signal::STOP);
+                self.nodes.processes[victim].signal(Signal::STOP);
                 self.pause(200, 2_000).await;
-                self.nodes.signal(victim, Signal::CONT);
+                self.nodes.processes[victim].signal(Signal::CONT);
                 self.count("stops");
             }
             // The key-value server has all addresses on its command line.
@@ -219,7 +200,7 @@ impl<P: Program> Chaos<P> {
         }
         self.pause(200, 1_000).await;
         if self.random.below(2) == 0 {
-            self.nodes.set_wires(Wire::Open, |_, _| true);
+            self.nodes.set_links(Link::Open, |_, _| true);
         }
     }
 
@@ -245,19 +226,19 @@ impl<P: Program> Chaos<P> {
 
     fn start(&mut self, ids: &[u64]) {
         for &id in ids {
-            self.nodes.start(id, self.program.command(&self.nodes, id));
+            self.program.start(&mut self.nodes, id);
         }
     }
 
-    /// Cuts some wires. Some later trouble ends that.
+    /// Cuts some links. Some later trouble ends that.
     async fn partition(&mut self, id: u64, other: u64) {
         let how = if self.random.below(3) == 0 {
-            Wire::Stalled
+            Link::Stalled
         } else {
-            Wire::Cut
+            Link::Cut
         };
         let (kind, is_in) = (self.random.below(4), |node| node == id || node == other);
-        self.nodes.set_wires(how, |from, to| match kind {
+        self.nodes.set_links(how, |from, to| match kind {
             0 => from == id,
             1 => to == id,
             2 => from == id || to == id,
@@ -271,6 +252,7 @@ impl<P: Program> Chaos<P> {
         self.pause(500, 2_000).await;
     }
 
+    /// Lets the current faults last for a random time.
     async fn pause(&mut self, from_ms: u64, to_ms: u64) {
         sleep(Duration::from_millis(
             from_ms + self.random.below(to_ms - from_ms),
@@ -279,14 +261,15 @@ impl<P: Program> Chaos<P> {
     }
 
     async fn heal(&mut self) {
-        self.nodes.set_wires(Wire::Open, |_, _| true);
-        let begun = Instant::now();
-        while self.is_changing().await {
-            assert!(
-                begun.elapsed() < PATIENCE,
-                "a healed cluster must finish its change of the members"
-            );
+        self.nodes.set_links(Link::Open, |_, _| true);
+        let is_done = async || {
+            if !self.is_changing().await {
+                return Some(());
+            }
+            // Each poll can send a request, so this limits their rate.
             sleep(Duration::from_millis(300)).await;
-        }
+            None
+        };
+        wait::until_some("the membership change ends without faults", is_done).await;
     }
 }

@@ -1,14 +1,14 @@
 //! [`PairLoad`]: the clients for keys and values.
 
+use raftbare_kit::kv::{Addresses, Client, Workload};
+use raftbare_kit::wait::TIMEOUT;
 use raftbare_kv::pairs::{Pairs, Write};
 use raftbare_kv::protocol::encode;
 use raftbare_server::internal::checksum::checksum;
 use raftbare_server::internal::disk::SNAPSHOT_LOADED;
+use raftbare_sim::random::Random;
 
-use crate::client::{Addresses, Client};
-use crate::clients::{self, Clients};
-use crate::program::{Load, PATIENCE};
-use crate::random::Random;
+use crate::program::Load;
 use crate::service::State;
 
 /// Number of pairs that are always there, and their bytes, so that a snapshot has several chunks.
@@ -28,12 +28,12 @@ impl State for Pairs {
 /// With `IS_KV`, the clients use the protocol of the key-value server.
 pub(crate) struct PairLoad<const IS_KV: bool> {
     addresses: Addresses,
-    clients: Option<Clients>,
+    clients: Option<Workload>,
 }
 
 impl<const IS_KV: bool> Load for PairLoad<IS_KV> {
     async fn prepare(addresses: Addresses) -> Self {
-        let mut client = Client::new(IS_KV, addresses.clone(), PATIENCE);
+        let mut client = Client::new(IS_KV, addresses.clone(), TIMEOUT);
         for number in 0..BALLAST.0 {
             let (key, value) = (format!("ballast {number}"), "x".repeat(BALLAST.1));
             let outcome = client.write(Write::Put { key, value }).await;
@@ -44,15 +44,15 @@ impl<const IS_KV: bool> Load for PairLoad<IS_KV> {
     }
 
     fn start(&mut self, random: &mut Random) {
-        self.clients = Some(clients::start(IS_KV, &self.addresses, random));
+        self.clients = Some(Workload::start(IS_KV, &self.addresses, random));
     }
 
     fn counts(&self) -> String {
-        self.clients.iter().map(Clients::counts).collect()
+        self.clients.iter().map(Workload::counts).collect()
     }
 
     async fn end(self) -> String {
-        let mut client = Client::new(IS_KV, self.addresses, PATIENCE);
+        let mut client = Client::new(IS_KV, self.addresses, TIMEOUT);
         self.clients.unwrap().end(&mut client).await
     }
 }

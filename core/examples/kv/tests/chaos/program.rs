@@ -1,16 +1,10 @@
 //! [`Program`]: the parts in which the tested servers differ.
 
-use std::time::Duration;
-
+use raftbare_kit::kv::Addresses;
 use raftbare_server::internal::disk::SNAPSHOT_LOADED;
-use tokio::process::Command;
+use raftbare_sim::random::Random;
 
-use crate::client::Addresses;
 use crate::nodes::Nodes;
-use crate::random::Random;
-
-/// How long a healed cluster may take. The machine may be busy.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
 
 /// The clients of a program, and the checks of their answers.
 pub(crate) trait Load {
@@ -36,7 +30,8 @@ pub(crate) trait Program {
     /// The line in the log of a node that takes a whole state.
     const LOADED: &str = SNAPSHOT_LOADED;
 
-    fn command(&self, nodes: &Nodes, id: u64) -> Command;
+    /// Starts or restarts the process of a node.
+    fn start(&self, nodes: &mut Nodes, id: u64);
 
     /// Begins to add or remove a member. `choice` is a random number.
     fn begin_change(&mut self, nodes: &mut Nodes, choice: u64);

@@ -4,20 +4,18 @@ use std::collections::BTreeSet;
 use std::marker::PhantomData;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use raftbare_kit::process::this_test;
+use raftbare_kit::wait;
 use raftbare_server::{Builder, Problem, Service, StateMachine, Stop, restore};
 use serde::{Deserialize, Serialize};
-use tokio::process::Command;
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use crate::nodes::Nodes;
-use crate::program::{Load, PATIENCE, Program};
-
-/// The environment variable that makes a process a node.
-pub(crate) const SETTINGS: &str = "RAFTBARE_CHAOS_NODE";
+use crate::program::{Load, Program};
 
 /// The line in the log of a node whose start has returned.
 const STARTED: &str = "the start has returned";
@@ -40,7 +38,7 @@ pub(crate) trait State: StateMachine + Send {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Settings {
+pub(crate) struct Settings {
     id: u64,
     folder: PathBuf,
     address: String,
@@ -50,14 +48,12 @@ struct Settings {
     backup: Option<PathBuf>,
 }
 
-pub(crate) async fn run_node<S: State>(settings: &str) {
+pub(crate) async fn run_node<S: State>(settings: Settings) {
     tracing_subscriber::fmt()
         .with_ansi(false)
         .with_writer(std::io::stderr)
         .init();
-    let stop = node::<S>(serde_json::from_str(settings).unwrap())
-        .await
-        .unwrap_or_else(|it| it);
+    let stop = node::<S>(settings).await.unwrap_or_else(|it| it);
     eprintln!("error: {stop}");
     std::process::exit(stop.exit_code().into());
 }
@@ -149,27 +145,26 @@ impl<S: State> Program for Plain<S> {
     const IS_KV: bool = false;
     const NODES: u64 = 3;
 
-    fn command(&self, nodes: &Nodes, id: u64) -> Command {
+    fn start(&self, nodes: &mut Nodes, id: u64) {
         let ids = nodes.ids();
         let backup = self.backup.as_ref().filter(|_| self.agreements == 0);
         let joins = self.change == Some(Change::Add(id)) || (backup.is_some() && id > 1);
         let first_nodes = ids
             .iter()
             .filter(|_| self.agreements == 0 && backup.is_none())
-            .map(|&id| (id, nodes.door(id)));
+            .map(|&id| (id, nodes.proxy_address(id)));
         let settings = Settings {
             id,
-            folder: nodes.dir.join(id.to_string()),
-            address: nodes.door(id),
+            folder: nodes.processes.data_dir(id),
+            address: nodes.proxy_address(id),
             listen: nodes.address(id),
             first_nodes: first_nodes.collect(),
-            join: joins.then(|| nodes.door(ids[0])),
+            join: joins.then(|| nodes.proxy_address(ids[0])),
             backup: backup.filter(|_| id == 1).cloned(),
         };
-        let mut command = Command::new(std::env::current_exe().unwrap());
-        command.args(["--exact", S::TEST, "--nocapture"]);
-        command.env(SETTINGS, serde_json::to_string(&settings).unwrap());
-        command
+        nodes
+            .processes
+            .start(id, &mut this_test(S::TEST, &settings));
     }
 
     fn begin_change(&mut self, nodes: &mut Nodes, choice: u64) {
@@ -179,7 +174,7 @@ impl<S: State> Program for Plain<S> {
             let id = Self::NODES + self.added;
             self.change = Some(Change::Add(id));
             nodes.give_address(id);
-            nodes.start(id, self.command(nodes, id));
+            self.start(nodes, id);
         } else {
             self.change = Some(Change::Remove(
                 ids[usize::try_from(choice).unwrap() % ids.len()],
@@ -188,8 +183,8 @@ impl<S: State> Program for Plain<S> {
     }
 
     async fn continue_change(&mut self, nodes: &mut Nodes) -> Option<&'static str> {
-        match (self.change, nodes.ended()) {
-            (Some(Change::Add(id)), None) if nodes.log(id).contains(STARTED) => {
+        match (self.change, nodes.exited()) {
+            (Some(Change::Add(id)), None) if nodes.processes.log(id).contains(STARTED) => {
                 self.change = None;
                 return Some("additions");
             }
@@ -197,7 +192,7 @@ impl<S: State> Program for Plain<S> {
             (Some(Change::Add(id)), Some((ended, log)))
                 if ended == id && log.contains("error: cannot join") =>
             {
-                nodes.start(id, self.command(nodes, id));
+                self.start(nodes, id);
             }
             (Some(Change::Remove(id)), Some((ended, log)))
                 if ended == id && log.contains("was removed") =>
@@ -209,9 +204,7 @@ impl<S: State> Program for Plain<S> {
             (Some(Change::Remove(id)), None) => {
                 self.turn += 1;
                 let ids = nodes.ids();
-                nodes
-                    .type_at(ids[self.turn % ids.len()], &format!("remove {id}"))
-                    .await;
+                nodes.processes[ids[self.turn % ids.len()]].send_line(&format!("remove {id}"));
             }
             (_, ended) => assert_eq!(ended, None, "a node has ended on its own"),
         }
@@ -224,27 +217,22 @@ impl<S: State> Program for Plain<S> {
 
     async fn expect_agreement(&mut self, nodes: &mut Nodes) {
         self.agreements += 1;
-        let (question, begun) = (format!("state {}: ", self.agreements), Instant::now());
-        loop {
+        let request = format!("state {}: ", self.agreements);
+        wait::until_ok("the nodes agree", async || {
             // A write without an answer can still be applied between two of these reads.
             let mut checksums = BTreeSet::new();
             for id in nodes.ids() {
-                nodes.type_at(id, &question).await;
-                let log = nodes.log(id);
+                nodes.processes[id].send_line(&request);
+                let log = nodes.processes.log(id);
                 checksums.insert(
-                    log.rsplit_once(&question)
+                    log.rsplit_once(&request)
                         .and_then(|it| Some(it.1.split_once('.')?.0.to_owned())),
                 );
             }
-            assert_eq!(nodes.ended(), None, "a node has ended on its own");
-            if checksums.len() == 1 && !checksums.contains(&None) {
-                return;
-            }
-            assert!(
-                begun.elapsed() < PATIENCE,
-                "the nodes do not agree: {checksums:?}"
-            );
-            sleep(Duration::from_millis(200)).await;
-        }
+            assert_eq!(nodes.exited(), None, "a node has ended on its own");
+            let agree = checksums.len() == 1 && !checksums.contains(&None);
+            agree.then_some(()).ok_or_else(|| format!("{checksums:?}"))
+        })
+        .await;
     }
 }

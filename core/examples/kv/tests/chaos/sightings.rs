@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::checker::{Kind, Operation, is_linearizable};
+use raftbare_kit::checker::{Kind, Operation, is_linearizable};
 
 const QUEUED: &str = "queued";
 const FINISHED: &str = "finished";

@@ -1,20 +1,19 @@
 //! Two key-value servers and a witness, which all fail one after the other, in every order.
 
 use std::collections::BTreeMap;
+use std::process::Command;
 use std::time::{Duration, Instant};
 
+use raftbare_kit::kv::{self, Client, Workload, must_wait, until_witness_is_idle};
+use raftbare_kit::process::Signal;
+use raftbare_kit::wait::TIMEOUT;
 use raftbare_kv::client::Client as KvClient;
 use raftbare_kv::pairs::{Outcome, Write};
-use rustix::process::Signal;
-use tokio::process::Command;
+use raftbare_sim::random::Random;
 use tokio::time::{sleep, timeout};
 
-use crate::client::Client;
-use crate::clients;
+use crate::kv::BINARY;
 use crate::nodes::Nodes;
-use crate::program::PATIENCE;
-use crate::random::Random;
-use crate::witnessed::{must_wait, until_calm};
 
 const WITNESS: u64 = 3;
 /// The places of leader, follower and witness in an order.
@@ -37,29 +36,24 @@ pub(crate) enum Fault {
 
 /// Runs each order with this fault, then random orders with both faults until `length` is over.
 pub(crate) async fn run(fault: Fault, seed: u64, length: Duration) {
-    // After a failure they stay, to be looked at.
-    let dir = tempfile::tempdir().unwrap().keep();
-    println!(
-        "witness, {fault:?}: seed {seed}; the stores and logs are in {}",
-        dir.display()
-    );
+    println!("witness, {fault:?}: seed {seed}");
     let mut trio = Trio {
-        nodes: Nodes::new(&dir),
+        nodes: Nodes::new(WITNESS),
         probes: 0,
         acknowledged: 0,
     };
-    (1..=WITNESS).for_each(|id| trio.nodes.give_address(id));
     (1..=WITNESS).for_each(|id| trio.start(id));
-    until_calm(&trio.servers()).await;
+    until_witness_is_idle(&trio.servers()).await;
     let (mut random, begun) = (Random::new(seed), Instant::now());
     // They have the address of the witness, too.
-    let clients = clients::start(true, &trio.nodes.addresses(), &mut random);
+    let clients = Workload::start(true, &trio.nodes.addresses(), &mut random);
     let mut rounds = ORDERS.len();
     for order in ORDERS {
-        // On a busy machine, the follower can fall behind just before its leader fails.
+        // If the follower falls behind just before its leader fails, it must not take over. Such a round has all checks
+        // and is counted, but each order also needs a round with a takeover.
         while !trio.round(order, [fault; 3], [0, 1, 2]).await {
             assert!(
-                begun.elapsed() < 2 * PATIENCE,
+                begun.elapsed() < 2 * TIMEOUT,
                 "the other server never takes over"
             );
             rounds += 1;
@@ -72,17 +66,15 @@ pub(crate) async fn run(fault: Fault, seed: u64, length: Duration) {
             .await;
         rounds += 1;
     }
-    until_calm(&trio.servers()).await;
+    until_witness_is_idle(&trio.servers()).await;
     trio.expect_probe(trio.client(&[1, 2]).get("probe").await.unwrap());
     let seen = clients
-        .end(&mut Client::new(true, trio.nodes.addresses(), PATIENCE))
+        .end(&mut Client::new(true, trio.nodes.addresses(), TIMEOUT))
         .await;
     println!(
         "witness, {fault:?}, {} s: {rounds} rounds; {seen}",
         begun.elapsed().as_secs()
     );
-    trio.nodes.kill(&[1, 2, WITNESS]).await;
-    std::fs::remove_dir_all(dir).unwrap();
 }
 
 struct Trio {
@@ -97,11 +89,12 @@ impl Trio {
     ///
     /// Returns whether the cluster has taken a write after the first failure.
     async fn round(&mut self, order: [usize; 3], faults: [Fault; 3], back: [usize; 3]) -> bool {
-        let (leader, follower) = until_calm(&self.servers()).await;
+        let (leader, follower) = until_witness_is_idle(&self.servers()).await;
         let ids = order.map(|place| [leader, follower, WITNESS][place]);
         self.fail(ids[0], faults[0]).await;
         let has_written = self.probe(&ids[1..]).await;
         self.fail(ids[1], faults[1]).await;
+        // The last node runs alone for this time.
         sleep(Duration::from_millis(100)).await;
         self.fail(ids[2], faults[2]).await;
         back[..2]
@@ -113,7 +106,7 @@ impl Trio {
             self.expect_probe(value.unwrap());
         }
         self.bring_back(ids[back[2]], faults[back[2]]);
-        assert_eq!(self.nodes.ended(), None, "a node has ended on its own");
+        assert_eq!(self.nodes.exited(), None, "a node has ended on its own");
         has_written
     }
 
@@ -149,33 +142,39 @@ impl Trio {
 
     async fn fail(&mut self, id: u64, fault: Fault) {
         match fault {
-            Fault::Kill => assert_eq!(self.nodes.kill(&[id]).await, [id], "{}", self.nodes.log(id)),
-            Fault::Pause => self.nodes.signal(id, Signal::STOP),
+            Fault::Kill => assert_eq!(self.nodes.kill(&[id]).await, [id]),
+            Fault::Pause => self.nodes.processes[id].signal(Signal::STOP),
         }
     }
 
     fn bring_back(&mut self, id: u64, fault: Fault) {
         match fault {
             Fault::Kill => self.start(id),
-            Fault::Pause => self.nodes.signal(id, Signal::CONT),
+            Fault::Pause => self.nodes.processes[id].signal(Signal::CONT),
         }
     }
 
     fn start(&mut self, id: u64) {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_raftbare-kv"));
-        let [one, two, witness] = [1, 2, WITNESS].map(|id| self.nodes.address(id));
-        match id {
-            WITNESS => command.args(["witness", "--address", &witness]),
-            _ => command
-                .args(["serve", "--id", &id.to_string(), "--snapshot-after", "300"])
-                .arg(format!("--peers=1={one},2={two}"))
-                .arg(format!("--witness={WITNESS}={witness}"))
-                .args((id == 1).then_some("--create-cluster=1,2")),
-        };
-        command
-            .args(["--stop-with-stdin", "--dir"])
-            .arg(&self.nodes.dir);
-        self.nodes.start(id, command);
+        let (witness, dir) = (self.nodes.address(WITNESS), self.nodes.processes.dir());
+        let mut command = Command::new(BINARY);
+        if id == WITNESS {
+            command.args([
+                "witness",
+                "--address",
+                &witness,
+                "--stop-with-stdin",
+                "--dir",
+            ]);
+            command.arg(dir);
+        } else {
+            command = kv::serve(BINARY, id, &self.servers(), dir);
+            command.args([
+                "--snapshot-after=300",
+                &format!("--witness={WITNESS}={witness}"),
+            ]);
+            command.args((id == 1).then_some("--create-cluster=1,2"));
+        }
+        self.nodes.processes.start(id, &mut command);
     }
 
     fn servers(&self) -> BTreeMap<u64, String> {
@@ -186,6 +185,6 @@ impl Trio {
     fn client(&self, ids: &[u64]) -> KvClient {
         let mut servers = self.servers();
         servers.retain(|id, _| ids.contains(id));
-        KvClient::new(servers, PATIENCE)
+        KvClient::new(servers, TIMEOUT)
     }
 }

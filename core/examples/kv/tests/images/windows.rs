@@ -1,7 +1,8 @@
 //! The images that a power failure can leave between two syncs.
 
+use raftbare_sim::random::Random;
+
 use crate::disk::{Content, Event};
-use crate::work::Random;
 
 const SECTOR: usize = 512;
 
@@ -64,7 +65,7 @@ impl Window {
             self.before.iter().for_each(|it| image.apply(it));
             return self.prefix(image, number);
         }
-        let mut random = Random(number as u64 * 0x9e37_79b9 + 1);
+        let mut random = Random::new(number as u64);
         let end = random.below(self.changes.len() as u64 + 1) as usize;
         // Dense, half, or sparse.
         let share = [1, 8, 15][random.below(3) as usize];

@@ -9,6 +9,7 @@ use raftbare_kv::store::{Form, StoreError, Tables};
 use raftbare_server::internal::disk::Payload;
 use raftbare_server::internal::store::{Folder as _, LogStore, Owner, Sizes, Store};
 use raftbare_service::driver::ReplicatedState as _;
+use raftbare_sim::random::Random;
 
 use crate::disk::{Disk, Event};
 
@@ -63,22 +64,9 @@ pub(crate) struct Recording {
     pub(crate) contents: Vec<Promise>,
 }
 
-/// The same numbers in every run.
-#[derive(Debug, Clone)]
-pub(crate) struct Random(pub(crate) u64);
-
-impl Random {
-    pub(crate) fn below(&mut self, end: u64) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        self.0.wrapping_mul(0x2545_f491_4f6c_dd1d) % end
-    }
-}
-
 /// A node alone, with commands of all kinds, snapshots and restarts.
 pub(crate) fn alone(form: Form, rounds: u64) -> Recording {
-    let mut random = Random(0x9e37_79b9_7f4a_7c15);
+    let mut random = Random::new(1);
     let mut node = Worker::founder(form);
     for round in 0..rounds {
         if round % 100 == 99 {
@@ -93,7 +81,7 @@ pub(crate) fn alone(form: Form, rounds: u64) -> Recording {
 
 /// A node that gets everything from a leader: entries; and, as it is cut off again and again, snapshots in chunks.
 pub(crate) fn following(form: Form, rounds: u64) -> Recording {
-    let mut random = Random(0x2545_f491_4f6c_dd1d);
+    let mut random = Random::new(2);
     let mut leader = Worker::founder(form);
     let mut node = Worker::open(NodeId::new(2), form, Past::default());
     let mut members = leader.replica.node().config().clone();

@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use crate::nodes::Nodes;
-use crate::{free_address, kv, said};
+use crate::harness::Nodes;
+use crate::{kv, said};
 
 /// The exit code and the report.
 fn check(path: &Path) -> (Option<i32>, String) {
@@ -15,44 +15,36 @@ fn check(path: &Path) -> (Option<i32>, String) {
 
 /// Three servers with snapshots, changes of members, a transfer, a kill of the leader and a restart.
 fn recorded_cluster() -> Nodes {
-    let peers = [1, 2, 3].map(|id| format!("{id}={}", free_address()));
-    let mut nodes = Nodes {
-        dir: tempfile::tempdir().unwrap(),
-        peers: peers.join(","),
-        children: [].into(),
-    };
+    let mut nodes = Nodes::stopped(3);
     let options = ["--record", "--no-sync", "--snapshot-after", "2"];
     nodes.start(1, &[&options[..], &["--create-cluster", "1,2"]].concat());
     nodes.start(2, &options);
     nodes.start(3, &options);
-    let run = |nodes: &Nodes, command: &[&str]| {
-        let has_succeeded = (0..5).any(|_| nodes.client(command).0 == Some(0));
-        assert!(has_succeeded, "{command:?}");
-    };
     for value in ["red", "green", "blue"] {
-        run(&nodes, &["put", "color", value]);
+        nodes.run(&["put", "color", value]);
     }
-    run(&nodes, &["add-node", &peers[2]]);
-    run(&nodes, &["transfer", "3"]);
-    nodes.kill(3);
-    run(&nodes, &["put", "color", "black"]);
+    nodes.run(&["add-node", &nodes.peer(3)]);
+    nodes.run(&["transfer", "3"]);
+    nodes[3].kill();
+    nodes.run(&["put", "color", "black"]);
     nodes.start(3, &options);
-    run(&nodes, &["transfer", "3"]);
-    (1..=3).for_each(|id| nodes.kill(id));
+    nodes[3].wait_for_log("listens");
+    nodes.run(&["transfer", "3"]);
+    (1..=3).for_each(|id| nodes[id].kill());
     nodes
 }
 
 #[test]
 fn recordings_of_servers_pass_and_one_forged_vote_is_refused_with_its_line_and_rule() {
     let nodes = recorded_cluster();
-    let (code, report) = check(nodes.dir.path());
+    let (code, report) = check(&nodes.dir);
     assert_eq!(code, Some(0), "{report}");
     assert!(report.starts_with("no rule is broken in "), "{report}");
     assert!(report.contains(" steps of 3 nodes"), "{report}");
     assert!(!report.contains("no step shows it"), "{report}");
 
     // Node 2 has voted for node 1, which could not have led without it. It now votes for node 3, too.
-    let file = nodes.dir.path().join("node-2.jsonl");
+    let file = nodes.dir.join("node-2.jsonl");
     let text = fs::read_to_string(&file).unwrap();
     let mut lines = Vec::from_iter(text.lines());
     let is_vote =
@@ -61,7 +53,7 @@ fn recordings_of_servers_pass_and_one_forged_vote_is_refused_with_its_line_and_r
     let forged = lines[vote].replace(r#""to":1"#, r#""to":3"#);
     lines.insert(vote + 1, &forged);
     fs::write(&file, lines.join("\n")).unwrap();
-    let (code, report) = check(nodes.dir.path());
+    let (code, report) = check(&nodes.dir);
     let (file, line) = (file.display(), vote + 2);
     let verdict = format!(
         "{file}:{line}: node 2 breaks One vote per term (§5.2): 2 votes for 1 and 3 in term "

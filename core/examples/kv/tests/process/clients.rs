@@ -1,15 +1,13 @@
 //! Many clients at once, and how the servers grow.
 
-use std::time::Duration;
-
+use raftbare_kit::wait::{self, TIMEOUT};
 use raftbare_kv::client::Client;
 use raftbare_kv::pairs::{Outcome, Pairs, Write};
 use raftbare_kv::protocol::{Answer, Hello, Request};
 use raftbare_kv::transport::{connect, read_value, write_value};
 
-use crate::nodes::Nodes;
-use crate::strangers::LISTED;
-use crate::{free_address, kv};
+use crate::harness::{LISTED, Nodes};
+use crate::kv;
 
 fn put(key: usize) -> Write {
     Write::Put {
@@ -18,33 +16,40 @@ fn put(key: usize) -> Write {
     }
 }
 
-async fn ask(address: &str, request: &Request) -> Answer {
-    let mut stream = connect(address, &Hello::Client).await.unwrap();
-    write_value(&mut stream, request).await.unwrap();
-    read_value(&mut stream).await.unwrap()
+/// Sends a request to each node in turn, until the leader responds.
+async fn ask(nodes: &Nodes, request: &Request) -> Answer {
+    let mut addresses = nodes.addresses.values().cycle();
+    wait::until_ok("the leader responds", async || {
+        let mut stream = connect(addresses.next().unwrap(), &Hello::Client)
+            .await
+            .unwrap();
+        write_value(&mut stream, request).await.unwrap();
+        match read_value(&mut stream).await.unwrap() {
+            other @ (Answer::NotLeader(_) | Answer::TryAgain(_)) => Err(format!("{other:?}")),
+            answer => Ok(answer),
+        }
+    })
+    .await
 }
 
 /// Version 0.1.0 remembered 1,000 clients, and could not say whether the writes of others had been done.
 #[tokio::test]
 async fn more_than_a_thousand_clients_are_remembered() {
-    let (first, second) = (free_address(), free_address());
-    let mut nodes = Nodes::new(&[(1, &first), (2, &second)]);
+    let mut nodes = Nodes::new(2);
     nodes.start(2, &[]);
-    nodes.wait_for(1, LISTED);
-    let added = nodes.client(&["add-node", &format!("2={second}")]);
-    assert_eq!(added.0, Some(0), "{}", added.2);
+    nodes[1].wait_for_log(LISTED);
+    nodes.run(&["add-node", &nodes.peer(2)]);
 
-    let Answer::Written(Outcome::Opened(session)) = ask(&first, &Request::Open).await else {
+    let Answer::Written(Outcome::Opened(session)) = ask(&nodes, &Request::Open).await else {
         panic!("no session is opened");
     };
-    let peers = [(1, first.clone())];
     for key in 0..1_100 {
-        let mut client = Client::new(peers.clone().into(), Duration::from_secs(30));
+        let mut client = Client::new(nodes.addresses.clone(), TIMEOUT);
         client.write(put(key)).await.unwrap();
     }
     let write = async |session, number| {
         ask(
-            &first,
+            &nodes,
             &Request::Write {
                 session,
                 number,
@@ -59,7 +64,7 @@ async fn more_than_a_thousand_clients_are_remembered() {
         write(!session, 1).await,
         Answer::Written(Outcome::NoSession)
     );
-    let client = raftbare_server::Client::<Pairs>::connect([second])
+    let client = raftbare_server::Client::<Pairs>::connect([&nodes.addresses[&2]])
         .await
         .unwrap();
     assert_eq!(client.read(|it| it.0.len()).await, Ok(1_100));

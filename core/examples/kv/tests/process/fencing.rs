@@ -1,22 +1,16 @@
 //! `recover` at one server while the other one, the leader, is only frozen.
 
-use std::process::{Command, Stdio};
+use std::process::Command;
 
-use rustix::process::{Pid, Signal, kill_process};
+use raftbare_kit::process::Signal;
+use raftbare_kit::{Process, ports};
 
-use crate::nodes::Nodes;
-use crate::{KV, free_address, kv, said};
-
-impl Nodes {
-    fn signal(&self, id: u64, signal: Signal) {
-        let pid = Pid::from_raw(self.children[&id].id().try_into().unwrap());
-        kill_process(pid.unwrap(), signal).unwrap();
-    }
-}
+use crate::KV;
+use crate::harness::Nodes;
 
 #[test]
 fn a_frozen_leader_gives_out_no_lock_after_the_other_server_was_recovered() {
-    let address = free_address();
+    let address = ports::address();
     let witness = ["--witness", &format!("4={address}")];
     let mut nodes = Nodes::pair([&witness; 2]);
     nodes.start_witness(4, &address, &[]);
@@ -24,39 +18,37 @@ fn a_frozen_leader_gives_out_no_lock_after_the_other_server_was_recovered() {
     // A server that has been elected has the whole membership.
     nodes.until(&["transfer", "2"], "node 2 leads");
     nodes.until(&["transfer", "1"], "node 1 leads");
-    nodes.kill(2);
+    nodes[2].kill();
     // The witness stores six positions, and then its grant.
     for _ in 0..15 {
-        assert_eq!(nodes.client(&["put", "color", "red"]).0, Some(0));
+        nodes.run(&["put", "color", "red"]);
     }
-    nodes.signal(1, Signal::STOP);
+    nodes[1].signal(Signal::STOP);
 
-    let dir = nodes.dir.path().to_str().unwrap().to_owned();
-    let recover = |id, others| {
-        let arguments = ["recover", "--id", id, "--others", others, "--dir", &dir];
-        said(&kv(&[&arguments[..], &witness].concat()))
-    };
-    assert_eq!(recover("2", "1,4"), (Some(0), String::new()));
+    assert_eq!(
+        nodes.recover("2", "1,4", &address),
+        (Some(0), String::new())
+    );
     // The servers stay partitioned: each has an address for the other one at which nothing listens.
-    let old = format!("1={}", nodes.address(1));
-    nodes.peers = format!("2={}", free_address());
+    let old = nodes.addresses[&1].clone();
+    nodes.addresses = [(2, ports::address())].into();
     nodes.start(2, &[]);
-    assert_eq!(nodes.client(&["cas", "lock", "new"]).0, Some(0));
+    nodes.run(&["cas", "lock", "new"]);
 
     let mut client = Command::new(KV);
-    client.args(["cas", "lock", "old", "--peers", &old]);
-    let mut client = client.stderr(Stdio::null()).spawn().unwrap();
-    nodes.signal(1, Signal::CONT);
-    let has_lock = client.wait().unwrap().success();
+    client.args(["cas", "lock", "old", "--peers", &format!("1={old}")]);
+    let mut client = Process::start(&mut client);
+    nodes[1].signal(Signal::CONT);
+    let has_lock = client.wait().success();
     assert!(!has_lock, "two clients hold the lock");
     assert_eq!(nodes.client(&["get", "lock"]).1, "new");
 
-    nodes.peers = old;
+    nodes.addresses = [(1, old)].into();
     nodes.until(&["status"], "its cluster was recovered on another server");
     let (_, status, _) = nodes.client(&["status"]);
     assert!(!status.contains("erase"), "{status}");
-    nodes.kill(1);
-    let (code, error) = recover("1", "2,4");
+    nodes[1].kill();
+    let (code, error) = nodes.recover("1", "2,4", &address);
     assert!(
         code != Some(0) && error.contains("already recovered on node 2"),
         "{code:?}: {error}"

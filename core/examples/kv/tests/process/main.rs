@@ -6,19 +6,19 @@ mod check;
 mod clients;
 #[cfg(unix)]
 mod fencing;
+#[cfg(unix)]
+mod harness;
 mod nodes;
 #[cfg(unix)]
 mod strangers;
 #[cfg(unix)]
 mod witness;
 
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
-use std::sync::Mutex;
 
 use raftbare::NodeId;
-use raftbare_kv::processes::free_ports;
+use raftbare_kit::ports;
 use raftbare_kv::store::{self, Form};
 
 const KV: &str = env!("CARGO_BIN_EXE_raftbare-kv");
@@ -45,20 +45,12 @@ fn serve(dir: &Path, peers: &str) -> Output {
 
 /// The exit code, and what was said to the user.
 fn said(output: &Output) -> (Option<i32>, String) {
-    let text = String::from_utf8_lossy(&output.stderr);
-    let error = text.lines().filter(|line| line.starts_with("error: "));
-    (output.status.code(), error.collect())
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    (output.status.code(), errors(&stderr))
 }
 
-fn free_address() -> String {
-    // A port looks free until its node has started.
-    static GIVEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
-    loop {
-        let port = free_ports(1).unwrap()[0];
-        if GIVEN.lock().unwrap().insert(port) {
-            return format!("127.0.0.1:{port}");
-        }
-    }
+fn errors(log: &str) -> String {
+    log.lines().filter(|it| it.starts_with("error: ")).collect()
 }
 
 #[test]
@@ -77,7 +69,7 @@ fn a_file_that_is_no_store_is_named_and_left_alone() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("node-1.redb");
     std::fs::write(&file, vec![b'x'; 10_000]).unwrap();
-    let (code, error) = said(&serve(dir.path(), &format!("1={}", free_address())));
+    let (code, error) = said(&serve(dir.path(), &format!("1={}", ports::address())));
     assert_eq!(code, Some(3), "{error}");
     assert!(
         error.contains("node-1.redb cannot be used: it is damaged, or no store"),
@@ -92,7 +84,7 @@ fn a_damaged_store_is_named_and_not_used() {
     let file = dir.path().join("node-1.redb");
     drop(store::open(&file, NodeId::new(1), Form::Log, true).unwrap());
     std::fs::write(file.with_extension("store").join("log-1"), "no log").unwrap();
-    let (code, error) = said(&serve(dir.path(), &format!("1={}", free_address())));
+    let (code, error) = said(&serve(dir.path(), &format!("1={}", ports::address())));
     assert_eq!(code, Some(3), "{error}");
     assert!(error.contains("it is damaged"), "{error}");
 }
@@ -102,7 +94,7 @@ fn a_folder_that_cannot_be_is_named() {
     let dir = tempfile::tempdir().unwrap();
     let folder = dir.path().join("file").join("folder");
     std::fs::write(dir.path().join("file"), "").unwrap();
-    let (code, error) = said(&serve(&folder, &format!("1={}", free_address())));
+    let (code, error) = said(&serve(&folder, &format!("1={}", ports::address())));
     assert_eq!(code, Some(3), "{error}");
     let named = format!("cannot create the folder {}: ", folder.display());
     assert!(error.contains(&named), "{error}");
@@ -110,7 +102,7 @@ fn a_folder_that_cannot_be_is_named() {
 
 #[test]
 fn a_cluster_that_is_not_there_is_told() {
-    let address = free_address();
+    let address = ports::address();
     let peers = format!("1={address}");
     let output = kv(&["status", "--peers", &peers]);
     let text = String::from_utf8_lossy(&output.stdout);
@@ -133,7 +125,7 @@ fn the_store_of_another_node_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("node-1.redb");
     drop(store::open(&file, NodeId::new(2), Form::Log, true).unwrap());
-    let (code, error) = said(&serve(dir.path(), &format!("1={}", free_address())));
+    let (code, error) = said(&serve(dir.path(), &format!("1={}", ports::address())));
     assert_eq!(code, Some(3), "{error}");
     assert!(
         error.contains("it is the store of node 2, not of node 1"),
@@ -146,7 +138,7 @@ fn a_store_is_opened_by_one_process_only() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("node-1.redb");
     let _open = store::open(&file, NodeId::new(1), Form::Log, true).unwrap();
-    let (code, error) = said(&serve(dir.path(), &format!("1={}", free_address())));
+    let (code, error) = said(&serve(dir.path(), &format!("1={}", ports::address())));
     assert_eq!(code, Some(3), "{error}");
     assert!(error.contains("another process has it open"), "{error}");
 }

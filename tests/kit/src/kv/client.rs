@@ -1,4 +1,4 @@
-//! [`Client`]: a client of either program.
+//! [`Client`]: a client of the key-value server, or of a service with the same state machine.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,44 +7,47 @@ use raftbare_kv::pairs::{Outcome, Pairs, Write};
 use tokio::sync::watch;
 
 /// The addresses at which the nodes listen, as they change.
-pub(crate) type Addresses = watch::Receiver<BTreeMap<u64, String>>;
+pub type Addresses = watch::Receiver<BTreeMap<u64, String>>;
 
-/// It connects at its first call. `None` as a result: no answer has come.
-pub(crate) struct Client {
+/// It connects at its first request. `None` as a result: no response has come.
+#[derive(Debug)]
+pub struct Client {
     is_kv: bool,
     addresses: Addresses,
-    patience: Duration,
+    timeout: Duration,
     connected: Option<Connected>,
 }
 
+#[derive(Debug)]
 enum Connected {
     Kv(raftbare_kv::client::Client),
     Service(raftbare_server::Client<Pairs>),
 }
 
 impl Client {
-    pub(crate) fn new(is_kv: bool, addresses: Addresses, patience: Duration) -> Self {
+    /// With `is_kv`, it uses the protocol of the key-value server.
+    pub fn new(is_kv: bool, addresses: Addresses, timeout: Duration) -> Self {
         Self {
             is_kv,
             addresses,
-            patience,
+            timeout,
             connected: None,
         }
     }
 
-    /// Lets a new client with a new session make the next call.
-    pub(crate) fn leave(&mut self) {
+    /// Lets a new client with a new session make the next request.
+    pub fn leave(&mut self) {
         self.connected = None;
     }
 
-    pub(crate) async fn write(&mut self, write: Write) -> Option<Outcome> {
+    pub async fn write(&mut self, write: Write) -> Option<Outcome> {
         match self.connect().await? {
             Connected::Kv(client) => client.write(write).await.ok(),
             Connected::Service(client) => client.write(Some(write)).await.ok(),
         }
     }
 
-    pub(crate) async fn get(&mut self, key: &str) -> Option<Option<String>> {
+    pub async fn get(&mut self, key: &str) -> Option<Option<String>> {
         match self.connect().await? {
             Connected::Kv(client) => client.get(key).await.ok(),
             Connected::Service(client) => client.read(|it| it.0.get(key).cloned()).await.ok(),
@@ -56,10 +59,10 @@ impl Client {
         if self.connected.is_none() || (self.is_kv && self.addresses.has_changed().ok()?) {
             let addresses = self.addresses.borrow_and_update().clone();
             self.connected = Some(match self.is_kv {
-                true => Connected::Kv(raftbare_kv::client::Client::new(addresses, self.patience)),
+                true => Connected::Kv(raftbare_kv::client::Client::new(addresses, self.timeout)),
                 false => {
                     let client = raftbare_server::Client::connect(addresses.into_values()).await;
-                    Connected::Service(client.ok()?.with_timeout(self.patience))
+                    Connected::Service(client.ok()?.with_timeout(self.timeout))
                 }
             });
         }

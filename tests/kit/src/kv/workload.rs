@@ -1,4 +1,4 @@
-//! The clients. Some write and read keys that they share, and note what they see; others each have a chain, a key
+//! [`Workload`]: clients. Some write and read keys that they share, and record what they see; others each have a chain, a key
 //! that only they write, always from the last value to the next one. A chain shows every write that is lost or
 //! done twice.
 
@@ -8,21 +8,21 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use raftbare_kv::pairs::{Outcome, Write};
+use raftbare_sim::random::Random;
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
+use super::{Addresses, Client};
 use crate::checker::{Kind, Operation, Value, is_linearizable};
-use crate::client::{Addresses, Client};
-use crate::random::Random;
 
 const SHARING: usize = 5;
 const CHAINS: usize = 3;
 /// Number of operations on a key, before the next key. The search for an order takes time.
 const PER_KEY: usize = 60;
-/// How long a client waits before it takes an operation for one without an answer: some hardly at all.
-const PATIENCE: [Duration; 2] = [Duration::from_secs(4), Duration::from_millis(50)];
+/// How long a client waits before it takes an operation for one without a response: some hardly at all.
+const TIMEOUTS: [Duration; 2] = [Duration::from_secs(4), Duration::from_millis(50)];
 
-#[derive(Default)]
+#[derive(Debug, Default)]
 struct Shared {
     /// Goes up by one whenever something begins or ends: the order of all that clients see.
     clock: AtomicU64,
@@ -43,32 +43,36 @@ impl Shared {
     }
 }
 
-pub(crate) struct Clients {
+/// Running clients, and the histories of their operations.
+#[derive(Debug)]
+pub struct Workload {
     shared: Arc<Shared>,
     sharing: Vec<JoinHandle<()>>,
     chains: Vec<JoinHandle<Chain>>,
 }
 
-pub(crate) fn start(is_kv: bool, addresses: &Addresses, random: &mut Random) -> Clients {
-    let shared = Arc::new(Shared::default());
-    let client = |number: usize| Client::new(is_kv, addresses.clone(), PATIENCE[number % 2]);
-    let mut random = || Random::new(random.below(u64::MAX));
-    let mut sharing: Vec<_> = (0..SHARING)
-        .map(|it| tokio::spawn(share(shared.clone(), client(it), random())))
-        .collect();
-    sharing.extend((!is_kv).then(|| tokio::spawn(fill_the_log(shared.clone(), client(0)))));
-    let chains = (0..CHAINS)
-        .map(|it| tokio::spawn(chain(shared.clone(), client(it), it, random())))
-        .collect();
-    Clients {
-        shared,
-        sharing,
-        chains,
+impl Workload {
+    /// Starts the clients. With `is_kv`, they use the protocol of the key-value server.
+    pub fn start(is_kv: bool, addresses: &Addresses, random: &mut Random) -> Self {
+        let shared = Arc::new(Shared::default());
+        let client = |number: usize| Client::new(is_kv, addresses.clone(), TIMEOUTS[number % 2]);
+        let mut random = || Random::new(random.next_u64());
+        let mut sharing: Vec<_> = (0..SHARING)
+            .map(|it| tokio::spawn(share(shared.clone(), client(it), random())))
+            .collect();
+        sharing.extend((!is_kv).then(|| tokio::spawn(fill_the_log(shared.clone(), client(0)))));
+        let chains = (0..CHAINS)
+            .map(|it| tokio::spawn(chain(shared.clone(), client(it), it, random())))
+            .collect();
+        Self {
+            shared,
+            sharing,
+            chains,
+        }
     }
-}
 
-impl Clients {
-    pub(crate) fn counts(&self) -> String {
+    /// Returns the numbers of operations so far.
+    pub fn counts(&self) -> String {
         let shared = &self.shared;
         let count = |counter: &AtomicUsize| counter.load(Ordering::SeqCst);
         format!(
@@ -80,7 +84,7 @@ impl Clients {
     }
 
     /// Ends all clients, and checks what they have seen.
-    pub(crate) async fn end(self, client: &mut Client) -> String {
+    pub async fn end(self, client: &mut Client) -> String {
         self.shared.is_over.store(true, Ordering::SeqCst);
         let counts = self.counts();
         for sharing in self.sharing {
@@ -91,7 +95,7 @@ impl Clients {
             chain.found(read(client, &chain.key).await);
         }
         let mut histories = std::mem::take(&mut *self.shared.histories.lock().unwrap());
-        assert!(!histories.is_empty(), "nobody has got an answer");
+        assert!(!histories.is_empty(), "nobody has got a response");
         for (key, history) in &mut histories {
             // What is there in the end tells of the last writes too.
             let begin = self.shared.now();
@@ -106,7 +110,7 @@ impl Clients {
 
 async fn read(client: &mut Client, key: &str) -> Value {
     let value = client.get(key).await;
-    value.expect("a healed cluster answers")
+    value.expect("a cluster without faults responds")
 }
 
 /// A service makes a snapshot after some megabytes of commands. These leave the state small.
@@ -140,7 +144,7 @@ async fn share(shared: Arc<Shared>, mut client: Client, mut random: Random) {
         let kind = match random.below(4) {
             0 => put(&mut client, &key, new).await,
             1 => cas(&mut client, &key, last.clone(), new).await,
-            // A read without an answer tells nothing.
+            // A read without a response tells nothing.
             _ => client.get(&key).await.map(Kind::Read).ok_or(None),
         };
         if let Ok(Kind::Read(value)) = &kind {
@@ -159,7 +163,7 @@ async fn share(shared: Arc<Shared>, mut client: Client, mut random: Random) {
     }
 }
 
-/// The operation and its result, or a write in doubt, if no answer came.
+/// The operation and its result, or a write in doubt, if no response came.
 type Seen = Result<Kind, Option<Kind>>;
 
 async fn put(client: &mut Client, key: &str, value: String) -> Seen {
@@ -194,11 +198,12 @@ async fn cas(client: &mut Client, key: &str, expected: Value, value: String) -> 
     }
 }
 
+#[derive(Debug)]
 struct Chain {
     key: String,
     /// The last acknowledged value.
     last: Value,
-    /// Values without an answer since.
+    /// Values without a response since.
     in_doubt: Vec<Value>,
 }
 

@@ -2,19 +2,19 @@
 //!
 //! Clients saw operations begin and end. The history is linearizable if each operation can be given a moment between
 //! its begin and its end such that, done one by one in this order, each has the result that was seen. A write without
-//! an answer may take effect at any time after its begin, or never.
+//! a response may take effect at any time after its begin, or never.
 //!
-//! Every value is written once. So a write without an answer has taken effect if its value was seen, and then before
+//! Every value is written once. So a write without a response has taken effect if its value was seen, and then before
 //! that; if not, it makes no difference. And a value that is overwritten never comes again.
 
 use std::collections::{HashMap, HashSet};
 
 /// A value, or `None` if the key does not exist.
-pub(crate) type Value = Option<String>;
+pub type Value = Option<String>;
 
 /// An operation and its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub enum Kind {
     /// Also a CAS that found another value than it expected.
     Read(Value),
     Put(String),
@@ -23,11 +23,11 @@ pub(crate) enum Kind {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Operation {
-    pub(crate) begin: u64,
-    /// `None`: no answer came. A CAS has done nothing then, or found what it expected.
-    pub(crate) end: Option<u64>,
-    pub(crate) kind: Kind,
+pub struct Operation {
+    pub begin: u64,
+    /// `None`: no response came. A CAS has done nothing then, or found what it expected.
+    pub end: Option<u64>,
+    pub kind: Kind,
 }
 
 impl Operation {
@@ -49,7 +49,7 @@ impl Operation {
 }
 
 /// Looks for an order, beginning without a value.
-pub(crate) fn is_linearizable(history: &[Operation]) -> bool {
+pub fn is_linearizable(history: &[Operation]) -> bool {
     let operations = settle(history);
     let mut search = Search::new(&operations);
     let mut tried = HashSet::new();
@@ -81,7 +81,7 @@ pub(crate) fn is_linearizable(history: &[Operation]) -> bool {
     }
 }
 
-/// Gives an end to each write without an answer whose value was seen, by the first who saw it; leaves out the others.
+/// Gives an end to each write without a response whose value was seen, by the first who saw it; leaves out the others.
 fn settle(history: &[Operation]) -> Vec<Operation> {
     let mut operations = history.to_vec();
     loop {
@@ -226,7 +226,7 @@ mod tests {
         // The first of two concurrent puts may be the later one.
         let puts = [op(1, 5, put("a")), op(2, 4, put("b")), op(6, 7, read("a"))];
         assert!(is_linearizable(&puts));
-        // What got no answer takes effect late, or never.
+        // What got no response takes effect late, or never.
         assert!(is_linearizable(&[
             open(1, put("a")),
             op(2, 3, Kind::Read(None)),
@@ -282,19 +282,19 @@ mod tests {
             op(3, 4, put("b")),
             op(5, 6, cas(some("a"), "c"))
         ]));
-        // A CAS without an answer took effect, and then another one on the same value.
+        // A CAS without a response took effect, and then another one on the same value.
         assert!(!is_linearizable(&[
             open(1, cas(None, "a")),
             op(2, 3, read("a")),
             op(4, 5, cas(None, "b"))
         ]));
-        // A write that got no answer is seen, then not, then again.
+        // A write that got no response is seen, then not, then again.
         assert!(!is_linearizable(&[
             open(1, put("a")),
             op(2, 3, read("a")),
             op(4, 5, Kind::Read(None))
         ]));
-        // A write without an answer cannot take effect before it began.
+        // A write without a response cannot take effect before it began.
         assert!(!is_linearizable(&[op(1, 2, read("a")), open(3, put("a"))]));
     }
 
@@ -319,7 +319,7 @@ mod tests {
         }
     }
 
-    /// Many writes without an answer, each of which may have taken effect at any time.
+    /// Many writes without a response, each of which may have taken effect at any time.
     #[test]
     fn writes_in_doubt_cost_no_time() {
         let mut history: Vec<_> = (0..500)
@@ -335,7 +335,7 @@ mod tests {
         assert!(!is_linearizable(&history));
     }
 
-    /// The definition, word by word: some order of all operations, and of any of those without an answer.
+    /// The definition, word by word: some order of all operations, and of any of those without a response.
     fn is_linearizable_by_definition(left: &[Operation], value: &Value) -> bool {
         if left.iter().all(|it| it.end.is_none()) {
             return true;
@@ -353,13 +353,8 @@ mod tests {
 
     #[test]
     fn small_histories_are_judged_as_by_definition() {
-        let mut state = 1_u64;
-        let mut random = |below: u64| {
-            state = state
-                .wrapping_mul(6_364_136_223_846_793_005)
-                .wrapping_add(1);
-            (state >> 33) % below
-        };
+        let mut generator = raftbare_sim::random::Random::new(1);
+        let mut random = |end| generator.below(end);
         let mut good = 0;
         for _ in 0..20_000 {
             let len = 1 + random(6);
