@@ -7,7 +7,9 @@ const [FIFO_FIRST, FIFO_LAST] = [0x50, 0x58];
 const ROUND_ROBIN = 0x1f << 16;
 
 export function lacks(what: string): never {
-  throw new Error(`the firmware uses ${what}, which the emulator lacks: build it without that part, or use a real board`);
+  throw new Error(
+    `the firmware uses ${what}, which the emulator lacks: build it without that part, or use a real board`,
+  );
 }
 
 /** Turns a warning of rp2040js into an error. */

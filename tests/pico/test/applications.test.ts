@@ -36,7 +36,9 @@ test("a board that hangs stops its pump before another board starts one", (t) =>
   // The worst case is a board that was cut off, and hangs just before its state becomes stale.
   for (const isolatedMs of [0, 1100]) {
     const first = pumping(cluster);
-    const cables = cluster.cables.filter((cable) => cluster.boards.some((other) => other !== first && cable.connects(first, other)));
+    const cables = cluster.cables.filter((cable) =>
+      cluster.boards.some((other) => other !== first && cable.connects(first, other)),
+    );
     for (const cable of cables) cable.cut(cluster.now);
     cluster.run(isolatedMs);
     assert.ok(first.isHigh(OUTPUT));

@@ -55,7 +55,8 @@ test("a script uses the console, and the store survives other firmware", () => {
 test("expectations tell boards apart by their analog inputs", () => {
   const check = (code: number, script: string): string =>
     run(code, SENSOR, `set 1 GP26 1.6 V\nset 2 GP26 1700mV\n${script}`, 2);
-  const search = "expect one GP11 high within 1 ms for 1 s\nexpect others GP11 low for 1 s\nkill found\nexpect all GP11 low";
+  const search =
+    "expect one GP11 high within 1 ms for 1 s\nexpect others GP11 low for 1 s\nkill found\nexpect all GP11 low";
   assert.match(check(0, search), /1\.000 2 {2}is found/);
   assert.match(check(1, "expect all GP11 high"), /script:3: .* 20\.000 s: board 1 has GP11 low, board 2 has GP11 high/);
   assert.match(check(1, "expect 2 GP11 low for 1 s"), /fails after 0\.000 s/);
@@ -65,7 +66,8 @@ test("expectations tell boards apart by their analog inputs", () => {
 test("memory survives the reset after a panic, but not a power failure", () => {
   const note = 0x20001000;
   const program = elf(show(note, 15), write(note, 1 << 15), DELAY, RESET);
-  const script = (power: string): string => `repeat 12\nexpect 1 restart\n${power}\nexpect 1 GP15 high within 0.01 ms\nend`;
+  const script = (power: string): string =>
+    `repeat 12\nexpect 1 restart\n${power}\nexpect 1 GP15 high within 0.01 ms\nend`;
   run(0, program, script(""));
   assert.match(run(1, program, script("cycle 1")), /board 1 has GP15 low/);
 });
@@ -111,13 +113,16 @@ test("all mistakes of a script are named before it runs", () => {
     "repeat 2": "add a line with `end`",
   });
   const lines = run(2, elf(), ["cut 5 1", ...mistakes.map(([line]) => line)].join("\n"), 5).split("\n");
-  mistakes.forEach(([, remedy], at) => assert.match(lines[at] ?? "", new RegExp(`^error: script:${at + 2}: .*${remedy}`)));
+  mistakes.forEach(([, remedy], at) =>
+    assert.match(lines[at] ?? "", new RegExp(`^error: script:${at + 2}: .*${remedy}`)),
+  );
   assert.match(run(2, elf(), "# nothing"), /has no commands/);
 });
 
 test("scripts from Windows work, with loops in loops", () => {
   const script = "\ufeffRepeat 2\r\n\trepeat 3 # it's\r\nWAIT\u00a01.5s \r\nend\r\nend";
-  for (const form of ["utf8", "utf16le"] as const) assert.match(run(0, elf(), Buffer.from(script, form)), / 9\.000 ok$/);
+  for (const form of ["utf8", "utf16le"] as const)
+    assert.match(run(0, elf(), Buffer.from(script, form)), / 9\.000 ok$/);
 });
 
 test("a script counts the erases of a firmware", () => {

@@ -9,7 +9,12 @@ const [NOP, WFI, BACK_BY_TWO, SKIP_A_WORD] = [0xbf00, 0xbf30, 0xe7fd, 0xe001];
 const [LDR_PC, LDR_R1_R0, STR_R1_R0] = [0x4800, 0x6801, 0x6001];
 const [AIRCR, GPIO_OUT, GPIO_OE] = [0xe000ed0c, 0xd0000010, 0xd0000020];
 
-const constant = (register: number, value: number): Code => [LDR_PC | (register << 8), SKIP_A_WORD, value & 0xffff, value >>> 16];
+const constant = (register: number, value: number): Code => [
+  LDR_PC | (register << 8),
+  SKIP_A_WORD,
+  value & 0xffff,
+  value >>> 16,
+];
 const store = (address: number): Code => [...constant(0, address), STR_R1_R0, NOP];
 export const load = (address: number): Code => [...constant(0, address), LDR_R1_R0, NOP];
 export const write = (address: number, value: number): Code => [...constant(1, value), ...store(address)];

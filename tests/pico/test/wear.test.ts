@@ -28,7 +28,13 @@ function ring(size: number, seconds: number, erases: "late" | "ahead" | "never")
 }
 
 test("a ring wears by the bytes that it takes, whenever it erases", () => {
-  for (const [sectors, erases] of [[130, "late"], [130, "ahead"], [130, "never"], [3, "late"], [3, "ahead"]] as const) {
+  for (const [sectors, erases] of [
+    [130, "late"],
+    [130, "ahead"],
+    [130, "never"],
+    [3, "late"],
+    [3, "ahead"],
+  ] as const) {
     assert.deepEqual(ring(sectors, 110, erases).areas, [{ place: "ring", sectors, erases: 6.25 }], erases);
   }
   // An erase in 16 s: 130 * 100,000 * 16 s are 6.59 years.

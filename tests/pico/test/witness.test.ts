@@ -20,7 +20,9 @@ const leb128 = (number: number): number[] =>
 function frame(key: number[], content: number[]): number[] {
   const crc = Buffer.alloc(4);
   crc.writeUInt32LE(crc32(Uint8Array.from([...key.flatMap(leb128), ...content])));
-  const runs = Buffer.from([...content, ...crc]).toString("latin1").split("\0");
+  const runs = Buffer.from([...content, ...crc])
+    .toString("latin1")
+    .split("\0");
   return [0, ...runs.flatMap((run) => [run.length + 1, ...Buffer.from(run, "latin1")]), 0];
 }
 

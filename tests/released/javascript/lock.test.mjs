@@ -26,9 +26,15 @@ async function start(t, lock, path) {
   return { response: `${await once(child.stdout, "data")}`.trim(), kill };
 }
 
-test("the released lock and today's exclude each other, and each takes over after a kill", { timeout: 120_000 }, async (t) => {
+test("the released lock and today's exclude each other, and each takes over after a kill", {
+  timeout: 120_000,
+}, async (t) => {
   const path = mkdtempSync(join(here, "lock-"));
-  for (const [first, second] of [[RELEASED, TODAY], [TODAY, RELEASED], [RELEASED, TODAY]]) {
+  for (const [first, second] of [
+    [RELEASED, TODAY],
+    [TODAY, RELEASED],
+    [RELEASED, TODAY],
+  ]) {
     const holder = await start(t, first, path);
     assert.equal(holder.response, "ok");
     assert.match((await start(t, second, path)).response, /in use by process/);

@@ -52,7 +52,10 @@ async function expectScript(t, file) {
 
 test(`node ${process.versions.node}: import and require`, async () => {
   assert.equal(await run(process.execPath, main), EXPECTED);
-  assert.equal(await run(process.execPath, "--input-type=commonjs", "-e", `console.log(require("raftbare").Node.start(1n).role)`), "follower");
+  assert.equal(
+    await run(process.execPath, "--input-type=commonjs", "-e", `console.log(require("raftbare").Node.start(1n).role)`),
+    "follower",
+  );
 });
 
 tool("esbuild", "classic script", async (t) => {
@@ -105,7 +108,9 @@ tool("next", "server and client components", async (t) => {
   const server = spawn(process.execPath, [file, "start", "next", "-H", "127.0.0.1", "-p", "0"], { cwd: here, env });
   t.after(() => server.kill());
   let output = "";
-  server.stdout.on("data", (data) => { output += data; });
+  server.stdout.on("data", (data) => {
+    output += data;
+  });
   await until(() => /127\.0\.0\.1:\d+/.test(output));
   const { result, errors } = await open(`http://${output.match(/127\.0\.0\.1:\d+/)[0]}/`);
   assert.deepEqual([result, errors], ["leader", []]);

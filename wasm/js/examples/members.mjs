@@ -1,15 +1,16 @@
 // Two members in one program. In a page, leave `store` out, and use a transport that reaches other machines.
 import { Service, broadcastChannel, memory } from "raftbare/service";
 
-const open = (label, ticket) => Service.start({
-  name: "list",
-  machine: { initial: [], apply: (items, text) => [...items, text] },
-  store: memory(),
-  transport: broadcastChannel("list"),
-  label,
-  ticket,
-  admit: (applicant) => applicant.ticket === "invitation",
-});
+const open = (label, ticket) =>
+  Service.start({
+    name: "list",
+    machine: { initial: [], apply: (items, text) => [...items, text] },
+    store: memory(),
+    transport: broadcastChannel("list"),
+    label,
+    ticket,
+    admit: (applicant) => applicant.ticket === "invitation",
+  });
 
 const ann = await open("Ann");
 console.log(ann.status.condition); // no-cluster

@@ -8,8 +8,18 @@ import { closeSync, fsyncSync, openSync, readFileSync, truncateSync, writeFileSy
 import { createServer } from "node:http";
 import { buffer } from "node:stream/consumers";
 import {
-  ClusterConfig, Log, LogEntries, LogPosition, Node, decodeEntries, decodeEnvelope, decodeHardState, encodeEntries,
-  encodeEnvelope, encodeHardState, formatPosition,
+  ClusterConfig,
+  Log,
+  LogEntries,
+  LogPosition,
+  Node,
+  decodeEntries,
+  decodeEnvelope,
+  decodeHardState,
+  encodeEntries,
+  encodeEnvelope,
+  encodeHardState,
+  formatPosition,
 } from "raftbare";
 
 const addresses = (process.env.SERVERS ?? "127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003").split(" ");
@@ -34,7 +44,13 @@ if (process.platform !== "win32") {
   fsyncSync(folder);
   closeSync(folder);
 }
-const stored = new Map(bytes.toString("utf8", 0, end).split("\n").slice(0, -1).flatMap((line) => JSON.parse(line)));
+const stored = new Map(
+  bytes
+    .toString("utf8", 0, end)
+    .split("\n")
+    .slice(0, -1)
+    .flatMap((line) => JSON.parse(line)),
+);
 
 /** Returns when the pairs are on the disk. An error ends the program, so it never sends what it did not store. */
 function save(pairs) {
@@ -65,7 +81,10 @@ function execute() {
       case "setElectionTimeout": {
         const time = { leader: 50, candidate: 150 + 150 * Math.random(), follower: 300 + 300 * Math.random() };
         clearTimeout(timer);
-        timer = setTimeout(() => { node.handleElectionTimeout(); execute(); }, time[node.role]);
+        timer = setTimeout(() => {
+          node.handleElectionTimeout();
+          execute();
+        }, time[node.role]);
         break;
       }
       case "saveCurrentTerm":
@@ -78,9 +97,14 @@ function execute() {
         save([["log", Buffer.from(encodeEntries(entries)).toString("base64")], ...commands]);
         break;
       }
-      case "broadcastMessage": node.peers.forEach((to) => send(to, action.message)); break;
-      case "sendMessage": send(action.to, action.message); break;
-      case "installSnapshot": break; // this program takes no snapshots
+      case "broadcastMessage":
+        node.peers.forEach((to) => send(to, action.message));
+        break;
+      case "sendMessage":
+        send(action.to, action.message);
+        break;
+      case "installSnapshot":
+        break; // this program takes no snapshots
     }
   }
   while (applied < node.commitIndex) {
@@ -144,15 +168,21 @@ server.on("request", async (request, response) => {
     return response.writeHead(400).end(`${error}\n`);
   }
   switch (`${request.method} ${request.url}`) {
-    case "GET /": return response.end([...list.values(), ""].join("\n")); // can be a moment old
+    case "GET /":
+      return response.end([...list.values(), ""].join("\n")); // can be a moment old
     case "POST /": {
       const key = randomUUID();
       waiting.set(key, { command: `${key}${body}`, response }); // `execute` answers when the command is applied
       return offer(waiting.get(key));
     }
-    case "POST /propose": propose(`${body}`); break;
-    case "POST /raft": receive(envelope); break;
-    default: response.statusCode = 404;
+    case "POST /propose":
+      propose(`${body}`);
+      break;
+    case "POST /raft":
+      receive(envelope);
+      break;
+    default:
+      response.statusCode = 404;
   }
   response.end();
 });

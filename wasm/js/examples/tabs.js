@@ -1,7 +1,17 @@
 // A list of texts that three tabs of a browser keep together, in IndexedDB. Open `tabs.html` three times.
 import {
-  ClusterConfig, Log, LogEntries, LogPosition, Node, decodeEntries, decodeHardState, decodeMessage, encodeEntries,
-  encodeHardState, encodeMessage, formatPosition,
+  ClusterConfig,
+  Log,
+  LogEntries,
+  LogPosition,
+  Node,
+  decodeEntries,
+  decodeHardState,
+  decodeMessage,
+  encodeEntries,
+  encodeHardState,
+  encodeMessage,
+  formatPosition,
 } from "raftbare";
 
 const ids = [1n, 2n, 3n];
@@ -10,12 +20,14 @@ const ids = [1n, 2n, 3n];
 const id = await new Promise((resolve, reject) => {
   let hasId = false;
   for (const id of ids) {
-    navigator.locks.request(`raft-${id}`, () => {
-      if (hasId) return undefined; // releases this lock
-      hasId = true;
-      resolve(id);
-      return new Promise(() => {}); // holds this lock until the tab is closed
-    }).catch(reject);
+    navigator.locks
+      .request(`raft-${id}`, () => {
+        if (hasId) return undefined; // releases this lock
+        hasId = true;
+        resolve(id);
+        return new Promise(() => {}); // holds this lock until the tab is closed
+      })
+      .catch(reject);
   }
 });
 
@@ -38,19 +50,25 @@ let hasFailed = false;
 
 /** Stores the pairs after those of earlier calls, then reports it to the node. An error stops the node for good. */
 function save(pairs, report) {
-  written = written.then(() => new Promise((resolve, reject) => {
-    const transaction = database.transaction("raft", "readwrite", { durability: "strict" });
-    for (const [key, value] of pairs) transaction.objectStore("raft").put(value, key);
-    transaction.oncomplete = resolve; // only now: a transaction can fail after its requests have succeeded
-    transaction.onabort = () => reject(transaction.error);
-  })).then(() => {
-    report();
-    execute();
-  }).catch((error) => {
-    hasFailed = true;
-    document.body.textContent = `This tab has stopped, because it cannot store its data: ${error}`;
-    return new Promise(() => {}); // later writes wait forever, so they are never reported
-  });
+  written = written
+    .then(
+      () =>
+        new Promise((resolve, reject) => {
+          const transaction = database.transaction("raft", "readwrite", { durability: "strict" });
+          for (const [key, value] of pairs) transaction.objectStore("raft").put(value, key);
+          transaction.oncomplete = resolve; // only now: a transaction can fail after its requests have succeeded
+          transaction.onabort = () => reject(transaction.error);
+        }),
+    )
+    .then(() => {
+      report();
+      execute();
+    })
+    .catch((error) => {
+      hasFailed = true;
+      document.body.textContent = `This tab has stopped, because it cannot store its data: ${error}`;
+      return new Promise(() => {}); // later writes wait forever, so they are never reported
+    });
 }
 
 /** Decodes what is stored under a key, or returns what a new node starts with. */
@@ -81,7 +99,10 @@ function execute() {
       case "setElectionTimeout": {
         const time = { leader: 50, candidate: 150 + 150 * Math.random(), follower: 300 + 300 * Math.random() };
         clearTimeout(timer);
-        timer = setTimeout(() => { node.handleElectionTimeout(); execute(); }, time[node.role]);
+        timer = setTimeout(() => {
+          node.handleElectionTimeout();
+          execute();
+        }, time[node.role]);
         break;
       }
       case "saveCurrentTerm":
@@ -97,9 +118,14 @@ function execute() {
         save([["log", encodeEntries(entries)], ...commands], () => node.handleLogPersisted(lastPosition));
         break;
       }
-      case "broadcastMessage": node.peers.forEach((to) => send(to, action.message)); break;
-      case "sendMessage": send(action.to, action.message); break;
-      case "installSnapshot": break; // this program takes no snapshots
+      case "broadcastMessage":
+        node.peers.forEach((to) => send(to, action.message));
+        break;
+      case "sendMessage":
+        send(action.to, action.message);
+        break;
+      case "installSnapshot":
+        break; // this program takes no snapshots
     }
   }
   while (applied < committed || (applied < node.commitIndex && applied < node.durableIndex)) {

@@ -10,7 +10,13 @@ const machine = {
   },
 };
 
-const list = await Service.start({ id: 1, firstNodes: [1], store: memory(), transport: broadcastChannel("list"), machine });
+const list = await Service.start({
+  id: 1,
+  firstNodes: [1],
+  store: memory(),
+  transport: broadcastChannel("list"),
+  machine,
+});
 const items = await list.write({ add: " milk " });
 console.log(`version ${list.status.version}: ${JSON.stringify(items)}`);
 await list.stop();

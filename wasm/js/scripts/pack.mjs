@@ -62,7 +62,10 @@ async function optimise(name) {
   const options = [...PASSES[name], "--strip-debug", "--strip-producers", "--strip-target-features"];
   // The same module always has the same result.
   const [, { version }] = find("binaryen");
-  const key = createHash("sha256").update(readFileSync(file)).update([version, ...options].join(" ")).digest("hex");
+  const key = createHash("sha256")
+    .update(readFileSync(file))
+    .update([version, ...options].join(" "))
+    .digest("hex");
   const done = join(folder, "optimised", `${key}.wasm`);
   if (!existsSync(done)) {
     mkdirSync(dirname(done), { recursive: true });
@@ -89,7 +92,8 @@ await run("typescript", "tsc", "--project", js);
 cpSync(join(js, "dist"), join(target, "dist"), { recursive: true });
 for (const file of readdirSync(wasm)) {
   const isInlinedOnly = file === "service_bg.wasm";
-  if (file.endsWith(".js") || (file.endsWith("_bg.wasm") && !isInlinedOnly)) cpSync(join(wasm, file), join(target, "dist/wasm", file));
+  if (file.endsWith(".js") || (file.endsWith("_bg.wasm") && !isInlinedOnly))
+    cpSync(join(wasm, file), join(target, "dist/wasm", file));
 }
 cpSync(join(js, "src"), join(target, "src"), { recursive: true, filter: (path) => path !== wasm });
 cpSync(join(js, "examples"), join(target, "examples"), { recursive: true });

@@ -38,11 +38,13 @@ export class ClusterConfig {
    * new ClusterConfig({ voters: [3n, 1n, 3n] }).voters; // [1n, 3n]
    * ```
    */
-  constructor(members: {
-    readonly voters?: Iterable<bigint>;
-    readonly newVoters?: Iterable<bigint>;
-    readonly nonVoters?: Iterable<bigint>;
-  } = {}) {
+  constructor(
+    members: {
+      readonly voters?: Iterable<bigint>;
+      readonly newVoters?: Iterable<bigint>;
+      readonly nonVoters?: Iterable<bigint>;
+    } = {},
+  ) {
     const { voters, newVoters, nonVoters } = object(members, "members");
     this.voters = sorted(voters, "voters");
     this.newVoters = sorted(newVoters, "newVoters");

@@ -140,9 +140,15 @@ export class LogEntries {
       index += 1n;
       if (this.#terms[nextTerm]?.index === index) {
         term = this.#terms[nextTerm++]!.term;
-        yield [{ term, index }, { type: "term", term }];
+        yield [
+          { term, index },
+          { type: "term", term },
+        ];
       } else if (this.#configs[nextConfig]?.index === index) {
-        yield [{ term, index }, { type: "clusterConfig", config: this.#configs[nextConfig++]!.config }];
+        yield [
+          { term, index },
+          { type: "clusterConfig", config: this.#configs[nextConfig++]!.config },
+        ];
       } else {
         yield [{ term, index }, COMMAND];
       }

@@ -11,7 +11,9 @@ import * as glue from "./wasm/raftbare.js";
  * await init(fetch("/assets/raftbare_bg.wasm"));
  * ```
  */
-export async function init(source: string | object = new URL("./wasm/raftbare_bg.wasm", import.meta.url)): Promise<void> {
+export async function init(
+  source: string | object = new URL("./wasm/raftbare_bg.wasm", import.meta.url),
+): Promise<void> {
   await ready(glue, source);
 }
 

@@ -27,6 +27,7 @@ async function compiled(source: unknown): Promise<WebAssembly.Module> {
   const given = await (isAddress ? fetch(source) : source);
   if (given instanceof WebAssembly.Module) return given;
   if (!(given instanceof Response)) return WebAssembly.compile(given as BufferSource);
-  if (!given.ok) throw new Error(`cannot load the WebAssembly module: ${given.status} ${given.statusText} ${given.url}`);
+  if (!given.ok)
+    throw new Error(`cannot load the WebAssembly module: ${given.status} ${given.statusText} ${given.url}`);
   return WebAssembly.compile(await given.arrayBuffer());
 }

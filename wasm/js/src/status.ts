@@ -36,9 +36,7 @@ export type CommitStatus = "in-progress" | "committed" | "rejected" | "unknown";
  * ```
  */
 export type ReadStatus =
-  | { readonly type: "pending" }
-  | { readonly type: "ready"; readonly index: bigint }
-  | { readonly type: "lost" };
+  { readonly type: "pending" } | { readonly type: "ready"; readonly index: bigint } | { readonly type: "lost" };
 
 /** The state of a node in JSON; {@link RaftNode.toJSON} returns it. Properties without a value are left out. */
 export interface NodeJson {

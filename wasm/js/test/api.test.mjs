@@ -105,7 +105,10 @@ for (const [name, api] of Object.entries(entries)) {
     const { index } = nodes.get(2n).proposeConfig(new ClusterConfig({ voters: [1n, 2n, 3n], nonVoters: [4n] }));
     run();
     // As a follower it had not heard yet that the first configuration is committed.
-    for (const position of [{ term: 0n, index: 1n }, { term: 2n, index }]) {
+    for (const position of [
+      { term: 0n, index: 1n },
+      { term: 2n, index },
+    ]) {
       assert.deepEqual(nodes.get(2n).nextEvent(), { type: "configCommitted", position });
     }
     assert.equal(nodes.get(2n).nextEvent(), undefined);
@@ -144,11 +147,20 @@ for (const [name, api] of Object.entries(entries)) {
 test("values: entries, logs, configurations, positions", () => {
   const { ClusterConfig, Log, LogEntries, LogPosition, formatEntry, formatPosition } = entries.raftbare;
   const config = new ClusterConfig({ voters: [3n, 1n, 3n], newVoters: [2n], nonVoters: [9n] });
-  assert.deepEqual([config.voters, config.uniqueNodes()], [[1n, 3n], [1n, 2n, 3n, 9n]]);
+  assert.deepEqual(
+    [config.voters, config.uniqueNodes()],
+    [
+      [1n, 3n],
+      [1n, 2n, 3n, 9n],
+    ],
+  );
   assert.equal(config.isJointConsensus && config.contains(9n) && !config.contains(4n), true);
   assert.throws(() => config.voters.push(4n), TypeError);
   assert.equal(config.equals(new ClusterConfig({ voters: [1n, 3n], newVoters: [2n], nonVoters: [9n] })), true);
-  assert.equal(`${new ClusterConfig({ voters: [1n, 2n], nonVoters: [3n] }).toJointConsensus([3n], [1n])}`, "{1,2}->{2,3}");
+  assert.equal(
+    `${new ClusterConfig({ voters: [1n, 2n], nonVoters: [3n] }).toJointConsensus([3n], [1n])}`,
+    "{1,2}->{2,3}",
+  );
 
   const all = LogEntries.from({ term: 3n, index: 16n }, [
     { type: "command" },
@@ -160,9 +172,18 @@ test("values: entries, logs, configurations, positions", () => {
   assert.equal(`${all}`, "3/16[cmd term(4) config({1,3}->{2}+{9}) cmd*2]");
   assert.deepEqual([all.length, all.isEmpty, all.lastPosition], [5, false, { term: 4n, index: 21n }]);
   assert.deepEqual([...all].map(formatEntry), ["cmd", "term(4)", "config({1,3}->{2}+{9})", "cmd", "cmd"]);
-  assert.deepEqual([...all.iterWithPositions()].map(([at]) => formatPosition(at)), ["3/17", "4/18", "4/19", "4/20", "4/21"]);
-  assert.deepEqual([15n, 16n, 17n, 18n, 21n, 22n].map((at) => all.getTerm(at)), [undefined, 3n, 3n, 4n, 4n, undefined]);
-  assert.deepEqual([16n, 17n, 19n].map((at) => all.getEntry(at)?.type), [undefined, "command", "clusterConfig"]);
+  assert.deepEqual(
+    [...all.iterWithPositions()].map(([at]) => formatPosition(at)),
+    ["3/17", "4/18", "4/19", "4/20", "4/21"],
+  );
+  assert.deepEqual(
+    [15n, 16n, 17n, 18n, 21n, 22n].map((at) => all.getTerm(at)),
+    [undefined, 3n, 3n, 4n, 4n, undefined],
+  );
+  assert.deepEqual(
+    [16n, 17n, 19n].map((at) => all.getEntry(at)?.type),
+    [undefined, "command", "clusterConfig"],
+  );
   assert.equal(all.contains({ term: 4n, index: 20n }) && !all.contains({ term: 3n, index: 20n }), true);
   assert.equal(all.containsIndex(16n) && !all.containsIndex(22n), true);
   assert.equal(`${all.since({ term: 4n, index: 18n })}`, "4/18[config({1,3}->{2}+{9}) cmd*2]");
@@ -186,7 +207,11 @@ test("values: entries, logs, configurations, positions", () => {
 
   assert.equal(formatPosition(LogPosition.INVALID), "invalid");
   assert.equal(LogPosition.equals(LogPosition.ZERO, { term: 0n, index: 0n }), true);
-  const sorted = [{ term: 3n, index: 4n }, { term: 1n, index: 5n }, { term: 1n, index: 4n }].sort(LogPosition.compare);
+  const sorted = [
+    { term: 3n, index: 4n },
+    { term: 1n, index: 5n },
+    { term: 1n, index: 4n },
+  ].sort(LogPosition.compare);
   assert.deepEqual(sorted.map(formatPosition), ["1/4", "1/5", "3/4"]);
   assert.throws(() => entries.raftbare.assertNever({ type: "new" }), /new/);
 });

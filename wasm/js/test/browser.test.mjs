@@ -56,7 +56,10 @@ test("esbuild and rollup bundle the simulator without a copied file", { timeout:
   const bundle = await rollup({ input: entry, plugins: [resolve()] });
   await bundle.write({ format: "es", file: join(here, "bundles/rollup.js") });
   for (const name of ["esbuild", "rollup"]) {
-    const pages = { "/index.html": `<!doctype html><script type="module" src="/bundles/${name}.js"></script>`, "/favicon.ico": "" };
+    const pages = {
+      "/index.html": `<!doctype html><script type="module" src="/bundles/${name}.js"></script>`,
+      "/favicon.ico": "",
+    };
     const { result, errors } = await open(`${await serve(t, here, { csp: CSP, pages })}/index.html`);
     assert.deepEqual([result, errors], [2, []], name);
   }
@@ -102,8 +105,9 @@ test("the program with three nodes runs as pasted", { timeout: TIMEOUT }, async 
   const first = snippets("js").find((code) => code.includes("createCluster"));
   const pages = {
     "/index.html": document(map.replace("./main.js", "/snippet.js")),
-    "/snippet.js": `const log = console.log; console.log = (...all) => { globalThis.result = all; log(...all); };\n`
-      + `await (async () => {})();\n${first.replace(/^import .*$/m, "")}`,
+    "/snippet.js":
+      `const log = console.log; console.log = (...all) => { globalThis.result = all; log(...all); };\n` +
+      `await (async () => {})();\n${first.replace(/^import .*$/m, "")}`,
   };
   pages["/snippet.js"] = `${first.match(/^import .*$/m)[0]}\n${pages["/snippet.js"]}`;
   const address = await serve(t, here, { pages });
@@ -115,12 +119,17 @@ test("a Vite build runs under a strict policy, with the simulator and a worker",
   const { build } = await tool("vite");
   const outDir = join(here, "vite/dist");
   await build({
-    root: join(here, "vite"), logLevel: "error", configFile: false,
+    root: join(here, "vite"),
+    logLevel: "error",
+    configFile: false,
     build: { outDir, emptyOutDir: true, assetsInlineLimit: 0, modulePreload: { polyfill: false } },
     worker: { format: "es" },
   });
   const modules = readdirSync(join(outDir, "assets")).filter((name) => name.endsWith(".wasm"));
-  assert.ok(modules.some((name) => name.startsWith("raftbare_bg")), `${modules}`);
+  assert.ok(
+    modules.some((name) => name.startsWith("raftbare_bg")),
+    `${modules}`,
+  );
   assert.ok(!modules.some((name) => name.startsWith("raftbare_dev")), `${modules}`);
   const address = await serve(t, outDir, { csp: CSP, pages: { "/favicon.ico": "" } });
   const { result, errors } = await open(`${address}/index.html`);

@@ -9,12 +9,15 @@ export const TIMEOUT = 120_000;
 
 export let browser;
 
-before(async () => {
-  const { chromium } = await tool("playwright-core");
-  // Root may start no sandbox, and a container has little shared memory.
-  const args = ["--disable-dev-shm-usage", "--disable-gpu", ...(process.getuid?.() === 0 ? ["--no-sandbox"] : [])];
-  browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args, timeout: TIMEOUT });
-}, { timeout: TIMEOUT });
+before(
+  async () => {
+    const { chromium } = await tool("playwright-core");
+    // Root may start no sandbox, and a container has little shared memory.
+    const args = ["--disable-dev-shm-usage", "--disable-gpu", ...(process.getuid?.() === 0 ? ["--no-sandbox"] : [])];
+    browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args, timeout: TIMEOUT });
+  },
+  { timeout: TIMEOUT },
+);
 
 after(() => browser?.close(), { timeout: TIMEOUT });
 

@@ -34,7 +34,9 @@ function simulate(t, answer, network = { isMute: false }) {
   /** Lets time pass until a promise is settled, for a minute at most. */
   const run = async (promise) => {
     let isSettled = false;
-    void Promise.allSettled([promise]).then(() => { isSettled = true; });
+    void Promise.allSettled([promise]).then(() => {
+      isSettled = true;
+    });
     for (let ms = 0; ms < 60_000; ms += 50) {
       await turn();
       if (isSettled) return promise;
@@ -62,7 +64,8 @@ test("an answer whose parts keep arriving is not requested again", async (t) => 
 
 test("slow nodes that send no parts get more time in each round", async (t) => {
   const { connect } = simulate(t, ({ read }, socket, id) => {
-    if (read) setTimeout(() => socket.emit("message", { data: JSON.stringify({ id, reply: state(1, "late") }) }), 5_000);
+    if (read)
+      setTimeout(() => socket.emit("message", { data: JSON.stringify({ id, reply: state(1, "late") }) }), 5_000);
   });
   assert.equal((await connect()).state, "late");
 });
@@ -102,19 +105,29 @@ test("a write of an unknown session is not repeated, and the next write begins a
   performance.now.mock.mockImplementation(() => awakeMs);
   t.mock.timers.setTime(Date.now() + 86_400_000);
   await run(client.write("d"));
-  assert.deepEqual(writes.map(({ command, number, openFrom }) => `${command}${number}${openFrom}`), ["a11", "b22", "c11", "d11"]);
+  assert.deepEqual(
+    writes.map(({ command, number, openFrom }) => `${command}${number}${openFrom}`),
+    ["a11", "b22", "c11", "d11"],
+  );
   assert.equal(new Set(writes.map(({ session }) => session)).size, 3);
 });
 
 test("an open client follows a cluster whose state goes back", async (t) => {
   let now = state(9, "first");
-  const { sockets, run, connect } = simulate(t, ({ read }) => read && (read.known < now.state.index ? now : { known: null }));
+  const { sockets, run, connect } = simulate(
+    t,
+    ({ read }) => read && (read.known < now.state.index ? now : { known: null }),
+  );
   const client = await connect();
   const seen = [];
   client.subscribe((value) => seen.push(value));
   for (now of [state(9, "first"), state(9, "recovered"), state(4, "restored")]) {
     sockets.at(-1).close();
-    await run(new Promise((resolve) => { setTimeout(resolve, 1_000); }));
+    await run(
+      new Promise((resolve) => {
+        setTimeout(resolve, 1_000);
+      }),
+    );
   }
   assert.deepEqual(seen, ["first", "recovered", "restored"]);
   now = state(2, "oldest");
@@ -129,12 +142,21 @@ test("the error has the reason of a node that is excluded", async (t) => {
 
 test("the status shows servers that vanish without a word, and their return", async (t) => {
   const network = { isMute: false };
-  const { run, connect } = simulate(t, ({ read, end }) => !network.isMute && (end ? { known: null } : read && state(1, 0)), network);
+  const { run, connect } = simulate(
+    t,
+    ({ read, end }) => !network.isMute && (end ? { known: null } : read && state(1, 0)),
+    network,
+  );
   const client = await connect();
   const [seen, states] = [[], []];
   client.subscribe((value) => states.push(value));
   client.watchStatus(({ isOnline, offline }) => seen.push(offline?.code ?? isOnline));
-  const pass = (ms) => run(new Promise((resolve) => { setTimeout(resolve, ms); }));
+  const pass = (ms) =>
+    run(
+      new Promise((resolve) => {
+        setTimeout(resolve, ms);
+      }),
+    );
   await pass(10_000);
   network.isMute = true;
   await pass(25_000);

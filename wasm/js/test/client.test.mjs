@@ -22,14 +22,22 @@ let endWebsite;
 /** Whether a port is free. */
 async function isFree(port) {
   const probe = createServer().listen(port, "127.0.0.1");
-  const [event] = await Promise.race([once(probe, "listening").then(() => ["yes"]), once(probe, "error").then(() => ["no"])]);
-  await new Promise((resolve) => { probe.close(resolve); });
+  const [event] = await Promise.race([
+    once(probe, "listening").then(() => ["yes"]),
+    once(probe, "error").then(() => ["no"]),
+  ]);
+  await new Promise((resolve) => {
+    probe.close(resolve);
+  });
   return event === "yes";
 }
 
 async function start(id) {
   const env = { ...process.env, TMPDIR: folder, TEMP: folder };
-  const node = spawn(process.env.RAFTBARE_POLL, [`${id}`, `${first}`, website], { env, stdio: ["ignore", "pipe", "inherit"] });
+  const node = spawn(process.env.RAFTBARE_POLL, [`${id}`, `${first}`, website], {
+    env,
+    stdio: ["ignore", "pipe", "inherit"],
+  });
   nodes.set(id, node);
   await once(node.stdout, "data");
 }
@@ -41,21 +49,35 @@ async function kill(id) {
   await ended;
 }
 
-before(async () => {
-  const html = readFileSync(join(process.env.RAFTBARE_JS, "examples/poll.html"), "utf8");
-  website = await serve({ after: (end) => { endWebsite = end; } }, here, { pages: { "/poll.html": html, "/favicon.ico": "" } });
-  for (first = 20_000 + (process.pid % 1_000) * 6; ; first += 6) {
-    const free = await Promise.all([0, 1, 2, 3, 4, 5].map((more) => isFree(first + more)));
-    if (free.every(Boolean)) break;
-  }
-  urls = [0, 1, 2].map((more) => `ws://127.0.0.1:${first + more}`);
-  await Promise.all([1, 2, 3].map(start));
-}, { timeout: TIMEOUT });
+before(
+  async () => {
+    const html = readFileSync(join(process.env.RAFTBARE_JS, "examples/poll.html"), "utf8");
+    website = await serve(
+      {
+        after: (end) => {
+          endWebsite = end;
+        },
+      },
+      here,
+      { pages: { "/poll.html": html, "/favicon.ico": "" } },
+    );
+    for (first = 20_000 + (process.pid % 1_000) * 6; ; first += 6) {
+      const free = await Promise.all([0, 1, 2, 3, 4, 5].map((more) => isFree(first + more)));
+      if (free.every(Boolean)) break;
+    }
+    urls = [0, 1, 2].map((more) => `ws://127.0.0.1:${first + more}`);
+    await Promise.all([1, 2, 3].map(start));
+  },
+  { timeout: TIMEOUT },
+);
 
-after(async () => {
-  endWebsite?.();
-  await Promise.all([...nodes.keys()].map(kill));
-}, { timeout: TIMEOUT });
+after(
+  async () => {
+    endWebsite?.();
+    await Promise.all([...nodes.keys()].map(kill));
+  },
+  { timeout: TIMEOUT },
+);
 
 test("a program writes, reads and watches, and each node can die", { timeout: TIMEOUT }, async () => {
   const poll = await Client.connect(urls, { WebSocket, timeoutMs: 60_000 });
@@ -97,7 +119,9 @@ test("queries are answered and watched without the state", { timeout: TIMEOUT },
   await until(() => seen.includes(1));
   assert.deepEqual(seen, [0, 1]);
   await assert.rejects(poll.query(7), { code: "invalid", message: /cannot read the query \(invalid type: integer/ });
-  const error = await new Promise((resolve, reject) => { poll.watchQuery(7, reject, resolve); });
+  const error = await new Promise((resolve, reject) => {
+    poll.watchQuery(7, reject, resolve);
+  });
   assert.equal(error.code, "invalid");
 });
 
@@ -108,8 +132,14 @@ test("wrong arguments and commands are refused", { timeout: TIMEOUT }, async () 
   const closed = `ws://127.0.0.1:${first + 3}`; // Nodes answer here, and not to browsers.
   await assert.rejects(Client.connect(closed, { WebSocket, timeoutMs: 300 }), { code: "timed-out" });
   const poll = await Client.connect(urls, { WebSocket, timeoutMs: 60_000 });
-  await assert.rejects(poll.write(7), { code: "invalid", message: /does not know such a command: invalid type: integer/ });
-  await assert.rejects(poll.write(() => {}), Error);
+  await assert.rejects(poll.write(7), {
+    code: "invalid",
+    message: /does not know such a command: invalid type: integer/,
+  });
+  await assert.rejects(
+    poll.write(() => {}),
+    Error,
+  );
   poll.close();
 });
 

@@ -15,7 +15,11 @@ function elected(options = {}, observer) {
 /** Each event of a run, as one text per event. */
 function record() {
   const events = [];
-  const observer = { initial: 0, next: (count, step) => count + step.events.length, record: (step) => events.push(...step.events) };
+  const observer = {
+    initial: 0,
+    next: (count, step) => count + step.events.length,
+    record: (step) => events.push(...step.events),
+  };
   return { events, observer };
 }
 
@@ -27,7 +31,10 @@ test("elects a leader and commits a command, for each size and many seeds", () =
       cluster.runUntil(2 * SECOND);
       const snapshot = cluster.snapshot();
       assert.equal(snapshot.violation, null);
-      assert.deepEqual(snapshot.nodes.map((node) => [node.appliedIndex, node.log.at(-1).type]), Array(nodes).fill([index, "command"]));
+      assert.deepEqual(
+        snapshot.nodes.map((node) => [node.appliedIndex, node.log.at(-1).type]),
+        Array(nodes).fill([index, "command"]),
+      );
       cluster.free();
     }
   }
@@ -40,7 +47,10 @@ test("the events tell who did what, and when a message leaves and arrives", () =
   const of = (type, node = leader) => events.filter((event) => event.type === type && event.node === node);
   assert.equal(of("timedOut").length > 0, true);
   assert.deepEqual(of("voted")[0].for, leader);
-  assert.deepEqual(of("changedRole").map(({ role }) => role), ["candidate", "leader"]);
+  assert.deepEqual(
+    of("changedRole").map(({ role }) => role),
+    ["candidate", "leader"],
+  );
   assert.deepEqual([...new Set(of("stored").map(({ what }) => what))].sort(), ["entries", "term", "vote"]);
   assert.equal(of("committed").at(-1).index, 2);
   assert.equal(of("applied").at(-1).index, 2);
@@ -64,7 +74,14 @@ test("two servers and a witness survive the loss of any one, and the witness res
     const cluster = elected({ nodes: 3, witnesses: 1, seed, nodeOptions }, observer);
     cluster.propose();
     const { nodes } = cluster.runUntil(2 * SECOND).snapshot();
-    assert.deepEqual(nodes.map((it) => [it.isWitness, it.storedIndex]), [[undefined, 3], [undefined, 3], [true, 0]]);
+    assert.deepEqual(
+      nodes.map((it) => [it.isWitness, it.storedIndex]),
+      [
+        [undefined, 3],
+        [undefined, 3],
+        [true, 0],
+      ],
+    );
     const lost = (seed % 3) + 1;
     cluster.crash(lost);
     const index = cluster.runUntil(3 * SECOND).propose();
@@ -80,7 +97,10 @@ test("two servers and a witness survive the loss of any one, and the witness res
 
 test("a witness lets a leader go on alone, until the other server is back", () => {
   const { events, observer } = record();
-  const cluster = elected({ nodes: 3, witnesses: 1, nodeOptions: { stableLeadership: { silentTimeouts: 8 } } }, observer);
+  const cluster = elected(
+    { nodes: 3, witnesses: 1, nodeOptions: { stableLeadership: { silentTimeouts: 8 } } },
+    observer,
+  );
   const { leader } = cluster;
   const pass = (time) => cluster.runUntil(cluster.time + time).snapshot();
   const stored = () => events.findLast(({ type }) => type === "witnessStored");
@@ -101,7 +121,10 @@ test("a witness lets a leader go on alone, until the other server is back", () =
   assert.deepEqual(Cluster.fromScript(cluster.toScript()).snapshot().nodes, snapshot.nodes);
   cluster.restart(3 - leader);
   const { nodes, violation } = pass(2 * SECOND);
-  assert.deepEqual(["alone" in nodes[2], "alone" in stored(), nodes[2].storedIndex, violation], [false, false, 12, null]);
+  assert.deepEqual(
+    ["alone" in nodes[2], "alone" in stored(), nodes[2].storedIndex, violation],
+    [false, false, 12, null],
+  );
 });
 
 test("a witness replaces a server, and takes no commands", () => {
@@ -176,7 +199,11 @@ test("a crash comes in the middle of a write, and a disk can lose data", () => {
   const stored = (of = cluster) => of.snapshot().nodes[leader - 1].storedIndex;
   cluster.act(`propose ${leader} 4`);
   cluster.runUntil(SECOND + 1); // the broadcast has left, the append has not begun
-  for (const [point, expected] of [[undefined, 2], [{ entries: 3 }, 5], [{ actions: 1 }, 6]]) {
+  for (const [point, expected] of [
+    [undefined, 2],
+    [{ entries: 3 }, 5],
+    [{ actions: 1 }, 6],
+  ]) {
     const fork = cluster.fork();
     fork.crash(leader, point);
     assert.equal(stored(fork), expected);
@@ -208,12 +235,18 @@ test("messages are lost, delayed, duplicated and held by their numbers", () => {
   const [held, late] = cluster.snapshot().messages;
   assert.deepEqual([held.isHeld, late.arrivesAt], [true, second.arrivesAt + 30_000]);
   cluster.runUntil(late.arrivesAt);
-  assert.deepEqual(cluster.snapshot().messages.filter(({ id }) => id <= second.id), [held]);
+  assert.deepEqual(
+    cluster.snapshot().messages.filter(({ id }) => id <= second.id),
+    [held],
+  );
   cluster.release(first.id);
   cluster.deliver(first.id);
   assert.ok(cluster.snapshot().messages.every(({ id }) => id > second.id));
   for (const act of ["lose", "delay", "duplicate", "hold", "release", "deliver"]) {
-    assert.throws(() => cluster[act](first.id, 1), { name: "RangeError", message: `there is no message ${first.id} in flight` });
+    assert.throws(() => cluster[act](first.id, 1), {
+      name: "RangeError",
+      message: `there is no message ${first.id} in flight`,
+    });
   }
 });
 
@@ -235,7 +268,10 @@ test("a snapshot is plain data, and its parts stay the same while they do not ch
   cluster.propose();
   const { leader } = cluster;
   const after = cluster.snapshot();
-  assert.deepEqual(after.nodes.map((node, at) => node === later.nodes[at]), [1, 2, 3, 4, 5].map((id) => id !== leader));
+  assert.deepEqual(
+    after.nodes.map((node, at) => node === later.nodes[at]),
+    [1, 2, 3, 4, 5].map((id) => id !== leader),
+  );
   assert.equal(after.nodes[leader - 1].log[0], later.nodes[leader - 1].log[0]);
 });
 
@@ -247,7 +283,10 @@ test("listeners get each change, also from React, Vue and Svelte without `this`"
   assert.deepEqual(seen, [snapshot()]);
   cluster.runUntil(SECOND);
   cluster.propose();
-  assert.deepEqual(seen.map(({ time }) => time), [0, SECOND, SECOND]);
+  assert.deepEqual(
+    seen.map(({ time }) => time),
+    [0, SECOND, SECOND],
+  );
   assert.equal(seen.at(-1), snapshot());
   end();
   cluster.step();
@@ -260,7 +299,10 @@ test("time goes back and forth to the same snapshots", () => {
   cluster.runUntil(4 * SECOND);
   const times = [4 * SECOND, 0, 312_345, 2 * SECOND, 2 * SECOND - 1];
   const shown = times.map((time) => cluster.seek(time).snapshot());
-  assert.deepEqual(shown.map(({ time }) => time), times);
+  assert.deepEqual(
+    shown.map(({ time }) => time),
+    times,
+  );
   for (const [at, time] of times.entries()) assert.deepEqual(cluster.seek(time).snapshot(), shown[at]);
   cluster.seek(5 * SECOND);
   assert.equal(cluster.time, 5 * SECOND);
@@ -302,7 +344,12 @@ test("commands have texts, and another future has others", () => {
 });
 
 test("a script is played to the same snapshot, and Rust plays it, too", () => {
-  const cluster = elected({ nodes: 5, seed: 3, latency: [1_000, 40_000], nodeOptions: { stableLeadership: { silentTimeouts: 8 } } });
+  const cluster = elected({
+    nodes: 5,
+    seed: 3,
+    latency: [1_000, 40_000],
+    nodeOptions: { stableLeadership: { silentTimeouts: 8 } },
+  });
   cluster.propose("größer: 1 < 2\n");
   cluster.runUntil(1_500_000);
   const text = cluster.toScript();
@@ -318,14 +365,20 @@ test("options of nodes are lines of the script, and known at each time", () => {
   const cluster = elected();
   const some = { stableLeadership: { silentTimeouts: 4 }, neverLeads: true };
   const all = { ...some, transferTimeouts: 3, refusesLostTail: true, asynchronousStorage: true, events: true };
-  const given = [[some, 2, "options 2 stable 4 never-leads"], [{ events: false }, undefined, "options * default"], [all, 3,
-    "options 3 stable 4 transfer-timeouts 3 never-leads refuses-lost-tail asynchronous events"]];
+  const given = [
+    [some, 2, "options 2 stable 4 never-leads"],
+    [{ events: false }, undefined, "options * default"],
+    [all, 3, "options 3 stable 4 transfer-timeouts 3 never-leads refuses-lost-tail asynchronous events"],
+  ];
   for (const [options, node, line] of given) {
     cluster.setNodeOptions(options, node);
     assert.equal(cluster.history.line(cluster.history.length - 1), line);
     cluster.runUntil(cluster.time + 1);
   }
-  assert.deepEqual([1, 2, 3].map((id) => cluster.state.options.get(id)), [{}, {}, all]);
+  assert.deepEqual(
+    [1, 2, 3].map((id) => cluster.state.options.get(id)),
+    [{}, {}, all],
+  );
   assert.deepEqual([...cluster.seek(SECOND).state.options], [[2, some]]);
 });
 
@@ -352,9 +405,15 @@ test("wrong arguments and impossible acts change nothing", () => {
   assert.throws(() => cluster.crash(1n), { name: "TypeError", message: /node must be a number/ });
   assert.throws(() => cluster.start(10), RangeError);
   assert.throws(() => cluster.runUntil(NaN), /time must be a number of microseconds/);
-  assert.throws(() => cluster.setSettings({ latency: 5 }), { name: "RangeError", message: /latency must be \[LEAST, MOST\]/ });
+  assert.throws(() => cluster.setSettings({ latency: 5 }), {
+    name: "RangeError",
+    message: /latency must be \[LEAST, MOST\]/,
+  });
   assert.throws(() => cluster.setSettings({ heartbeat: 0 }), /heartbeat must be a whole number from 1/);
-  assert.throws(() => new Cluster({ latncy: [1, 2] }), { name: "TypeError", message: /there is no setting latncy: use seed, latency/ });
+  assert.throws(() => new Cluster({ latncy: [1, 2] }), {
+    name: "TypeError",
+    message: /there is no setting latncy: use seed, latency/,
+  });
   assert.throws(() => new Cluster({ nodes: 10 }), /nodes must be a whole number from 0 to 9/);
   assert.throws(() => cluster.setNodeOptions({ stableLeadership: { silentTimeouts: 1 } }), RangeError);
   assert.equal(cluster.snapshot(), before);

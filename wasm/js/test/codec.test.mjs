@@ -35,9 +35,12 @@ function anyMessage(seed) {
   const ids = () => Array.from({ length: few() }, number);
   const header = { from: number(), term: number(), seqno: number() };
   switch (seed % 4) {
-    case 0: return { type: "requestVoteCall", ...header, lastPosition: position() };
-    case 1: return { type: "requestVoteReply", ...header, voteGranted: number() % 2n === 0n };
-    case 2: return { type: "appendEntriesReply", ...header, lastPosition: position() };
+    case 0:
+      return { type: "requestVoteCall", ...header, lastPosition: position() };
+    case 1:
+      return { type: "requestVoteReply", ...header, voteGranted: number() % 2n === 0n };
+    case 2:
+      return { type: "appendEntriesReply", ...header, lastPosition: position() };
     default: {
       const prev = position();
       const entries = new api.LogEntries({ ...prev, index: prev.index >> 1n });
@@ -98,10 +101,10 @@ test("damaged bytes are refused, or are the one encoding of what they mean", () 
 test("what is wrong is said in the words of the crate", () => {
   const wrong = {
     "": "byte 0: the encoding ends too early",
-    "2202010900": "byte 4: trailing bytes after the value",
-    "42020109": "byte 0: version 2 is not known; this is version 1",
-    "25050102": "byte 0: tag 0x25 is not that of the value",
-    "2282000109": "byte 3: non-canonical encoding of a number or list",
+    2202010900: "byte 4: trailing bytes after the value",
+    42020109: "byte 0: version 2 is not known; this is version 1",
+    25050102: "byte 0: tag 0x25 is not that of the value",
+    2282000109: "byte 3: non-canonical encoding of a number or list",
     "22ffffffffffffffffff020109": "byte 11: non-canonical encoding of a number or list",
     "23010307ffffffffffffffffff0100010103": "byte 18: an index is above the largest one",
   };
@@ -113,7 +116,10 @@ test("what is wrong is said in the words of the crate", () => {
   assert.throws(() => decodeMessage(call, { bytes: 8 }), /a limit is exceeded/);
   assert.throws(() => decodeMessage(call, { bytes: -1 }), RangeError);
   assert.throws(() => decodeMessage("23"), TypeError);
-  assert.equal(formatMessage(decodeMessage(call, { entries: Infinity })), "1 t3 #7 AppendEntriesCall commit 15 prev 3/16[cmd*2]");
+  assert.equal(
+    formatMessage(decodeMessage(call, { entries: Infinity })),
+    "1 t3 #7 AppendEntriesCall commit 15 prev 3/16[cmd*2]",
+  );
 });
 
 test("stored values and envelopes come back", () => {

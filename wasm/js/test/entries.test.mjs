@@ -10,7 +10,11 @@ const bytes = readFileSync(fileURLToPath(import.meta.resolve("raftbare/raftbare_
 test("a module that loads slowly does not take the memory of nodes that were made meanwhile", async () => {
   const { init } = await import("raftbare/init");
   let arrived;
-  const loading = init(new Promise((resolve) => { arrived = resolve; }));
+  const loading = init(
+    new Promise((resolve) => {
+      arrived = resolve;
+    }),
+  );
   const { Node } = await import("raftbare");
   const node = Node.start(1n);
   node.createCluster([1n, 2n]);

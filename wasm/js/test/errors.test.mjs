@@ -6,22 +6,66 @@ import * as api from "raftbare";
 import { cluster } from "./tools.mjs";
 
 const { ClusterConfig, LogEntries, LogPosition, Node } = api;
-const fails = (name) => { throw new Error(`thrown by a getter: ${name}`); };
+const fails = (name) => {
+  throw new Error(`thrown by a getter: ${name}`);
+};
 const hostile = {
-  nothing: undefined, null: null, number: 1, NaN: NaN, infinity: Infinity, negative: -1, fraction: 0.5,
-  text: "1", symbol: Symbol("1"), true: true, function: () => 1n, object: {}, array: [1n], date: new Date(0),
-  "a negative bigint": -1n, "2^64": 2n ** 64n, "2^64 + 5": 2n ** 64n + 5n, "a large bigint": 2n ** 4_000n,
-  getter: { get type() { return fails("type"); }, get term() { return fails("term"); }, get from() { return fails("from"); } },
-  proxy: new Proxy({}, { get: (_, name) => fails(String(name)), has: () => fails("has"), getPrototypeOf: () => fails("prototype") }),
-  revoked: (() => { const { proxy, revoke } = Proxy.revocable({}, {}); revoke(); return proxy; })(),
-  "an endless list": { *[Symbol.iterator]() { yield 1n; fails("iterator"); } },
+  nothing: undefined,
+  null: null,
+  number: 1,
+  NaN: NaN,
+  infinity: Infinity,
+  negative: -1,
+  fraction: 0.5,
+  text: "1",
+  symbol: Symbol("1"),
+  true: true,
+  function: () => 1n,
+  object: {},
+  array: [1n],
+  date: new Date(0),
+  "a negative bigint": -1n,
+  "2^64": 2n ** 64n,
+  "2^64 + 5": 2n ** 64n + 5n,
+  "a large bigint": 2n ** 4_000n,
+  getter: {
+    get type() {
+      return fails("type");
+    },
+    get term() {
+      return fails("term");
+    },
+    get from() {
+      return fails("from");
+    },
+  },
+  proxy: new Proxy(
+    {},
+    { get: (_, name) => fails(String(name)), has: () => fails("has"), getPrototypeOf: () => fails("prototype") },
+  ),
+  revoked: (() => {
+    const { proxy, revoke } = Proxy.revocable({}, {});
+    revoke();
+    return proxy;
+  })(),
+  "an endless list": {
+    *[Symbol.iterator]() {
+      yield 1n;
+      fails("iterator");
+    },
+  },
 };
 const MAX = 2n ** 64n - 1n;
 const good = {
   requestVoteCall: { type: "requestVoteCall", from: 2n, term: 1n, seqno: 1n, lastPosition: LogPosition.ZERO },
   requestVoteReply: { type: "requestVoteReply", from: 2n, term: 1n, seqno: 1n, voteGranted: true },
   appendEntriesCall: {
-    type: "appendEntriesCall", from: 2n, term: 1n, seqno: 1n, commitIndex: 0n, entries: new LogEntries(LogPosition.ZERO),
+    type: "appendEntriesCall",
+    from: 2n,
+    term: 1n,
+    seqno: 1n,
+    commitIndex: 0n,
+    entries: new LogEntries(LogPosition.ZERO),
   },
   appendEntriesReply: { type: "appendEntriesReply", from: 2n, term: 1n, seqno: 1n, lastPosition: LogPosition.ZERO },
 };
@@ -72,10 +116,14 @@ test("hundreds of wrong inputs are refused, and change nothing", () => {
       // Sometimes valid: a vote that is granted, a list of one, no restriction of a missing list.
       if (value === true && `${use}`.includes("[field]: value")) continue;
       if (name === "array" && `${use}`.includes("createCluster(value)")) continue;
-      assert.throws(() => use(leader), (error) => {
-        const isOwn = error instanceof TypeError || error instanceof RangeError;
-        return isOwn || /thrown by a getter/.test(error.message);
-      }, `${name}: ${use}`);
+      assert.throws(
+        () => use(leader),
+        (error) => {
+          const isOwn = error instanceof TypeError || error instanceof RangeError;
+          return isOwn || /thrown by a getter/.test(error.message);
+        },
+        `${name}: ${use}`,
+      );
       assert.equal(`${leader}`, before, `${name}: ${use}`);
       assert.equal(leader.actions.isEmpty, true);
       tried += 1;
@@ -115,7 +163,9 @@ test("any sequence of decoded garbage leaves a node that works", () => {
   let state = 1n;
   for (let round = 0; round < 5_000; round += 1) {
     state = BigInt.asUintN(64, state * 6364136223846793005n + 1442695040888963407n);
-    const bytes = Uint8Array.from({ length: Number(state % 24n) + 1 }, (_, at) => Number((state >> BigInt(at)) & 0xffn));
+    const bytes = Uint8Array.from({ length: Number(state % 24n) + 1 }, (_, at) =>
+      Number((state >> BigInt(at)) & 0xffn),
+    );
     bytes[0] = 0x20 | (bytes[0] & 0x1f);
     try {
       leader.handleMessage(api.decodeMessage(bytes));
@@ -132,7 +182,10 @@ test("any sequence of decoded garbage leaves a node that works", () => {
 test("structured clones are refused with a hint", () => {
   const clone = structuredClone(good.requestVoteCall);
   cluster(Node).leader.handleMessage(clone);
-  assert.throws(() => cluster(Node).leader.handleMessage({ ...good.appendEntriesCall, entries: {} }), /structured clone/);
+  assert.throws(
+    () => cluster(Node).leader.handleMessage({ ...good.appendEntriesCall, entries: {} }),
+    /structured clone/,
+  );
 });
 
 test("what is too large is refused before it reaches the module", () => {

@@ -25,7 +25,10 @@ test("changes whose fsync has failed are written again at the next start", async
   await store.close();
   const { mock } = t.mock.method(fileHandles, "write");
   assert.deepEqual(await store.open(), new Map([...row(1), ...row(2)]));
-  assert.deepEqual(mock.calls.map(({ arguments: [, , length, at] }) => ({ length, at })), [{ length: size, at: size }]);
+  assert.deepEqual(
+    mock.calls.map(({ arguments: [, , length, at] }) => ({ length, at })),
+    [{ length: size, at: size }],
+  );
   await store.close();
 });
 

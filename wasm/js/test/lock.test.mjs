@@ -23,7 +23,9 @@ const CONTAINERS = { ...TIMEOUT, skip: !hasContainers && "this needs `unshare` (
 
 /** Each line of input names a method of the store and a directory. The response is `ok`, or the error. */
 const SCRIPT = join(here, "lock-holder.mjs");
-writeFileSync(SCRIPT, `
+writeFileSync(
+  SCRIPT,
+  `
   import { createInterface } from "node:readline";
   import { folder } from "raftbare/service/node";
   const stores = new Map();
@@ -31,7 +33,8 @@ writeFileSync(SCRIPT, `
     const [method, path] = JSON.parse(line);
     if (!stores.has(path)) stores.set(path, folder(path));
     console.log(await stores.get(path)[method]().then(() => "ok", (error) => error.message));
-  }`);
+  }`,
+);
 
 function control(t, { stdin, stdout }, kill) {
   const lines = createInterface(stdout)[Symbol.asyncIterator]();
@@ -64,7 +67,8 @@ function newPath(t, name = "node") {
 /** The kernel can close the files of a killed container in any order, so its lock can outlast its output for a moment. */
 async function openAfterKill(holder, path) {
   let response;
-  do response = await holder.open(path); while (IN_USE.test(response));
+  do response = await holder.open(path);
+  while (IN_USE.test(response));
   assert.equal(response, "ok");
 }
 
@@ -84,7 +88,10 @@ for (const [kind, options, start] of KINDS) {
       assert.equal(await first.open(path), "ok");
       assert.match(await second.open(path), IN_USE);
       assert.equal(await first.close(path), "ok");
-      assert.deepEqual(readdirSync(path).filter((name) => name !== "lock.held"), ["rows"]);
+      assert.deepEqual(
+        readdirSync(path).filter((name) => name !== "lock.held"),
+        ["rows"],
+      );
       assert.equal(await second.open(path), "ok");
       assert.equal(await first.close(path), "ok", "a second close does not release the lock of another node");
       assert.match(await first.open(path), IN_USE);
@@ -101,7 +108,10 @@ for (const [kind, options, start] of KINDS) {
     const racers = Array.from({ length: 4 }, () => start(t));
     for (const path of paths) {
       const responses = await Promise.all(racers.map((racer) => racer.open(path)));
-      assert.deepEqual(responses.filter((response) => !IN_USE.test(response)), ["ok"]);
+      assert.deepEqual(
+        responses.filter((response) => !IN_USE.test(response)),
+        ["ok"],
+      );
     }
   });
 }
@@ -121,39 +131,50 @@ test("a paused process keeps its lock, also when its socket takes no more connec
   rmSync(join(path, "lock"));
   await assert.rejects(folder(path).open(), IN_USE);
   const socket = join(path, "lock.d", readdirSync(join(path, "lock.d"))[0]);
-  await assert.rejects(async () => {
-    for (;;) {
-      const connection = connect(socket);
-      await once(connection, "connect").finally(() => connection.destroy());
-    }
-  }, { code: "EAGAIN" });
+  await assert.rejects(
+    async () => {
+      for (;;) {
+        const connection = connect(socket);
+        await once(connection, "connect").finally(() => connection.destroy());
+      }
+    },
+    { code: "EAGAIN" },
+  );
   await assert.rejects(folder(path).open(), IN_USE);
 });
 
-test("the PID in a stale lock does not count, even if a running process has it and no start time is known", TIMEOUT, async (t) => {
-  const [path, holder] = [newPath(t), startProcess(t)];
-  assert.equal(await holder.open(path), "ok");
-  await holder.kill();
-  const [, id, , , ...rest] = readFileSync(join(path, "lock"), "utf8").split(" ");
-  writeFileSync(join(path, "lock"), [process.ppid, id, "", "", ...rest].join(" "));
-  const store = folder(path);
-  await store.open();
-  await store.close();
-});
+test(
+  "the PID in a stale lock does not count, even if a running process has it and no start time is known",
+  TIMEOUT,
+  async (t) => {
+    const [path, holder] = [newPath(t), startProcess(t)];
+    assert.equal(await holder.open(path), "ok");
+    await holder.kill();
+    const [, id, , , ...rest] = readFileSync(join(path, "lock"), "utf8").split(" ");
+    writeFileSync(join(path, "lock"), [process.ppid, id, "", "", ...rest].join(" "));
+    const store = folder(path);
+    await store.open();
+    await store.close();
+  },
+);
 
-test("on a file system without sockets, a warning says that only the PID file protects a directory", LINUX, async (t) => {
-  t.mock.method(Server.prototype, "listen", function () {
-    process.nextTick(() => this.emit("error", Object.assign(new Error("listen EPERM"), { code: "EPERM" })));
-    return this;
-  });
-  const { mock } = t.mock.method(process, "emitWarning", () => {});
-  const [path, other] = [newPath(t), startProcess(t)];
-  const store = folder(path);
-  await store.open();
-  assert.match(mock.calls[0].arguments[0], /listen EPERM.*another container/);
-  assert.match(await other.open(path), IN_USE);
-  await store.close();
-  assert.equal(await other.open(path), "ok");
-  rmSync(join(path, "lock"));
-  await assert.rejects(store.open(), IN_USE);
-});
+test(
+  "on a file system without sockets, a warning says that only the PID file protects a directory",
+  LINUX,
+  async (t) => {
+    t.mock.method(Server.prototype, "listen", function () {
+      process.nextTick(() => this.emit("error", Object.assign(new Error("listen EPERM"), { code: "EPERM" })));
+      return this;
+    });
+    const { mock } = t.mock.method(process, "emitWarning", () => {});
+    const [path, other] = [newPath(t), startProcess(t)];
+    const store = folder(path);
+    await store.open();
+    assert.match(mock.calls[0].arguments[0], /listen EPERM.*another container/);
+    assert.match(await other.open(path), IN_USE);
+    await store.close();
+    assert.equal(await other.open(path), "ok");
+    rmSync(join(path, "lock"));
+    await assert.rejects(store.open(), IN_USE);
+  },
+);

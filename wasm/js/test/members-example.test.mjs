@@ -10,7 +10,12 @@ import { Service, memory } from "raftbare/service";
 test("the program with two members prints what its comments say", () => {
   const input = readFileSync(join(process.env.RAFTBARE_JS, "examples/members.mjs"), "utf8");
   const cwd = fileURLToPath(new URL(".", import.meta.url));
-  const printed = execFileSync(process.execPath, ["--input-type=module"], { cwd, input, encoding: "utf8", timeout: 60_000 });
+  const printed = execFileSync(process.execPath, ["--input-type=module"], {
+    cwd,
+    input,
+    encoding: "utf8",
+    timeout: 60_000,
+  });
   const promised = [...input.matchAll(/^console\.log.* \/\/ (.*)$/gm)].map(([, line]) => line);
   assert.deepEqual([printed.trimEnd().split("\n"), promised.length], [promised, 4]);
 });

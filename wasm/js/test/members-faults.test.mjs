@@ -12,7 +12,10 @@ function watch(world) {
   const [histories, leaders, faults] = [new Map(), new Map(), new Set()];
   world.watch = ({ member }) => {
     if (member === undefined) return;
-    const { state, status: { cluster, role, term, id } } = member;
+    const {
+      state,
+      status: { cluster, role, term, id },
+    } = member;
     const known = histories.get(cluster) ?? [];
     if (state.some((item, at) => at < known.length && item !== known[at])) faults.add(`two histories of ${cluster}`);
     if (state.length > known.length) histories.set(cluster, state);
@@ -41,10 +44,10 @@ async function live(world, random, isReckless) {
     if (device.member === undefined) {
       await device.open();
     } else if (dice < 50) {
-      for (let count = random(10) === 0 ? 150 : 1 + random(3); count > 0; count -= 1) device.write(item += 1);
+      for (let count = random(10) === 0 ? 150 : 1 + random(3); count > 0; count -= 1) device.write((item += 1));
     } else if (dice < 58) {
       // The page loads again between a command and its answer.
-      device.write(item += 1);
+      device.write((item += 1));
       await pass(random(15));
       await device.open();
     } else if (dice < 68) {
@@ -91,7 +94,9 @@ async function unite([first, ...others]) {
 
 for (const isReckless of [false, true]) {
   for (let seed = 1; seed <= SEEDS; seed += 1) {
-    const name = isReckless ? "clusters that are recovered at any time never mix" : "nothing confirmed is lost or doubled";
+    const name = isReckless
+      ? "clusters that are recovered at any time never mix"
+      : "nothing confirmed is lost or doubled";
     test(`${name}, seed ${seed}`, async (t) => {
       seedNodes(t, seed);
       const random = randomFrom(seed * 7_919);
@@ -109,7 +114,12 @@ for (const isReckless of [false, true]) {
       for (const device of world.devices) {
         assert.deepEqual([device.state, device.status.cluster], [state, devices[0].status.cluster]);
         const done = new Set(device.done);
-        if (!isReckless) assert.deepEqual(state.filter((item) => done.has(item)), device.done, "lost, or in another order");
+        if (!isReckless)
+          assert.deepEqual(
+            state.filter((item) => done.has(item)),
+            device.done,
+            "lost, or in another order",
+          );
       }
       assert.ok(isReckless || state.length > 40, `${state.length}`);
     });

@@ -25,7 +25,13 @@ test("what was written offline comes once and in order, also after a reload, unl
   assert.deepEqual([bob.pending, bob.withdrawLast()], [["a", "b", "c"], false]);
   bob.side = 0;
   await until(() => bob.pending.length === 0);
-  assert.deepEqual([ann.state, bob.done], [["a", "b", "c"], ["a", "b", "c"]]);
+  assert.deepEqual(
+    [ann.state, bob.done],
+    [
+      ["a", "b", "c"],
+      ["a", "b", "c"],
+    ],
+  );
 });
 
 test("a command whose answer was lost is known again, after a snapshot and in a copy that has joined since", async (t) => {
@@ -61,10 +67,15 @@ test("a command that overtakes a lost one waits for it", async (t) => {
 
 test("a command that cannot be sent is refused, and holds up no other", async (t) => {
   const apply = (items, item, { version }) => [...items, `${item.trim()} ${version}`];
-  const ann = await worldOf(t).device("Ann", { machine: { initial: [], apply, version: 2 } }).open({ transport: undefined });
+  const ann = await worldOf(t)
+    .device("Ann", { machine: { initial: [], apply, version: 2 } })
+    .open({ transport: undefined });
   const commands = [5, new Date(0), "x".repeat(2 ** 20), "x".repeat(2 ** 20 - 6), "a"];
   const ends = await ended(Promise.all(commands.map((command) => ann.write(command))));
-  assert.deepEqual(ends.map(({ outcome, error }) => error?.code ?? outcome), ["invalid", "invalid", "invalid", "invalid", "done"]);
+  assert.deepEqual(
+    ends.map(({ outcome, error }) => error?.code ?? outcome),
+    ["invalid", "invalid", "invalid", "invalid", "done"],
+  );
   const { outcome, error } = await ann.member.write(5, { writer: 9, serial: 1, isRepeat: true });
   assert.deepEqual([outcome, error.detail], ["unknown", "unknown"]);
   const { state } = await ended(ann.member.write("old", { writer: 9, serial: 2, isRepeat: true, version: 1 }));
@@ -96,7 +107,10 @@ test("a page that changes to `name` has the newest data of its tabs, once", asyn
     await ann.close();
     await assert.rejects(start({ nodes: [1], stores: [ann.disk.store()] }), /a program that starts with `name`/);
   }
-  assert.deepEqual(disks.map(({ rows }) => rows), before);
+  assert.deepEqual(
+    disks.map(({ rows }) => rows),
+    before,
+  );
 });
 
 test("machines that change to `name` stay one cluster, which takes new members", async (t) => {
@@ -109,7 +123,10 @@ test("machines that change to `name` stay one cluster, which takes new members",
   const cem = await world.join("Cem");
   assert.deepEqual((await ended(cem.write("c"))).state, ["a", "b", "c"]);
   await until(() => cem.labels().join() === "node 1,node 2,node 3");
-  assert.deepEqual(devices.map(({ status }) => status.id), ids);
+  assert.deepEqual(
+    devices.map(({ status }) => status.id),
+    ids,
+  );
 });
 
 test("after a pause, nothing is sent or answered until the store is known to be the own", async (t) => {
@@ -129,7 +146,10 @@ test("after a pause, nothing is sent or answered until the store is known to be 
   const bob = await world.device("Bob", { fence: undefined }).open();
   await assert.rejects(ended(ann.member.read()), { code: "stopped", message: /another tab has the store/ });
   await pass(2_000);
-  assert.deepEqual([ann.status.error, ann.status.condition, world.traffic.has(bob.status.id)], [stolen, "stopped", false]);
+  assert.deepEqual(
+    [ann.status.error, ann.status.condition, world.traffic.has(bob.status.id)],
+    [stolen, "stopped", false],
+  );
 
   // A read asks without a pause, too.
   isStolen = false;
@@ -146,10 +166,23 @@ test("a store that fails stops the member and is closed, whenever that happens",
     let [writes, closes] = [0, 0];
     const write = (changes) => ((writes += 1) > good ? Promise.reject(new Error("disk full")) : store.write(changes));
     const bob = world.device("Bob");
-    const error = await bob.open({ store: { ...store, write, close: async () => { closes += 1; } } }).then(async () => {
-      while (await ended(bob.write("item")) !== undefined);
-      return bob.status.error;
-    }, (thrown) => thrown);
+    const error = await bob
+      .open({
+        store: {
+          ...store,
+          write,
+          close: async () => {
+            closes += 1;
+          },
+        },
+      })
+      .then(
+        async () => {
+          while ((await ended(bob.write("item"))) !== undefined);
+          return bob.status.error;
+        },
+        (thrown) => thrown,
+      );
     await pass(10);
     assert.match(error.message, /disk full/);
     assert.deepEqual([closes, bob.receive], [1, undefined]);
@@ -160,8 +193,15 @@ test("a damaged store says what to do, and other packets are ignored", async (t)
   const world = worldOf(t, { machine: list });
   const [ann, bob] = await world.begin("Ann", "Bob");
   const head = [0x72, ...new Array(8).fill(0), 5, ...new Array(15).fill(0), 18];
-  const notes = ["", "null", '["list"]', '["list",{"type":"people","people":[null]}]', '["list",{"type":"lead","origin":null}]'];
-  for (const packet of [[], [0x72], ...notes.map((note) => [...head, ...Buffer.from(note)])]) ann.receive(Uint8Array.from(packet));
+  const notes = [
+    "",
+    "null",
+    '["list"]',
+    '["list",{"type":"people","people":[null]}]',
+    '["list",{"type":"lead","origin":null}]',
+  ];
+  for (const packet of [[], [0x72], ...notes.map((note) => [...head, ...Buffer.from(note)])])
+    ann.receive(Uint8Array.from(packet));
   assert.equal((await ended(bob.write("item"))).outcome, "done");
   await bob.close();
   bob.disk.rows.set(1, new Uint8Array(3));

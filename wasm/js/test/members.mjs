@@ -43,12 +43,21 @@ export class Device {
 
   /** The labels of the members that vote, or of all. */
   labels(isWanted = ({ votes }) => votes) {
-    return this.status.peers.filter(isWanted).map(({ label }) => label).sort();
+    return this.status.peers
+      .filter(isWanted)
+      .map(({ label }) => label)
+      .sort();
   }
 
   async open(options = {}) {
     await this.close();
-    const all = { name: "list", machine: list, transport: this.transport(), onChange: () => this.#world.watch(this), ...this.options };
+    const all = {
+      name: "list",
+      machine: list,
+      transport: this.transport(),
+      onChange: () => this.#world.watch(this),
+      ...this.options,
+    };
     this.member = await ended(Member.start({ ...all, store: this.disk.store(), ...options }));
     for (const [serial, command] of this.#pending) this.#send(command, serial, true);
     return this;
@@ -57,7 +66,9 @@ export class Device {
   transport() {
     const listen = (receive, report) => {
       [this.receive, this.report] = [receive, report];
-      return () => { this.receive = undefined; };
+      return () => {
+        this.receive = undefined;
+      };
     };
     return { send: (to, packet) => this.#world.carry(this, to, packet), listen };
   }
@@ -90,11 +101,14 @@ export class Device {
 
   #send(command, serial, isRepeat) {
     const pending = this.#pending;
-    return this.member.write(command, { writer: this.#writer, serial, isRepeat }).then((written) => {
-      pending.delete(serial);
-      if (written.outcome === "done") this.done.push(command);
-      return written;
-    }, () => undefined);
+    return this.member.write(command, { writer: this.#writer, serial, isRepeat }).then(
+      (written) => {
+        pending.delete(serial);
+        if (written.outcome === "done") this.done.push(command);
+        return written;
+      },
+      () => undefined,
+    );
   }
 }
 
@@ -133,7 +147,9 @@ export class World {
   /** Opens a device, and waits until it knows that it is a member. */
   async join(label, options) {
     const device = await this.device(label, options).open();
-    await until(() => device.status.condition === "ready" && device.status.peers.some(({ id }) => id === device.status.id));
+    await until(
+      () => device.status.condition === "ready" && device.status.peers.some(({ id }) => id === device.status.id),
+    );
     return device;
   }
 

@@ -41,7 +41,10 @@ test("with a transport, nothing begins until somebody asks, and changes wait", a
   await ended(other.member.create());
   const written = bob.write("early");
   await pass(15_000);
-  assert.deepEqual([ann.status.condition, bob.status.condition, bob.status.cluster], ["no-cluster", "no-cluster", undefined]);
+  assert.deepEqual(
+    [ann.status.condition, bob.status.condition, bob.status.cluster],
+    ["no-cluster", "no-cluster", undefined],
+  );
   await assert.rejects(ended(bob.member.read()), { code: "timed-out", message: /nobody shares this yet/ });
   await assert.rejects(ended(bob.member.recover()), { code: "invalid", message: /no complete copy/ });
   await ended(Promise.all([ann.member.create(), ann.member.create()]));
@@ -55,7 +58,9 @@ test("admit decides who joins, also slowly, and is asked once", async (t) => {
   const admit = async ({ label, ticket }) => {
     asked.push(label);
     if (label === "Bug") throw new Error("no list");
-    await new Promise((resolve) => { setTimeout(resolve, 4_000); });
+    await new Promise((resolve) => {
+      setTimeout(resolve, 4_000);
+    });
     return ticket === "secret";
   };
   const world = worldOf(t, { admit });
@@ -72,7 +77,13 @@ test("admit decides who joins, also slowly, and is asked once", async (t) => {
   assert.deepEqual(ann.status.problems, ["a node was refused, because `admit` has failed: Error: no list"]);
   await bob.open();
   await ended(bob.write("again"));
-  assert.deepEqual([asked, ann.labels(all)], [["Eve", "Bob", "Bug"], ["Ann", "Bob"]]);
+  assert.deepEqual(
+    [asked, ann.labels(all)],
+    [
+      ["Eve", "Bob", "Bug"],
+      ["Ann", "Bob"],
+    ],
+  );
 });
 
 test("visitors get no vote, and nothing is sent to those that have gone", async (t) => {
@@ -101,7 +112,7 @@ test("an odd number of those that stay votes, at most five", async (t) => {
   assert.deepEqual(counts, [1, 3, 3, 5, 5, 5]);
   // The leader is among those that leave.
   for (const expected of [5, 5, 3, 3, 1]) {
-    await (world.open.find(({ status }) => status.role === "leader")).close();
+    await world.open.find(({ status }) => status.role === "leader").close();
     await pass(8_000);
     assert.equal(world.open[0].labels().length, expected);
   }
@@ -205,7 +216,10 @@ test("a device that has lost its data joins again, and its old number is forgott
   await pass(8_000);
   assert.deepEqual([bob.labels(), bob.labels(all).length], [["Ann", "Bob", "Cem"], 4]);
   // The time counts although nobody runs, and whoever leads then.
-  for (const [days, members] of [[6, 4], [2, 3]]) {
+  for (const [days, members] of [
+    [6, 4],
+    [2, 3],
+  ]) {
     await world.close();
     sleep(days * DAY_MS);
     for (const device of [bob, cem, ann]) await device.open();
@@ -262,7 +276,10 @@ test("the status says who is missing", async (t) => {
   await bob.close();
   await pass(5_000);
   assert.equal(dan.status.condition, "no-majority");
-  assert.match(dan.status.problems.join(), /^too few members are there: changes wait until (Ann or Bob|Bob or Ann) is back$/);
+  assert.match(
+    dan.status.problems.join(),
+    /^too few members are there: changes wait until (Ann or Bob|Bob or Ann) is back$/,
+  );
   cem.report({ code: "no-network", message: "this device has no network" });
   await pass(1);
   assert.deepEqual([cem.status.condition, cem.status.problems], ["offline", ["this device has no network"]]);
@@ -308,8 +325,17 @@ test("recover goes on without a majority, and the lost members cannot come betwe
   const { term } = dan.status;
   [ann.side, bob.side] = [0, 0];
   await pass(5_000);
-  assert.deepEqual([dan.status.role, dan.status.term, ann.labels(({ isPresent }) => isPresent)], ["leader", term, ["Ann", "Bob"]]);
-  assert.deepEqual([bob.state, dan.state], [["a", "apart"], ["a", "b", "c"]]);
+  assert.deepEqual(
+    [dan.status.role, dan.status.term, ann.labels(({ isPresent }) => isPresent)],
+    ["leader", term, ["Ann", "Bob"]],
+  );
+  assert.deepEqual(
+    [bob.state, dan.state],
+    [
+      ["a", "apart"],
+      ["a", "b", "c"],
+    ],
+  );
   assert.ok(world.devices.every(({ status }) => status.seesOtherCluster));
   // Not even without a leader does it give up a change that the other cluster lacks.
   await ann.close();

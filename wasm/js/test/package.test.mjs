@@ -28,7 +28,8 @@ test("the package has all it needs, and depends on nothing", () => {
     assert.equal(manifest[kind], undefined, kind);
   }
   const targets = Object.values(manifest.exports).flatMap((target) =>
-    typeof target === "string" ? [target] : Object.values(target));
+    typeof target === "string" ? [target] : Object.values(target),
+  );
   for (const target of [...targets, ...manifest.sideEffects]) assert.ok(existsSync(join(installed, target)), target);
   assert.deepEqual(files.filter((file) => file.endsWith(".wasm")).length, 3);
 });
@@ -55,13 +56,24 @@ test("publint finds nothing", async () => {
   const { publint } = await tool("publint");
   const { formatMessage } = await tool("publint/utils");
   const { messages } = await publint({ pkgDir: installed, level: "suggestion", strict: true, pack: false });
-  assert.deepEqual(messages.map((message) => formatMessage(message, manifest)), []);
+  assert.deepEqual(
+    messages.map((message) => formatMessage(message, manifest)),
+    [],
+  );
 });
 
 test("attw finds nothing", async () => {
   const { code, output } = await run(
-    "@arethetypeswrong/cli", "attw", packed, "--profile", "esm-only", "--no-emoji", "--no-color",
-    "--exclude-entrypoints", "raftbare_bg.wasm", "simulator_bg.wasm",
+    "@arethetypeswrong/cli",
+    "attw",
+    packed,
+    "--profile",
+    "esm-only",
+    "--no-emoji",
+    "--no-color",
+    "--exclude-entrypoints",
+    "raftbare_bg.wasm",
+    "simulator_bg.wasm",
   );
   assert.equal(code, 0, output);
 });
@@ -104,7 +116,16 @@ const RENAMED = {
 
 /** Types that are plain objects, texts and bigints here; their members are fields and words of the declarations. */
 const PLAIN = new Set([
-  "Action", "CommitStatus", "LogEntry", "LogIndex", "Message", "MessageHeader", "MessageSeqNo", "NodeId", "Role", "Term",
+  "Action",
+  "CommitStatus",
+  "LogEntry",
+  "LogIndex",
+  "Message",
+  "MessageHeader",
+  "MessageSeqNo",
+  "NodeId",
+  "Role",
+  "Term",
 ]);
 
 const camel = (name) => name.toLowerCase().replace(/_(\w)/g, (_, letter) => letter.toUpperCase());
@@ -114,10 +135,17 @@ test("every documented item is there", async () => {
   const { Node, Actions } = api;
   const node = Node.start(1n);
   const instances = {
-    Node: node, Actions: node.actions, Log: node.log, LogEntries: node.log.entries, ClusterConfig: node.config,
+    Node: node,
+    Actions: node.actions,
+    Log: node.log,
+    LogEntries: node.log.entries,
+    ClusterConfig: node.config,
   };
   assert.equal(instances.Actions instanceof Actions, true);
-  const declarations = files.filter((file) => file.endsWith(".d.ts")).map((file) => readFileSync(file, "utf8")).join("\n");
+  const declarations = files
+    .filter((file) => file.endsWith(".d.ts"))
+    .map((file) => readFileSync(file, "utf8"))
+    .join("\n");
   const items = documentedItems();
   assert.ok(items.length > 100, `${items.length}`);
   const missing = items.filter(([type, name]) => {
@@ -129,7 +157,10 @@ test("every documented item is there", async () => {
     const isThere = [instances[owner], api[owner]].some((place) => place !== undefined && upper in place);
     return !isThere && !isPlainMember(type, name, declarations);
   });
-  assert.deepEqual(missing.map(([type, name]) => `${type}::${name}`), []);
+  assert.deepEqual(
+    missing.map(([type, name]) => `${type}::${name}`),
+    [],
+  );
 });
 
 /** The items of the documented API: `Type::name`. */
@@ -144,5 +175,7 @@ function isPlainMember(type, name, declarations) {
   const [first, ...rest] = name;
   const word = first.toLowerCase() + rest.join("");
   const kebab = name.replace(/(?!^)[A-Z]/g, "-$&").toLowerCase();
-  return [`"${word}"`, `"${kebab}"`, `readonly ${camel(name)}:`, `readonly ${word}:`].some((text) => declarations.includes(text));
+  return [`"${word}"`, `"${kebab}"`, `readonly ${camel(name)}:`, `readonly ${word}:`].some((text) =>
+    declarations.includes(text),
+  );
 }

@@ -14,8 +14,14 @@ test("every program of the pages is a file in examples, or a part of one", () =>
   const pages = snippets("html").filter((code) => !code.includes("./main.js")); // That one loads the reader's own program.
   const shown = [...snippets("js"), ...pages];
   assert.ok(shown.length > examples.length);
-  assert.deepEqual(shown.filter((code) => !examples.some((example) => example.includes(code))), []);
-  assert.deepEqual(examples.filter((example) => !shown.some((code) => example.includes(code))), []);
+  assert.deepEqual(
+    shown.filter((code) => !examples.some((example) => example.includes(code))),
+    [],
+  );
+  assert.deepEqual(
+    examples.filter((example) => !shown.some((code) => example.includes(code))),
+    [],
+  );
 });
 
 /** Runs a program as a user has it, and returns the lines that it prints. */

@@ -73,7 +73,11 @@ test("three tabs keep a list, whichever of them are open", { timeout: TIMEOUT },
   await show([alone, await open()], "milk", "eggs", "rice", "tea", "salt");
 
   // A tab whose disk fails stops, and leaves its place when it is closed.
-  await alone.evaluate(() => { IDBObjectStore.prototype.put = function () { this.transaction.abort(); }; });
+  await alone.evaluate(() => {
+    IDBObjectStore.prototype.put = function () {
+      this.transaction.abort();
+    };
+  });
   await add(alone, "nuts");
   await alone.getByText("This tab has stopped, because it cannot store its data").waitFor();
   assert.deepEqual(errors, []);

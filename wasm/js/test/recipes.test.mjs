@@ -29,7 +29,9 @@ async function cluster(t, count) {
     const server = spawn(program, args, { cwd: folder, env: { ...process.env, SERVERS: addresses.join(" "), ...env } });
     running.add(server);
     let errors = "";
-    server.stderr.on("data", (data) => { errors += data; });
+    server.stderr.on("data", (data) => {
+      errors += data;
+    });
     const ended = once(server, "close").then(([code, signal]) => {
       running.delete(server);
       return { end: code ?? signal, errors };
@@ -45,7 +47,10 @@ async function freeAddresses(count) {
   while (found.size < count) {
     const port = 20_000 + Math.floor(12_000 * Math.random());
     const probe = createServer().listen(port, "127.0.0.1");
-    await once(probe, "listening").then(() => found.add(`127.0.0.1:${port}`), () => {});
+    await once(probe, "listening").then(
+      () => found.add(`127.0.0.1:${port}`),
+      () => {},
+    );
     probe.close();
   }
   return [...found];
@@ -61,7 +66,9 @@ async function ask(method, url, body) {
 /** Adds a line as soon as the server listens. Returns whether it was confirmed before the server ended. */
 async function add(url, line, { ended }) {
   let isRunning = true;
-  ended.then(() => { isRunning = false; });
+  ended.then(() => {
+    isRunning = false;
+  });
   while (isRunning) {
     const answer = await ask("POST", url, line).catch(() => undefined);
     if (answer !== undefined) return answer.body === "stored\n";
@@ -93,8 +100,14 @@ test("three servers keep a list, without one of them and after a restart of all"
   for (const server of servers) assert.equal((await server.stop()).errors, "");
 });
 
-test("a server refuses what it does not understand, and a second process of its own", { timeout: TIMEOUT }, async (t) => {
-  const { folder, urls: [url], start } = await cluster(t, 1);
+test("a server refuses what it does not understand, and a second process of its own", {
+  timeout: TIMEOUT,
+}, async (t) => {
+  const {
+    folder,
+    urls: [url],
+    start,
+  } = await cluster(t, 1);
   const server = start(1);
   assert.ok(await add(url, "milk", server));
   const stored = readFileSync(join(folder, "raft-1.jsonl"), "utf8");
@@ -108,7 +121,10 @@ test("a server refuses what it does not understand, and a second process of its 
 });
 
 test("whenever the power fails, all that was confirmed is there again", { timeout: TIMEOUT }, async (t) => {
-  const { urls: [url], start } = await cluster(t, 1);
+  const {
+    urls: [url],
+    start,
+  } = await cluster(t, 1);
   const confirmed = [];
   let hasFailed = true;
   for (let step = 3; hasFailed; step += 1) {
@@ -117,7 +133,10 @@ test("whenever the power fails, all that was confirmed is there again", { timeou
     hasFailed = confirmed.at(-1) !== `${step} ö`;
     if (!hasFailed) {
       const list = await read(url);
-      assert.deepEqual(confirmed.filter((line) => !list.includes(line)), []);
+      assert.deepEqual(
+        confirmed.filter((line) => !list.includes(line)),
+        [],
+      );
       assert.ok(step > 10, `${step}`);
     }
     const { end, errors } = await server.stop();
@@ -126,7 +145,10 @@ test("whenever the power fails, all that was confirmed is there again", { timeou
 });
 
 test("a server whose disk is full ends, and goes on when there is room", { timeout: TIMEOUT }, async (t) => {
-  const { urls: [url], start } = await cluster(t, 1);
+  const {
+    urls: [url],
+    start,
+  } = await cluster(t, 1);
   // Files may have 16 blocks of 512 or 1024 bytes.
   let server = start(1, { node: ["sh", "-c", 'ulimit -f 16 && exec "$0" "$@"', process.execPath] });
   assert.ok(await add(url, "milk", server));
@@ -140,7 +162,11 @@ test("a server whose disk is full ends, and goes on when there is room", { timeo
 });
 
 test("a server that cannot read its file does not start anew", { timeout: TIMEOUT }, async (t) => {
-  const { folder, urls: [url], start } = await cluster(t, 1);
+  const {
+    folder,
+    urls: [url],
+    start,
+  } = await cluster(t, 1);
   const server = start(1);
   assert.ok(await add(url, "milk", server));
   await server.stop();
@@ -154,7 +180,10 @@ test("a server that cannot read its file does not start anew", { timeout: TIMEOU
 });
 
 test("a server runs where folders cannot be synced", { timeout: TIMEOUT }, async (t) => {
-  const { urls: [url], start } = await cluster(t, 1);
+  const {
+    urls: [url],
+    start,
+  } = await cluster(t, 1);
   const server = start(1, { node: [process.execPath, ...badDisk], env: { WINDOWS: "1" } });
   assert.ok(await add(url, "milk", server));
 });

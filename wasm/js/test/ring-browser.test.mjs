@@ -10,20 +10,29 @@ const FRAMEWORKS = ["react", "vue", "svelte"];
 const root = join(here, "ring");
 const outDir = join(root, "dist");
 
-before(async () => {
-  for (const name of [...FRAMEWORKS, "react-dom"]) linkTool(name);
-  cpSync(join(installed, "examples/ring"), join(root, "example"), { recursive: true });
-  const { build } = await tool("vite");
-  const { default: vue } = await tool("@vitejs/plugin-vue");
-  const { svelte } = await tool("@sveltejs/vite-plugin-svelte");
-  await build({
-    root, configFile: false, logLevel: "error", plugins: [vue(), svelte({ configFile: false, onwarn: () => {} })],
-    build: {
-      outDir, emptyOutDir: true, assetsInlineLimit: 0, modulePreload: { polyfill: false },
-      rollupOptions: { input: FRAMEWORKS.map((name) => join(root, `${name}.html`)) },
-    },
-  });
-}, { timeout: TIMEOUT });
+before(
+  async () => {
+    for (const name of [...FRAMEWORKS, "react-dom"]) linkTool(name);
+    cpSync(join(installed, "examples/ring"), join(root, "example"), { recursive: true });
+    const { build } = await tool("vite");
+    const { default: vue } = await tool("@vitejs/plugin-vue");
+    const { svelte } = await tool("@sveltejs/vite-plugin-svelte");
+    await build({
+      root,
+      configFile: false,
+      logLevel: "error",
+      plugins: [vue(), svelte({ configFile: false, onwarn: () => {} })],
+      build: {
+        outDir,
+        emptyOutDir: true,
+        assetsInlineLimit: 0,
+        modulePreload: { polyfill: false },
+        rollupOptions: { input: FRAMEWORKS.map((name) => join(root, `${name}.html`)) },
+      },
+    });
+  },
+  { timeout: TIMEOUT },
+);
 
 test("a page shows an election, and takes part", { timeout: TIMEOUT, concurrency: true }, async (t) => {
   const address = await serve(t, outDir, { csp: `${CSP}; img-src data:` });

@@ -62,11 +62,14 @@ async function sharedList(t) {
   writeFileSync(join(place, "relay.mjs"), program.replace("port: 8080", `port: ${port}`));
   linkTool("ws");
   const startServer = (...args) => {
-    const server = spawn(process.execPath, ["relay.mjs", ...args], { cwd: place, stdio: ["ignore", "ignore", "inherit"] });
+    const server = spawn(process.execPath, ["relay.mjs", ...args], {
+      cwd: place,
+      stdio: ["ignore", "ignore", "inherit"],
+    });
     t.after(() => server.kill());
     return server;
   };
-  return { server: startServer("--create"), startServer, ...await example(t, "shared-list.html", `#${port}`) };
+  return { server: startServer("--create"), startServer, ...(await example(t, "shared-list.html", `#${port}`)) };
 }
 
 test("the second example goes on whoever leaves, and a newcomer can write at once", { timeout: TIMEOUT }, async (t) => {
@@ -93,7 +96,9 @@ test("the second example goes on whoever leaves, and a newcomer can write at onc
   assert.deepEqual(errors, []);
 });
 
-test("the second example shares its list between two browsers, also after a time offline", { timeout: TIMEOUT }, async (t) => {
+test("the second example shares its list between two browsers, also after a time offline", {
+  timeout: TIMEOUT,
+}, async (t) => {
   const { server, startServer, openIn, errors } = await sharedList(t);
   const pages = [await openIn(await newContext(t)), await openIn(await newContext(t))];
   await add(pages[0], "milk");
@@ -118,7 +123,9 @@ async function freePort() {
   return port;
 }
 
-test("a service runs under a strict policy, and in a page without https says what it needs", { timeout: TIMEOUT }, async (t) => {
+test("a service runs under a strict policy, and in a page without https says what it needs", {
+  timeout: TIMEOUT,
+}, async (t) => {
   const pages = {
     "/index.html": `<!doctype html><script type="module" src="/main.js"></script>`,
     "/favicon.ico": "",

@@ -48,15 +48,24 @@ test("a command that cannot be applied is not sent", async () => {
     initial: [],
     apply(items, command) {
       switch (command.do) {
-        case "throw": return items.missing.length;
-        case "write": return service.write({ do: "add" });
-        case "read": return (service.read(), items);
-        case "start": return (Service.start({}), items);
-        case "change": return (items.push(1), items);
-        case "forget": return undefined;
-        case "wait": return Promise.resolve(items);
-        case "date": return [...items, { at: new Date(0) }];
-        default: return [...items, command];
+        case "throw":
+          return items.missing.length;
+        case "write":
+          return service.write({ do: "add" });
+        case "read":
+          return (service.read(), items);
+        case "start":
+          return (Service.start({}), items);
+        case "change":
+          return (items.push(1), items);
+        case "forget":
+          return undefined;
+        case "wait":
+          return Promise.resolve(items);
+        case "date":
+          return [...items, { at: new Date(0) }];
+        default:
+          return [...items, command];
       }
     },
   };
@@ -77,7 +86,8 @@ test("a command that cannot be applied is not sent", async () => {
     [{ ids: new Set() }, /the command\.ids is a Set/],
     [{ text: "x".repeat(2 ** 20) }, /more than 1,048,576 bytes/],
   ]) {
-    const isRejected = ({ name, code, message: text }) => name === "ServiceError" && code === "invalid" && message.test(text);
+    const isRejected = ({ name, code, message: text }) =>
+      name === "ServiceError" && code === "invalid" && message.test(text);
     await assert.rejects(ended(service.write(command)), isRejected, `${message}`);
   }
   assert.deepEqual([service.state.length, service.status.error], [1, undefined]);
@@ -134,7 +144,9 @@ test("a node that has lost its data is refused, and so is a second one with the 
   await ended(services[2].write("item"));
   await until(() => services.every(({ state }) => state.length === 2));
   await stop([services[2]]);
-  const { services: [empty] } = await start({ network, nodes: [3] });
+  const {
+    services: [empty],
+  } = await start({ network, nodes: [3] });
   await until(() => empty.status.role === "stopped");
   assert.match(empty.status.error.message, /the cluster knows another store of this node/);
   assert.deepEqual(reported(), [empty.status.error.message]);
@@ -142,7 +154,9 @@ test("a node that has lost its data is refused, and so is a second one with the 
   const wrong = stores.map(() => stores[2]);
   await assert.rejects(start({ stores: wrong, nodes: [2] }), /this store belongs to node 3, not to node 2/);
   await assert.rejects(start({ stores, nodes: [1] }), /this store is in use/);
-  const { services: [third] } = await start({ network, stores, nodes: [3] });
+  const {
+    services: [third],
+  } = await start({ network, stores, nodes: [3] });
   await ended(third.write("more"));
   await stop([...services.slice(0, 2), third]);
 });
@@ -181,7 +195,9 @@ test("a store that fails stops its node", async (t) => {
   const store = { ...new Disk().store() };
   const { services } = await start({ stores: [store, memory(), memory()] });
   await ended(services[0].write("item"));
-  store.write = async () => { throw new Error("disk full"); };
+  store.write = async () => {
+    throw new Error("disk full");
+  };
   const result = await ended(Promise.allSettled([services[0].write("more")]));
   await until(() => services[0].status.role === "stopped");
   assert.match(services[0].status.error.message, /the store has failed: Error: disk full/);
@@ -198,15 +214,25 @@ for (let seed = 1; seed <= 20; seed += 1) {
     const network = new Network(random);
     const disks = ids.map(() => new Disk(() => 1 + random(30)));
     /** Starts a node. If it runs, its power fails first. */
-    const open = (id) => ended(Service.start({
-      id, firstNodes: ids, store: disks[id - 1].store(), transport: network.transport(id), machine: list,
-    }));
+    const open = (id) =>
+      ended(
+        Service.start({
+          id,
+          firstNodes: ids,
+          store: disks[id - 1].store(),
+          transport: network.transport(id),
+          machine: list,
+        }),
+      );
     const nodes = [await open(1), await open(2), await open(3)];
     const confirmed = [];
     const calls = [];
     for (let item = 0; item < 80; item += 1) {
       const at = random(3);
-      const call = nodes[at].write(item).then(() => confirmed.push(item), () => {});
+      const call = nodes[at].write(item).then(
+        () => confirmed.push(item),
+        () => {},
+      );
       calls.push(call);
       if (random(3) === 0) await ended(Promise.race([call, wait(random(3_000))]));
       if (random(10) === 0) nodes[at] = await open(at + 1);
@@ -221,7 +247,10 @@ for (let seed = 1; seed <= 20; seed += 1) {
     await until(() => nodes.every((node) => node.state.length === state.length));
     for (const node of nodes) assert.deepEqual(node.state, state);
     assert.equal(new Set(state).size, state.length, "an item is there twice");
-    assert.deepEqual(confirmed.filter((item) => !state.includes(item)), []);
+    assert.deepEqual(
+      confirmed.filter((item) => !state.includes(item)),
+      [],
+    );
     assert.ok(confirmed.length > 20, `${confirmed.length}`);
     await stop(nodes);
   });

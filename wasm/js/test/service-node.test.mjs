@@ -27,17 +27,40 @@ test("a folder keeps rows, and drops what a crash has cut short", { timeout: TIM
   const file = join(path, "rows");
   const store = folder(path);
   assert.deepEqual(await store.open(), new Map());
-  await store.write(new Map([[-3, bytes(1)], [1, bytes(2, 3)], [2, bytes()]]));
-  await store.write(new Map([[1, undefined], [2, bytes(4)], [3, bytes(5)]]));
+  await store.write(
+    new Map([
+      [-3, bytes(1)],
+      [1, bytes(2, 3)],
+      [2, bytes()],
+    ]),
+  );
+  await store.write(
+    new Map([
+      [1, undefined],
+      [2, bytes(4)],
+      [3, bytes(5)],
+    ]),
+  );
   await store.close();
-  const rows = new Map([[-3, bytes(1)], [2, bytes(4)], [3, bytes(5)]]);
+  const rows = new Map([
+    [-3, bytes(1)],
+    [2, bytes(4)],
+    [3, bytes(5)],
+  ]);
   const whole = readFileSync(file);
 
   // Wherever the last write ends, the first one is there.
   const { length } = whole;
   for (const end of [length - 1, length - 30, length - 60]) {
     writeFileSync(file, whole.subarray(0, end));
-    assert.deepEqual(await store.open(), new Map([[-3, bytes(1)], [1, bytes(2, 3)], [2, bytes()]]));
+    assert.deepEqual(
+      await store.open(),
+      new Map([
+        [-3, bytes(1)],
+        [1, bytes(2, 3)],
+        [2, bytes()],
+      ]),
+    );
     await store.close();
   }
   writeFileSync(file, whole);
@@ -55,7 +78,9 @@ test("a folder keeps rows, and drops what a crash has cut short", { timeout: TIM
   await assert.rejects(folder(other).open(), /rows is damaged at byte 0\. Leave this node off/);
 });
 
-test("a damaged length is not taken for a torn write, which would drop acknowledged rows", { timeout: TIMEOUT }, async () => {
+test("a damaged length is not taken for a torn write, which would drop acknowledged rows", {
+  timeout: TIMEOUT,
+}, async () => {
   const path = newFolder();
   const [file, store] = [join(path, "rows"), folder(path)];
   await store.open();
@@ -87,7 +112,9 @@ test("a folder does not grow forever", { timeout: TIMEOUT }, async () => {
   await store.close();
 });
 
-test("nodes behind a relay share a list with its server, which is killed and comes back", { timeout: TIMEOUT }, async (t) => {
+test("nodes behind a relay share a list with its server, which is killed and comes back", {
+  timeout: TIMEOUT,
+}, async (t) => {
   linkTool("ws");
   const { WebSocket } = await import("ws");
   const [port] = await freePorts(1);
@@ -96,15 +123,24 @@ test("nodes behind a relay share a list with its server, which is killed and com
   writeFileSync(join(place, "relay.mjs"), program.replace("port: 8080", `port: ${port}`));
   let printed = "";
   const start = (...args) => {
-    const server = spawn(process.execPath, ["relay.mjs", ...args], { cwd: place, stdio: ["ignore", "pipe", "inherit"] });
-    server.stdout.on("data", (data) => { printed += data; });
+    const server = spawn(process.execPath, ["relay.mjs", ...args], {
+      cwd: place,
+      stdio: ["ignore", "pipe", "inherit"],
+    });
+    server.stdout.on("data", (data) => {
+      printed += data;
+    });
     t.after(() => server.kill("SIGKILL"));
     return server;
   };
   const server = start("--create");
-  const open = () => Service.start({
-    name: "list", store: memory(), transport: webSocket(`ws://127.0.0.1:${port}`, { WebSocket }), machine: list,
-  });
+  const open = () =>
+    Service.start({
+      name: "list",
+      store: memory(),
+      transport: webSocket(`ws://127.0.0.1:${port}`, { WebSocket }),
+      machine: list,
+    });
   const nodes = [await open(), await open()];
   t.after(() => Promise.all(nodes.map((node) => node.stop())));
   assert.deepEqual(await nodes[0].write("milk"), ["milk"]);
@@ -134,18 +170,32 @@ test("nodes behind a relay share a list with its server, which is killed and com
 
 test("ports connect nodes", { timeout: TIMEOUT }, async () => {
   const ports = { 1: {}, 2: {}, 3: {} };
-  for (const [a, b] of [[1, 2], [1, 3], [2, 3]]) {
+  for (const [a, b] of [
+    [1, 2],
+    [1, 3],
+    [2, 3],
+  ]) {
     const { port1, port2 } = new MessageChannel();
     [ports[a][b], ports[b][a]] = [port1, port2];
   }
-  const nodes = await Promise.all([1, 2, 3].map((id) => Service.start({
-    id, firstNodes: [1, 2, 3], store: memory(), transport: messagePort(ports[id]), machine: list,
-  })));
+  const nodes = await Promise.all(
+    [1, 2, 3].map((id) =>
+      Service.start({
+        id,
+        firstNodes: [1, 2, 3],
+        store: memory(),
+        transport: messagePort(ports[id]),
+        machine: list,
+      }),
+    ),
+  );
   await until(() => nodes.every(({ status }) => status.leader !== undefined));
   await nodes[2].write("milk");
   await until(() => nodes.every(({ state }) => `${state}` === "milk"));
   await Promise.all(nodes.map((node) => node.stop()));
-  Object.values(ports).flatMap(Object.values).forEach((port) => port.close());
+  Object.values(ports)
+    .flatMap(Object.values)
+    .forEach((port) => port.close());
 });
 
 test("stores and transports say what is wrong", () => {
@@ -166,7 +216,8 @@ test("a store of version 0.1.2 opens whole, and goes on", { timeout: TIMEOUT }, 
   const expected = JSON.parse(readFileSync(`${released}.txt`, "utf8"));
   const machine = { initial: [], apply: (items, text) => [...items, text].slice(-9) };
   const { port1 } = new MessageChannel();
-  const start = () => Service.start({ id: 1, firstNodes: [1], store: folder(path), transport: messagePort({ 2: port1 }), machine });
+  const start = () =>
+    Service.start({ id: 1, firstNodes: [1], store: folder(path), transport: messagePort({ 2: port1 }), machine });
   const first = await start();
   assert.deepEqual(await first.read(), expected);
   const next = [...expected.slice(1), "one more"];

@@ -52,5 +52,8 @@ test("a state that contains itself is refused at the sender", async (t) => {
     return next;
   };
   const node = await restartedAfter(t, { initial: null, apply }, []);
-  await assert.rejects(ended(node.write(1)), { code: "invalid", message: /the new state\.items\[0\] is a circular reference/ });
+  await assert.rejects(ended(node.write(1)), {
+    code: "invalid",
+    message: /the new state\.items\[0\] is a circular reference/,
+  });
 });

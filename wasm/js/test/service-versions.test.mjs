@@ -12,7 +12,11 @@ const plain = (version) => ({
   initial: [],
   apply: (items, item, context) => (item === "" ? items : [...items, `${item}${context.version}`]),
 });
-const agreeing = (version, more) => ({ ...plain(version), needsVersion: (item) => (item === "new" ? version : 1), ...more });
+const agreeing = (version, more) => ({
+  ...plain(version),
+  needsVersion: (item) => (item === "new" ? version : 1),
+  ...more,
+});
 
 /** Starts three nodes, which end with the test. `load` restarts some of them with another program, and returns the first. */
 async function cluster(t, first) {
@@ -38,10 +42,16 @@ async function fill(node) {
   await ended(wait(500));
 }
 
-for (const [name, old] of [["with", agreeing(2)], ["without", plain(2)]]) {
+for (const [name, old] of [
+  ["with", agreeing(2)],
+  ["without", plain(2)],
+]) {
   test(`a version begins when the last node runs it, after a program ${name} needsVersion`, async (t) => {
     const { nodes, load } = await cluster(t, old);
-    const next = agreeing(3, { save: (items) => ({ items }), load: (saved, version) => (version < 3 ? saved : saved.items) });
+    const next = agreeing(3, {
+      save: (items) => ({ items }),
+      load: (saved, version) => (version < 3 ? saved : saved.items),
+    });
     await fill(nodes[0]);
     await fill(await load(next, 1, 2));
     await load(next, 1); // From a snapshot of the new program.
@@ -49,7 +59,10 @@ for (const [name, old] of [["with", agreeing(2)], ["without", plain(2)]]) {
     assert.deepEqual(await ended(nodes[2].write("c")), ["a2", "b2", "c2"]);
     await assert.rejects(ended(nodes[0].write("new")), { code: "invalid", detail: "needs-version", message: /node 3/ });
     assert.deepEqual(nodes[0].status.problems, ["the new version waits for node 3: open it with the new program"]);
-    assert.deepEqual(nodes.map(({ status }) => status.version), [2, 2, 2]);
+    assert.deepEqual(
+      nodes.map(({ status }) => status.version),
+      [2, 2, 2],
+    );
 
     await load(next, 3);
     await until(() => nodes.every(({ status }) => status.version === 3));
@@ -92,15 +105,24 @@ test("a node that needs the snapshot of a newer program ends its calls and notif
 test("a program without needsVersion stops after an agreement, and only an older one must reload", async (t) => {
   const { load } = await cluster(t, agreeing(2));
   await assert.rejects(load(plain(1), 3), { ...OUTDATED, message: /of version 2, and this program has version 1/ });
-  await assert.rejects(load(plain(3), 3), ({ detail, message }) => detail === undefined && /keep that function/.test(message));
+  await assert.rejects(
+    load(plain(3), 3),
+    ({ detail, message }) => detail === undefined && /keep that function/.test(message),
+  );
   assert.deepEqual((await load(agreeing(2), 3)).state, ["a2"]);
 });
 
-for (const [what, old] of [["command", plain(1)], ["the state", agreeing(1)]]) {
+for (const [what, old] of [
+  ["command", plain(1)],
+  ["the state", agreeing(1)],
+]) {
   test(`oldestVersion refuses older data until the version is agreed: ${what}`, async (t) => {
     const { nodes, load } = await cluster(t, old);
     const short = agreeing(2, { oldestVersion: 2 });
-    await assert.rejects(load(short, 1), { code: "stopped", message: new RegExp(`^${what} .*still supports version 1`) });
+    await assert.rejects(load(short, 1), {
+      code: "stopped",
+      message: new RegExp(`^${what} .*still supports version 1`),
+    });
     await load(agreeing(2), ...ids);
     await until(() => nodes.every(({ status }) => status.version === 2));
     await ended(wait(500));
@@ -129,6 +151,7 @@ test("a node that has ended between an agreement and its snapshot knows the vers
 
 test("a wrong result of needsVersion reaches only the sender", async (t) => {
   const { nodes } = await cluster(t, agreeing(2, { oldestVersion: 2, needsVersion: (item) => ({ a: 2, b: 3 })[item] }));
-  for (const item of ["b", "c"]) await assert.rejects(nodes[0].write(item), { code: "invalid", message: /from 1 to machine.version/ });
+  for (const item of ["b", "c"])
+    await assert.rejects(nodes[0].write(item), { code: "invalid", message: /from 1 to machine.version/ });
   assert.deepEqual(await ended(nodes[1].read()), ["a2"]);
 });

@@ -6,7 +6,9 @@ import { Service, memory } from "raftbare/service";
 
 test("a write at each of three nodes is applied once, everywhere in the same order", async () => {
   const { services } = await start();
-  const writes = services.flatMap((service, at) => Array.from({ length: 20 }, (_, number) => service.write(`${at}-${number}`)));
+  const writes = services.flatMap((service, at) =>
+    Array.from({ length: 20 }, (_, number) => service.write(`${at}-${number}`)),
+  );
   const states = await ended(Promise.all(writes));
   await until(() => services.every(({ state }) => state.length === 60));
   const [first, second, third] = services.map(({ state }) => state);
@@ -20,11 +22,15 @@ test("a write at each of three nodes is applied once, everywhere in the same ord
 
 test("a cluster begins when all first nodes are open, and says for whom it waits", async () => {
   const network = new Network();
-  const { services: [first, second] } = await start({ network, nodes: [1, 2] });
+  const {
+    services: [first, second],
+  } = await start({ network, nodes: [1, 2] });
   await until(() => first.status.problems.length === 1);
   assert.deepEqual(first.status.problems, ["a new cluster begins when all first nodes are open: open node 3"]);
   assert.deepEqual([first.status.members, first.status.leader], [[], undefined]);
-  const { services: [third] } = await start({ network, nodes: [3] });
+  const {
+    services: [third],
+  } = await start({ network, nodes: [3] });
   await until(() => first.status.leader !== undefined && third.status.leader === first.status.leader);
   assert.deepEqual(first.status.members, ids);
   assert.equal([first, second, third].filter(({ status }) => status.role === "leader").length, 1);
@@ -34,12 +40,28 @@ test("a cluster begins when all first nodes are open, and says for whom it waits
 
 test("nodes with different lists make no cluster", async () => {
   const network = new Network();
-  const services = await Promise.all([[1, 2], [1, 2, 3]].map((firstNodes, at) => ended(Service.start({
-    id: at + 1, firstNodes, store: memory(), transport: network.transport(at + 1), machine: list,
-  }))));
+  const services = await Promise.all(
+    [
+      [1, 2],
+      [1, 2, 3],
+    ].map((firstNodes, at) =>
+      ended(
+        Service.start({
+          id: at + 1,
+          firstNodes,
+          store: memory(),
+          transport: network.transport(at + 1),
+          machine: list,
+        }),
+      ),
+    ),
+  );
   const texts = () => services.map(({ status }) => status.problems.find((problem) => problem.includes("firstNodes")));
   await until(() => !texts().includes(undefined));
-  assert.deepEqual(texts(), [2, 1].map((id) => `node ${id} has other \`firstNodes\`: give all nodes the same list`));
+  assert.deepEqual(
+    texts(),
+    [2, 1].map((id) => `node ${id} has other \`firstNodes\`: give all nodes the same list`),
+  );
   await stop(services);
 });
 
@@ -51,10 +73,14 @@ test("after a restart, the first node alone has the state, and two can write", a
   await stop(services);
 
   const network = new Network();
-  const { services: [first] } = await start({ network, stores, nodes: [1] });
+  const {
+    services: [first],
+  } = await start({ network, stores, nodes: [1] });
   assert.deepEqual(first.state, services[0].state);
   assert.notEqual(first.state, state);
-  const { services: [second] } = await start({ network, stores, nodes: [2] });
+  const {
+    services: [second],
+  } = await start({ network, stores, nodes: [2] });
   assert.equal((await ended(second.write("more"))).length, 4);
   await until(() => first.state.length === 4);
   await stop([first, second]);
@@ -99,7 +125,9 @@ test("snapshots keep the log short, and bring a node up to date that was away", 
   assert.ok(disks[2].rows.size < 2_500, `${disks[2].rows.size}`);
   await stop(services);
 
-  const { services: [alone] } = await start({ machine, stores: disks.map((disk) => disk.store()), nodes: [3] });
+  const {
+    services: [alone],
+  } = await start({ machine, stores: disks.map((disk) => disk.store()), nodes: [3] });
   assert.deepEqual(alone.state, services[0].state);
   await stop([alone]);
 });
@@ -113,7 +141,9 @@ test("bytes can be the saved state", async () => {
     save: (bytes) => bytes,
     load: (bytes) => bytes,
   };
-  const { services: [first, second, third] } = await start({ machine });
+  const {
+    services: [first, second, third],
+  } = await start({ machine });
   for (let value = 0; value < 1_100; value += 1) await ended(first.write({ at: value % 3, value: value % 256 }));
   await until(() => third.state.every((byte, at) => byte === second.state[at]));
   assert.deepEqual([...first.state], [1_098 % 256, 1_099 % 256, 1_097 % 256]);
@@ -153,12 +183,20 @@ test("wrong options are refused with what to write", async () => {
     [{ machine: { initial: 0 } }, "machine.apply must be a function (state, command) => state, got undefined"],
     [{ machine: { ...list, save() {} } }, "machine.save and machine.load must be two functions, or both missing"],
     [{ machine: { ...list, version: 0.5 } }, "machine.version must be a whole number from 1, got the number 0.5"],
-    [{ machine: { ...list, needsVersion: 1 } }, "machine.needsVersion must be a function (command) => version, got the number 1"],
+    [
+      { machine: { ...list, needsVersion: 1 } },
+      "machine.needsVersion must be a function (command) => version, got the number 1",
+    ],
     [{ machine: { ...list, oldestVersion: 1 } }, "machine.oldestVersion works only with machine.needsVersion"],
-    [{ machine: { ...list, needsVersion: () => 1, oldestVersion: 2 } }, "machine.oldestVersion must be a whole number from 1 to "
-      + "machine.version (1), got the number 2"],
-    [{ machine: { ...list, initial: new Map() } }, "`initial` is a Map, which JSON does not keep: use plain objects, arrays, "
-      + "strings, numbers and booleans, or give the machine `save` and `load`"],
+    [
+      { machine: { ...list, needsVersion: () => 1, oldestVersion: 2 } },
+      "machine.oldestVersion must be a whole number from 1 to " + "machine.version (1), got the number 2",
+    ],
+    [
+      { machine: { ...list, initial: new Map() } },
+      "`initial` is a Map, which JSON does not keep: use plain objects, arrays, " +
+        "strings, numbers and booleans, or give the machine `save` and `load`",
+    ],
   ]) {
     await assert.rejects(Service.start({ ...good, ...wrong }), { message });
   }

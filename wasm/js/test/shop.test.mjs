@@ -12,7 +12,14 @@ import { here, serve } from "./tools.mjs";
 async function sixPorts(first) {
   const probes = [0, 1, 2, 3, 4, 5].map((more) => createServer().listen(first + more, "127.0.0.1"));
   const results = await Promise.allSettled(probes.map((probe) => once(probe, "listening")));
-  await Promise.all(probes.map((probe) => new Promise((resolve) => { probe.close(resolve); })));
+  await Promise.all(
+    probes.map(
+      (probe) =>
+        new Promise((resolve) => {
+          probe.close(resolve);
+        }),
+    ),
+  );
   return results.every(({ status }) => status === "fulfilled") ? first : sixPorts(first + 6);
 }
 
@@ -21,7 +28,9 @@ test("two pages buy the last lamps, and go on without a node", { timeout: TIMEOU
   const website = await serve(t, here, { pages: { "/shop.html": html, "/favicon.ico": "" } });
   const [first, folder] = [await sixPorts(26_100 + (process.pid % 100) * 6), mkdtempSync(join(here, "shop-"))];
   const env = { ...process.env, SHOP_PORT: `${first}`, SHOP_WEBSITE: website, TMPDIR: folder, TEMP: folder };
-  const nodes = ["1", "2", "3"].map((id) => spawn(process.env.RAFTBARE_SHOP, [id], { env, stdio: ["ignore", "pipe", "inherit"] }));
+  const nodes = ["1", "2", "3"].map((id) =>
+    spawn(process.env.RAFTBARE_SHOP, [id], { env, stdio: ["ignore", "pipe", "inherit"] }),
+  );
   t.after(() => nodes.forEach((node) => node.kill("SIGKILL")));
   await Promise.all(nodes.map((node) => once(node.stdout, "data")));
 

@@ -24,7 +24,10 @@ globalThis.clearTimeout = (timer) => {
 };
 
 /** Lets everything happen that needs no time. */
-const settle = () => new Promise((resolve) => { setImmediate(resolve); });
+const settle = () =>
+  new Promise((resolve) => {
+    setImmediate(resolve);
+  });
 
 /** Lets time pass until a condition holds. */
 export async function until(isSo, limitMs = 60_000) {
@@ -45,7 +48,9 @@ export async function until(isSo, limitMs = 60_000) {
 /** Lets time pass until a promise is settled, and returns it. */
 export async function ended(promise) {
   let isSettled = false;
-  const note = () => { isSettled = true; };
+  const note = () => {
+    isSettled = true;
+  };
   promise.then(note, note);
   await until(() => isSettled);
   return promise;
@@ -65,7 +70,9 @@ function fillFrom(seed) {
   const random = randomFrom(~seed);
   return (numbers) => {
     const bytes = new Uint8Array(numbers.buffer, numbers.byteOffset, numbers.byteLength);
-    bytes.forEach((_, at) => { bytes[at] = random(256); });
+    bytes.forEach((_, at) => {
+      bytes[at] = random(256);
+    });
     return numbers;
   };
 }
@@ -78,7 +85,10 @@ export function seedNodes(t, seed) {
 }
 
 /** Resolves after some simulated milliseconds. */
-export const wait = (waitMs) => new Promise((resolve) => { setTimeout(resolve, waitMs); });
+export const wait = (waitMs) =>
+  new Promise((resolve) => {
+    setTimeout(resolve, waitMs);
+  });
 
 /** A network in which packets take a few milliseconds. With random numbers, they also get lost, late, or come twice. */
 export class Network {
@@ -153,7 +163,12 @@ export const ids = [1, 2, 3];
 export const list = { initial: [], apply: (items, item) => [...items, item] };
 
 /** Starts nodes of a cluster of three. */
-export async function start({ machine = list, network = new Network(), nodes = ids, stores = ids.map(() => memory()) } = {}) {
+export async function start({
+  machine = list,
+  network = new Network(),
+  nodes = ids,
+  stores = ids.map(() => memory()),
+} = {}) {
   const services = [];
   for (const id of nodes) {
     const options = { id, firstNodes: ids, store: stores[id - 1], transport: network.transport(id), machine };

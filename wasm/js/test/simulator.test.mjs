@@ -8,7 +8,18 @@ import * as api from "raftbare/simulator";
 import { Node as OtherNode } from "raftbare";
 import { here, scenarios } from "./tools.mjs";
 
-const { Checker, FLAWS, LATE_FLAWS, LogPosition, Node, ScriptWorld, Simulation, formatAction, formatMessage, formatPosition } = api;
+const {
+  Checker,
+  FLAWS,
+  LATE_FLAWS,
+  LogPosition,
+  Node,
+  ScriptWorld,
+  Simulation,
+  formatAction,
+  formatMessage,
+  formatPosition,
+} = api;
 
 /** Options of random simulations, by the kinds of the example `trace`. */
 const KINDS = {
@@ -19,14 +30,16 @@ const KINDS = {
 };
 
 if (!isMainThread) {
-  parentPort.postMessage(workerData.map((line) => {
-    const [kind, steps, seed] = line.split(" ");
-    const world = Simulation.rough(BigInt(seed), KINDS[kind]);
-    const violation = world.run(Number(steps));
-    const result = violation?.property ?? world.traceHash;
-    world.free();
-    return `${kind} ${steps} ${seed} ${result}`;
-  }));
+  parentPort.postMessage(
+    workerData.map((line) => {
+      const [kind, steps, seed] = line.split(" ");
+      const world = Simulation.rough(BigInt(seed), KINDS[kind]);
+      const violation = world.run(Number(steps));
+      const result = violation?.property ?? world.traceHash;
+      world.free();
+      return `${kind} ${steps} ${seed} ${result}`;
+    }),
+  );
 } else {
   tests();
 }
@@ -39,33 +52,52 @@ function isValue(event) {
 /** An event as the text of a script has it. */
 function eventText(event) {
   const hardState = ({ currentTerm, votedFor }) => `t${currentTerm} vote ${votedFor ?? "-"}`;
-  const write = (one) => one.type === "hardState" ? hardState(one)
-    : one.type === "entries" ? `${one.entries}` : `snapshot ${formatPosition(one.position)} ${one.config}`;
-  const report = (one) => one.type === "log" ? formatPosition(one.position) : hardState(one);
+  const write = (one) =>
+    one.type === "hardState"
+      ? hardState(one)
+      : one.type === "entries"
+        ? `${one.entries}`
+        : `snapshot ${formatPosition(one.position)} ${one.config}`;
+  const report = (one) => (one.type === "log" ? formatPosition(one.position) : hardState(one));
   switch (event.type) {
-    case "executed": return `${event.node}: ${event.actions.map(formatAction).join("; ")}`;
-    case "skipped": return `${event.node} skips: ${formatAction(event.action)}`;
-    case "wrote": return `${event.node} wrote: ${event.writes.map(write).join("; ")}`;
-    case "reported": return `${event.node} is told: ${event.reports.map(report).join("; ")}`;
-    case "witnessStored": return `${event.node} stores: ${hardState(event.record)} last ${formatPosition(event.record.lastPosition)}${"alone" in event.record ? ` alone ${event.record.alone}` : ""}`;
-    case "nodeEvent": return `${event.node} tells: ${event.text}`;
-    case "noted": return `! ${event.violation.property}: ${event.violation.detail}`;
-    case "answered": return `${event.node} = ${event.text}`;
-    default: return event.message.text + (event.type === "unheard" ? " (down)" : "");
+    case "executed":
+      return `${event.node}: ${event.actions.map(formatAction).join("; ")}`;
+    case "skipped":
+      return `${event.node} skips: ${formatAction(event.action)}`;
+    case "wrote":
+      return `${event.node} wrote: ${event.writes.map(write).join("; ")}`;
+    case "reported":
+      return `${event.node} is told: ${event.reports.map(report).join("; ")}`;
+    case "witnessStored":
+      return `${event.node} stores: ${hardState(event.record)} last ${formatPosition(event.record.lastPosition)}${"alone" in event.record ? ` alone ${event.record.alone}` : ""}`;
+    case "nodeEvent":
+      return `${event.node} tells: ${event.text}`;
+    case "noted":
+      return `! ${event.violation.property}: ${event.violation.detail}`;
+    case "answered":
+      return `${event.node} = ${event.text}`;
+    default:
+      return event.message.text + (event.type === "unheard" ? " (down)" : "");
   }
 }
 
 function tests() {
-  test("millions of steps, and some of each other kind, have the same trace hashes as on the host", { timeout: 900_000 }, async () => {
+  test("millions of steps, and some of each other kind, have the same trace hashes as on the host", {
+    timeout: 900_000,
+  }, async () => {
     const expected = readFileSync(join(here, "trace.txt"), "utf8").trim().split("\n");
-    const steps = (kind) => expected.filter((line) => line.startsWith(`${kind} `)).reduce((sum, line) => sum + Number(line.split(" ")[1]), 0);
+    const steps = (kind) =>
+      expected.filter((line) => line.startsWith(`${kind} `)).reduce((sum, line) => sum + Number(line.split(" ")[1]), 0);
     assert.ok(steps("basic") >= 2e6);
     for (const kind of Object.keys(KINDS)) assert.ok(steps(kind) >= 1e5, kind);
     const halves = [expected.filter((_, at) => at % 2 === 0), expected.filter((_, at) => at % 2 === 1)];
-    const work = halves.map((lines) => new Promise((resolve, reject) => {
-      const worker = new Worker(new URL(import.meta.url), { workerData: lines });
-      worker.on("message", resolve).on("error", reject);
-    }));
+    const work = halves.map(
+      (lines) =>
+        new Promise((resolve, reject) => {
+          const worker = new Worker(new URL(import.meta.url), { workerData: lines });
+          worker.on("message", resolve).on("error", reject);
+        }),
+    );
     const lines = (await Promise.all(work)).flat();
     assert.deepEqual(lines.sort(), expected.sort());
   });
@@ -107,10 +139,10 @@ function tests() {
     assert.equal(world.inFlight.length, 0);
     assert.deepEqual(world.step("take 1 1").events[0], "1: SetElectionTimeout");
     world.step("auto 1");
-    assert.deepEqual(world.inFlight.map((flying) => flying.text), [
-      "2 < 1 t1 #1 RequestVoteCall last 0/1",
-      "3 < 1 t1 #1 RequestVoteCall last 0/1",
-    ]);
+    assert.deepEqual(
+      world.inFlight.map((flying) => flying.text),
+      ["2 < 1 t1 #1 RequestVoteCall last 0/1", "3 < 1 t1 #1 RequestVoteCall last 0/1"],
+    );
     const copy = world.clone();
     world.step("hold 1->3\nlose");
     assert.deepEqual([world.inFlight.length, world.held.length, world.held[0].to], [0, 1, 3n]);
@@ -147,7 +179,13 @@ function tests() {
     world.step("manual 1,2,3\nstart 1,2,3\nfound 1 {1,2,3}\ntake 1");
     const { servers, inFlight, held, sent } = world.outline();
     assert.deepEqual([inFlight, held], [[1n, 2n], []]);
-    assert.deepEqual(sent.map(({ number, from, to }) => [number, from, to]), [[1n, 1n, 2n], [2n, 1n, 3n]]);
+    assert.deepEqual(
+      sent.map(({ number, from, to }) => [number, from, to]),
+      [
+        [1n, 1n, 2n],
+        [2n, 1n, 3n],
+      ],
+    );
     assert.deepEqual(servers[0], {
       id: 1n,
       node: {
@@ -187,7 +225,10 @@ function tests() {
     const { events, failure } = flawed.step("start 1,2\nflaw * VoteNotStored\nfound 1 {1,2}");
     assert.equal(failure, undefined);
     assert.ok(events.includes("1 skips: SaveVotedFor"), `${events}`);
-    assert.ok(events.some((event) => event.startsWith("! Persist before send: the own vote is not stored")), `${events}`);
+    assert.ok(
+      events.some((event) => event.startsWith("! Persist before send: the own vote is not stored")),
+      `${events}`,
+    );
     assert.throws(() => world.step("flaw * Tired"), SyntaxError);
   });
 
@@ -207,7 +248,10 @@ function tests() {
 
     world.step("crash 2\nrestart 2 t1 vote 1 snapshot {1,2,3} log 0/0[config({1,2,3})]");
     const { events } = world.step("timeout 1\nsettle");
-    assert.ok(events.some((event) => /^1 tells: .*2.* lost/.test(event)), events.join("\n"));
+    assert.ok(
+      events.some((event) => /^1 tells: .*2.* lost/.test(event)),
+      events.join("\n"),
+    );
     assert.deepEqual([leader().lostTails, world.server(1n).node.lostTails], [[2n], [2n]]);
     world.free();
   });
@@ -264,7 +308,16 @@ function tests() {
     for (let servers = 1; servers <= 9; servers += 1) {
       assert.equal(new Simulation(1n, { servers }).runAndHeal(200), undefined);
     }
-    for (const options of [{ transfers: 1_001 }, { nodeOptions: { transferTimeouts: 256 } }, { servers: 0 }, { servers: 10 }, { voters: 4 }, { burst: 0 }, { loss: 1_001 }, { delayUs: 0.5 }]) {
+    for (const options of [
+      { transfers: 1_001 },
+      { nodeOptions: { transferTimeouts: 256 } },
+      { servers: 0 },
+      { servers: 10 },
+      { voters: 4 },
+      { burst: 0 },
+      { loss: 1_001 },
+      { delayUs: 0.5 },
+    ]) {
       assert.throws(() => new Simulation(1n, options), RangeError, JSON.stringify(options));
     }
     assert.throws(() => new Simulation(1n, { servers: "3" }), TypeError);
@@ -346,7 +399,11 @@ function tests() {
   });
 
   test("a snapshot is on its way to the disk, too", () => {
-    const world = new Simulation(1n, { snapshots: true, faultEveryUs: 20_000, nodeOptions: { asynchronousStorage: true } });
+    const world = new Simulation(1n, {
+      snapshots: true,
+      faultEveryUs: 20_000,
+      nodeOptions: { asynchronousStorage: true },
+    });
     const seen = () => world.servers.flatMap(({ writes }) => writes).find(({ type }) => type === "snapshot");
     let found;
     for (let step = 0; step < 5_000 && found === undefined; step += 1) {

@@ -45,10 +45,16 @@ describe("machines", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
   longTest("one of three voters leaves, a newcomer takes its place, and then another can leave", async (t) => {
     const { person } = await group(t, { voteAfter: 0 });
     const [ann, bob, dan] = await Promise.all(["Ann", "Bob", "Dan"].map(person));
-    const vote = (labels) => until(async () => {
-      const { peers } = await status(dan.tab);
-      return `${peers.filter(({ votes }) => votes).map(({ label }) => label).sort()}` === `${labels}`;
-    });
+    const vote = (labels) =>
+      until(async () => {
+        const { peers } = await status(dan.tab);
+        return (
+          `${peers
+            .filter(({ votes }) => votes)
+            .map(({ label }) => label)
+            .sort()}` === `${labels}`
+        );
+      });
     await ann.tab.evaluate(() => list.create());
     await write(bob.tab, "milk");
     await vote(["Ann", "Bob", "Dan"]);

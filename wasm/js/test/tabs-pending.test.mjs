@@ -16,12 +16,18 @@ async function pair() {
     },
   });
   const common = { name: "list", machine: list, voters: ["server"] };
-  const server = await ended(Service.start({
-    ...common, label: "server", store: memory(), transport: transport("server", "laptop", "isDown"),
-  }));
+  const server = await ended(
+    Service.start({
+      ...common,
+      label: "server",
+      store: memory(),
+      transport: transport("server", "laptop", "isDown"),
+    }),
+  );
   await ended(server.create());
   const store = memory();
-  const startLaptop = () => ended(Service.start({ ...common, store, transport: transport("laptop", "server", "isUp") }));
+  const startLaptop = () =>
+    ended(Service.start({ ...common, store, transport: transport("laptop", "server", "isUp") }));
   const laptop = await startLaptop();
   await ended(laptop.write("first"));
   const cut = async () => {
@@ -41,12 +47,17 @@ test("commands that are written offline are pending with their ages, and are app
   const writes = ["milk", "eggs", "rice"].map((text) => laptop.write(text));
   await ended(wait(59_000));
   now.mock.mockImplementation(() => 60_000);
-  assert.deepEqual(laptop.pending.map(({ command, status, ageMs }) => [command, status, ageMs]),
-    ["milk", "eggs", "rice"].map((text) => [text, "waiting", 59_000]));
+  assert.deepEqual(
+    laptop.pending.map(({ command, status, ageMs }) => [command, status, ageMs]),
+    ["milk", "eggs", "rice"].map((text) => [text, "waiting", 59_000]),
+  );
   const seen = new Set();
   laptop.subscribe((items) => seen.add(`${[...items, ...commands(laptop)]}`));
   mend();
-  assert.deepEqual((await ended(Promise.all(writes))).map((items) => items.at(-1)), ["milk", "eggs", "rice"]);
+  assert.deepEqual(
+    (await ended(Promise.all(writes))).map((items) => items.at(-1)),
+    ["milk", "eggs", "rice"],
+  );
   assert.deepEqual([...seen], ["first,milk,eggs,rice"], "each command is either in the state or pending");
   assert.deepEqual(laptop.pending, []);
   await stop([laptop, server]);
@@ -60,7 +71,10 @@ test("a command whose answer was lost survives a restart, and is not applied aga
   await stop([laptop]);
   await refusal;
   const again = await startLaptop();
-  assert.deepEqual(again.pending.map(({ id }) => id), laptop.pending.map(({ id }) => id));
+  assert.deepEqual(
+    again.pending.map(({ id }) => id),
+    laptop.pending.map(({ id }) => id),
+  );
   assert.deepEqual(commands(again), ["milk"]);
   assert.equal(await ended(again.discard(again.pending[0].id)), false);
   mend();
@@ -134,8 +148,14 @@ test("no pending command is lost or doubled by power failures, and their rows go
     service = await startAlone(next);
   }
   const items = (await ended(service.write(300))).slice(0, -1);
-  assert.deepEqual(items, [...new Set(items)].sort((a, b) => a - b));
-  assert.deepEqual([...stored].filter((item) => !service.state.includes(item)), []);
+  assert.deepEqual(
+    items,
+    [...new Set(items)].sort((a, b) => a - b),
+  );
+  assert.deepEqual(
+    [...stored].filter((item) => !service.state.includes(item)),
+    [],
+  );
   assert.ok(items.length > 100 && items.length < 300, `${items.length} of 300 were stored in time`);
   await stop([service]);
 
@@ -185,8 +205,15 @@ test("a full disk stops the service with a sentence and a detail", async (t) => 
   const store = memory();
   const service = await startAlone(store);
   store.write = () => Promise.reject(Object.assign(new Error("no space left on device"), { code: "ENOSPC" }));
-  await assert.rejects(ended(service.write("milk")), { code: "stopped", detail: "storage-full", message: /Free some space/ });
-  assert.deepEqual([service.status.role, service.status.error.detail, logged.mock.callCount()], ["stopped", "storage-full", 1]);
+  await assert.rejects(ended(service.write("milk")), {
+    code: "stopped",
+    detail: "storage-full",
+    message: /Free some space/,
+  });
+  assert.deepEqual(
+    [service.status.role, service.status.error.detail, logged.mock.callCount()],
+    ["stopped", "storage-full", 1],
+  );
   await stop([service]);
 });
 
@@ -195,7 +222,10 @@ test("wrong options of a service with a name are refused with what to write", as
     [{ name: undefined }, 'name is missing: call Service.start({ name: "list", machine })'],
     [{ name: 1 }, "name must be a string, got the number 1"],
     [{ name: "" }, 'name is empty: give the state a name such as "list"'],
-    [{ store: undefined }, "store is missing: outside a browser, pass `store: folder(path)` from raftbare/service/node"],
+    [
+      { store: undefined },
+      "store is missing: outside a browser, pass `store: folder(path)` from raftbare/service/node",
+    ],
     [{ transport: "ws://localhost" }, "transport must be an object, got a string"],
     [{ formerStores: ["list-1"] }, "formerStores[0] must be an object, got a string"],
     [{ machine: { initial: 0 } }, "machine.apply must be a function (state, command) => state, got undefined"],
@@ -207,7 +237,11 @@ test("wrong options of a service with a name are refused with what to write", as
 test("a service with `firstNodes` says what needs a name", async () => {
   const transport = { send() {}, listen: () => () => {} };
   const service = await ended(Service.start({ id: 1, firstNodes: [1], store: memory(), transport, machine: list }));
-  for (const call of [service.write("milk", { signal: AbortSignal.abort() }), service.recover(), service.discard("1")]) {
+  for (const call of [
+    service.write("milk", { signal: AbortSignal.abort() }),
+    service.recover(),
+    service.discard("1"),
+  ]) {
     await assert.rejects(call, { code: "invalid", message: /needs a service with `name`/ });
   }
   assert.deepEqual(service.pending, []);

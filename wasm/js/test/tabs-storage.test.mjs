@@ -10,8 +10,9 @@ import { Browser, freeze, hide, longTest, read, show, state, write } from "./tab
 const QUOTA = 300_000;
 
 /** Writes a command of about this size, which cannot be compressed much. */
-const writeNoise = (tab, bytes) => tab.evaluate((length) => outcome(list.write(Array.from({ length }, Math.random))), bytes / 20);
-const reach = (tab, condition) => until(async () => await tab.evaluate(() => list.status.condition) === condition);
+const writeNoise = (tab, bytes) =>
+  tab.evaluate((length) => outcome(list.write(Array.from({ length }, Math.random))), bytes / 20);
+const reach = (tab, condition) => until(async () => (await tab.evaluate(() => list.status.condition)) === condition);
 const codes = ({ code, detail }) => [code, detail];
 
 /** Opens a browser with little room, and a tab that has written "milk". */
@@ -39,7 +40,9 @@ function restore(json) {
       for (const [key, value] of rows) table.put(Array.isArray(value) ? Uint8Array.from(value) : value, key);
     }
   };
-  return new Promise((resolve) => { opening.onsuccess = () => resolve(opening.result.close()); });
+  return new Promise((resolve) => {
+    opening.onsuccess = () => resolve(opening.result.close());
+  });
 }
 
 describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
@@ -101,9 +104,14 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     const browser = await Browser.open(t);
     const tab = await browser.blankTab();
     await tab.evaluate(restore, `${gunzipSync(readFileSync(`${kept}.json.gz`))}`);
-    await tab.evaluate(() => { machine.apply = (items, text) => [...items, text].slice(-9); });
+    await tab.evaluate(() => {
+      machine.apply = (items, text) => [...items, text].slice(-9);
+    });
     await show([await browser.start(tab)], ...expected.state);
-    assert.deepEqual(await tab.evaluate(() => list.pending.map(({ command, status }) => [command, status])), expected.pending);
+    assert.deepEqual(
+      await tab.evaluate(() => list.pending.map(({ command, status }) => [command, status])),
+      expected.pending,
+    );
     assert.deepEqual(await write(tab, "one more"), [...expected.state.slice(1), "one more"]);
   });
 });

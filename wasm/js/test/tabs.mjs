@@ -32,7 +32,7 @@ let script;
 export async function site(test, { csp, program } = {}) {
   script ??= bundle(PROGRAM);
   const pages = { "/index.html": `<!doctype html><body><script src="/main.js"></script>`, "/favicon.ico": "" };
-  return `${await serve(test, here, { csp, pages: { ...pages, "/main.js": program ?? await script } })}/index.html`;
+  return `${await serve(test, here, { csp, pages: { ...pages, "/main.js": program ?? (await script) } })}/index.html`;
 }
 
 /** A browser with data of its own. An uncaught exception in one of its tabs fails the test. */
@@ -44,7 +44,7 @@ export class Browser {
   /** `options` are those of `start`. `device` has those of Playwright. */
   static async open(test, { address, device, ...options } = {}) {
     const browser = new Browser();
-    browser.#address = address ?? await site(test);
+    browser.#address = address ?? (await site(test));
     browser.#options = options;
     browser.context = await newContext(test, device);
     const errors = [];
@@ -103,23 +103,30 @@ export function show(pages, ...items) {
 
 /** Returns whether a tab runs the node. */
 export function isHost(page) {
-  return page.evaluate(() => navigator.locks.request(`${Math.random()}`, async (own) => {
-    const { held } = await navigator.locks.query();
-    const { clientId } = held.find(({ name }) => name === own.name);
-    return held.some((lock) => lock.name === "raftbare-tabs:list" && lock.clientId === clientId);
-  }));
+  return page.evaluate(() =>
+    navigator.locks.request(`${Math.random()}`, async (own) => {
+      const { held } = await navigator.locks.query();
+      const { clientId } = held.find(({ name }) => name === own.name);
+      return held.some((lock) => lock.name === "raftbare-tabs:list" && lock.clientId === clientId);
+    }),
+  );
 }
 
 /** Makes a page believe that it is in the background. Headless Chromium shows all its pages. */
 export function hide(page, value = true) {
-  return page.evaluate((hidden) => void Object.defineProperty(document, "hidden", { value: hidden, configurable: true }), value);
+  return page.evaluate(
+    (hidden) => void Object.defineProperty(document, "hidden", { value: hidden, configurable: true }),
+    value,
+  );
 }
 
 /** Stops all tasks of a tab, as a phone does. It keeps its locks and connections. Returns a function that wakes it. */
 export async function freeze(page) {
   const session = await page.context().newCDPSession(page);
   await session.send("Debugger.enable");
-  const paused = new Promise((resolve) => { session.once("Debugger.paused", resolve); });
+  const paused = new Promise((resolve) => {
+    session.once("Debugger.paused", resolve);
+  });
   // As a browser does, between two tasks. `onWake` is the first code that runs afterwards.
   await page.evaluate("setTimeout(() => { debugger; globalThis.onWake?.(); })");
   await paused;
@@ -148,10 +155,11 @@ export async function freezableTab(test, address) {
     const { id, result } = JSON.parse(message);
     waiting[id]?.(result);
   });
-  const send = (method, params) => new Promise((resolve, reject) => {
-    const message = JSON.stringify({ id: waiting.push(resolve) - 1, method, params });
-    session.send("Target.sendMessageToTarget", { sessionId, message }).catch(reject);
-  });
+  const send = (method, params) =>
+    new Promise((resolve, reject) => {
+      const message = JSON.stringify({ id: waiting.push(resolve) - 1, method, params });
+      session.send("Target.sendMessageToTarget", { sessionId, message }).catch(reject);
+    });
   const run = async (expression) => {
     const answer = await send("Runtime.evaluate", { expression, awaitPromise: true, returnByValue: true });
     if (answer?.exceptionDetails !== undefined) throw new Error(answer.result.description);

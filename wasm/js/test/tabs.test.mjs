@@ -2,7 +2,21 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { TIMEOUT, until } from "./chromium.mjs";
-import { Browser, bundle, discard, freezableTab, freeze, hide, isHost, longTest, read, show, site, state, write } from "./tabs.mjs";
+import {
+  Browser,
+  bundle,
+  discard,
+  freezableTab,
+  freeze,
+  hide,
+  isHost,
+  longTest,
+  read,
+  show,
+  site,
+  state,
+  write,
+} from "./tabs.mjs";
 import { linkTool } from "./tools.mjs";
 
 const numbers = (length) => Array.from({ length }, (_, at) => at);
@@ -20,7 +34,11 @@ async function keepWriting(page, name) {
     })();
   }, name);
   await until(async () => (await state(page)).includes(`${name}-2`));
-  return () => page.evaluate(() => { globalThis.isEnough = true; return writing; });
+  return () =>
+    page.evaluate(() => {
+      globalThis.isEnough = true;
+      return writing;
+    });
 }
 
 const of = (items, name) => items.filter((item) => item.startsWith(name));
@@ -38,7 +56,10 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     const browser = await Browser.open(t);
     const tabs = await Promise.all(numbers(5).map(() => browser.tab()));
     const answers = await Promise.all(tabs.map((tab, at) => write(tab, `tab ${at}`)));
-    assert.deepEqual(answers.map((items) => items.at(-1)), numbers(5).map((at) => `tab ${at}`));
+    assert.deepEqual(
+      answers.map((items) => items.at(-1)),
+      numbers(5).map((at) => `tab ${at}`),
+    );
     assert.equal(new Set(await Promise.all(tabs.map((tab) => tab.evaluate(() => list.status.id)))).size, 1);
     const items = await read(tabs[0]);
     assert.equal(items.length, 5);
@@ -64,27 +85,37 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
 
   test("a state that is no JSON reaches the other tabs", async (t) => {
     const browser = await Browser.open(t);
-    assert.deepEqual(await (await browser.blankTab()).evaluate(async () => {
-      const apply = (set, name) => new Set(set).add(name);
-      const names = { initial: new Set(), apply, save: (set) => [...set], load: (all) => new Set(all) };
-      await Service.start({ name: "names", machine: names });
-      const answer = await (await Service.start({ name: "names", machine: names })).write("Ada");
-      return [answer instanceof Set, ...answer];
-    }), [true, "Ada"]);
+    assert.deepEqual(
+      await (await browser.blankTab()).evaluate(async () => {
+        const apply = (set, name) => new Set(set).add(name);
+        const names = { initial: new Set(), apply, save: (set) => [...set], load: (all) => new Set(all) };
+        await Service.start({ name: "names", machine: names });
+        const answer = await (await Service.start({ name: "names", machine: names })).write("Ada");
+        return [answer instanceof Set, ...answer];
+      }),
+      [true, "Ada"],
+    );
   });
 
   test("a hidden tab without timers keeps the node, and serves the visible one", async (t) => {
     const browser = await Browser.open(t);
     const hidden = await browser.tab();
     await hide(hidden);
-    await hidden.evaluate(() => { globalThis.setTimeout = globalThis.setInterval = () => 0; });
+    await hidden.evaluate(() => {
+      globalThis.setTimeout = globalThis.setInterval = () => 0;
+    });
     const visible = await browser.blankTab();
-    await visible.evaluate(() => { globalThis.setInterval = () => 0; }); // It cannot help itself by taking over.
+    await visible.evaluate(() => {
+      globalThis.setInterval = () => 0;
+    }); // It cannot help itself by taking over.
     assert.deepEqual(await write(await browser.start(visible), "milk"), ["milk"]);
     await show([hidden], "milk");
   });
 
-  for (const [name, interrupt] of [["frozen", freeze], ["discarded", discard]]) {
+  for (const [name, interrupt] of [
+    ["frozen", freeze],
+    ["discarded", discard],
+  ]) {
     test(`no command is lost or doubled when the tab with the node is ${name} amid writes`, async (t) => {
       const browser = await Browser.open(t);
       const [host, other] = [await browser.tab(), await browser.tab()];
@@ -92,7 +123,7 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
       const wake = await interrupt(host);
       await write(other, "meanwhile");
       await wake?.();
-      const ofHost = wake && await endHost();
+      const ofHost = wake && (await endHost());
       const ofOther = await endOther();
       const items = await read(other);
       assert.deepEqual(of(items, "other"), ofOther);
@@ -114,7 +145,10 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     await host.setLifecycle("active");
     assert.ok(await host.run("globalThis.isEnough = true; writing.then(() => wasFrozen)"));
     const items = await other.run("list.read()");
-    assert.deepEqual(items.filter((item) => item !== "meanwhile"), numbers(items.length - 1));
+    assert.deepEqual(
+      items.filter((item) => item !== "meanwhile"),
+      numbers(items.length - 1),
+    );
   });
 
   test("a tab that wakes up neither reads nor writes its old state, even if it never hears of the theft", async (t) => {
@@ -129,8 +163,15 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     });
     await browser.start(sleeper);
     const other = await browser.tab();
-    for (const [call, text] of [["read", "milk"], ["write", "eggs"]]) {
-      await sleeper.evaluate((method) => { globalThis.onWake = () => { globalThis.answer = list[method]("tea"); }; }, call);
+    for (const [call, text] of [
+      ["read", "milk"],
+      ["write", "eggs"],
+    ]) {
+      await sleeper.evaluate((method) => {
+        globalThis.onWake = () => {
+          globalThis.answer = list[method]("tea");
+        };
+      }, call);
       const wake = await freeze(sleeper);
       const items = await write(other, text);
       await other.evaluate(() => list.stop());
@@ -144,21 +185,26 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
 
   test("the store itself refuses each write of an earlier holder", async (t) => {
     const tab = await (await Browser.open(t)).blankTab();
-    assert.deepEqual(await tab.evaluate(async () => {
-      const { FencedStore } = await import("/node_modules/raftbare/dist/service/tabs/fenced-store.js");
-      const lost = [];
-      const stores = [0, 1, 2].map((at) => new FencedStore("fenced", 0, () => lost.push(at)));
-      const put = (at, key) => stores[at].write(new Map([[key, new Uint8Array(1)]])).catch(() => {});
-      await stores[0].open();
-      await put(0, 1);
-      await stores[1].open();
-      await Promise.all([put(0, 2), put(1, 3)]);
-      return { keys: [...(await stores[2].open()).keys()], lost };
-    }), { keys: [1, 3], lost: [0] });
+    assert.deepEqual(
+      await tab.evaluate(async () => {
+        const { FencedStore } = await import("/node_modules/raftbare/dist/service/tabs/fenced-store.js");
+        const lost = [];
+        const stores = [0, 1, 2].map((at) => new FencedStore("fenced", 0, () => lost.push(at)));
+        const put = (at, key) => stores[at].write(new Map([[key, new Uint8Array(1)]])).catch(() => {});
+        await stores[0].open();
+        await put(0, 1);
+        await stores[1].open();
+        await Promise.all([put(0, 2), put(1, 3)]);
+        return { keys: [...(await stores[2].open()).keys()], lost };
+      }),
+      { keys: [1, 3], lost: [0] },
+    );
   });
 
   test("on a phone, only the visible tab runs", async (t) => {
-    const browser = await Browser.open(t, { device: { viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true } });
+    const browser = await Browser.open(t, {
+      device: { viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true },
+    });
     const first = await browser.tab();
     await write(first, "milk");
     const wakeFirst = await freeze(first);
@@ -188,7 +234,9 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
       await tab.evaluate(() => {
         const { id } = list.status;
         const unlessForgotten = (error) => error.detail === "unknown" || Promise.reject(error);
-        globalThis.writing = (async () => { while (list.status.id === id) await list.write("old").catch(unlessForgotten); })();
+        globalThis.writing = (async () => {
+          while (list.status.id === id) await list.write("old").catch(unlessForgotten);
+        })();
       });
       await browser.clearData(tab);
       await tab.evaluate(() => writing);
@@ -215,7 +263,9 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
   test("tabs show the same state even if their programs differ without a new version", async (t) => {
     const browser = await Browser.open(t);
     const [first, second] = [await browser.tab(), await browser.blankTab()];
-    await second.evaluate(() => { machine.apply = (items, text) => [...items, text.toUpperCase()]; });
+    await second.evaluate(() => {
+      machine.apply = (items, text) => [...items, text.toUpperCase()];
+    });
     const items = await write(await browser.start(second), "milk");
     await show([first, second], ...items);
   });
@@ -254,20 +304,26 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
 
   test("a browser whose first lock takes three seconds is no error, with a name or with `indexedDb`", async (t) => {
     const tab = await (await Browser.open(t)).blankTab();
-    assert.deepEqual(await tab.evaluate(() => {
-      const request = navigator.locks.request.bind(navigator.locks);
-      const ready = new Promise((resolve) => { setTimeout(resolve, 3_200); });
-      navigator.locks.request = (...args) => ready.then(() => request(...args));
-      const fixed = { id: 1, firstNodes: [1], store: indexedDb("other"), transport: messagePort({}) };
-      const use = async (options) => (await Service.start({ ...options, machine })).write("milk");
-      return Promise.all([{ name: "list" }, fixed].map(use));
-    }), [["milk"], ["milk"]]);
+    assert.deepEqual(
+      await tab.evaluate(() => {
+        const request = navigator.locks.request.bind(navigator.locks);
+        const ready = new Promise((resolve) => {
+          setTimeout(resolve, 3_200);
+        });
+        navigator.locks.request = (...args) => ready.then(() => request(...args));
+        const fixed = { id: 1, firstNodes: [1], store: indexedDb("other"), transport: messagePort({}) };
+        const use = async (options) => (await Service.start({ ...options, machine })).write("milk");
+        return Promise.all([{ name: "list" }, fixed].map(use));
+      }),
+      [["milk"], ["milk"]],
+    );
   });
 
   longTest("three tabs of a fresh browser start on a processor that is six times slower", async (t) => {
     const browser = await Browser.open(t);
     const tabs = await Promise.all(numbers(3).map(() => browser.blankTab()));
-    for (const tab of tabs) await (await browser.context.newCDPSession(tab)).send("Emulation.setCPUThrottlingRate", { rate: 6 });
+    for (const tab of tabs)
+      await (await browser.context.newCDPSession(tab)).send("Emulation.setCPUThrottlingRate", { rate: 6 });
     await Promise.all(tabs.map(async (tab, at) => write(await browser.start(tab), at)));
     assert.deepEqual((await read(tabs[0])).sort(), numbers(3));
   });
@@ -277,7 +333,11 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     const [old, tab] = [await browser.blankTab(), await browser.blankTab()];
     const [duplicate, early] = await old.evaluate(async () => {
       const options = (id) => ({
-        id, firstNodes: [1, 2, 3], store: indexedDb(`list-${id}`), transport: broadcastChannel("list"), machine,
+        id,
+        firstNodes: [1, 2, 3],
+        store: indexedDb(`list-${id}`),
+        transport: broadcastChannel("list"),
+        machine,
       });
       const nodes = await Promise.all([1, 2, 3].map((id) => Service.start(options(id))));
       await nodes[0].write("milk");
@@ -285,7 +345,10 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
       await nodes[1].write("eggs");
       return Promise.all([outcome(Service.start(options(2))), outcome(start())]);
     });
-    assert.match(duplicate.message, /^another tab uses the store "list-2"\. Close that tab, or open this page as another node/);
+    assert.match(
+      duplicate.message,
+      /^another tab uses the store "list-2"\. Close that tab, or open this page as another node/,
+    );
     assert.equal(early.detail, "in-use");
     assert.match(early.message, /older version of this page/);
     await old.close();
@@ -295,7 +358,9 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
   });
 
   test("forbidden storage has a sentence and a detail", async (t) => {
-    const sandboxed = await (await Browser.open(t, { address: await site(t, { csp: "sandbox allow-scripts" }) })).blankTab();
+    const sandboxed = await (
+      await Browser.open(t, { address: await site(t, { csp: "sandbox allow-scripts" }) })
+    ).blankTab();
     const error = await sandboxed.evaluate(() => outcome(start()));
     assert.equal(error.detail, "storage-forbidden");
     assert.match(error.message, /Allow cookies and site data/);

@@ -55,7 +55,12 @@ export function snippets(language) {
   return [...pages.matchAll(/^```(\w+)\n([^]*?)^```$/gm)].filter(([, of]) => of === language).map(([, , code]) => code);
 }
 
-const TYPES = { ".html": "text/html", ".js": "text/javascript", ".mjs": "text/javascript", ".wasm": "application/wasm" };
+const TYPES = {
+  ".html": "text/html",
+  ".js": "text/javascript",
+  ".mjs": "text/javascript",
+  ".wasm": "application/wasm",
+};
 
 /** Serves a folder to a test, with a Content Security Policy if there is one. `pages` are files that are not on disk. */
 export async function serve(test, folder, { csp, pages = {} } = {}) {

@@ -8,9 +8,18 @@ import { here, installed, linkTool, run, typeRoots } from "./tools.mjs";
 async function compile(resolution, files, options = {}) {
   const project = join(here, `types/tsconfig.${resolution}.json`);
   const compilerOptions = {
-    strict: true, noEmit: true, exactOptionalPropertyTypes: true, noUncheckedIndexedAccess: true, skipLibCheck: false,
-    target: "es2022", lib: ["es2022"], types: [], moduleDetection: "force",
-    module: resolution === "nodenext" ? "nodenext" : "esnext", moduleResolution: resolution, ...options,
+    strict: true,
+    noEmit: true,
+    exactOptionalPropertyTypes: true,
+    noUncheckedIndexedAccess: true,
+    skipLibCheck: false,
+    target: "es2022",
+    lib: ["es2022"],
+    types: [],
+    moduleDetection: "force",
+    module: resolution === "nodenext" ? "nodenext" : "esnext",
+    moduleResolution: resolution,
+    ...options,
   };
   writeFileSync(project, JSON.stringify({ compilerOptions, files }));
   return run("typescript", "tsc", "--project", project, "--pretty", "false");
@@ -34,7 +43,9 @@ for (const resolution of ["nodenext", "bundler"]) {
     for (const file of files) {
       const errors = output.split("\n").filter((line) => line.startsWith(`types/${file}(`));
       const lines = errors.map((line) => Number(/\d+/.exec(line)[0]));
-      const source = readFileSync(join(here, "types", file), "utf8").trimEnd().split("\n");
+      const source = readFileSync(join(here, "types", file), "utf8")
+        .trimEnd()
+        .split("\n");
       assert.deepEqual([...new Set(lines)], source.map((_, at) => at + 1).slice(2), output);
     }
   });
@@ -52,5 +63,8 @@ test("the examples, which the README shows, use names and arguments that are the
   const { output } = await compile("nodenext", files, options);
   // The compiler does not know that the target of a form's event is the form.
   const allowed = /^$|'(elements|reset)' does not exist on type 'EventTarget'/;
-  assert.deepEqual(output.split(/\r?\n/).filter((line) => !allowed.test(line)), []);
+  assert.deepEqual(
+    output.split(/\r?\n/).filter((line) => !allowed.test(line)),
+    [],
+  );
 });

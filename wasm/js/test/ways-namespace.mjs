@@ -9,37 +9,51 @@ import test, { after } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { here, installed, linkTool, serve, tool } from "./tools.mjs";
 
-assert.deepEqual(Object.keys(networkInterfaces()), ["lo"], "run ways-web-rtc.test.mjs, which makes a network for this file");
+assert.deepEqual(
+  Object.keys(networkInterfaces()),
+  ["lo"],
+  "run ways-web-rtc.test.mjs, which makes a network for this file",
+);
 
 const TIMEOUT = 120_000;
 const { chromium } = await tool("playwright-core");
 // Chromium offers the address of `lo` only to a page that may use camera and microphone.
 const args = [
-  "--allow-loopback-in-peer-connection", "--use-fake-device-for-media-stream", "--use-fake-ui-for-media-stream",
-  "--disable-dev-shm-usage", "--disable-gpu", "--no-sandbox",
+  "--allow-loopback-in-peer-connection",
+  "--use-fake-device-for-media-stream",
+  "--use-fake-ui-for-media-stream",
+  "--disable-dev-shm-usage",
+  "--disable-gpu",
+  "--no-sandbox",
 ];
 const browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args, timeout: TIMEOUT });
 after(() => browser.close());
 
 async function until(isSo) {
-  for (const end = Date.now() + TIMEOUT / 2; !(await isSo()); await sleep(50)) assert.ok(Date.now() < end, `waited in vain: ${isSo}`);
+  for (const end = Date.now() + TIMEOUT / 2; !(await isSo()); await sleep(50))
+    assert.ok(Date.now() < end, `waited in vain: ${isSo}`);
 }
 
 /** Opens an example in three browsers. Its service is the global `list`, and its transport `transport`. */
 async function open(t, name) {
-  const html = readFileSync(join(installed, "examples", name), "utf8").replace(/const (list|transport) =/g, "const $1 = globalThis.$1 =");
+  const html = readFileSync(join(installed, "examples", name), "utf8").replace(
+    /const (list|transport) =/g,
+    "const $1 = globalThis.$1 =",
+  );
   const address = await serve(t, here, { pages: { "/index.html": html } });
   const errors = [];
   t.after(() => assert.deepEqual(errors, []));
-  return Promise.all([1, 2, 3].map(async () => {
-    const context = await browser.newContext({ permissions: ["camera", "microphone"] });
-    t.after(() => context.close());
-    const page = await context.newPage();
-    page.on("pageerror", (error) => errors.push(String(error)));
-    await page.goto(`${address}/index.html`);
-    await until(() => page.evaluate("globalThis.list !== undefined"));
-    return page;
-  }));
+  return Promise.all(
+    [1, 2, 3].map(async () => {
+      const context = await browser.newContext({ permissions: ["camera", "microphone"] });
+      t.after(() => context.close());
+      const page = await context.newPage();
+      page.on("pageerror", (error) => errors.push(String(error)));
+      await page.goto(`${address}/index.html`);
+      await until(() => page.evaluate("globalThis.list !== undefined"));
+      return page;
+    }),
+  );
 }
 
 async function add(page, text) {
@@ -50,7 +64,8 @@ async function add(page, text) {
 const says = (page, words) => until(async () => words.test(await page.getByRole("status").textContent()));
 
 async function allShow(pages, texts) {
-  for (const page of pages) await until(async () => `${await page.getByRole("listitem").allTextContents()}` === `${texts}`);
+  for (const page of pages)
+    await until(async () => `${await page.getByRole("listitem").allTextContents()}` === `${texts}`);
 }
 
 test("browsers find each other through a relay, and go on without it", { timeout: TIMEOUT }, async (t) => {
@@ -71,7 +86,9 @@ test("browsers find each other through a relay, and go on without it", { timeout
 
   server.kill("SIGKILL");
   await once(server, "exit");
-  await bob.evaluate(async () => { await list.write("x".repeat(1_000_000)); }); // Four times the limit of one message.
+  await bob.evaluate(async () => {
+    await list.write("x".repeat(1_000_000));
+  }); // Four times the limit of one message.
   await until(() => cem.evaluate(() => list.state[2] === "x".repeat(1_000_000)));
 });
 
@@ -99,7 +116,8 @@ test("browsers connect by copied texts, and one connection leads to all", { time
   await add(cem, "milk");
   await allShow(pages, ["milk"]);
 
-  const refusal = (page, text) => page.evaluate((it) => transport.accept(it).catch(({ code, message }) => `${code}: ${message}`), text);
+  const refusal = (page, text) =>
+    page.evaluate((it) => transport.accept(it).catch(({ code, message }) => `${code}: ${message}`), text);
   assert.match(await refusal(bob, "hello"), /invalid: this text is no invitation/);
   assert.match(await refusal(bob, invitation.slice(0, 200)), /invalid: this text is no invitation/);
   assert.match(await refusal(ann, invitation), /invalid: this text is from this browser/);

@@ -43,13 +43,18 @@ async function alone(t, machine, options = { id: 1, firstNodes: [1], transport: 
   return service;
 }
 
-test("three servers go on without any one of them, and each write of a client counts once", { timeout: TIMEOUT }, async (t) => {
+test("three servers go on without any one of them, and each write of a client counts once", {
+  timeout: TIMEOUT,
+}, async (t) => {
   linkTool("ws");
   const ports = await freePorts(3);
   const cwd = mkdtempSync(join(here, "folder-"));
   for (const name of ["servers.mjs", "client.mjs"]) {
     const program = readFileSync(join(installed, "examples", name), "utf8");
-    writeFileSync(join(cwd, name), program.replace(/808(\d)/g, (_, id) => ports[id - 1]));
+    writeFileSync(
+      join(cwd, name),
+      program.replace(/808(\d)/g, (_, id) => ports[id - 1]),
+    );
   }
   const start = (id) => {
     const server = spawn(process.execPath, ["servers.mjs", `${id}`], { cwd, stdio: "inherit" });
@@ -86,7 +91,10 @@ test("three servers go on without any one of them, and each write of a client co
   assert.deepEqual(codes, [undefined, "lost", undefined]);
 });
 
-for (const [kind, options] of [["firstNodes", undefined], ["a name", { name: "sum" }]]) {
+for (const [kind, options] of [
+  ["firstNodes", undefined],
+  ["a name", { name: "sum" }],
+]) {
   test(`a write whose answer is lost is applied once, by a node with ${kind}`, { timeout: TIMEOUT }, async (t) => {
     const apply = (sum, add) => {
       if (sum + add > 10) throw new RangeError("too much");
@@ -113,7 +121,10 @@ for (const [kind, options] of [["firstNodes", undefined], ["a name", { name: "su
 
 test("a client watches a long state and a query", { timeout: TIMEOUT }, async (t) => {
   const service = await alone(t, { initial: [], apply: (items, text) => [...items, text] });
-  const url = await listen(t, clients(service, { query: (items, word) => items.filter((text) => text.startsWith(word.trim())).length }).connect);
+  const url = await listen(
+    t,
+    clients(service, { query: (items, word) => items.filter((text) => text.startsWith(word.trim())).length }).connect,
+  );
   const [whole, light] = [await connect(t, url), await connect(t, url, { state: false })];
   const counts = [];
   light.watchQuery("t", (count) => counts.push(count));
@@ -127,7 +138,12 @@ test("a client watches a long state and a query", { timeout: TIMEOUT }, async (t
 });
 
 test("a server answers bad questions with a reason, and goes on", { timeout: TIMEOUT }, async (t) => {
-  const machine = { initial: new Map(), apply: (map) => map, save: (map) => [...map], load: (entries) => new Map(entries) };
+  const machine = {
+    initial: new Map(),
+    apply: (map) => map,
+    save: (map) => [...map],
+    load: (entries) => new Map(entries),
+  };
   const url = await listen(t, clients(await alone(t, machine)).connect);
   const socket = new WebSocket(url);
   await once(socket, "open");
@@ -141,11 +157,20 @@ test("a server answers bad questions with a reason, and goes on", { timeout: TIM
     socket.send(text);
     assert.match(JSON.parse((await once(socket, "message"))[0]).reply.invalid, reason);
   }
-  await assert.rejects(connect(t, url), { code: "invalid", message: /the state is a Map.*connect with `state: false`/ });
+  await assert.rejects(connect(t, url), {
+    code: "invalid",
+    message: /the state is a Map.*connect with `state: false`/,
+  });
 });
 
 test("a client says what is wrong with an address", { timeout: TIMEOUT }, async (t) => {
-  await assert.rejects(connect(t, "localhost:8081"), { code: "ERR_INVALID_URL", message: /use an address such as ws:/ });
+  await assert.rejects(connect(t, "localhost:8081"), {
+    code: "ERR_INVALID_URL",
+    message: /use an address such as ws:/,
+  });
   const [port] = await freePorts(1);
-  await assert.rejects(connect(t, `ws://127.0.0.1:${port}`, { timeoutMs: 1 }), { code: "timed-out", message: /no server answers at 127/ });
+  await assert.rejects(connect(t, `ws://127.0.0.1:${port}`, { timeoutMs: 1 }), {
+    code: "timed-out",
+    message: /no server answers at 127/,
+  });
 });

@@ -25,7 +25,8 @@ function simulate(t) {
   t.mock.method(performance, "now", () => nowMs);
   t.mock.method(globalThis, "setTimeout", (run, waitMs) => add(run, waitMs));
   t.mock.method(globalThis, "setInterval", (run, waitMs) => add(run, waitMs, waitMs));
-  for (const name of ["clearTimeout", "clearInterval"]) t.mock.method(globalThis, name, (timer) => timers.delete(timer));
+  for (const name of ["clearTimeout", "clearInterval"])
+    t.mock.method(globalThis, name, (timer) => timers.delete(timer));
   const net = { servers: new Map(), sockets: [], accepted: [], isMute: false, timers };
   net.pass = (waitMs) => {
     const endMs = nowMs + waitMs;
@@ -100,7 +101,13 @@ test("a packet goes to its node, to everybody, or to the connections whose nodes
   assert.deepEqual([heard(2, 0), heard(3, 2), heard(1, 3), heard(2, 1), heard(2, 9)], [[3, 4], [2], [3], [], [4]]);
   assert.deepEqual(nodes[0].heard, [2, 3, 2, 2]);
   net.pass(5_000);
-  assert.deepEqual([heard(1, 0), heard(1, 3)], [[2, 3, 4], [3, 4]]);
+  assert.deepEqual(
+    [heard(1, 0), heard(1, 3)],
+    [
+      [2, 3, 4],
+      [3, 4],
+    ],
+  );
 });
 
 test("a port of each node gets a packet for everybody", () => {
@@ -208,7 +215,12 @@ test("servers and their guests reach each other without any one of the relays", 
     net.kill(urls[dead]);
     net.pass(10);
     const rest = all.filter((id) => id !== dead + 1);
-    talk(rest).forEach((heard, at) => assert.deepEqual(once(rest)[at].filter((id) => !heard.includes(id)), []));
+    talk(rest).forEach((heard, at) =>
+      assert.deepEqual(
+        once(rest)[at].filter((id) => !heard.includes(id)),
+        [],
+      ),
+    );
     assert.deepEqual(nodes[4].reports, []);
     for (const node of nodes) node.end();
     net.pass(10);
@@ -216,8 +228,13 @@ test("servers and their guests reach each other without any one of the relays", 
 });
 
 test("wrong addresses and arguments get a remedy", () => {
-  const invalid = { name: "TypeError", code: "ERR_INVALID_URL", message: /use an address such as ws:\/\/localhost:8080/ };
-  for (const url of ["", "localhost:8080", "ws://", [A, "ftp://127.0.0.1"]]) assert.throws(() => webSocket(url), invalid);
+  const invalid = {
+    name: "TypeError",
+    code: "ERR_INVALID_URL",
+    message: /use an address such as ws:\/\/localhost:8080/,
+  };
+  for (const url of ["", "localhost:8080", "ws://", [A, "ftp://127.0.0.1"]])
+    assert.throws(() => webSocket(url), invalid);
   assert.throws(() => relay({ others: ["127.0.0.1:8080"] }), invalid);
   assert.throws(() => webSocket([]), /needs the address of a relay/);
   assert.throws(() => webSocket(8080), /url must be a string, got the number 8080/);

@@ -4,12 +4,32 @@ import test from "node:test";
 import { ScriptWorld, Simulation, parseConfig } from "raftbare/simulator";
 
 const CALM = {
-  servers: 3, voters: 3, loss: 0, duplication: 0, truncation: 0, delayUs: 2_000, straggling: 0, partialDrain: 0,
-  crashInDrain: 0, faultEveryUs: 0, clientEveryUs: 10_000, burst: 3, transfers: 0, membership: false, snapshots: false,
+  servers: 3,
+  voters: 3,
+  loss: 0,
+  duplication: 0,
+  truncation: 0,
+  delayUs: 2_000,
+  straggling: 0,
+  partialDrain: 0,
+  crashInDrain: 0,
+  faultEveryUs: 0,
+  clientEveryUs: 10_000,
+  burst: 3,
+  transfers: 0,
+  membership: false,
+  snapshots: false,
   nodeOptions: { transferTimeouts: 8 },
 };
 const NONE = {
-  crashes: 0n, faults: 0n, elections: 1n, snapshots: 0n, configChanges: 0n, reads: 0n, transfers: 0n, handovers: 0n,
+  crashes: 0n,
+  faults: 0n,
+  elections: 1n,
+  snapshots: 0n,
+  configChanges: 0n,
+  reads: 0n,
+  transfers: 0n,
+  handovers: 0n,
 };
 
 /** Numbers of events in a simulation with these options after 1,000 steps. */
@@ -33,8 +53,12 @@ test("each option is taken up to its limit, and no further", () => {
     assert.throws(() => new Simulation(1n, { [name]: most + 1 }), { name: "RangeError", message: new RegExp(name) });
   }
   const nodeOptions = {
-    stableLeadership: { silentTimeouts: 7 }, neverLeads: true, refusesLostTail: true, asynchronousStorage: true,
-    events: true, transferTimeouts: 5,
+    stableLeadership: { silentTimeouts: 7 },
+    neverLeads: true,
+    refusesLostTail: true,
+    asynchronousStorage: true,
+    events: true,
+    transferTimeouts: 5,
   };
   for (const name of Object.keys(nodeOptions)) {
     const one = { transferTimeouts: 8, [name]: nodeOptions[name] };
@@ -64,18 +88,31 @@ test("what is refused changes nothing in a world", () => {
   const [{ number }] = world.pending;
   for (const id of [0n, 4n, (1n << 64n) + 1n]) {
     for (const use of [
-      () => world.crash(id), () => world.restart(id), () => world.fireTimer(id), () => world.propose(id),
-      () => world.transfer(id, 1n), () => world.transfer(1n, id), () => world.cut(id, 1n), () => world.cut(1n, id),
-      () => world.isLinked(id, 1n), () => world.isLinked(1n, id),
+      () => world.crash(id),
+      () => world.restart(id),
+      () => world.fireTimer(id),
+      () => world.propose(id),
+      () => world.transfer(id, 1n),
+      () => world.transfer(1n, id),
+      () => world.cut(id, 1n),
+      () => world.cut(1n, id),
+      () => world.isLinked(id, 1n),
+      () => world.isLinked(1n, id),
     ]) {
       assert.throws(use, RangeError, `${use} ${id}`);
     }
   }
   for (const use of [
-    () => world.withdraw(number + (1n << 64n)), () => world.putOff(number + (1n << 64n), 0),
-    () => world.repeat(number + (1n << 64n), 0), () => world.putOff(number, 1e9 + 1), () => world.putOff(number, -1),
-    () => world.repeat(number, 1e9 + 1), () => world.repeat(number, -1), () => world.run(2 ** 32),
-    () => world.runAndHeal(2 ** 32), () => world.runAndHeal(-1),
+    () => world.withdraw(number + (1n << 64n)),
+    () => world.putOff(number + (1n << 64n), 0),
+    () => world.repeat(number + (1n << 64n), 0),
+    () => world.putOff(number, 1e9 + 1),
+    () => world.putOff(number, -1),
+    () => world.repeat(number, 1e9 + 1),
+    () => world.repeat(number, -1),
+    () => world.run(2 ** 32),
+    () => world.runAndHeal(2 ** 32),
+    () => world.runAndHeal(-1),
   ]) {
     assert.throws(use, RangeError, `${use}`);
   }
@@ -83,7 +120,10 @@ test("what is refused changes nothing in a world", () => {
 
   const script = new ScriptWorld();
   for (const use of [
-    (id) => script.server(id), (id) => script.outline(id), (id) => script.isCut(id, 1n), (id) => script.isCut(1n, id),
+    (id) => script.server(id),
+    (id) => script.outline(id),
+    (id) => script.isCut(id, 1n),
+    (id) => script.isCut(1n, id),
     (id) => script.getCommitStatus(id, { term: 1n, index: 1n }),
     (id) => script.getCommitStatus(1n, { term: id, index: 1n }),
     (id) => script.getCommitStatus(1n, { term: 1n, index: id }),
@@ -134,25 +174,48 @@ test("a script shows each field of its servers", () => {
   const last = { term: 1n, index: 4n };
   assert.deepEqual([log.lastPosition, disk.log.lastPosition, actions.isEmpty], [last, last, true]);
   assert.deepEqual(candidate, {
-    role: "candidate", isPreCandidate: false, currentTerm: 2n, votedFor: 3n, leaderId: undefined, commitIndex: 2n,
-    durableIndex: 4n, transferTarget: undefined, matchIndexes: new Map(), lostTails: [],
+    role: "candidate",
+    isPreCandidate: false,
+    currentTerm: 2n,
+    votedFor: 3n,
+    leaderId: undefined,
+    commitIndex: 2n,
+    durableIndex: 4n,
+    transferTarget: undefined,
+    matchIndexes: new Map(),
+    lostTails: [],
   });
   assert.deepEqual([disk.currentTerm, disk.votedFor], [2n, 3n]);
   assert.deepEqual(rest, { id: 3n, writes: [], applied: 2n, digest: 0n }); // no command is committed that it knows of
   const leader = world.server(1n);
-  assert.deepEqual(leader.node.matchIndexes, new Map([[1n, 4n], [2n, 0n], [3n, 4n]]));
+  assert.deepEqual(
+    leader.node.matchIndexes,
+    new Map([
+      [1n, 4n],
+      [2n, 0n],
+      [3n, 4n],
+    ]),
+  );
   assert.ok(leader.applied === 4n && leader.digest > 0xffffn, `${leader.digest}`);
   const late = world.server(2n);
   assert.deepEqual(late.writes, [{ type: "hardState", currentTerm: 1n, votedFor: 1n }]);
   assert.deepEqual([late.node.votedFor, late.node.leaderId, late.disk.votedFor], [1n, 1n, undefined]);
-  const statuses = [[1n, 4n], [3n, 1n]].map(([term, index]) => world.getCommitStatus(1n, { term, index }));
+  const statuses = [
+    [1n, 4n],
+    [3n, 1n],
+  ].map(([term, index]) => world.getCommitStatus(1n, { term, index }));
   assert.deepEqual(statuses, ["committed", "rejected"]);
 
   const careful = new ScriptWorld();
   careful.step("start 1,2,3\nfound 1 {1,2,3}\nsettle\noptions 2 stable 8\ntimeout 2");
   const { next, isAsynchronous, waitingWrites, ...outlined } = careful.outline().servers[1].node;
   assert.deepEqual(outlined, {
-    role: "candidate", isPreCandidate: true, currentTerm: 1n, votedFor: 1n, leaderId: undefined, commitIndex: 0n,
+    role: "candidate",
+    isPreCandidate: true,
+    currentTerm: 1n,
+    votedFor: 1n,
+    leaderId: undefined,
+    commitIndex: 0n,
     lostTails: [],
   });
   assert.equal(careful.server(2n).node.isPreCandidate, true);
@@ -161,7 +224,9 @@ test("a script shows each field of its servers", () => {
 test("a script shows a snapshot on its way to a node, and to its disk", () => {
   const world = new ScriptWorld();
   world.step("start 1,2\nfound 1 {1,2}\nsettle\npropose 1 3\nsettle\nsnapshot 1\ncrash 2");
-  world.step("restart 2 t1 vote 1 snapshot {1,2} log 0/0[config({1,2})]\noptions 2 asynchronous\nheartbeat 1\ndeliver\ndeliver");
+  world.step(
+    "restart 2 t1 vote 1 snapshot {1,2} log 0/0[config({1,2})]\noptions 2 asynchronous\nheartbeat 1\ndeliver\ndeliver",
+  );
   const snapshot = { type: "snapshot", position: { term: 1n, index: 5n }, config: parseConfig("{1,2}") };
   const [{ from, to, text, payload }] = world.inFlight;
   assert.deepEqual([from, to, text, payload], [1n, 2n, "2 < snapshot 1/5 {1,2}", snapshot]);
@@ -172,9 +237,18 @@ test("a script shows a snapshot on its way to a node, and to its disk", () => {
 test("a script names what a node is to do next, and what it did", () => {
   const world = new ScriptWorld();
   const { recorded } = world.step("start 1,2\nmanual 1,2\nfound 1 {1,2}\ntimeout 2\nheartbeat 1\ncrash 2\nrestart 2");
-  assert.deepEqual(recorded.map(({ node, did }) => [node, did]), [
-    [1n, "start"], [2n, "start"], [1n, "propose"], [2n, "timeout"], [1n, "note"], [2n, "crash"], [2n, "start"],
-  ]);
+  assert.deepEqual(
+    recorded.map(({ node, did }) => [node, did]),
+    [
+      [1n, "start"],
+      [2n, "start"],
+      [1n, "propose"],
+      [2n, "timeout"],
+      [1n, "note"],
+      [2n, "crash"],
+      [2n, "start"],
+    ],
+  );
   const seen = new Set();
   const take = (id) => {
     const { next } = world.outline().servers[id - 1].node;
@@ -193,7 +267,12 @@ test("a script names what a node is to do next, and what it did", () => {
   world.step("snapshot 1\ncrash 2\nrestart 2 t1 vote 1 snapshot {1,2} log 0/0[config({1,2})]\nheartbeat 1");
   settle();
   assert.deepEqual([...seen].sort(), [
-    "appendLogEntries", "broadcastMessage", "installSnapshot", "saveCurrentTerm", "saveVotedFor", "sendMessage",
+    "appendLogEntries",
+    "broadcastMessage",
+    "installSnapshot",
+    "saveCurrentTerm",
+    "saveVotedFor",
+    "sendMessage",
     "setElectionTimeout",
   ]);
 });

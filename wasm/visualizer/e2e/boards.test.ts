@@ -80,7 +80,7 @@ async function plugIn(page: Page, cluster: Cluster): Promise<() => Promise<void>
   let isOver = false;
   const run = async (): Promise<void> => {
     const begin = performance.now();
-    for (let passed = 0; !isOver;) {
+    for (let passed = 0; !isOver; ) {
       const wanted = performance.now() - begin;
       cluster.run(Math.min(50, wanted - passed));
       passed = Math.max(wanted - 1_000, Math.min(wanted, passed + 50));

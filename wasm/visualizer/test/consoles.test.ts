@@ -8,7 +8,12 @@ test("a board is shown as its console describes it", () => {
   const board = new BoardConsole();
   expect(board.push("* leader of term 2\r\n* nod", 1)).toEqual([]);
   const [start] = board.push("e 2 starts in term 1 at 1/3\r\n", 5);
-  expect(start).toMatchObject({ at: 5, node: 2, did: "start", now: expect.stringMatching(/^2 follower t1 vote - commit 0 /) });
+  expect(start).toMatchObject({
+    at: 5,
+    node: 2,
+    did: "start",
+    now: expect.stringMatching(/^2 follower t1 vote - commit 0 /),
+  });
   const text = "* leader of term 2\n* 0/1 {1,2,3}\n* 1/3 put colour green\n* 2/5 put colour blue\n";
   const events = board.push(text, 9);
   expect(events.map(({ did, text }) => [did, text])).toEqual([
@@ -26,7 +31,10 @@ test("the status of a board counts, and the state comes only with changes", () =
   const board = new BoardConsole();
   const status = `ok node 3 follower term 4 commit 9 applied 9 last 4/10 snapshot 2/7 ${REST}\n`;
   const [first] = board.push(status, 1);
-  expect(first).toMatchObject({ did: "start", now: "3 follower t4 vote - commit 9 snapshot {} log 2/7[term(4) cmd cmd]" });
+  expect(first).toMatchObject({
+    did: "start",
+    now: "3 follower t4 vote - commit 9 snapshot {} log 2/7[term(4) cmd cmd]",
+  });
   expect(board.push(status, 2)).toMatchObject([{ did: "note", text: "", now: undefined }]);
   expect(board.end(3)).toMatchObject([{ at: 3, node: 3, did: "crash" }]);
   expect(board.end(4)).toEqual([]);

@@ -148,7 +148,10 @@ describe("by hand", () => {
   test("a leader that is cut off stays one for itself, and another is elected", () => {
     const run = started(5, 1_000_000);
     const [leader] = leaders(run);
-    run.cluster.partition([leader!], [1, 2, 3, 4, 5].filter((id) => id !== leader));
+    run.cluster.partition(
+      [leader!],
+      [1, 2, 3, 4, 5].filter((id) => id !== leader),
+    );
     run.runTo(2_500_000);
     expect(leaders(run)).toHaveLength(2);
     run.act(["mend"]);
@@ -166,7 +169,8 @@ describe("by hand", () => {
     const inTerm = [...run.moment.outline.values()].filter((node) => node?.currentTerm === term);
     expect(inTerm.filter((node) => node?.role === "leader")).toEqual([]);
     if (size > 2) expect(inTerm.filter((node) => node?.role === "candidate").length).toBeGreaterThanOrEqual(2);
-    if (size > 4) expect(run.moment.notes.some(({ text }) => /it already voted for \d+ in term \d+/.test(text))).toBe(true);
+    if (size > 4)
+      expect(run.moment.notes.some(({ text }) => /it already voted for \d+ in term \d+/.test(text))).toBe(true);
   });
 
   test("a vote that is forgotten ends in two leaders of one term", () => {

@@ -9,7 +9,10 @@ import { leaders, started } from "./tools.js";
 const ALL = [1, 2, 3, 4, 5];
 
 function split(run: Run, id: number): void {
-  run.cluster.partition([id], ALL.filter((other) => other !== id));
+  run.cluster.partition(
+    [id],
+    ALL.filter((other) => other !== id),
+  );
 }
 
 function notesOf(run: Run): string {

@@ -104,7 +104,9 @@ describe("a leader that goes on alone", () => {
     const rows = Array.from({ length: trace.length }, (_, row) => describeRow(trace, row)).join("\n");
     expect(rows).toContain("1 to 3: No other server keeps up in term 1. Let me go on alone from position 1/9.");
     expect(rows).toContain("3 to 1: You can go on alone: I count for every entry that you had stored at your call.");
-    expect(rows).toContain("Witness 3 stores term 1, its vote for 1 and position 1/9, from which it has let 1 go on alone.");
+    expect(rows).toContain(
+      "Witness 3 stores term 1, its vote for 1 and position 1/9, from which it has let 1 go on alone.",
+    );
     expect(rows).not.toMatch(/\d{20}/);
     const text = `3 t1 #9 AppendEntriesReply last 1/${2n ** 64n - 1n}`;
     expect(flightText({ from: 3, text }, moment.witnesses)).toBe("3 t1 #9 AppendEntriesReply last 1/end");
@@ -112,7 +114,11 @@ describe("a leader that goes on alone", () => {
   });
 
   test.each([
-    ["mend\ncrash 1\n", "Server 2 must wait for 1: witness 3 has let 1 go on alone, and does not know", "1 alone from 1/9"],
+    [
+      "mend\ncrash 1\n",
+      "Server 2 must wait for 1: witness 3 has let 1 go on alone, and does not know",
+      "1 alone from 1/9",
+    ],
     ["crash 3\n", "Witness 3 is down: it has let 1 go on alone", "1 alone from 1/9"],
     ["mend\ntimeout 1\nsettle\n", RESTS, "position 1/10"],
     ["mend\ncrash 1\nrestart 1\ntimeout 1\nsettle\n", RESTS, "position 1/9"],

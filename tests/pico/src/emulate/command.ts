@@ -34,7 +34,9 @@ export function emulate({ program, script, boards, seed }: Options, output: Outp
       timeline.update();
       if (Date.now() - reported < PROGRESS) return;
       reported = Date.now();
-      output.warn(`note: ${place()}${(cluster.now / 1e9).toFixed(1)} s emulated in ${Math.round((reported - start) / 1e3)} s`);
+      output.warn(
+        `note: ${place()}${(cluster.now / 1e9).toFixed(1)} s emulated in ${Math.round((reported - start) / 1e3)} s`,
+      );
     };
     desk = new Desk(cluster, timeline);
     desk.run(steps);

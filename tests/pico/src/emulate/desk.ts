@@ -124,7 +124,13 @@ export class Desk {
   }
 
   /** Waits for a condition that begins `within` milliseconds, and stays for `hold`. Returns the boards that meet it. */
-  private expect(some: Some, meets: (it: Board) => boolean, state: (it: Board) => string, within: number, hold = 0): Board[] {
+  private expect(
+    some: Some,
+    meets: (it: Board) => boolean,
+    state: (it: Board) => string,
+    within: number,
+    hold = 0,
+  ): Board[] {
     const { cluster } = this;
     const boards = this.boards(some);
     const isSearch = some === "any" || some === "one";
@@ -143,7 +149,9 @@ export class Desk {
         cluster.step(end);
       } else if (first === undefined) {
         const states = boards.map((board) => `board ${board.id} has ${board.hasPower ? state(board) : "no power"}`);
-        throw new Error(`the expectation fails after ${((cluster.now - start) / 1e9).toFixed(3)} s: ${states.join(", ")}`);
+        throw new Error(
+          `the expectation fails after ${((cluster.now - start) / 1e9).toFixed(3)} s: ${states.join(", ")}`,
+        );
       } else {
         if (isSearch) this.timeline.event((this.found = first), "is found");
         return met;

@@ -39,13 +39,17 @@ export class Projection {
     if (this.areas.some((area) => this.life({ ...area, erases: area.erases - 1 }) < years)) {
       throw new Error(`${flash} is projected to last ${span(this.years)}, not ${span(years)}: write less often`);
     }
-    throw new Error(`too little was counted to tell whether ${flash} lasts ${span(years)}: run longer before this line`);
+    throw new Error(
+      `too little was counted to tell whether ${flash} lasts ${span(years)}: run longer before this line`,
+    );
   }
 
   lines(): string[] {
     const title = `Flash of board ${this.board}`;
     if (this.seconds === 0) {
-      return [`${title}: nothing counted. The count begins ${FIRST_START / 1e9} s after the first write, or at \`measure flash\`.`];
+      return [
+        `${title}: nothing counted. The count begins ${FIRST_START / 1e9} s after the first write, or at \`measure flash\`.`,
+      ];
     }
     const worst = this.areas.find((area) => this.life(area) === this.years);
     const time = `${figure(this.seconds)} s`;

@@ -46,7 +46,8 @@ export class Timeline {
     if (now - this.start < WINDOW) return;
     for (const { board, changes, lamp } of this.watched) {
       for (const [pin, count] of changes) {
-        if (count > CHANGES) this.event(board, `${pinState(pin, board.isHigh(pin))}, after ${count - CHANGES} more changes`);
+        if (count > CHANGES)
+          this.event(board, `${pinState(pin, board.isHigh(pin))}, after ${count - CHANGES} more changes`);
       }
       changes.clear();
       const time = board.lampTime(now);

@@ -39,7 +39,9 @@ export class Words {
   }
 
   fail(expected: string): never {
-    throw new Error(`expected ${expected}, found ${this.isEmpty ? "the end of the line" : `\`${this.left.join(" ")}\``}`);
+    throw new Error(
+      `expected ${expected}, found ${this.isEmpty ? "the end of the line" : `\`${this.left.join(" ")}\``}`,
+    );
   }
 
   /** Takes the next word if it is one of these. */

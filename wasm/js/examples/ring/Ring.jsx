@@ -13,7 +13,13 @@ export function Ring() {
     <div className="ring">
       <svg viewBox="-100 -100 200 200">
         {shown.messages.map((message) => (
-          <circle key={message.id} className="message" r="4" {...placeOnTheWay(message, shown)} onClick={() => cluster.lose(message.id)} />
+          <circle
+            key={message.id}
+            className="message"
+            r="4"
+            {...placeOnTheWay(message, shown)}
+            onClick={() => cluster.lose(message.id)}
+          />
         ))}
         {shown.nodes.map(({ id, role, term }) => {
           const { x, y } = placeOf(id, shown);
@@ -27,7 +33,13 @@ export function Ring() {
           );
         })}
       </svg>
-      <input type="range" aria-label="Time" max={cluster.history.end} value={shown.time} onChange={(event) => cluster.seek(Number(event.target.value))} />
+      <input
+        type="range"
+        aria-label="Time"
+        max={cluster.history.end}
+        value={shown.time}
+        onChange={(event) => cluster.seek(Number(event.target.value))}
+      />
       <button onClick={() => cluster.propose()}>Propose a command</button>
       <p>Committed: {Math.max(...shown.nodes.map((node) => node.commitIndex))}</p>
     </div>

@@ -51,9 +51,15 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
   #state!: State;
 
   private constructor(urls: readonly string[], Socket: SocketClass, timeoutMs: number, hasState: boolean) {
-    this.#nodes = new Nodes(urls, Socket, timeoutMs, (index, state) => this.#take(index, state as State), () => {
-      for (const listener of [...this.#statusListeners]) notify(listener, this.status);
-    });
+    this.#nodes = new Nodes(
+      urls,
+      Socket,
+      timeoutMs,
+      (index, state) => this.#take(index, state as State),
+      () => {
+        for (const listener of [...this.#statusListeners]) notify(listener, this.status);
+      },
+    );
     this.#hasState = hasState;
   }
 
@@ -64,14 +70,22 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
   ): Promise<Client<State, Command, Answer, Query, Found>> {
     const urls = addresses(nodes, "the address of a node");
     if (urls.length === 0) throw new TypeError("connect needs the address of a node, such as ws://localhost:7181");
-    const { timeoutMs = 10_000, WebSocket = globalThis.WebSocket } = object(options, "the second argument") as ClientOptions;
+    const { timeoutMs = 10_000, WebSocket = globalThis.WebSocket } = object(
+      options,
+      "the second argument",
+    ) as ClientOptions;
     if (typeof timeoutMs !== "number" || !(timeoutMs > 0)) {
       throw new RangeError(`timeoutMs must be a number above 0, got ${describe(timeoutMs)}`);
     }
     if (typeof WebSocket !== "function") {
       throw new Error("there is no WebSocket here: pass that of the package ws as connect(nodes, { WebSocket })");
     }
-    const client = new Client<State, Command, Answer, Query, Found>(urls, WebSocket, timeoutMs, options.state !== false);
+    const client = new Client<State, Command, Answer, Query, Found>(
+      urls,
+      WebSocket,
+      timeoutMs,
+      options.state !== false,
+    );
     try {
       await (client.#hasState ? client.read() : client.#nodes.ask(() => PING));
     } catch (error) {
@@ -168,7 +182,11 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
    *
    * While no node answers, the watch waits. If a node refuses the query, it calls `onError`, and tries again later.
    */
-  watchQuery(query: Query, listener: (found: Found) => void, onError: (error: ServiceError) => void = console.error): () => void {
+  watchQuery(
+    query: Query,
+    listener: (found: Found) => void,
+    onError: (error: ServiceError) => void = console.error,
+  ): () => void {
     const [sent, nodes] = [sendable(query, "the query"), this.#nodes.fork()];
     this.#watches.add(nodes);
     void follow(nodes, sent, (found) => listener(found as Found), onError);
@@ -201,7 +219,11 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
     while (!this.#nodes.isClosed) {
       try {
         // A new connection begins with a read, so that a node that lags cannot take the state back.
-        await this.#nodes.ask((known) => (known === 0 ? { read: { known } } : { watch: { known } }), WATCH_MS, Infinity);
+        await this.#nodes.ask(
+          (known) => (known === 0 ? { read: { known } } : { watch: { known } }),
+          WATCH_MS,
+          Infinity,
+        );
       } catch {
         // The nodes refuse this page, or cannot send this state. Both can change.
         if (!this.#nodes.isClosed) await sleep(PATIENCE_MS);
@@ -218,11 +240,20 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
 }
 
 /** Watches a query until the connection is closed. */
-async function follow(nodes: Nodes, query: unknown, listener: (found: unknown) => void, onError: (error: ServiceError) => void): Promise<void> {
+async function follow(
+  nodes: Nodes,
+  query: unknown,
+  listener: (found: unknown) => void,
+  onError: (error: ServiceError) => void,
+): Promise<void> {
   let when: When = "fresh";
   while (!nodes.isClosed) {
     try {
-      const reply = await nodes.ask(() => ({ query: { when, query } }), when === "fresh" ? PATIENCE_MS : WATCH_MS, Infinity);
+      const reply = await nodes.ask(
+        () => ({ query: { when, query } }),
+        when === "fresh" ? PATIENCE_MS : WATCH_MS,
+        Infinity,
+      );
       if (!("found" in reply) || nodes.isClosed) continue;
       when = { changed: reply.found.digest };
       notify(listener, reply.found.value);
@@ -237,7 +268,9 @@ function notify<T>(listener: (value: T) => void, value: T): void {
   try {
     listener(value);
   } catch (error) {
-    queueMicrotask(() => { throw error; }); // An ordinary uncaught exception, which does not stop other listeners.
+    queueMicrotask(() => {
+      throw error;
+    }); // An ordinary uncaught exception, which does not stop other listeners.
   }
 }
 
@@ -246,7 +279,8 @@ function sendable<T>(value: T, name: string): T {
 }
 
 function unknownSession(): ServiceError {
-  const text = "the session of this client has expired, or the cluster was restored, so the outcome of this command is unknown: "
-    + "read the state before you send the command again. The next write begins a new session";
+  const text =
+    "the session of this client has expired, or the cluster was restored, so the outcome of this command is unknown: " +
+    "read the state before you send the command again. The next write begins a new session";
   return new ServiceError("timed-out", text);
 }

@@ -11,7 +11,14 @@ export type SocketClass = new (url: string) => ClientSocket;
 
 /** A question, as `core/server/src/web.rs` reads it. */
 export type Question =
-  | { readonly write: { readonly session: number; readonly number: number; readonly openFrom: number; readonly command: unknown } }
+  | {
+      readonly write: {
+        readonly session: number;
+        readonly number: number;
+        readonly openFrom: number;
+        readonly command: unknown;
+      };
+    }
   | { readonly read: { readonly known: number } }
   | { readonly watch: { readonly known: number } }
   | { readonly query: { readonly when: When; readonly query: unknown } }
@@ -123,9 +130,11 @@ export class Connection {
       };
       this.#waiting.set(id, finish);
       wait();
-      this.#opened.then(() => {
-        if (this.#waiting.has(id)) this.#socket.send(text);
-      }).catch(() => finish({ failed: null }));
+      this.#opened
+        .then(() => {
+          if (this.#waiting.has(id)) this.#socket.send(text);
+        })
+        .catch(() => finish({ failed: null }));
     });
   }
 

@@ -52,7 +52,11 @@ export class Nodes {
   }
 
   /** Asks one node after the other until one answers. */
-  async ask(question: (known: number) => Question, patienceMs = PATIENCE_MS, timeoutMs = this.#timeoutMs): Promise<Reply> {
+  async ask(
+    question: (known: number) => Question,
+    patienceMs = PATIENCE_MS,
+    timeoutMs = this.#timeoutMs,
+  ): Promise<Reply> {
     const end = performance.now() + Math.max(timeoutMs, patienceMs);
     const refusals = new Map<number, string>();
     let [attempts, silences] = [0, 0];
@@ -68,7 +72,9 @@ export class Nodes {
       const asked = question(connection.known);
       const reply = await connection.ask(asked, Math.min(patienceMs * 2 ** rounds, WATCH_MS), end);
       if ("invalid" in reply) {
-        throw reply.isLocal === true && wasSent ? refusedRepeat(reply.invalid) : new ServiceError("invalid", reply.invalid);
+        throw reply.isLocal === true && wasSent
+          ? refusedRepeat(reply.invalid)
+          : new ServiceError("invalid", reply.invalid);
       }
       wasSent ||= "write" in asked && connection.wasOpen;
       if ("state" in reply && reply.state.index > connection.known) {
@@ -90,7 +96,8 @@ export class Nodes {
       if (connection.refusal !== undefined) refusals.set(place, `${url} refuses the connection: ${connection.refusal}`);
       const [refusal] = refusals.values();
       // After any other failure, a command can have arrived.
-      if (refusals.size === this.#urls.length && refusals.size === attempts) throw new ServiceError("invalid", refusal!);
+      if (refusals.size === this.#urls.length && refusals.size === attempts)
+        throw new ServiceError("invalid", refusal!);
       if (performance.now() + PAUSE_MS >= end) throw timedOut(problem ?? refusal ?? this.reach.status.offline?.message);
       await sleep(PAUSE_MS);
     }
@@ -107,5 +114,8 @@ function refusedRepeat(reason: string): ServiceError {
 }
 
 function timedOut(reason = "a majority of the nodes must run, and be reachable from here"): ServiceError {
-  return new ServiceError("timed-out", `no node has answered in time: ${reason}. A command can still be applied later, at most once`);
+  return new ServiceError(
+    "timed-out",
+    `no node has answered in time: ${reason}. A command can still be applied later, at most once`,
+  );
 }

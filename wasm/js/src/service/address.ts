@@ -29,7 +29,13 @@ export function noNetwork(): Offline | undefined {
 /** Says why none of these servers is connected. It names only their hosts, because the rest can contain a secret. */
 export function offlineFrom(urls: readonly string[], wasConnected: boolean): Offline {
   const hosts = urls.map((url) => new URL(url).host).join(", ");
-  return noNetwork() ?? (wasConnected
-    ? { code: "lost", message: `the connection to ${hosts} is lost: it comes back when the network and a server work again` }
-    : { code: "unreachable", message: `no server answers at ${hosts}: check the address, and that the server runs` });
+  return (
+    noNetwork() ??
+    (wasConnected
+      ? {
+          code: "lost",
+          message: `the connection to ${hosts} is lost: it comes back when the network and a server work again`,
+        }
+      : { code: "unreachable", message: `no server answers at ${hosts}: check the address, and that the server runs` })
+  );
 }

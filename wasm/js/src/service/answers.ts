@@ -63,9 +63,14 @@ export class Answers<State, Command, Query> {
 
   async #query(when: When, query: Query): Promise<Reply> {
     const finder = this.#finder;
-    if (finder === undefined) return { invalid: "this node answers no queries: pass `query` to `clients(service, { query })`" };
+    if (finder === undefined)
+      return { invalid: "this node answers no queries: pass `query` to `clients(service, { query })`" };
     const find = (): Finding => {
-      const value = json(finder(this.#service.state, query) ?? null, "the answer", "return plain objects and arrays from `query`");
+      const value = json(
+        finder(this.#service.state, query) ?? null,
+        "the answer",
+        "return plain objects and arrays from `query`",
+      );
       return { digest: createHash("sha256").update(JSON.stringify(value)).digest().readUIntBE(0, 6), value };
     };
     if (when === "fresh") await this.#service.read();

@@ -44,7 +44,8 @@ export function commit(
     const transaction = database.transaction(tables, "readwrite", { durability: "strict" });
     // Only now: a transaction can fail after its requests have succeeded.
     transaction.oncomplete = () => resolve();
-    transaction.onabort = () => reject(transaction.error ?? new Error(`the browser has closed the store "${database.name}"`));
+    transaction.onabort = () =>
+      reject(transaction.error ?? new Error(`the browser has closed the store "${database.name}"`));
     fill(transaction);
   });
 }

@@ -26,7 +26,8 @@ function loadModule(): Promise<WebAssembly.Memory> {
 
 const NEWER = "a newer version of raftbare has written it, or a program that starts with `name`";
 const DAMAGED = "a part of it is missing or cannot be read";
-const KEEP_OUT = "Do not start this node with an empty store: it has forgotten its votes, and the cluster could lose data";
+const KEEP_OUT =
+  "Do not start this node with an empty store: it has forgotten its votes, and the cluster could lose data";
 
 /** A node in the module; see `wasm/src/service.rs`. No call of the module calls JavaScript. */
 export class Engine {
@@ -63,7 +64,10 @@ export class Engine {
     if (owner === 0) return engine;
     raw.free();
     if (owner > 0) {
-      throw new ServiceError("stopped", `this store belongs to node ${owner}, not to node ${id}: give each node its own`);
+      throw new ServiceError(
+        "stopped",
+        `this store belongs to node ${owner}, not to node ${id}: give each node its own`,
+      );
     }
     const advice = owner === -2 ? NEWER : `${DAMAGED}. ${firstNodes.length > 0 ? KEEP_OUT : KEEP_STORE}`;
     const detail = owner === -2 ? "outdated" : undefined;

@@ -25,7 +25,7 @@ export type ServiceErrorCode = "invalid" | "busy" | "timed-out" | "stopped";
  * | `in-use` | `stopped` | close or reload the other tab that uses the store |
  */
 export type ServiceErrorDetail =
-  | "outdated" | "needs-version" | "discarded" | "pending" | "unknown" | "storage-full" | "storage-forbidden" | "in-use";
+  "outdated" | "needs-version" | "discarded" | "pending" | "unknown" | "storage-full" | "storage-forbidden" | "in-use";
 
 /** The error of a {@link Service}. If your own code has thrown, `cause` is that exception. */
 export class ServiceError extends Error {

@@ -57,7 +57,9 @@ export class EventLoop<State, Command> {
   /** Set when the node has stopped. Resolves when its store is closed. */
   #closed: Promise<void> | undefined;
   #resolveEnd!: (closed: Promise<void>) => void;
-  readonly #end = new Promise<void>((resolve) => { this.#resolveEnd = resolve; });
+  readonly #end = new Promise<void>((resolve) => {
+    this.#resolveEnd = resolve;
+  });
   #status: Status;
 
   constructor(

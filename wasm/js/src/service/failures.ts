@@ -3,28 +3,47 @@ import type { Outcome, StopReason } from "./items.js";
 import { RELOAD, type Versions } from "./versions.js";
 
 /** The advice for a member whose store is damaged. Such a member cannot know whether others have its data. */
-export const KEEP_STORE = "Keep this store: it may be the only copy. To get the data from other members, move it aside or "
-  + "use another store";
+export const KEEP_STORE =
+  "Keep this store: it may be the only copy. To get the data from other members, move it aside or " +
+  "use another store";
 
 /** Returns the error of a call. `problems` are those of the status. */
 export function callError(outcome: Exclude<Outcome, "done">, problems: readonly string[] = []): ServiceError {
   const advice = (otherwise: string): string => problems.join("; ") || otherwise;
   switch (outcome) {
     case "timed-out":
-      return new ServiceError("timed-out", `no answer in time: ${advice("a majority of the nodes must be open and connected")}`
-        + ". A command can still be applied later, at most once");
+      return new ServiceError(
+        "timed-out",
+        `no answer in time: ${advice("a majority of the nodes must be open and connected")}` +
+          ". A command can still be applied later, at most once",
+      );
     case "too-long":
       return new ServiceError("invalid", "the command has more than 1,048,576 bytes as JSON");
     case "busy":
       return new ServiceError("busy", "4,096 calls are waiting already: wait for some of them first");
     case "needs-version":
-      return new ServiceError("invalid", "the command needs a version on which the cluster has not agreed: "
-        + advice("send it when all nodes run that version"), undefined, outcome);
+      return new ServiceError(
+        "invalid",
+        "the command needs a version on which the cluster has not agreed: " +
+          advice("send it when all nodes run that version"),
+        undefined,
+        outcome,
+      );
     case "unknown-session":
-      return new ServiceError("timed-out", "the session of this command has expired, so nobody knows whether it was applied: "
-        + "read the state before you send it again", undefined, "unknown");
+      return new ServiceError(
+        "timed-out",
+        "the session of this command has expired, so nobody knows whether it was applied: " +
+          "read the state before you send it again",
+        undefined,
+        "unknown",
+      );
     case "outdated":
-      return new ServiceError("stopped", `this program is older than the data of its cluster: ${RELOAD}`, undefined, outcome);
+      return new ServiceError(
+        "stopped",
+        `this program is older than the data of its cluster: ${RELOAD}`,
+        undefined,
+        outcome,
+      );
   }
 }
 
@@ -35,19 +54,28 @@ export function unsendable(error: unknown): ServiceError {
 
 /** Returns the error with which a node stops when its store has thrown. A store can have its own words. */
 export function storeError(error: unknown): ServiceError {
-  return error instanceof ServiceError ? error : new ServiceError("stopped", `the store has failed: ${reason(error)}`, error);
+  return error instanceof ServiceError
+    ? error
+    : new ServiceError("stopped", `the store has failed: ${reason(error)}`, error);
 }
 
 /** Returns the error with which a node stops. */
 export function stopError(why: StopReason, version: number, versions: Versions): ServiceError {
   switch (why) {
     case "unreadable":
-      return new ServiceError("stopped", "the log or a snapshot cannot be read: load the newest version of this program",
-        undefined, "outdated");
+      return new ServiceError(
+        "stopped",
+        "the log or a snapshot cannot be read: load the newest version of this program",
+        undefined,
+        "outdated",
+      );
     case "other-store":
-      return new ServiceError("stopped", "the cluster knows another store of this node. If a second program runs as this "
-        + "node, close one of them. If the data of this node was deleted, its number cannot be used again, because it has "
-        + "forgotten its votes");
+      return new ServiceError(
+        "stopped",
+        "the cluster knows another store of this node. If a second program runs as this " +
+          "node, close one of them. If the data of this node was deleted, its number cannot be used again, because it has " +
+          "forgotten its votes",
+      );
     case "newer":
       return versions.cannotAgree(version);
   }

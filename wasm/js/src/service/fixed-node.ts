@@ -81,5 +81,7 @@ export class FixedNode<State, Command> implements Backend<State, Command> {
 }
 
 function needsName(what: string): Promise<never> {
-  return Promise.reject(new ServiceError("invalid", `${what} needs a service with \`name\` instead of \`id\` and \`firstNodes\``));
+  return Promise.reject(
+    new ServiceError("invalid", `${what} needs a service with \`name\` instead of \`id\` and \`firstNodes\``),
+  );
 }

@@ -104,7 +104,7 @@ function merge(rows: Rows, changes: Changes): void {
 async function rewrite(file: string, bytes: Buffer, { start, end }: Span): Promise<void> {
   const handle = await open(file, "r+");
   try {
-    for (let at = start; at < end;) at += (await handle.write(bytes, at, end - at, at)).bytesWritten;
+    for (let at = start; at < end; ) at += (await handle.write(bytes, at, end - at, at)).bytesWritten;
     await handle.datasync();
   } finally {
     await handle.close();
@@ -131,7 +131,10 @@ async function syncFolder(path: string): Promise<void> {
   if (process.platform === "win32") return; // Windows cannot sync folders.
   const handle = await open(path, "r");
   // Some file systems have no fsync for folders, like the shared folders of VirtualBox.
-  await handle.sync().catch(ignore("EINVAL", "EBADF")).finally(() => handle.close());
+  await handle
+    .sync()
+    .catch(ignore("EINVAL", "EBADF"))
+    .finally(() => handle.close());
 }
 
 function hash(bytes: Uint8Array): Buffer {
@@ -155,14 +158,16 @@ function encode(changes: Changes): Buffer {
 /** Reads all changes. Returns where the last whole ones are: a crash can have cut the ones after them short. */
 function decode(bytes: Buffer, rows: Rows, file: string): Span {
   let [last, at] = [0, 0];
-  for (let body; (body = bodyAt(bytes, at)) !== undefined;) {
+  for (let body; (body = bodyAt(bytes, at)) !== undefined; ) {
     merge(rows, decodeChanges(body));
     [last, at] = [at, at + HEAD + body.length];
   }
   const rest = bytes.subarray(at);
   const isLast = rest.length < HEAD || !(at + HEAD + rest.readDoubleLE(0) < bytes.length);
   if (isLast ? hasWholeChanges(rest) : rest.some((byte) => byte !== 0)) {
-    throw new Error(`${file} is damaged at byte ${at}. Leave this node off, and keep the file: it may be the only copy`);
+    throw new Error(
+      `${file} is damaged at byte ${at}. Leave this node off, and keep the file: it may be the only copy`,
+    );
   }
   return { start: last, end: at };
 }
@@ -179,7 +184,7 @@ function bodyAt(bytes: Buffer, at: number): Buffer | undefined {
 /** Returns whether bytes that look like a torn write are whole except for their length. They may be acknowledged. */
 function hasWholeChanges(rest: Buffer): boolean {
   const [expected, sum] = [rest.subarray(8, HEAD), createHash("sha256")];
-  for (let at = HEAD; at + 16 <= rest.length;) {
+  for (let at = HEAD; at + 16 <= rest.length; ) {
     const end = at + 16 + Math.max(rest.readDoubleLE(at + 8), 0);
     if (!Number.isInteger(end) || end > rest.length) break;
     if (sum.update(rest.subarray(at, end)).copy().digest().subarray(0, 8).equals(expected)) return true;
@@ -190,7 +195,7 @@ function hasWholeChanges(rest: Buffer): boolean {
 
 function decodeChanges(body: Buffer): Changes {
   const changes = new Map<number, Uint8Array | undefined>();
-  for (let at = 0; at < body.length;) {
+  for (let at = 0; at < body.length; ) {
     const [key, length] = [body.readDoubleLE(at), body.readDoubleLE(at + 8)];
     at += 16;
     changes.set(key, length < 0 ? undefined : new Uint8Array(body.subarray(at, at + length)));

@@ -1,8 +1,13 @@
 /** Something that the module wants done; see `wasm/src/service/items.rs`. */
 export type Item =
   | { readonly type: "send"; readonly to: number; readonly packet: Uint8Array<ArrayBuffer> }
-  | { readonly type: "apply"; readonly index: number; readonly timeMs: number; readonly agreed: number;
-    readonly command: Uint8Array }
+  | {
+      readonly type: "apply";
+      readonly index: number;
+      readonly timeMs: number;
+      readonly agreed: number;
+      readonly command: Uint8Array;
+    }
   | { readonly type: "load"; readonly state: Uint8Array }
   | { readonly type: "answer"; readonly request: number; readonly outcome: Outcome; readonly index: number }
   | { readonly type: "store"; readonly isBatch: boolean; readonly changes: Changes }
@@ -71,7 +76,13 @@ export class ItemReader {
       case 1:
         return { type: "send", to: this.number(), packet: this.#bytes() };
       case 2:
-        return { type: "apply", index: this.number(), timeMs: this.number(), agreed: this.number(), command: this.#bytes() };
+        return {
+          type: "apply",
+          index: this.number(),
+          timeMs: this.number(),
+          agreed: this.number(),
+          command: this.#bytes(),
+        };
       case 3:
         return { type: "load", state: this.#bytes() };
       case 4:

@@ -14,7 +14,8 @@ function classOf(value: object): string {
 
 /** Whether a value needs no further look. */
 function isChecked(value: unknown): boolean {
-  if (typeof value !== "object") return typeof value === "string" || typeof value === "boolean" || Number.isFinite(value);
+  if (typeof value !== "object")
+    return typeof value === "string" || typeof value === "boolean" || Number.isFinite(value);
   return value === null || (Object.isFrozen(value) && (Array.isArray(value) || isPlainObject(value)));
 }
 
@@ -49,7 +50,7 @@ export function plain<T>(value: T, name: string, advice: string): T {
     path.push({ object, keys, parts, next: 0 });
   };
   if (!isChecked(value)) enter(value);
-  for (let level; (level = path.at(-1)) !== undefined;) {
+  for (let level; (level = path.at(-1)) !== undefined; ) {
     const { object, keys, parts } = level;
     let at = level.next;
     // JSON leaves out a property that is `undefined`, but would change such an element.

@@ -39,17 +39,22 @@ export async function lock(directory: string): Promise<Unlock> {
 async function lockInKernel(directory: string): Promise<Unlock | undefined> {
   let unlock;
   try {
-    unlock = EXCLUSIVE === undefined
-      ? await lockSocket(join(directory, "lock.d"))
-      : await lockFile(join(directory, "lock.held"), EXCLUSIVE);
+    unlock =
+      EXCLUSIVE === undefined
+        ? await lockSocket(join(directory, "lock.d"))
+        : await lockFile(join(directory, "lock.held"), EXCLUSIVE);
   } catch (error) {
     if (!(error instanceof Unsupported)) throw error;
-    process.emitWarning(`raftbare cannot take a kernel lock on ${directory} (${error.message}). Make sure that no node in `
-      + "another container or worker thread uses this directory, or move it to a local file system");
+    process.emitWarning(
+      `raftbare cannot take a kernel lock on ${directory} (${error.message}). Make sure that no node in ` +
+        "another container or worker thread uses this directory, or move it to a local file system",
+    );
     return undefined;
   }
   if (unlock !== undefined) return unlock;
   const pid = await readPid(directory);
-  throw new Error(`the folder ${directory} is in use by ${pid === undefined ? "another process" : `process ${pid}`}, `
-    + "perhaps in another container or worker thread: stop that node first");
+  throw new Error(
+    `the folder ${directory} is in use by ${pid === undefined ? "another process" : `process ${pid}`}, ` +
+      "perhaps in another container or worker thread: stop that node first",
+  );
 }

@@ -172,13 +172,18 @@ export class MachineState<State, Command> {
     try {
       const saved = save === undefined ? this.#state : save(this.#state);
       const isBytes = saved instanceof Uint8Array;
-      const content = isBytes ? saved : new TextEncoder().encode(JSON.stringify(plain(saved, "the saved state", ADVICE)));
+      const content = isBytes
+        ? saved
+        : new TextEncoder().encode(JSON.stringify(plain(saved, "the saved state", ADVICE)));
       const hasCurrent = needsVersion !== undefined;
       const start = hasCurrent ? 9 : 5;
       const serials = this.#serials.save();
       const bytes = new Uint8Array(start + serials.length + content.length);
       const head = new DataView(bytes.buffer);
-      head.setUint8(0, (isBytes ? IS_BYTES : 0) | (hasCurrent ? HAS_CURRENT : 0) | (serials.length > 0 ? HAS_SERIALS : 0));
+      head.setUint8(
+        0,
+        (isBytes ? IS_BYTES : 0) | (hasCurrent ? HAS_CURRENT : 0) | (serials.length > 0 ? HAS_SERIALS : 0),
+      );
       head.setUint32(1, this.versions.own);
       if (hasCurrent) head.setUint32(5, this.versions.current);
       bytes.set(serials, start);
@@ -211,7 +216,8 @@ export class MachineState<State, Command> {
 
 /** Checks a machine. */
 export function checkMachine(machine: Record<string, unknown>): void {
-  if (!("initial" in machine)) throw new TypeError("machine.initial is missing: it is the state before the first command");
+  if (!("initial" in machine))
+    throw new TypeError("machine.initial is missing: it is the state before the first command");
   const { apply, save, load } = machine;
   if (typeof apply !== "function") {
     throw new TypeError(`machine.apply must be a function (state, command) => state, got ${describe(apply)}`);

@@ -16,7 +16,10 @@ const JOIN_MS = 10_000;
 /** Resolves when a condition holds, or after this time. */
 async function until(isSo: () => boolean, limitMs: number): Promise<void> {
   const endMs = performance.now() + limitMs;
-  while (!isSo() && performance.now() < endMs) await new Promise((resolve) => { setTimeout(resolve, 20); });
+  while (!isSo() && performance.now() < endMs)
+    await new Promise((resolve) => {
+      setTimeout(resolve, 20);
+    });
 }
 
 /** A member of a cluster whose members come and go: one browser, or one server. */
@@ -124,7 +127,9 @@ export class Member<State, Command> {
       if (seat === undefined) {
         throw new ServiceError("invalid", "this device has no complete copy: recover on another one");
       }
-      await this.#found(async () => founderOf({ cluster: shelf.belonging.cluster, ...(await inspect(shelf.rows, version)).last }));
+      await this.#found(async () =>
+        founderOf({ cluster: shelf.belonging.cluster, ...(await inspect(shelf.rows, version)).last }),
+      );
     });
   }
 
@@ -142,9 +147,15 @@ export class Member<State, Command> {
       seeking.wantOther(false);
       await this.#host.change;
       if (this.#host.node.loop !== loop) return;
-      throw this.#obstacle() ?? (refusal === undefined
-        ? new ServiceError("timed-out", "no other group has admitted this device, so nothing has changed: try again later")
-        : new ServiceError("invalid", "the other group does not admit this device: ask a member for an invitation"));
+      throw (
+        this.#obstacle() ??
+        (refusal === undefined
+          ? new ServiceError(
+              "timed-out",
+              "no other group has admitted this device, so nothing has changed: try again later",
+            )
+          : new ServiceError("invalid", "the other group does not admit this device: ask a member for an invitation"))
+      );
     });
   }
 
@@ -168,7 +179,8 @@ export class Member<State, Command> {
   /** Returns why this member takes no calls. */
   #obstacle(): ServiceError | undefined {
     const { error, isOutdated, role } = this.status;
-    if (error !== undefined) return new ServiceError("stopped", `this node has stopped: ${error.message}`, error.cause, error.detail);
+    if (error !== undefined)
+      return new ServiceError("stopped", `this node has stopped: ${error.message}`, error.cause, error.detail);
     if (this.#host.isEnding || role === "stopped") return new ServiceError("stopped", "this node was stopped");
     return isOutdated === true ? callError("outdated") : undefined;
   }
@@ -183,14 +195,20 @@ export class Member<State, Command> {
       try {
         return await call(node);
       } catch (error) {
-        if ((error as ServiceError).code !== "stopped" || (host.change === undefined && host.node === node)) throw error;
+        if ((error as ServiceError).code !== "stopped" || (host.change === undefined && host.node === node))
+          throw error;
       }
     }
   }
 
   /** Acts on the last run of the node. Returns whether the state or the status has changed. */
   #look(): boolean {
-    const { node: { machine: { state } }, status } = this.#host;
+    const {
+      node: {
+        machine: { state },
+      },
+      status,
+    } = this.#host;
     const before = this.#seen;
     this.#seen = { state, status };
     const hasStopped = status.role === "stopped";

@@ -65,7 +65,8 @@ function id(value: unknown, name: string): number {
 function methods(value: unknown, name: string, names: readonly string[], example: string): void {
   const found = object(value, name);
   const missing = names.find((method) => typeof found[method] !== "function");
-  if (missing !== undefined) throw new TypeError(`${name}.${missing} must be a function: use ${example}, or your own ${name}`);
+  if (missing !== undefined)
+    throw new TypeError(`${name}.${missing} must be a function: use ${example}, or your own ${name}`);
 }
 
 const STORE = ["open", "write", "close"];
@@ -88,7 +89,8 @@ function checkNamed(given: Record<string, unknown>): void {
   if (text(name, "name") === "") throw new RangeError(`name is empty: give the state a name such as "list"`);
   if (store !== undefined) methods(store, "store", STORE, "`folder(path)`");
   if (transport !== undefined) methods(transport, "transport", TRANSPORT, "`webSocket(url)`");
-  if (!Array.isArray(formerStores)) throw new TypeError(`formerStores must be a list of stores, got ${describe(formerStores)}`);
+  if (!Array.isArray(formerStores))
+    throw new TypeError(`formerStores must be a list of stores, got ${describe(formerStores)}`);
   formerStores.forEach((former: unknown, at) => methods(former, `formerStores[${at}]`, STORE, "`indexedDb(name)`"));
   checkJoining(given);
 }
@@ -101,7 +103,8 @@ function checkFixed(given: Record<string, unknown>): void {
   }
   const nodes = firstNodes.map((node: unknown, at) => id(node, `firstNodes[${at}]`));
   if (new Set(nodes).size < nodes.length) throw new RangeError("firstNodes contains a number twice");
-  if (!nodes.includes(own)) throw new RangeError(`firstNodes must contain ${own}, the id of this node, got [${nodes.join(", ")}]`);
+  if (!nodes.includes(own))
+    throw new RangeError(`firstNodes must contain ${own}, the id of this node, got [${nodes.join(", ")}]`);
   methods(given["store"], "store", STORE, "`indexedDb(name)`");
   methods(given["transport"], "transport", TRANSPORT, "`broadcastChannel(name)`");
 }
@@ -110,6 +113,7 @@ function checkFixed(given: Record<string, unknown>): void {
 export function checkWriteOptions(options: unknown): WriteOptions {
   const { signal, aborted } = Object(options) as Record<string, unknown>;
   if (aborted !== undefined) throw new TypeError("the second argument is a signal: pass { signal }");
-  if (signal !== undefined) methods(signal, "signal", ["addEventListener", "removeEventListener"], "`AbortSignal.timeout(ms)`");
+  if (signal !== undefined)
+    methods(signal, "signal", ["addEventListener", "removeEventListener"], "`AbortSignal.timeout(ms)`");
   return { signal: signal as Signal | undefined };
 }

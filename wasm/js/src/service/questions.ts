@@ -72,7 +72,14 @@ function questionIn(ask: Record<string, unknown>): Question {
   const number = (name: string): number => count(fields[name], name);
   switch (kind) {
     case "write":
-      return { write: { session: number("session"), number: number("number"), openFrom: number("openFrom"), command: fields["command"] } };
+      return {
+        write: {
+          session: number("session"),
+          number: number("number"),
+          openFrom: number("openFrom"),
+          command: fields["command"],
+        },
+      };
     case "read":
       return { read: { known: number("known") } };
     case "watch":
@@ -87,7 +94,9 @@ function questionIn(ask: Record<string, unknown>): Question {
 }
 
 function whenIn(when: unknown): When {
-  return when === "fresh" || when === "old" ? when : { changed: count(object(when, "when")["changed"], "when.changed") };
+  return when === "fresh" || when === "old"
+    ? when
+    : { changed: count(object(when, "when")["changed"], "when.changed") };
 }
 
 /** Cuts a long answer into messages that begin with `+`, and a last one that begins with `=`. */

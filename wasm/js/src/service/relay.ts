@@ -43,7 +43,9 @@ export function relay(options: RelayOptions = {}): Relay {
   const routes = new Routes();
   const guests = new Set<Link>();
   /** The node in this program. Its number is known from its first packet. */
-  let own: { readonly receive: (packet: Uint8Array) => void; readonly dialers: Dialer[]; id: number | undefined } | undefined;
+  let own:
+    | { readonly receive: (packet: Uint8Array) => void; readonly dialers: Dialer[]; id: number | undefined }
+    | undefined;
 
   // Only the packets of guests are passed on, and only to guests. So no packet goes round in a circle of relays.
   const forward = (packet: Uint8Array, sender: Link): void => {

@@ -34,7 +34,8 @@ export class Routes {
   /** Notes the link of a packet. A link through a relay does not replace another link that works. */
   learn(from: number, link: Link, way: "direct" | "relayed"): void {
     if (way === "direct") this.#senders.set(link, (this.#senders.get(link) ?? new Set<number>()).add(from));
-    if (way === "direct" || (this.#placeOf(from) ?? link) === link) this.#places.set(from, { link, heardMs: performance.now() });
+    if (way === "direct" || (this.#placeOf(from) ?? link) === link)
+      this.#places.set(from, { link, heardMs: performance.now() });
   }
 
   /** Forgets the nodes behind a link that has ended. */

@@ -3,7 +3,13 @@ import type { ClientWrite } from "./engine.js";
 import { FixedNode } from "./fixed-node.js";
 import { checkNotApplying } from "./machine.js";
 import type { MemberStatus } from "./members/report.js";
-import { type NamedOptions, type ServiceOptions, type WriteOptions, checkOptions, checkWriteOptions } from "./options.js";
+import {
+  type NamedOptions,
+  type ServiceOptions,
+  type WriteOptions,
+  checkOptions,
+  checkWriteOptions,
+} from "./options.js";
 import type { Pending } from "./pending/pending.js";
 import type { Status } from "./status.js";
 import { startGuest } from "./tabs/start.js";
@@ -46,7 +52,9 @@ export class Service<State, Command, Shown extends Status = Status> {
    *
    * Throws if the options are wrong, or if the store cannot be used, for example because another tab uses it.
    */
-  static start<State, Command, Saved = unknown>(options: ServiceOptions<State, Command, Saved>): Promise<Service<State, Command>>;
+  static start<State, Command, Saved = unknown>(
+    options: ServiceOptions<State, Command, Saved>,
+  ): Promise<Service<State, Command>>;
   static start(options: unknown): Promise<Service<unknown, unknown>> {
     checkNotApplying();
     return Service.#start(options);
@@ -56,7 +64,9 @@ export class Service<State, Command, Shown extends Status = Status> {
     const options = checkOptions(given);
     let service: Service<unknown, unknown> | undefined;
     const publish = (): void => service && service.#publish();
-    service = new Service(await ("firstNodes" in options ? FixedNode.start(options, publish) : startGuest(options, publish)));
+    service = new Service(
+      await ("firstNodes" in options ? FixedNode.start(options, publish) : startGuest(options, publish)),
+    );
     return service;
   }
 
@@ -165,7 +175,9 @@ export class Service<State, Command, Shown extends Status = Status> {
       try {
         listener(state);
       } catch (error) {
-        queueMicrotask(() => { throw error; }); // An ordinary uncaught exception, which stops neither this node nor others.
+        queueMicrotask(() => {
+          throw error;
+        }); // An ordinary uncaught exception, which stops neither this node nor others.
       }
     }
   }

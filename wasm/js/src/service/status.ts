@@ -55,5 +55,14 @@ export function readStatus(reader: ItemReader, current: number): Status {
   const version = isOutdated ? undefined : current;
   const members = Array.from({ length: reader.number() }, () => reader.number());
   const problems = Array.from({ length: reader.number() }, () => PROBLEMS[reader.number()]!(reader.number()));
-  return { role, leader: leader === 0 ? undefined : leader, term, members, problems, error: undefined, version, isOutdated };
+  return {
+    role,
+    leader: leader === 0 ? undefined : leader,
+    term,
+    members,
+    problems,
+    error: undefined,
+    version,
+    isOutdated,
+  };
 }

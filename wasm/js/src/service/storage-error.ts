@@ -15,10 +15,16 @@ export function storageError(error: unknown): ServiceError {
     return new ServiceError("stopped", message, error, "storage-full");
   }
   if (isAmong(FORBIDDEN)) {
-    const remedy = code === undefined || typeof code === "number"
-      ? "Allow cookies and site data for this site, or leave the private window"
-      : `Correct the permissions (${reason(error)})`;
-    return new ServiceError("stopped", `Storing data is not allowed. ${remedy}, then start again.`, error, "storage-forbidden");
+    const remedy =
+      code === undefined || typeof code === "number"
+        ? "Allow cookies and site data for this site, or leave the private window"
+        : `Correct the permissions (${reason(error)})`;
+    return new ServiceError(
+      "stopped",
+      `Storing data is not allowed. ${remedy}, then start again.`,
+      error,
+      "storage-forbidden",
+    );
   }
   return storeError(error);
 }

@@ -1,5 +1,6 @@
 /** A worker that answers after the number of milliseconds that it gets. A later number replaces an earlier one. */
-const WORKER = "let timer; onmessage = ({ data }) => { clearTimeout(timer); timer = setTimeout(postMessage, data, 0); };";
+const WORKER =
+  "let timer; onmessage = ({ data }) => { clearTimeout(timer); timer = setTimeout(postMessage, data, 0); };";
 
 const LONGEST_MS = 2 ** 31 - 1;
 

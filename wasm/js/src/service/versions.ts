@@ -32,8 +32,11 @@ export class Versions {
   check(what: string, written: number, version: number): void {
     if (written > this.own) throw this.#outdated(what, written);
     if (version >= this.#oldest) return;
-    throw new ServiceError("stopped", `${what} is of version ${version}, which is below \`oldestVersion\`: first upgrade `
-      + `all nodes with a program that still supports version ${version}`);
+    throw new ServiceError(
+      "stopped",
+      `${what} is of version ${version}, which is below \`oldestVersion\`: first upgrade ` +
+        `all nodes with a program that still supports version ${version}`,
+    );
   }
 
   /** Returns the error of a program without `needsVersion` that meets the data of a program with it. */

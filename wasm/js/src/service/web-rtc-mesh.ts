@@ -12,8 +12,14 @@ const BLOCKED: Offline = {
   code: "unreachable",
   message: "other browsers are online, but the network allows no direct connection to them: try another network",
 };
-const UNINVITED: Offline = { code: "unreachable", message: "this browser is connected to no other one: exchange an invitation" };
-const LEFT: Offline = { code: "lost", message: "the connections to the other browsers have ended: exchange a new invitation" };
+const UNINVITED: Offline = {
+  code: "unreachable",
+  message: "this browser is connected to no other one: exchange an invitation",
+};
+const LEFT: Offline = {
+  code: "lost",
+  message: "the connections to the other browsers have ended: exchange a new invitation",
+};
 
 /**
  * The connections of one browser to all others.
@@ -49,10 +55,13 @@ export class Mesh {
     this.#signal = signal;
     this.#receive = receive;
     this.#report = report;
-    this.#endSignal = signal?.listen((packet) => this.#hear(noteIn(packet)), (offline) => {
-      this.#signalOffline = offline;
-      this.#update();
-    });
+    this.#endSignal = signal?.listen(
+      (packet) => this.#hear(noteIn(packet)),
+      (offline) => {
+        this.#signalOffline = offline;
+        this.#update();
+      },
+    );
     this.#timer = setInterval(() => this.#beat(), BEAT_MS);
     queueMicrotask(() => this.#beat());
   }
@@ -130,9 +139,13 @@ export class Mesh {
   }
 
   #hear(note: Note | undefined): void {
-    if (note === undefined || this.#hasEnded || note.from === this.id || (note.to !== this.id && note.to !== EVERYBODY)) return;
+    if (note === undefined || this.#hasEnded || note.from === this.id || (note.to !== this.id && note.to !== EVERYBODY))
+      return;
     // After a failure, the next hello begins another attempt.
-    this.#reply(note).then((reply) => reply && this.#tell(reply), () => {});
+    this.#reply(note).then(
+      (reply) => reply && this.#tell(reply),
+      () => {},
+    );
   }
 
   async #reply(note: Note): Promise<Note | undefined> {

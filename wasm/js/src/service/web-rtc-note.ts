@@ -37,7 +37,10 @@ export function noteIn(packet: Uint8Array): Note | undefined {
   const head = headOf(packet);
   if (head === undefined || packet[HEAD_BYTES - 1] !== KIND || !Number.isSafeInteger(head.from)) return undefined;
   try {
-    const { type, call, sdp } = JSON.parse(new TextDecoder().decode(packet.subarray(HEAD_BYTES))) as Record<string, unknown>;
+    const { type, call, sdp } = JSON.parse(new TextDecoder().decode(packet.subarray(HEAD_BYTES))) as Record<
+      string,
+      unknown
+    >;
     if (type === "hello") return { ...head, type };
     const isWhole = (type === "offer" || type === "answer") && typeof call === "number" && typeof sdp === "string";
     return isWhole ? { ...head, type, call, sdp } : undefined;

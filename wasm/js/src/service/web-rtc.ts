@@ -39,9 +39,14 @@ export function webRtc(signal: (text: string) => unknown, options?: WebRtcOption
  * ```
  */
 export function webRtc(signal: Transport, options?: WebRtcOptions): Transport;
-export function webRtc(signal: Transport | ((text: string) => unknown), options: WebRtcOptions = {}): Transport | WebRtc {
+export function webRtc(
+  signal: Transport | ((text: string) => unknown),
+  options: WebRtcOptions = {},
+): Transport | WebRtc {
   if (typeof signal !== "function" && typeof (signal as Transport | undefined)?.listen !== "function") {
-    throw new TypeError(`signal must be a function (text) => {} or a transport such as webSocket(url), got ${describe(signal)}`);
+    throw new TypeError(
+      `signal must be a function (text) => {} or a transport such as webSocket(url), got ${describe(signal)}`,
+    );
   }
   const configuration = { iceServers: object(options, "the second argument")["iceServers"] ?? [] } as RTCConfiguration;
   let mesh: Mesh | undefined;
@@ -60,7 +65,10 @@ export function webRtc(signal: Transport | ((text: string) => unknown), options:
   if (typeof signal !== "function") return transport;
   const running = (): Mesh => {
     if (mesh !== undefined) return mesh;
-    throw new ServiceError("stopped", "no node runs in this tab: start the service first, and close the other tabs of this page");
+    throw new ServiceError(
+      "stopped",
+      "no node runs in this tab: start the service first, and close the other tabs of this page",
+    );
   };
   return {
     ...transport,
@@ -77,7 +85,10 @@ export function webRtc(signal: Transport | ((text: string) => unknown), options:
 /** Throws now what each later attempt would throw. */
 function checkBrowser(configuration: RTCConfiguration): void {
   if (typeof RTCPeerConnection !== "function") {
-    throw new ServiceError("stopped", "there is no WebRTC here: allow it in the browser, or use webSocket() in workers and Node.js");
+    throw new ServiceError(
+      "stopped",
+      "there is no WebRTC here: allow it in the browser, or use webSocket() in workers and Node.js",
+    );
   }
   try {
     new RTCPeerConnection(configuration).close();
@@ -90,9 +101,11 @@ function checkBrowser(configuration: RTCConfiguration): void {
 async function accept(mesh: Mesh, given: string): Promise<string | undefined> {
   const invalid = (message: string, cause?: unknown): ServiceError => new ServiceError("invalid", message, cause);
   const note = noteInText(given);
-  if (note === undefined || note.type === "hello") throw invalid("this text is no invitation and no answer: copy all of it");
+  if (note === undefined || note.type === "hello")
+    throw invalid("this text is no invitation and no answer: copy all of it");
   if (note.from === mesh.id) throw invalid("this text is from this browser: paste it into the other one");
-  if (!mesh.expects(note)) throw invalid("this text was used already, has expired, or is for another browser: begin with a new invitation");
+  if (!mesh.expects(note))
+    throw invalid("this text was used already, has expired, or is for another browser: begin with a new invitation");
   const answer = await mesh.take(note).catch((error: unknown) => {
     throw invalid("this text is damaged: begin with a new invitation", error);
   });

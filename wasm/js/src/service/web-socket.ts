@@ -7,7 +7,9 @@ import type { Offline, Transport } from "./transport.js";
 
 export interface WebSocketOptions {
   /** The class for connections, where there is no global one, as in Node.js 20: `import { WebSocket } from "ws"`. */
-  readonly WebSocket?: new (url: string) => Socket;
+  readonly WebSocket?: new (
+    url: string,
+  ) => Socket;
 }
 
 /** Connects to relays, and notes in `routes` which nodes are behind them. Calls `onChange` when one comes or goes. */
@@ -19,14 +21,18 @@ export function dialAll(
   onChange = (): void => {},
 ): Dialer[] {
   const dialers = urls.map((url) => {
-    const dialer: Dialer = new Dialer(() => new Class(url), (packet) => {
-      const head = headOf(packet);
-      if (head !== undefined) routes.learn(head.from, dialer, "relayed");
-      receive(packet);
-    }, () => {
-      routes.forget(dialer);
-      onChange();
-    });
+    const dialer: Dialer = new Dialer(
+      () => new Class(url),
+      (packet) => {
+        const head = headOf(packet);
+        if (head !== undefined) routes.learn(head.from, dialer, "relayed");
+        receive(packet);
+      },
+      () => {
+        routes.forget(dialer);
+        onChange();
+      },
+    );
     return dialer;
   });
   try {

@@ -11,12 +11,7 @@ export class SimulatorNode extends Node {
   }
 
   /** As `Node.restart` of `raftbare`. */
-  static override restart(
-    id: bigint,
-    currentTerm: bigint,
-    votedFor: bigint | undefined,
-    log: Log,
-  ): SimulatorNode {
+  static override restart(id: bigint, currentTerm: bigint, votedFor: bigint | undefined, log: Log): SimulatorNode {
     const stored = checkStored(currentTerm, votedFor, log);
     return new SimulatorNode(new Parts(simulator(), id).restart(...stored));
   }

@@ -36,32 +36,56 @@ function parse<T>(text: string, at: (raw: RawNotation) => number, read: (wire: S
  * ```
  */
 export function parseMessage(text: string): Message {
-  return parse(text, (raw) => raw.message(), (wire) => wire.message());
+  return parse(
+    text,
+    (raw) => raw.message(),
+    (wire) => wire.message(),
+  );
 }
 
 /** Reads an action: `SendMessage 2 1 t3 #7 RequestVoteReply granted`. */
 export function parseAction(text: string): Action {
-  return parse(text, (raw) => raw.action(), (wire) => wire.action()!);
+  return parse(
+    text,
+    (raw) => raw.action(),
+    (wire) => wire.action()!,
+  );
 }
 
 /** Reads entries: `3/16[cmd term(4) cmd*2]`. */
 export function parseEntries(text: string): LogEntries {
-  return parse(text, (raw) => raw.entries(), (wire) => wire.entries());
+  return parse(
+    text,
+    (raw) => raw.entries(),
+    (wire) => wire.entries(),
+  );
 }
 
 /** Reads a configuration: `{1,2,3}->{2,3,4}+{5}`. */
 export function parseConfig(text: string): ClusterConfig {
-  return parse(text, (raw) => raw.config(), (wire) => wire.config());
+  return parse(
+    text,
+    (raw) => raw.config(),
+    (wire) => wire.config(),
+  );
 }
 
 /** Reads a position: `3/17` or `invalid`. */
 export function parsePosition(text: string): LogPosition {
-  return parse(text, (raw) => raw.position(), (wire) => wire.position());
+  return parse(
+    text,
+    (raw) => raw.position(),
+    (wire) => wire.position(),
+  );
 }
 
 /** Reads a log: `snapshot {} log 0/0[config({1,2}) term(1)]`. */
 export function parseLog(text: string): Log {
-  return parse(text, (raw) => raw.log(), (wire) => wire.log());
+  return parse(
+    text,
+    (raw) => raw.log(),
+    (wire) => wire.log(),
+  );
 }
 
 /** Reads the content of a message between servers: a message, or a snapshot such as `snapshot 1/6 {1,2}`. */

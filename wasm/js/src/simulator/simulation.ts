@@ -272,7 +272,8 @@ export class Simulation extends Handle<RawSimulation> {
 
   #server(id: bigint): bigint {
     const servers = this.options.servers;
-    if (u64(id, "id") < 1n || id > BigInt(servers)) throw new RangeError(`there are servers 1n to ${servers}n, not ${id}n`);
+    if (u64(id, "id") < 1n || id > BigInt(servers))
+      throw new RangeError(`there are servers 1n to ${servers}n, not ${id}n`);
     return id;
   }
 }

@@ -1,6 +1,15 @@
 // The types of a service follow from its machine.
 import {
-  type Pending, Service, ServiceError, type Signal, type Status, type Store, type Transport, broadcastChannel, memory, messagePort,
+  type Pending,
+  Service,
+  ServiceError,
+  type Signal,
+  type Status,
+  type Store,
+  type Transport,
+  broadcastChannel,
+  memory,
+  messagePort,
   webSocket,
 } from "raftbare/service";
 import { folder, relay } from "raftbare/service/node";
@@ -61,8 +70,20 @@ export async function mustReload(): Promise<boolean> {
 }
 
 // Programs make a status of their own, and list all codes.
-export const blank: Status = { role: "stopped", leader: undefined, term: 0, members: [], problems: [], error: undefined };
-export const retries: Record<ServiceError["code"], boolean> = { invalid: false, busy: true, "timed-out": false, stopped: false };
+export const blank: Status = {
+  role: "stopped",
+  leader: undefined,
+  term: 0,
+  members: [],
+  problems: [],
+  error: undefined,
+};
+export const retries: Record<ServiceError["code"], boolean> = {
+  invalid: false,
+  busy: true,
+  "timed-out": false,
+  stopped: false,
+};
 
 export const stores: readonly Store[] = [memory(), folder("node-1")];
 export const transports: readonly Transport[] = [messagePort({}), relay(), webSocket("wss://example.org")];

@@ -89,8 +89,15 @@ const role: Role = node.role;
 const status: CommitStatus = node.getCommitStatus(position);
 const token = node.readIndex();
 const read: ReadStatus | undefined = token && node.readStatus(token);
-const restarted = Node.restart(1n, node.currentTerm, node.votedFor, new Log(new ClusterConfig(), new LogEntries(LogPosition.ZERO)));
-restarted.handleMessage(decodeMessage(encodeMessage({ type: "requestVoteReply", from: 2n, term: 1n, seqno: 1n, voteGranted: true })));
+const restarted = Node.restart(
+  1n,
+  node.currentTerm,
+  node.votedFor,
+  new Log(new ClusterConfig(), new LogEntries(LogPosition.ZERO)),
+);
+restarted.handleMessage(
+  decodeMessage(encodeMessage({ type: "requestVoteReply", from: 2n, term: 1n, seqno: 1n, voteGranted: true })),
+);
 const violation: Violation | undefined = new Simulation(1n, { loss: 10 }).run(10);
 const same: SimulatedNode = SimulatedNode.start(1n);
 new Checker().checkNode(same, { currentTerm: 0n, votedFor: undefined, log: same.log });
@@ -98,10 +105,32 @@ const elected = (event: ClusterEvent): boolean => event.type === "changedRole" &
 const elections: Observer<number> = { initial: 0, next: (count, { events }) => count + events.filter(elected).length };
 const cluster = new Cluster({ nodes: 3, latency: [1_000, 2_000] }, elections).runUntil(1_000_000);
 const count: number = cluster.fork().observed;
-const end: () => void = cluster.subscribe(({ nodes: [first] }: ClusterSnapshot) => first?.log.at(-1)?.type === "command");
+const end: () => void = cluster.subscribe(
+  ({ nodes: [first] }: ClusterSnapshot) => first?.log.at(-1)?.type === "command",
+);
 const json: NodeJson = node.toJSON();
-const texts: readonly string[] = [json.id, json.votedFor ?? "", ...json.config.voters, JSON.stringify(position, jsonReplacer)];
-export const all = [texts, count, end, FileNode, role, status, read, violation, InlineNode, DevNode, InitNode, init, initSync, ScriptWorld.play("").text];
+const texts: readonly string[] = [
+  json.id,
+  json.votedFor ?? "",
+  ...json.config.voters,
+  JSON.stringify(position, jsonReplacer),
+];
+export const all = [
+  texts,
+  count,
+  end,
+  FileNode,
+  role,
+  status,
+  read,
+  violation,
+  InlineNode,
+  DevNode,
+  InitNode,
+  init,
+  initSync,
+  ScriptWorld.play("").text,
+];
 
 {
   using scoped = Node.start(2n);

@@ -69,7 +69,8 @@ export class BoardConsole {
   /** Takes note of a line. Returns the text for its event. `undefined`: it says nothing new. */
   #note(line: string): string | undefined {
     const status =
-      /^ok node \d+ (\w+) term (\d+) commit (\d+) applied \d+ last (\S+) snapshot (\S+) settings/.exec(line) ?? undefined;
+      /^ok node \d+ (\w+) term (\d+) commit (\d+) applied \d+ last (\S+) snapshot (\S+) settings/.exec(line) ??
+      undefined;
     if (status !== undefined) {
       const [, role = "", term, commit, last = "", snapshot = ""] = status;
       [this.#role, this.#term, this.#commit] = [role === "stopped" ? "follower" : role, Number(term), Number(commit)];
@@ -87,7 +88,8 @@ export class BoardConsole {
       return "";
     }
     const applied = /^\* (\d+\/\d+) (.*)$/.exec(line) ?? undefined;
-    if (applied === undefined) return /^ok node .*: there is no store/.test(line) ? "has no store: type `format`" : undefined;
+    if (applied === undefined)
+      return /^ok node .*: there is no store/.test(line) ? "has no store: type `format`" : undefined;
     const { term, index } = position(applied[1]!);
     const isConfig = applied[2]!.startsWith("{");
     if (isConfig) this.#config = applied[2]!;

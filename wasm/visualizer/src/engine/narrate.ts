@@ -52,7 +52,8 @@ export function narrate(moment: Moment, step: Step): void {
 }
 
 function reasonToCommit(moment: Moment, { currentTerm, commitIndex }: NodeSummary): string {
-  if (isAlone(moment, currentTerm, commitIndex)) return "it goes on alone, so its own disk and a reply of the witness are enough";
+  if (isAlone(moment, currentTerm, commitIndex))
+    return "it goes on alone, so its own disk and a reply of the witness are enough";
   const counts = isWitnessed(moment, currentTerm, commitIndex);
   return counts ? "the position that a witness has stored counts for the majority" : "a majority has it stored";
 }
@@ -247,7 +248,12 @@ function act(moment: Moment, { line, flight, played, before }: StepContext): voi
   switch (verb) {
     case "crash":
     case "tear":
-      return note(moment, "crash", ids, `${list(ids)} crashed: data that was not stored is lost${onTheWay(before, ids)}.`);
+      return note(
+        moment,
+        "crash",
+        ids,
+        `${list(ids)} crashed: data that was not stored is lost${onTheWay(before, ids)}.`,
+      );
     case "restart":
       if (moment.lines === 0) return;
       return note(moment, "crash", ids, `${list(ids)} came back ${fromDisk(moment, before, line)}.`);
@@ -263,12 +269,7 @@ function act(moment: Moment, { line, flight, played, before }: StepContext): voi
     case "cut":
       return note(moment, "network", [], `From now on, messages over ${one} are lost.`);
     case "mend":
-      return note(
-        moment,
-        "network",
-        [],
-        one === "" ? "All links work again." : `Messages over ${one} arrive again.`,
-      );
+      return note(moment, "network", [], one === "" ? "All links work again." : `Messages over ${one} arrive again.`);
     case "snapshot":
       return snapshotTaken(moment, ids[0]!, answerOf(played));
     case "transfer":

@@ -174,7 +174,9 @@ function message({ message }: Record<string, unknown>, known: Set<string>): stri
   try {
     payloadOf(text);
   } catch (error) {
-    throw new SyntaxError(`"message" is not a message in the notation: ${error instanceof Error ? error.message : error}`);
+    throw new SyntaxError(
+      `"message" is not a message in the notation: ${error instanceof Error ? error.message : error}`,
+    );
   }
   known.add(text);
   return text;

@@ -12,8 +12,7 @@ export const GLOSSARY: Readonly<Record<string, string>> = {
   entry: "One place in the log: a command, the start of a term, or a new configuration.",
   follower: "A node that does as the leader says. It never gives orders itself.",
   heartbeat: "A small message by which the leader says that it is still there.",
-  "joint consensus":
-    "While the members change, a majority of the old ones and a majority of the new ones must agree.",
+  "joint consensus": "While the members change, a majority of the old ones and a majority of the new ones must agree.",
   leader: "The one node that decides what comes next in the log. The others copy from it.",
   log: "The list of all commands, in order. Each node has a copy of it.",
   majority: "More than half: two of three, three of five. Any two majorities have a node in common.",

@@ -36,7 +36,8 @@ export interface StageRow {
   readonly last: number;
   /** Of a witness: its one position, and the later indexes for which it counts. */
   readonly witnessed:
-    { readonly term: number; readonly index: number; readonly counted: readonly number[] } | undefined;
+    | { readonly term: number; readonly index: number; readonly counted: readonly number[] }
+    | undefined;
   /** The last command that it has applied. A recording has no commands, and shows the commit index. */
   readonly value: string | undefined;
 }

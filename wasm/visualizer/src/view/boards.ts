@@ -58,7 +58,8 @@ async function watch(port: SerialPort): Promise<void> {
       boards.value += 1;
       await read(port, board);
     } catch (error) {
-      if (live === undefined) message.value = `The board cannot be read: ${error instanceof Error ? error.message : error}`;
+      if (live === undefined)
+        message.value = `The board cannot be read: ${error instanceof Error ? error.message : error}`;
     }
     show(board.end(now()));
     await port.close().catch(() => {});

@@ -16,7 +16,8 @@ export interface Look {
 }
 
 let cached:
-  { readonly timeline: Timeline; readonly lines: number; readonly servers: readonly ServerState[] } | undefined;
+  | { readonly timeline: Timeline; readonly lines: number; readonly servers: readonly ServerState[] }
+  | undefined;
 
 export function look(timeline: Timeline): Look {
   const { moment } = timeline;

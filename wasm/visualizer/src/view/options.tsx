@@ -81,8 +81,8 @@ export function OptionsPanel() {
             onChange={() => change({ stableLeadership: silentTimeouts === undefined ? DEFAULT_STABLE : undefined })}
           />
           <span>
-            <b>Stable leadership</b> A node asks who would vote for it before it raises the term (pre-vote). A node
-            that hears a leader ignores other candidates. A leader that loses contact with the majority steps down.
+            <b>Stable leadership</b> A node asks who would vote for it before it raises the term (pre-vote). A node that
+            hears a leader ignores other candidates. A leader that loses contact with the majority steps down.
           </span>
         </label>
         {silentTimeouts !== undefined && (

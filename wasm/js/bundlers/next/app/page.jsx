@@ -5,5 +5,10 @@ export default function Page() {
   const node = Node.start(1n);
   node.createCluster([1n]);
   node.drainActions();
-  return <main><p id="server">{node.role}</p><Client /></main>;
+  return (
+    <main>
+      <p id="server">{node.role}</p>
+      <Client />
+    </main>
+  );
 }

@@ -8,7 +8,13 @@ const BSD = 0x20 | constants.O_NONBLOCK;
 /** `UV_FS_O_EXLOCK` of libuv: the file is not shared. */
 const WINDOWS = 0x1000_0000;
 
-const FLAGS: Partial<Record<NodeJS.Platform, number>> = { darwin: BSD, freebsd: BSD, netbsd: BSD, openbsd: BSD, win32: WINDOWS };
+const FLAGS: Partial<Record<NodeJS.Platform, number>> = {
+  darwin: BSD,
+  freebsd: BSD,
+  netbsd: BSD,
+  openbsd: BSD,
+  win32: WINDOWS,
+};
 
 /** The flags with which `open` locks a file on this system, if there are any. */
 export const EXCLUSIVE = FLAGS[process.platform];

@@ -22,7 +22,10 @@ function isRunning(pid: number): boolean {
 
 /** Returns the ID of this boot of the machine, and the start time of a process. Either is empty unless Linux reports it. */
 async function birthOf(pid: number): Promise<readonly string[]> {
-  const [boot, stat] = await Promise.all([readOrEmpty("/proc/sys/kernel/random/boot_id"), readOrEmpty(`/proc/${pid}/stat`)]);
+  const [boot, stat] = await Promise.all([
+    readOrEmpty("/proc/sys/kernel/random/boot_id"),
+    readOrEmpty(`/proc/${pid}/stat`),
+  ]);
   // Field 22. Field 2 is the name, in parentheses, and can contain spaces.
   return [boot.trim(), stat.slice(stat.lastIndexOf(")") + 2).split(" ")[19] ?? ""];
 }
@@ -49,17 +52,25 @@ async function holderOf(path: string, hasKernelLock: boolean): Promise<number | 
 /** Writes the file, and returns a function that removes it. Throws if the file names another running process. */
 export async function claimPidFile(directory: string, hasKernelLock: boolean): Promise<Unlock> {
   const path = join(directory, NAME);
-  const content = [process.pid, crypto.randomUUID(), ...(await birthOf(process.pid)), ...(hasKernelLock ? [MARK] : [])].join(" ");
+  const content = [
+    process.pid,
+    crypto.randomUUID(),
+    ...(await birthOf(process.pid)),
+    ...(hasKernelLock ? [MARK] : []),
+  ].join(" ");
   while (!(await create(path, content))) {
     const pid = await holderOf(path, hasKernelLock);
     if (pid !== undefined) {
-      throw new Error(`the folder ${directory} is in use by process ${pid}: stop that process. `
-        + `If it is not a node, delete the file ${path}`);
+      throw new Error(
+        `the folder ${directory} is in use by process ${pid}: stop that process. ` +
+          `If it is not a node, delete the file ${path}`,
+      );
     }
     await rm(path, { force: true });
   }
   await sleep(SETTLED_MS);
-  if ((await readFile(path, "utf8")) !== content) throw new Error(`the folder ${directory} is in use by another process`);
+  if ((await readFile(path, "utf8")) !== content)
+    throw new Error(`the folder ${directory} is in use by another process`);
   return () => rm(path, { force: true });
 }
 

@@ -56,8 +56,17 @@ export function decodeBelonging(row: Uint8Array): Belonging {
   try {
     [format, belonging] = JSON.parse(new TextDecoder().decode(row)) as [number, Belonging];
   } catch (error) {
-    throw new ServiceError("stopped", `the store cannot be used: the row with its cluster cannot be read. ${KEEP_STORE}`, error);
+    throw new ServiceError(
+      "stopped",
+      `the store cannot be used: the row with its cluster cannot be read. ${KEEP_STORE}`,
+      error,
+    );
   }
   if (format === FORMAT) return belonging;
-  throw new ServiceError("stopped", "the store cannot be used: a newer version of raftbare has written it", undefined, "outdated");
+  throw new ServiceError(
+    "stopped",
+    "the store cannot be used: a newer version of raftbare has written it",
+    undefined,
+    "outdated",
+  );
 }

@@ -6,7 +6,8 @@ const LENGTH = 4;
 export function bundle(packets: readonly Uint8Array[]): Uint8Array[] {
   const groups: { packets: Uint8Array[]; length: number }[] = [];
   for (const packet of packets) {
-    if ((groups.at(-1)?.length ?? Infinity) + LENGTH + packet.length > MOST_BYTES) groups.push({ packets: [], length: 0 });
+    if ((groups.at(-1)?.length ?? Infinity) + LENGTH + packet.length > MOST_BYTES)
+      groups.push({ packets: [], length: 0 });
     const group = groups.at(-1)!;
     group.packets.push(packet);
     group.length += LENGTH + packet.length;
@@ -27,7 +28,7 @@ export function bundle(packets: readonly Uint8Array[]): Uint8Array[] {
 /** Returns the whole packets of a bundle. */
 export function* unbundle(bytes: Uint8Array): Generator<Uint8Array> {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  for (let at = 0; at + LENGTH <= bytes.length;) {
+  for (let at = 0; at + LENGTH <= bytes.length; ) {
     const start = at + LENGTH;
     at = start + view.getUint32(at, true);
     if (at <= bytes.length) yield bytes.subarray(start, at);

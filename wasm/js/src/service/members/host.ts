@@ -61,7 +61,7 @@ export class Host<State, Command> implements Home {
     const wake = (): void => this.#node?.loop.wake();
     this.#events = events;
     this.options = options;
-    this.version = machine.needsVersion === undefined ? 0 : machine.version ?? 1;
+    this.version = machine.needsVersion === undefined ? 0 : (machine.version ?? 1);
     this.shelf = new Shelf(store);
     this.link = new Link(name, transport, wake);
     this.fence = new Fence(fence, wake, (error) => this.abort(storeError(error)));
@@ -73,7 +73,10 @@ export class Host<State, Command> implements Home {
   }
 
   get status(): MemberStatus {
-    const { node: { status }, failure: error } = this;
+    const {
+      node: { status },
+      failure: error,
+    } = this;
     return error === undefined ? status : { ...status, error, problems: [error.message] };
   }
 
@@ -115,16 +118,19 @@ export class Host<State, Command> implements Home {
   /** Ends the node, stores a new belonging and perhaps new rows, and starts the next node. See {@link failure}. */
   async replaceNode(belonging: () => Promise<Belonging>, rows?: Rows, id = draw()): Promise<void> {
     // Not before the present run of the node has ended.
-    this.change = Promise.resolve().then(async () => {
-      await this.node.loop.end();
-      await this.shelf.keep(await belonging(), rows);
-      await this.#startNode(id);
-    }).catch((error: unknown) => {
-      this.failure = storeError(error);
-    }).then(() => {
-      this.change = undefined;
-      this.ran();
-    });
+    this.change = Promise.resolve()
+      .then(async () => {
+        await this.node.loop.end();
+        await this.shelf.keep(await belonging(), rows);
+        await this.#startNode(id);
+      })
+      .catch((error: unknown) => {
+        this.failure = storeError(error);
+      })
+      .then(() => {
+        this.change = undefined;
+        this.ran();
+      });
     await this.change;
   }
 

@@ -29,7 +29,10 @@ async function inherit(stores: readonly Rows[], hasOthers: boolean, version: num
   const used = nodes.filter(({ view }) => view.seats.length > 0);
   const [newest] = used.sort((a, b) => compare(b.view.last, a.view.last));
   if (newest === undefined) return [hasOthers ? memberOf(0) : founderOf(), new Map()];
-  const { rows, view: { cluster, last } } = newest;
+  const {
+    rows,
+    view: { cluster, last },
+  } = newest;
   const voters = votersOf(newest.view);
   const here = voters.filter((id) => used.some(({ view }) => view.id === id));
   const isAlone = !hasOthers || 2 * here.length > voters.length;
@@ -37,7 +40,12 @@ async function inherit(stores: readonly Rows[], hasOthers: boolean, version: num
 }
 
 /** Prepares a store for the start of a member. One that has no way to others needs to wait for nobody. */
-export async function prepare(shelf: Shelf, formerStores: readonly Store[], hasOthers: boolean, version: number): Promise<void> {
+export async function prepare(
+  shelf: Shelf,
+  formerStores: readonly Store[],
+  hasOthers: boolean,
+  version: number,
+): Promise<void> {
   if (shelf.wasUsed) {
     if (shelf.belonging.cluster === 0 && !hasOthers) await shelf.keep(founderOf());
     return;
@@ -46,5 +54,11 @@ export async function prepare(shelf: Shelf, formerStores: readonly Store[], hasO
   if (shelf.rows.size === 0) {
     for (const store of formerStores) stores.push(await read(store));
   }
-  await shelf.keep(...await inherit(stores.filter(({ size }) => size > 0), hasOthers, version));
+  await shelf.keep(
+    ...(await inherit(
+      stores.filter(({ size }) => size > 0),
+      hasOthers,
+      version,
+    )),
+  );
 }

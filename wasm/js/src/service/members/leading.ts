@@ -41,7 +41,9 @@ export class Leading {
     this.#door = new Door(options.admit);
     this.#belonging = belonging;
     // Nobody may have seen whether a visitor was there until now.
-    const people = belonging.people.map((person) => (person.isPresent && !person.stays ? { ...person, since: Date.now() } : person));
+    const people = belonging.people.map((person) =>
+      person.isPresent && !person.stays ? { ...person, since: Date.now() } : person,
+    );
     this.#people = new Map(people.map((person) => [person.id, person]));
     this.term = term;
   }
@@ -64,7 +66,8 @@ export class Leading {
     const known = this.#people.get(id);
     const isFull = known === undefined && this.people.filter(({ isPresent }) => isPresent).length >= MOST_MEMBERS;
     // A label can bring a vote, so a new one must be admitted, too.
-    const isAdmitted = !isFull && ((known !== undefined && known.label === label) || this.#door.verdict({ id, label, ticket }));
+    const isAdmitted =
+      !isFull && ((known !== undefined && known.label === label) || this.#door.verdict({ id, label, ticket }));
     if (isAdmitted === undefined) return;
     if (isAdmitted) this.#people.set(id, { isPresent: true, since: Date.now(), stays: false, ...known, id, label });
     this.#link.tell(id, isAdmitted ? { type: "welcome", people: this.people } : { type: "refuse", isFull });
@@ -95,7 +98,8 @@ export class Leading {
     const isExcused = performance.now() - this.#sinceMs < AWAY_MS || Math.abs(now - old.since) < AWAY_MS;
     const isPresent = isHeard || (old.isPresent && isExcused);
     const since = isPresent === old.isPresent ? old.since : now;
-    const stays = old.stays || seat?.votes === true || (isHeard && now - since >= (this.#options.voteAfter ?? VOTE_AFTER_MS));
+    const stays =
+      old.stays || seat?.votes === true || (isHeard && now - since >= (this.#options.voteAfter ?? VOTE_AFTER_MS));
     this.#people.set(id, { id, label: id === view.id ? this.#options.label : old.label, isPresent, since, stays });
   }
 

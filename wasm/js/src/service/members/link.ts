@@ -61,10 +61,13 @@ export class Link {
 
   open(): void {
     if (this.#transport === undefined) return;
-    this.#end = this.#transport.listen((packet) => this.#take(bytes(packet, "the packet")), (offline) => {
-      this.offline = offline;
-      this.#wake();
-    });
+    this.#end = this.#transport.listen(
+      (packet) => this.#take(bytes(packet, "the packet")),
+      (offline) => {
+        this.offline = offline;
+        this.#wake();
+      },
+    );
   }
 
   close(): void {

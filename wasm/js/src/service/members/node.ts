@@ -59,7 +59,11 @@ export class Node<State, Command> {
   }
 
   /** Makes a node from the store, which does not run yet. It has the number `id` if the store is empty. */
-  static async make<State, Command>(home: Home, machine: MachineState<State, Command>, id: number): Promise<Node<State, Command>> {
+  static async make<State, Command>(
+    home: Home,
+    machine: MachineState<State, Command>,
+    id: number,
+  ): Promise<Node<State, Command>> {
     const { shelf, version } = home;
     const engine = await Engine.start(id, [], shelf.rows, version, shelf.belonging.isFounding);
     try {
@@ -107,7 +111,10 @@ export class Node<State, Command> {
   }
 
   #situation(): Situation {
-    const { shelf: { belonging }, options: { label } } = this.#home;
+    const {
+      shelf: { belonging },
+      options: { label },
+    } = this.#home;
     return { view: this.#view, leader: this.loop.status.leader, belonging, label };
   }
 
@@ -156,7 +163,8 @@ export class Node<State, Command> {
     const isFromLeader = from.cluster === situation.belonging.cluster && from.id === situation.leader;
     if ("people" in note && isFromLeader && to === this.#view.id) this.#keepPeople(note.people);
     this.#leading?.take(letter, this.#view);
-    if (this.seeking.take(letter, situation) && "people" in note) this.#home.welcomed(to, memberOf(from.cluster, note.people));
+    if (this.seeking.take(letter, situation) && "people" in note)
+      this.#home.welcomed(to, memberOf(from.cluster, note.people));
   }
 
   #keepPeople(people: readonly Person[]): void {

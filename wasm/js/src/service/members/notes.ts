@@ -21,13 +21,17 @@ const isText = (value: unknown, longest: number): boolean =>
 
 function isPerson({ id, label, isPresent, since, stays }: Fields): boolean {
   const hasFlags = typeof isPresent === "boolean" && typeof stays === "boolean";
-  return Number.isSafeInteger(id) && Number(id) > 0 && isText(label, LONGEST_LABEL) && typeof since === "number" && hasFlags;
+  return (
+    Number.isSafeInteger(id) && Number(id) > 0 && isText(label, LONGEST_LABEL) && typeof since === "number" && hasFlags
+  );
 }
 
 function isNote({ type, origin, label, ticket, people }: Fields): boolean {
   switch (type) {
     case "lead":
-      return origin === undefined || ["cluster", "term", "index"].every((key) => typeof (origin as Fields)[key] === "number");
+      return (
+        origin === undefined || ["cluster", "term", "index"].every((key) => typeof (origin as Fields)[key] === "number")
+      );
     case "ask":
       return isText(label, LONGEST_LABEL) && isText(ticket, LONGEST_TICKET);
     case "welcome":

@@ -33,7 +33,8 @@ export const LONGEST_TICKET = 4_096;
 
 function checkText(value: unknown, name: string, longest: number): void {
   const { length } = text(value, name);
-  if (length === 0 || length > longest) throw new RangeError(`${name} must have 1 to ${longest} characters, got ${length}`);
+  if (length === 0 || length > longest)
+    throw new RangeError(`${name} must have 1 to ${longest} characters, got ${length}`);
 }
 
 function checkDuration(value: unknown, name: string): void {
@@ -52,7 +53,8 @@ export function checkJoining({ label, ticket, admit, voters, voteAfter, forgetAf
   checkDuration(voteAfter, "voteAfter");
   checkDuration(forgetAfter, "forgetAfter");
   if (voters === undefined) return;
-  if (!Array.isArray(voters)) throw new TypeError(`voters must be a list of labels such as ["server"], got ${describe(voters)}`);
+  if (!Array.isArray(voters))
+    throw new TypeError(`voters must be a list of labels such as ["server"], got ${describe(voters)}`);
   if (voters.length === 0) throw new RangeError("voters is empty: name a label, or leave it out");
   voters.forEach((voter: unknown, at) => checkText(voter, `voters[${at}]`, LONGEST_LABEL));
 }

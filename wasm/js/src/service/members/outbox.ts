@@ -74,7 +74,9 @@ export class Outbox<State, Command> {
     }
     if (encoded.bytes.length > MOST_BYTES) return Promise.resolve(failed(callError("too-long"), false));
     let ends!: Pick<Entry<State>, "resolve" | "reject">;
-    const written = new Promise<Written<State>>((resolve, reject) => { ends = { resolve, reject }; });
+    const written = new Promise<Written<State>>((resolve, reject) => {
+      ends = { resolve, reject };
+    });
     queue.push({ serial, command: encoded, written, ...ends, mayBeSent: isRepeat, isUnderWay: false });
     this.#queues.set(writer, queue);
     return written;
@@ -108,15 +110,22 @@ export class Outbox<State, Command> {
   }
 
   #send(outlet: Outlet<State, Command>, writer: number, entry: Entry<State>, after: number): void {
-    const { command: { bytes, needs }, serial, mayBeSent } = entry;
+    const {
+      command: { bytes, needs },
+      serial,
+      mayBeSent,
+    } = entry;
     entry.mayBeSent = true;
     entry.isUnderWay = true;
-    outlet.request({ bytes: withMark(bytes, [writer, serial, after]), needs }).then(() => {
-      entry.isUnderWay = false;
-    }, (error: ServiceError) => {
-      entry.isUnderWay = false;
-      if (error.code === "invalid") this.#end(writer, entry, failed(error, mayBeSent));
-    });
+    outlet.request({ bytes: withMark(bytes, [writer, serial, after]), needs }).then(
+      () => {
+        entry.isUnderWay = false;
+      },
+      (error: ServiceError) => {
+        entry.isUnderWay = false;
+        if (error.code === "invalid") this.#end(writer, entry, failed(error, mayBeSent));
+      },
+    );
   }
 
   #end(writer: number, entry: Entry<State>, written: Written<State>): void {

@@ -17,7 +17,8 @@ import type { Seeking, Situation } from "./seeking.js";
  * | `storage-full` | it shows its last state, and goes on when the browser has room again |
  * | `stopped` | it does nothing any longer |
  */
-export type Condition = "ready" | "no-cluster" | "joining" | "refused" | "offline" | "no-majority" | "storage-full" | "stopped";
+export type Condition =
+  "ready" | "no-cluster" | "joining" | "refused" | "offline" | "no-majority" | "storage-full" | "stopped";
 
 /** A member of a cluster. */
 export interface Peer {
@@ -44,8 +45,9 @@ export interface MemberStatus extends Status {
 /** Members without a leader call about once a second. */
 const HEARD_MS = 3_500;
 
-const OTHER_CLUSTER = "another group has the same name, and its changes do not appear here. A server may have started "
-  + "without its data. Keep a copy of this group's data before you join the other group, which replaces it";
+const OTHER_CLUSTER =
+  "another group has the same name, and its changes do not appear here. A server may have started " +
+  "without its data. Keep a copy of this group's data before you join the other group, which replaces it";
 
 function peersOf({ view, leader, belonging, label }: Situation, link: Link): Peer[] {
   const people = new Map(belonging.people.map((person) => [person.id, person]));
@@ -66,13 +68,18 @@ function waitFor(missing: readonly Peer[], needed: number): string {
   return `changes wait until ${needed < names.length ? `${needed} of ` : ""}${all("and")} are back`;
 }
 
-function diagnose(situation: Situation, peers: readonly Peer[], link: Link, seeking: Seeking): [Condition, ...string[]] {
+function diagnose(
+  situation: Situation,
+  peers: readonly Peer[],
+  link: Link,
+  seeking: Seeking,
+): [Condition, ...string[]] {
   const { view, leader, belonging } = situation;
   const { offline } = link;
   const { refusal } = seeking;
   const missing = peers.filter(({ votes, isPresent }) => votes && !isPresent);
   if (leader !== undefined && !view.hasLostData) {
-    return ["ready", ...offline === undefined ? missing.map((peer) => `${nameOf(peer)} is away`) : [offline.message]];
+    return ["ready", ...(offline === undefined ? missing.map((peer) => `${nameOf(peer)} is away`) : [offline.message])];
   }
   if (offline !== undefined) return ["offline", offline.message];
   if (refusal?.isFull === true) return ["refused", "the group is full: wait until somebody leaves"];
@@ -82,10 +89,14 @@ function diagnose(situation: Situation, peers: readonly Peer[], link: Link, seek
     return ["no-cluster", "nobody shares this yet, or they are away: wait for them, or begin a new group"];
   }
   const needed = missing.length - Math.floor((votersOf(view).length - 1) / 2);
-  if (needed > 0 && !link.hasTransport) return ["offline", `this program has no \`transport\`, so ${waitFor(missing, needed)}`];
+  if (needed > 0 && !link.hasTransport)
+    return ["offline", `this program has no \`transport\`, so ${waitFor(missing, needed)}`];
   if (!seeking.isStranded || needed <= 0) return ["joining", "the members are getting in touch"];
   const isAlone = peers.every(({ id, isPresent }) => id === view.id || !isPresent);
-  return ["no-majority", `${isAlone ? "nobody else answers" : "too few members are there"}: ${waitFor(missing, needed)}`];
+  return [
+    "no-majority",
+    `${isAlone ? "nobody else answers" : "too few members are there"}: ${waitFor(missing, needed)}`,
+  ];
 }
 
 /** Returns the status of a member whose node has this one. */
@@ -94,6 +105,6 @@ export function report(status: Status, situation: Situation, link: Link, seeking
   if (status.role === "stopped") return { ...status, ...own, condition: "stopped", peers: [], seesOtherCluster: false };
   const peers = peersOf(situation, link);
   const [condition, ...words] = diagnose(situation, peers, link, seeking);
-  const problems = [...words, ...status.problems, ...seeking.seesOther ? [OTHER_CLUSTER] : []];
+  const problems = [...words, ...status.problems, ...(seeking.seesOther ? [OTHER_CLUSTER] : [])];
   return { ...status, ...own, problems, condition, peers, seesOtherCluster: seeking.seesOther };
 }

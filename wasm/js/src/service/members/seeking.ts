@@ -97,7 +97,8 @@ export class Seeking {
   /** A node gives up its log only if that loses nothing, or if a person wants it. */
   #mayLeaveFor(other: number, { view, belonging: { cluster } }: Situation): boolean {
     if (other === cluster) return view.hasLostData;
-    const hasAll = view.seats.length === 0 || (other === this.#heir?.cluster && compare(view.last, this.#heir.origin) <= 0);
+    const hasAll =
+      view.seats.length === 0 || (other === this.#heir?.cluster && compare(view.last, this.#heir.origin) <= 0);
     return cluster === 0 || this.#wantsOther || (this.isStranded && hasAll);
   }
 }

@@ -53,7 +53,7 @@ export class Shelf {
   keep(belonging: Belonging, rows?: Rows): Promise<void> {
     this.#belonging = belonging;
     const removed = rows === undefined ? [] : [...this.#rows.keys()].map((key) => [key, undefined] as const);
-    return this.#write(new Map([...removed, ...rows ?? [], [BELONGING, encodeBelonging(belonging)]]));
+    return this.#write(new Map([...removed, ...(rows ?? []), [BELONGING, encodeBelonging(belonging)]]));
   }
 
   #write(changes: Changes): Promise<void> {

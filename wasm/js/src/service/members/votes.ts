@@ -13,7 +13,8 @@ const STEADY_MS = 5_000;
 
 /** Those that vote already keep their votes, and of the others, the one that has been there for longest is next. */
 function ranked(members: readonly Candidate[], leader: number): Candidate[] {
-  const rank = ({ id, isPresent, votes }: Candidate): number => (id === leader ? 4 : 0) + (isPresent ? 2 : 0) + (votes ? 1 : 0);
+  const rank = ({ id, isPresent, votes }: Candidate): number =>
+    (id === leader ? 4 : 0) + (isPresent ? 2 : 0) + (votes ? 1 : 0);
   return members.toSorted((a, b) => rank(b) - rank(a) || a.since - b.since);
 }
 
@@ -26,7 +27,9 @@ function chosen(members: readonly Candidate[], now: number): Candidate[] {
 
 /** One member for each label. It keeps its vote while it is away, until another one comes with its label. */
 function named(members: readonly Candidate[], labels: readonly string[]): Candidate[] {
-  return [...new Set(labels)].flatMap((label) => members.find((it) => it.label === label && (it.votes || it.isFit)) ?? []);
+  return [...new Set(labels)].flatMap(
+    (label) => members.find((it) => it.label === label && (it.votes || it.isFit)) ?? [],
+  );
 }
 
 /**

@@ -6,8 +6,16 @@ import type { PendingData } from "./pending.js";
 /** Most commands that wait at a time. */
 const MOST = 4_096;
 
-const BUSY: Failure = { code: "busy", message: "4,096 changes are waiting already: try again later", detail: undefined };
-const DISCARDED: Failure = { code: "busy", message: "the change was taken back, and will not be applied", detail: "discarded" };
+const BUSY: Failure = {
+  code: "busy",
+  message: "4,096 changes are waiting already: try again later",
+  detail: undefined,
+};
+const DISCARDED: Failure = {
+  code: "busy",
+  message: "the change was taken back, and will not be applied",
+  detail: "discarded",
+};
 const FORGOTTEN: Failure = {
   code: "timed-out",
   message: "this browser no longer knows whether the change was applied: check before you repeat it",
@@ -84,23 +92,27 @@ export class Desk<State, Command> {
 
   #send(entry: Entry<Command>, isRepeat: boolean): void {
     const { id, command, serial, version } = entry;
-    this.#member.write(command, { writer: this.#journal.writer, serial, isRepeat, version }).then((written) => {
-      if (entry.status === "waiting") this.#waiting -= 1;
-      if (written.outcome === "done") {
-        // At once, so that the command is never both in the state and pending. If this is not stored, a repetition is harmless.
-        this.#show(this.#journal.put({ ...entry, status: "done" }));
-        this.#events.onOutcome(id, { state: written.state });
-        return this.#afterSave(() => {});
-      }
-      const ended = written.outcome === "withdrawn"
-        ? { ...entry, status: "discarded" as const, failure: DISCARDED }
-        : { ...entry, status: written.outcome, failure: failureOf(written.error) };
-      this.#journal.put(ended);
-      return this.#afterSave(() => {
-        this.#show(ended);
-        this.#events.onOutcome(id, { failure: ended.failure });
-      });
-    }, () => {}); // The node has stopped or is outdated. The next one repeats the command.
+    this.#member.write(command, { writer: this.#journal.writer, serial, isRepeat, version }).then(
+      (written) => {
+        if (entry.status === "waiting") this.#waiting -= 1;
+        if (written.outcome === "done") {
+          // At once, so that the command is never both in the state and pending. If this is not stored, a repetition is harmless.
+          this.#show(this.#journal.put({ ...entry, status: "done" }));
+          this.#events.onOutcome(id, { state: written.state });
+          return this.#afterSave(() => {});
+        }
+        const ended =
+          written.outcome === "withdrawn"
+            ? { ...entry, status: "discarded" as const, failure: DISCARDED }
+            : { ...entry, status: written.outcome, failure: failureOf(written.error) };
+        this.#journal.put(ended);
+        return this.#afterSave(() => {
+          this.#show(ended);
+          this.#events.onOutcome(id, { failure: ended.failure });
+        });
+      },
+      () => {},
+    ); // The node has stopped or is outdated. The next one repeats the command.
   }
 
   /** Takes a command back, or removes one that is refused or unknown. Resolves to whether that was possible. */

@@ -41,7 +41,12 @@ export class Journal<Command> {
     const head = store.rows.get(FIRST_KEY);
     this.#head = head === undefined ? { format: FORMAT, writer: randomWriter(), serial: 0 } : decode(head);
     if (this.#head.format !== FORMAT) {
-      throw new ServiceError("stopped", `a newer version of raftbare has written the store: ${RELOAD}`, undefined, "outdated");
+      throw new ServiceError(
+        "stopped",
+        `a newer version of raftbare has written the store: ${RELOAD}`,
+        undefined,
+        "outdated",
+      );
     }
     for (const [key, row] of [...store.rows].sort(([a], [b]) => b - a)) {
       if (key === FIRST_KEY) continue;
@@ -98,8 +103,16 @@ export function isOver({ status }: Entry<unknown>): boolean {
 }
 
 /** Returns an entry as tabs show it, unless it is over. */
-export function pendingOf<Command>({ id, command, writtenAt, status, failure }: Entry<Command>): PendingData<Command> | undefined {
-  return status === "done" || status === "discarded" ? undefined : { id, command, writtenAt, status, problem: failure?.message };
+export function pendingOf<Command>({
+  id,
+  command,
+  writtenAt,
+  status,
+  failure,
+}: Entry<Command>): PendingData<Command> | undefined {
+  return status === "done" || status === "discarded"
+    ? undefined
+    : { id, command, writtenAt, status, problem: failure?.message };
 }
 
 function randomWriter(): number {

@@ -18,7 +18,7 @@ export interface SplitStore {
 }
 
 export async function openSplit(store: Store): Promise<SplitStore> {
-  const all = [...await store.open().catch(explain)];
+  const all = [...(await store.open().catch(explain))];
   const nodeRows = new Map(all.filter(([key]) => key > FIRST_KEY));
   let written = Promise.resolve();
   const write = (changes: Changes): Promise<void> => {

@@ -39,7 +39,9 @@ export class Calls<State, Command> {
     this.#count += 1;
     const call = { ...request, id: `${this.guest}:${this.#count}` };
     let ends!: Pick<Open<State, Command>, "resolve" | "reject">;
-    const answer = new Promise<Answer<State>>((resolve, reject) => { ends = { resolve, reject }; });
+    const answer = new Promise<Answer<State>>((resolve, reject) => {
+      ends = { resolve, reject };
+    });
     this.#open.set(call.id, { call, answer, ...ends });
     this.#post(call);
     return { id: call.id, answer };
@@ -63,7 +65,9 @@ export class Calls<State, Command> {
   /** Ends the calls with the answers of a frame, and asks for the next frame. Returns the ids that the host can forget. */
   settle(answers: readonly Answer<State>[]): string[] {
     // A failure that no call waits for stays among the pending commands.
-    const acknowledged = answers.filter(({ id, failure }) => failure === undefined || this.#open.has(id)).map(({ id }) => id);
+    const acknowledged = answers
+      .filter(({ id, failure }) => failure === undefined || this.#open.has(id))
+      .map(({ id }) => id);
     for (const answer of answers) {
       const { id, failure } = answer;
       if (failure === undefined) this.#take(id)?.resolve(answer);

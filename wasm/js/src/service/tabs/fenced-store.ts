@@ -55,7 +55,9 @@ export class FencedStore implements Store {
       this.#waiting.forEach((reject) => reject(new Error("the browser has closed the store")));
     };
     try {
-      await this.#whileOpen(commit(database, [FENCE], (transaction) => this.#beginEpoch(transaction.objectStore(FENCE))));
+      await this.#whileOpen(
+        commit(database, [FENCE], (transaction) => this.#beginEpoch(transaction.objectStore(FENCE))),
+      );
       return await this.#whileOpen(readRows(database));
     } catch (error) {
       database.close();
@@ -86,14 +88,16 @@ export class FencedStore implements Store {
   }
 
   write(changes: Changes): Promise<void> {
-    return this.#whileOpen(commit(this.#database, [ROWS, FENCE], (transaction) => {
-      // `add` fails if this epoch has ended. A check in a callback would block all tabs if this one froze before it.
-      transaction.objectStore(FENCE).add(true, this.#epoch);
-      transaction.objectStore(FENCE).delete(this.#epoch);
-      putRows(transaction, changes);
-      transaction.commit();
-    })).catch(async (error: unknown) => {
-      this.failedBytes = [...changes].reduce((sum, [key, row]) => sum + (key > FIRST_KEY ? row?.length ?? 0 : 0), 0);
+    return this.#whileOpen(
+      commit(this.#database, [ROWS, FENCE], (transaction) => {
+        // `add` fails if this epoch has ended. A check in a callback would block all tabs if this one froze before it.
+        transaction.objectStore(FENCE).add(true, this.#epoch);
+        transaction.objectStore(FENCE).delete(this.#epoch);
+        putRows(transaction, changes);
+        transaction.commit();
+      }),
+    ).catch(async (error: unknown) => {
+      this.failedBytes = [...changes].reduce((sum, [key, row]) => sum + (key > FIRST_KEY ? (row?.length ?? 0) : 0), 0);
       await this.check();
       throw error;
     });
@@ -107,7 +111,10 @@ export class FencedStore implements Store {
       transaction.objectStore(FENCE).put(noise, PROBE);
       transaction.objectStore(FENCE).delete(PROBE);
       transaction.commit();
-    }).then(() => true, () => false);
+    }).then(
+      () => true,
+      () => false,
+    );
   }
 
   /** Calls `onLost` and throws if this epoch has ended. */

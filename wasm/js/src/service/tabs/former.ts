@@ -11,10 +11,11 @@ export async function findFormerStores(name: string): Promise<Store[]> {
 }
 
 function explained(store: Store): Store {
-  const open = (): ReturnType<Store["open"]> => store.open().catch((error: unknown) => {
-    if (!(error instanceof ServiceError && error.detail === "in-use")) throw error;
-    const message = "An older version of this page is open in another tab. Close that tab, then reload this one.";
-    throw new ServiceError("stopped", message, error, "in-use");
-  });
+  const open = (): ReturnType<Store["open"]> =>
+    store.open().catch((error: unknown) => {
+      if (!(error instanceof ServiceError && error.detail === "in-use")) throw error;
+      const message = "An older version of this page is open in another tab. Close that tab, then reload this one.";
+      throw new ServiceError("stopped", message, error, "in-use");
+    });
   return { ...store, open };
 }

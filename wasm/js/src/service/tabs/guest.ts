@@ -34,7 +34,9 @@ export class Guest<State, Command> implements Backend<State, Command> {
   #stopped: Promise<void> | undefined;
   #start!: { resolve(): void; reject(error: unknown): void };
   /** Resolves with the first frame. Only then there is a state and a status. */
-  readonly started = new Promise<void>((resolve, reject) => { this.#start = { resolve, reject }; });
+  readonly started = new Promise<void>((resolve, reject) => {
+    this.#start = { resolve, reject };
+  });
 
   constructor(machine: Machine<State, Command>, link: (guest: Guest<State, Command>) => Link, publish: () => void) {
     this.#machine = machine;
@@ -91,10 +93,14 @@ export class Guest<State, Command> implements Backend<State, Command> {
   async write(command: Command, { signal }: WriteOptions): Promise<State> {
     this.#checkRunning();
     const written = { command: copyOf(command), writtenAt: Date.now(), version: this.#machine.version ?? 1 };
-    if (signal?.aborted) throw new ServiceError("busy", "the change was not sent: its signal is aborted", undefined, "discarded");
+    if (signal?.aborted)
+      throw new ServiceError("busy", "the change was not sent: its signal is aborted", undefined, "discarded");
     const { id, answer } = this.#calls.begin({ type: "write", ...written, wasStored: false });
     const abort = (): void => {
-      this.discard(id).then((isDiscarded) => this.#calls.reject(id, abortError(isDiscarded)), () => {});
+      this.discard(id).then(
+        (isDiscarded) => this.#calls.reject(id, abortError(isDiscarded)),
+        () => {},
+      );
     };
     signal?.addEventListener("abort", abort);
     try {
@@ -149,7 +155,16 @@ export class Guest<State, Command> implements Backend<State, Command> {
     if (last !== undefined && last.role !== "stopped") {
       const isOutdated = last.isOutdated === true || error?.detail === "outdated";
       const [problems, version] = [error === undefined ? [] : [error.message], isOutdated ? undefined : last.version];
-      this.#status = { ...last, role: "stopped", condition: "stopped", leader: undefined, problems, error, version, isOutdated };
+      this.#status = {
+        ...last,
+        role: "stopped",
+        condition: "stopped",
+        leader: undefined,
+        problems,
+        error,
+        version,
+        isOutdated,
+      };
       this.#calls.rejectAll((isStored) => this.#stoppedError(isStored));
       this.#publish();
     }
@@ -160,7 +175,12 @@ export class Guest<State, Command> implements Backend<State, Command> {
     const { error } = this.status;
     if (error !== undefined) return new ServiceError("stopped", error.message, error.cause, error.detail);
     if (!isStored) return new ServiceError("stopped", "this node was stopped");
-    return new ServiceError("stopped", "this node was stopped. The change is stored, and is sent later", undefined, "pending");
+    return new ServiceError(
+      "stopped",
+      "this node was stopped. The change is stored, and is sent later",
+      undefined,
+      "pending",
+    );
   }
 }
 
@@ -179,6 +199,10 @@ function copyOf<Command>(command: Command): Command {
 function abortError(isDiscarded: boolean): ServiceError {
   return isDiscarded
     ? new ServiceError("busy", "the change was taken back, and will not be applied", undefined, "discarded")
-    : new ServiceError("timed-out", "the change can no longer be taken back: it stays pending, and is applied once", undefined,
-      "pending");
+    : new ServiceError(
+        "timed-out",
+        "the change can no longer be taken back: it stays pending, and is applied once",
+        undefined,
+        "pending",
+      );
 }

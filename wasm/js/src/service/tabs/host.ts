@@ -57,7 +57,10 @@ export class Host<State, Command> {
         this.#desk.submit(submission);
       } else {
         const { id } = request;
-        this.#execute(request).then((answer) => this.#answer(answer), (error) => this.#answer({ id, failure: failureOf(error) }));
+        this.#execute(request).then(
+          (answer) => this.#answer(answer),
+          (error) => this.#answer({ id, failure: failureOf(error) }),
+        );
       }
     }
   }
@@ -65,7 +68,8 @@ export class Host<State, Command> {
   async #execute(call: Exclude<Call<Command>, { type: "write" }>): Promise<Answer<State>> {
     const { id } = call;
     if (call.type === "read") return { id, state: await this.#member.read() };
-    if (call.type === "writeForClient") return { id, state: await this.#member.writeForClient(call.command, call.client) };
+    if (call.type === "writeForClient")
+      return { id, state: await this.#member.writeForClient(call.command, call.client) };
     if (call.type === "discard") return { id, isDiscarded: await this.#desk.discard(call.target) };
     await this.#member[call.type]();
     return { id };
@@ -80,7 +84,9 @@ export class Host<State, Command> {
   wake(): void {
     if (this.#isAwake) return;
     this.#isAwake = true;
-    Promise.resolve().then(() => this.#flush()).catch(this.#events.onFailure);
+    Promise.resolve()
+      .then(() => this.#flush())
+      .catch(this.#events.onFailure);
   }
 
   #flush(): void {

@@ -42,7 +42,10 @@ export function guestOf(id: string): string {
 }
 
 /** Converts the states in a frame, each of them once. */
-export function mapStates<From, To, Command>(frame: Frame<From, Command>, convert: (state: From) => To): Frame<To, Command> {
+export function mapStates<From, To, Command>(
+  frame: Frame<From, Command>,
+  convert: (state: From) => To,
+): Frame<To, Command> {
   const converted = new Map<From, To>();
   const withState = <Rest>({ state, ...rest }: Rest & { readonly state?: From }) => {
     if (state === undefined) return rest;

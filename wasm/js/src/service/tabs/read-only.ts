@@ -8,8 +8,16 @@ import type { Tenure } from "./tenure.js";
 
 const FULL = "The storage of this device is full. Free some space";
 const REFUSED: Failure = { code: "busy", message: `${FULL}, then try again.`, detail: "storage-full" };
-const KEPT: Failure = { code: "timed-out", message: `${FULL}: the change is kept, and is applied then.`, detail: "pending" };
-const UNSURE: Failure = { code: "timed-out", message: `${FULL}, and check whether the change was applied.`, detail: "unknown" };
+const KEPT: Failure = {
+  code: "timed-out",
+  message: `${FULL}: the change is kept, and is applied then.`,
+  detail: "pending",
+};
+const UNSURE: Failure = {
+  code: "timed-out",
+  message: `${FULL}, and check whether the change was applied.`,
+  detail: "unknown",
+};
 
 const NOWHERE: Transport = { send() {}, listen: () => () => {} };
 
@@ -25,9 +33,16 @@ interface Stored<State, Command> {
 }
 
 /** Shows the state of a store that is full, and refuses changes, until the controller is aborted. */
-export async function runReadOnly<State, Command>({ options, controller, send, onReady }: Tenure<State, Command>): Promise<void> {
+export async function runReadOnly<State, Command>({
+  options,
+  controller,
+  send,
+  onReady,
+}: Tenure<State, Command>): Promise<void> {
   const { signal } = controller;
-  const ended = new Promise((resolve) => { signal.addEventListener("abort", resolve); });
+  const ended = new Promise((resolve) => {
+    signal.addEventListener("abort", resolve);
+  });
   const stored = await load(options);
   const informed = new Set<string>();
   if (signal.aborted) return;
@@ -37,7 +52,7 @@ export async function runReadOnly<State, Command>({ options, controller, send, o
       const isNew = !informed.has(guest);
       if (signal.aborted || (!isNew && answers.length === 0)) return;
       informed.add(guest);
-      send(guest, { ...isNew ? stored.view : {}, applied: stored.applied, answers });
+      send(guest, { ...(isNew ? stored.view : {}), applied: stored.applied, answers });
     },
     dismiss: (guest) => void informed.delete(guest),
   });
@@ -53,10 +68,18 @@ async function load<State, Command>(options: Tenure<State, Command>["options"]):
   const { state, status, applied } = member;
   const lastSerial = member.lastSerial(journal.writer);
   await member.abort();
-  const open = [...journal.entries.values()].filter(({ status, serial }) => status !== "waiting" || serial > lastSerial);
+  const open = [...journal.entries.values()].filter(
+    ({ status, serial }) => status !== "waiting" || serial > lastSerial,
+  );
   const view: View<State, Command> = {
     state,
-    status: { ...status, role: "follower", leader: undefined, condition: "storage-full", problems: [`${FULL} to make changes.`] },
+    status: {
+      ...status,
+      role: "follower",
+      leader: undefined,
+      condition: "storage-full",
+      problems: [`${FULL} to make changes.`],
+    },
     pending: open.flatMap((entry) => pendingOf(entry) ?? []),
   };
   return { view, applied, journal, lastSerial, isNewest: status.role === "leader" };

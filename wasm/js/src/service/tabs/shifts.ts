@@ -41,12 +41,19 @@ export async function runShifts<State, Command>(
 }
 
 /** Returns a tenure that ends when the store has room. */
-function untilRoom<State, Command>(tenure: Tenure<State, Command>, store: FencedStore, bytes: number): Tenure<State, Command> {
+function untilRoom<State, Command>(
+  tenure: Tenure<State, Command>,
+  store: FencedStore,
+  bytes: number,
+): Tenure<State, Command> {
   const { controller } = tenure;
   let timer: ReturnType<typeof setTimeout> | undefined;
   const tryLater = (): void => {
     if (controller.signal.aborted) return;
-    timer = setTimeout(async () => (await store.hasRoom(bytes) ? controller.abort() : tryLater()), RETRY_MS * (1 + bytes / 1e6));
+    timer = setTimeout(
+      async () => ((await store.hasRoom(bytes)) ? controller.abort() : tryLater()),
+      RETRY_MS * (1 + bytes / 1e6),
+    );
   };
   controller.signal.addEventListener("abort", () => clearTimeout(timer));
   return {

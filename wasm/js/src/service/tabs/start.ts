@@ -13,7 +13,8 @@ export async function startGuest<State, Command>(
   const { machine, store } = options;
   new MachineState(machine); // Checks `initial`, also in a tab that never runs the node.
   if (store === undefined) checkTabs();
-  const link = (guest: Guest<State, Command>): Link => (store ? directLink({ ...options, store }, guest) : new Tab(options, guest));
+  const link = (guest: Guest<State, Command>): Link =>
+    store ? directLink({ ...options, store }, guest) : new Tab(options, guest);
   const guest = new Guest(machine, link, publish);
   await guest.started;
   return guest;
@@ -25,6 +26,8 @@ function checkTabs(): void {
   if (globalThis.isSecureContext === undefined) {
     throw new TypeError("store is missing: outside a browser, pass `store: folder(path)` from raftbare/service/node");
   }
-  const remedy = isSecureContext ? "Use a current browser, outside a private window" : "Open it from https:// or localhost";
+  const remedy = isSecureContext
+    ? "Use a current browser, outside a private window"
+    : "Open it from https:// or localhost";
   throw new ServiceError("stopped", `This page cannot store data here. ${remedy}.`, undefined, "storage-forbidden");
 }

@@ -43,7 +43,10 @@ export class Tab<State, Command> implements Link {
     this.#post.send(ALL, { type: "hello" });
     this.#lock = new TabLock(this.#name, (holding) => this.#hold(holding));
     this.#lock.released.catch((error: unknown) => this.#fail(error));
-    this.#watchdog = new Watchdog(() => this.#ping(), () => this.#lock.steal().catch((error: unknown) => this.#fail(error)));
+    this.#watchdog = new Watchdog(
+      () => this.#ping(),
+      () => this.#lock.steal().catch((error: unknown) => this.#fail(error)),
+    );
   }
 
   /** Asks for a sign of life if a person looks at this tab or a call waits. */
@@ -86,7 +89,9 @@ export class Tab<State, Command> implements Link {
     this.#watchdog.reset();
     try {
       // `plain` freezes the state, as it is in the tab of the node.
-      this.#guest.receive(mapStates(frame, (saved) => (load ? load(saved, version) : plain(saved as State, "the state", ""))));
+      this.#guest.receive(
+        mapStates(frame, (saved) => (load ? load(saved, version) : plain(saved as State, "the state", ""))),
+      );
     } catch (error) {
       this.#guest.fail(new ServiceError("stopped", `the saved state cannot be loaded: ${reason(error)}`, error));
     }
@@ -96,24 +101,36 @@ export class Tab<State, Command> implements Link {
     const endListening = this.#post.listen(HOST);
     this.#holding = holding;
     try {
-      await runShifts(this.#name, holding, () => this.#epoch, (store, controller) => this.#tenure(store, controller, holding));
+      await runShifts(
+        this.#name,
+        holding,
+        () => this.#epoch,
+        (store, controller) => this.#tenure(store, controller, holding),
+      );
     } finally {
       this.#holding = undefined;
       endListening();
     }
   }
 
-  async #tenure(store: FencedStore, controller: AbortController, holding: AbortController): Promise<Tenure<State, Command>> {
+  async #tenure(
+    store: FencedStore,
+    controller: AbortController,
+    holding: AbortController,
+  ): Promise<Tenure<State, Command>> {
     const { name, machine } = this.#options;
     const guest = this.#guest;
-    controller.signal.addEventListener("abort", () => { this.#hosted = undefined; });
+    controller.signal.addEventListener("abort", () => {
+      this.#hosted = undefined;
+    });
     return {
-      options: { ...this.#options, store, formerStores: this.#options.formerStores ?? await findFormerStores(name) },
+      options: { ...this.#options, store, formerStores: this.#options.formerStores ?? (await findFormerStores(name)) },
       controller,
       fence: () => store.check(),
       send: (to, frame) => {
         const { epoch } = store;
-        if (to !== guest.id) this.#post.send(to, { type: "frame", epoch, frame: mapStates(frame, machine.save ?? ((it) => it)) });
+        if (to !== guest.id)
+          this.#post.send(to, { type: "frame", epoch, frame: mapStates(frame, machine.save ?? ((it) => it)) });
         else if (epoch === this.#epoch) guest.receive(frame);
       },
       onReady: (host) => {

@@ -38,7 +38,13 @@ function fail(controller: AbortController, error: unknown): void {
   controller.abort(error instanceof ServiceError ? error : new ServiceError("stopped", reason(error), error));
 }
 
-async function run<State, Command>({ options, controller, fence, send, onReady }: Tenure<State, Command>): Promise<void> {
+async function run<State, Command>({
+  options,
+  controller,
+  fence,
+  send,
+  onReady,
+}: Tenure<State, Command>): Promise<void> {
   const { signal } = controller;
   let member: Member<State, Command> | undefined;
   let host: Host<State, Command> | undefined;

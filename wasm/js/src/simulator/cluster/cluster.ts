@@ -59,7 +59,12 @@ export class Cluster<T = undefined> extends Acts {
   constructor(options: Partial<ClusterOptions> = {}, observer?: Observer<T>) {
     super();
     this.#run = new Run(observer ?? (NO_OBSERVER as Observer<never>));
-    const { nodes = 3, witnesses = 0, nodeOptions, ...settings } = object(options, "options") as Partial<ClusterOptions>;
+    const {
+      nodes = 3,
+      witnesses = 0,
+      nodeOptions,
+      ...settings
+    } = object(options, "options") as Partial<ClusterOptions>;
     if (count(nodes, "nodes", MOST_NODES) === 0) return;
     const servers = nodes - count(witnesses, "witnesses", nodes - 1);
     for (const line of newClusterLines(nodes, servers, settings)) this.#run.act(line);

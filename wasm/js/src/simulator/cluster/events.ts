@@ -119,7 +119,8 @@ function deedsOf({ before, after, played, at }: StepResults, event: ScriptEvent)
     }
     case "wrote":
       return event.writes.flatMap(({ type }) =>
-        WRITTEN[type].map((what) => ({ type: "stored", node: Number(event.node), what })));
+        WRITTEN[type].map((what) => ({ type: "stored", node: Number(event.node), what })),
+      );
     case "witnessStored": {
       const { lastPosition, alone } = event.record;
       const stored = { index: Number(lastPosition.index), ...(alone !== undefined && { alone: Number(alone) }) };

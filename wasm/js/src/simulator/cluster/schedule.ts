@@ -35,7 +35,8 @@ export function launch({ settings, now }: ClusterState, flying: Flying): Flight 
 
 /** The timer of a node that has this role. That of a witness fires after a heartbeat, and before any election. */
 export function wind({ settings, now, timerCount, witnesses }: ClusterState, id: number, role: Role): Timer {
-  if (witnesses.has(id)) return { setAt: now, firesAt: now + Math.floor((settings.heartbeat + settings.election[0]) / 2) };
+  if (witnesses.has(id))
+    return { setAt: now, firesAt: now + Math.floor((settings.heartbeat + settings.election[0]) / 2) };
   const random = draw(settings.election, chance(settings.seed, TIMER, timerCount, id));
   return { setAt: now, firesAt: now + (role === "leader" ? settings.heartbeat : random) };
 }
