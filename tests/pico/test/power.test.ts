@@ -72,12 +72,13 @@ test("a flash that is torn in an erase recovers", () => {
 
 test("all flashes are torn at once, and every answer holds", () => {
   const cluster = founded(3, 13);
-  let [answered, asked] = [-1, -1];
   for (let round = 0; round < 12; round += 1) {
-    cluster.put("k", `${(answered = asked = round * 10)}`);
+    let answered = round * 10;
+    cluster.put("k", `${answered}`);
     const leader = cluster.leader();
     const said = leader.lines.length;
-    leader.type(`put k ${(asked = round * 10 + 1)}`);
+    const asked = answered + 1;
+    leader.type(`put k ${asked}`);
     // One of them writes just now; the others may, or have.
     cluster.tear(any(cluster), "program");
     if (leader.lines.slice(said).some(({ text }) => text.startsWith("ok "))) answered = asked;

@@ -13,7 +13,7 @@ const { transformSync } = await tool("esbuild");
 const source = readFileSync(join(process.env.RAFTBARE_JS, "src/service/lock.ts"), "utf8");
 writeFileSync(join(here, "released-lock.mjs"), transformSync(source, { loader: "ts" }).code);
 
-const RELEASED = 'await (await import("./released-lock.mjs")).lock(`${process.argv[1]}/lock`, "it")';
+const RELEASED = 'await (await import("./released-lock.mjs")).lock(process.argv[1] + "/lock", "it")';
 const TODAY = 'await (await import("raftbare/service/node")).folder(process.argv[1]).open()';
 
 /** Starts a process that tries to lock a directory. Returns `ok` or the error, and a function that kills the process. */
@@ -21,7 +21,10 @@ async function start(t, lock, path) {
   const script = `try { ${lock}; console.log("ok"); } catch (error) { console.log(error.message); } process.stdin.resume();`;
   const child = spawn(process.execPath, ["--input-type=module", "-e", script, path], { cwd: here });
   const closed = once(child, "close");
-  const kill = () => (child.kill("SIGKILL"), closed);
+  const kill = () => {
+    child.kill("SIGKILL");
+    return closed;
+  };
   t.after(kill);
   return { response: `${await once(child.stdout, "data")}`.trim(), kill };
 }

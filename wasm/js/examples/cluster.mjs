@@ -9,4 +9,4 @@ cluster.runUntil(2_000_000); // now there is another leader
 for (const { id, role, term } of cluster.snapshot().nodes) console.log(`${id} ${role} ${term}`);
 
 cluster.seek(500_000); // back in time
-const other = cluster.fork(); // the same past, and a future of its own
+cluster.fork().crash(1); // a copy with the same past, and a future of its own

@@ -103,8 +103,8 @@ function execute() {
       case "sendMessage":
         send(action.to, action.message);
         break;
-      case "installSnapshot":
-        break; // this program takes no snapshots
+      case "installSnapshot": // this program takes no snapshots
+        break;
     }
   }
   while (applied < node.commitIndex) {

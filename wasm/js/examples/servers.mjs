@@ -17,6 +17,5 @@ const list = await Service.start({
 });
 const pages = clients(list, { query: (items, word) => items.filter((text) => text.includes(word)) });
 
-new WebSocketServer({ host: "127.0.0.1", port: ports[id], maxPayload: 2 ** 21 }).on("connection", (socket, request) =>
-  (request.url === "/nodes" ? nodes : pages).connect(socket),
-);
+const server = new WebSocketServer({ host: "127.0.0.1", port: ports[id], maxPayload: 2 ** 21 });
+server.on("connection", (socket, request) => (request.url === "/nodes" ? nodes : pages).connect(socket));

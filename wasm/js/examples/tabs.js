@@ -124,8 +124,8 @@ function execute() {
       case "sendMessage":
         send(action.to, action.message);
         break;
-      case "installSnapshot":
-        break; // this program takes no snapshots
+      case "installSnapshot": // this program takes no snapshots
+        break;
     }
   }
   while (applied < committed || (applied < node.commitIndex && applied < node.durableIndex)) {

@@ -10,22 +10,22 @@ function run() {
     for (const node of nodes.values()) {
       for (const action of node.drainActions()) {
         switch (action.type) {
-          case "setElectionTimeout":
-            break; // reset the timer of this node
-          case "saveCurrentTerm":
-            break; // store node.currentTerm and sync
-          case "saveVotedFor":
-            break; // store node.votedFor and sync
-          case "appendLogEntries":
-            break; // store action.entries and sync
+          case "setElectionTimeout": // reset the timer of this node
+            break;
+          case "saveCurrentTerm": // store node.currentTerm and sync
+            break;
+          case "saveVotedFor": // store node.votedFor and sync
+            break;
+          case "appendLogEntries": // store action.entries and sync
+            break;
           case "broadcastMessage":
             for (const to of node.peers) network.push([to, action.message]);
             break;
           case "sendMessage":
             network.push([action.to, action.message]);
             break;
-          case "installSnapshot":
-            break; // send a snapshot to node action.to
+          case "installSnapshot": // send a snapshot to node action.to
+            break;
         }
       }
     }

@@ -72,6 +72,6 @@ export class Actions implements Iterable<Action> {
   }
 
   static {
-    show(this.prototype, "Actions", (actions) => [...actions]);
+    show(Actions.prototype, "Actions", (actions) => [...actions]);
   }
 }

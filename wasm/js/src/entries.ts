@@ -1,5 +1,5 @@
 import { MAX_U64, count, describe, object, u64 } from "./check.js";
-import { ClusterConfig, checkConfig } from "./config.js";
+import { type ClusterConfig, checkConfig } from "./config.js";
 import { type LogPosition, checkPosition, formatPosition } from "./position.js";
 import { show } from "./show.js";
 
@@ -261,7 +261,7 @@ export class LogEntries {
   }
 
   static {
-    show(this.prototype, "LogEntries", String);
+    show(LogEntries.prototype, "LogEntries", String);
   }
 
   /** Whether a value has this class's own parts; a structured clone has lost them. */

@@ -1,6 +1,6 @@
 import { describe, u64 } from "./check.js";
-import { ClusterConfig, checkConfig } from "./config.js";
-import { LogEntries, checkEntries } from "./entries.js";
+import { type ClusterConfig, checkConfig } from "./config.js";
+import { type LogEntries, checkEntries } from "./entries.js";
 import type { LogPosition } from "./position.js";
 import { show } from "./show.js";
 
@@ -85,7 +85,7 @@ export class Log {
   }
 
   static {
-    show(this.prototype, "Log", String);
+    show(Log.prototype, "Log", String);
   }
 
   #configAt(index: bigint): ClusterConfig {

@@ -44,7 +44,7 @@ export class Node {
 
   static {
     partsOf = (node) => node.#use();
-    show(this.prototype, "Node", (node) => node.#view());
+    show(Node.prototype, "Node", (node) => node.#view());
   }
 
   /**

@@ -36,7 +36,7 @@ const SWITCHES = ["neverLeads", "refusesLostTail", "asynchronousStorage", "event
 export function rawOptions(options: NodeOptions): [silentTimeouts: number, switches: number, transferTimeouts: number] {
   const given = object(options, "options");
   const { stableLeadership: stable, transferTimeouts = 8 } = given;
-  const silent = stable === undefined ? 0 : object(stable, "options.stableLeadership")["silentTimeouts"];
+  const silent = stable === undefined ? 0 : object(stable, "options.stableLeadership").silentTimeouts;
   const silentTimeouts = count(silent, "options.stableLeadership.silentTimeouts", 255);
   if (stable !== undefined && silentTimeouts < 2) {
     throw new RangeError(`options.stableLeadership.silentTimeouts must be from 2 to 255, got ${silentTimeouts}`);

@@ -20,7 +20,7 @@ export class ReadToken {
   }
 
   static {
-    show(this.prototype, "ReadToken", () => ({}));
+    show(ReadToken.prototype, "ReadToken", () => ({}));
     makeToken = (raw) => new ReadToken(raw);
     rawToken = (token) => (typeof token === "object" && token !== null && #raw in token ? token.#raw : undefined);
   }

@@ -2,11 +2,11 @@
 // Content Security Policy that allows WebAssembly and nothing inline.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { existsSync, readdirSync, writeFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 import * as api from "raftbare/simulator";
-import { CSP, TIMEOUT, browser, open, until } from "./chromium.mjs";
+import { CSP, TIMEOUT, open, until } from "./chromium.mjs";
 import { here, serve, snippets, tool } from "./tools.mjs";
 
 const document = (script) => `<!doctype html><meta charset="utf-8"><link rel="icon" href="data:,">${script}`;

@@ -50,7 +50,11 @@ function startProcess(t, prefix = []) {
   const [program, ...args] = [...prefix, process.execPath, SCRIPT];
   const child = spawn(program, args, { stdio: ["pipe", "pipe", "inherit"] });
   const closed = once(child, "close");
-  return { pid: child.pid, ...control(t, child, () => (child.kill("SIGKILL"), closed)) };
+  const kill = () => {
+    child.kill("SIGKILL");
+    return closed;
+  };
+  return { pid: child.pid, ...control(t, child, kill) };
 }
 
 function startWorker(t) {

@@ -44,10 +44,10 @@ async function live(world, random, isReckless) {
     if (device.member === undefined) {
       await device.open();
     } else if (dice < 50) {
-      for (let count = random(10) === 0 ? 150 : 1 + random(3); count > 0; count -= 1) device.write((item += 1));
+      for (let count = random(10) === 0 ? 150 : 1 + random(3); count > 0; count -= 1) device.write(++item);
     } else if (dice < 58) {
       // The page loads again between a command and its answer.
-      device.write((item += 1));
+      device.write(++item);
       await pass(random(15));
       await device.open();
     } else if (dice < 68) {

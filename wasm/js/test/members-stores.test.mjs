@@ -164,7 +164,7 @@ test("a store that fails stops the member and is closed, whenever that happens",
   for (let good = 0; good < 8; good += 1) {
     const store = new Disk().store();
     let [writes, closes] = [0, 0];
-    const write = (changes) => ((writes += 1) > good ? Promise.reject(new Error("disk full")) : store.write(changes));
+    const write = (changes) => (++writes > good ? Promise.reject(new Error("disk full")) : store.write(changes));
     const bob = world.device("Bob");
     const error = await bob
       .open({

@@ -149,13 +149,13 @@ test("every documented item is there", async () => {
   const items = documentedItems();
   assert.ok(items.length > 100, `${items.length}`);
   const missing = items.filter(([type, name]) => {
-    if (PLAIN.has(type)) return !isPlainMember(type, name, declarations);
+    if (PLAIN.has(type)) return !isPlainMember(name, declarations);
     const [owner, member] = (RENAMED[`${type}::${name}`] ?? `${type}.${camel(name)}`).split(".");
     if (member === "constructor") return typeof api[owner] !== "function";
     if (member === "[Symbol") return !(Symbol.iterator in instances[owner]);
     const upper = name === name.toUpperCase() ? name : member;
     const isThere = [instances[owner], api[owner]].some((place) => place !== undefined && upper in place);
-    return !isThere && !isPlainMember(type, name, declarations);
+    return !isThere && !isPlainMember(name, declarations);
   });
   assert.deepEqual(
     missing.map(([type, name]) => `${type}::${name}`),
@@ -170,7 +170,7 @@ function documentedItems() {
 }
 
 /** A variant is a word of a union, a field a field; `new`, `get`, `is_…` and constants of integers are the language's. */
-function isPlainMember(type, name, declarations) {
+function isPlainMember(name, declarations) {
   if (["new", "get", "ZERO"].includes(name) || name.startsWith("is_")) return true;
   const [first, ...rest] = name;
   const word = first.toLowerCase() + rest.join("");

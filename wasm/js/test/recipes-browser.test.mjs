@@ -11,7 +11,7 @@ const read = (name) => readFileSync(join(process.env.RAFTBARE_JS, "examples", na
 const html = read("tabs.html");
 
 test("the policy of the page has the hash of its import map", () => {
-  const [, map] = /<script type="importmap">([^]*?)<\/script>/.exec(html);
+  const [, map] = /<script type="importmap">(.*?)<\/script>/s.exec(html);
   const hash = createHash("sha256").update(map).digest("base64");
   assert.ok(html.includes(`script-src 'self' 'wasm-unsafe-eval' 'sha256-${hash}'`), hash);
 });
@@ -43,7 +43,7 @@ test("three tabs keep a list, whichever of them are open", { timeout: TIMEOUT },
   const show = (pages, ...lines) =>
     Promise.all(pages.map((page) => page.locator("pre").getByText(lines.join(" "), { exact: true }).waitFor()));
 
-  let tabs = [await open(), await open(), await open()];
+  const tabs = [await open(), await open(), await open()];
   await add(tabs[0], "milk");
   await show(tabs, "milk");
   await add(tabs[1], "eggs");

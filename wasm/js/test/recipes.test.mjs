@@ -36,7 +36,11 @@ async function cluster(t, count) {
       running.delete(server);
       return { end: code ?? signal, errors };
     });
-    return { ended, stop: () => (server.kill("SIGKILL"), ended) };
+    const stop = () => {
+      server.kill("SIGKILL");
+      return ended;
+    };
+    return { ended, stop };
   };
   return { folder, urls, start };
 }

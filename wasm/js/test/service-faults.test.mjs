@@ -53,11 +53,14 @@ test("a command that cannot be applied is not sent", async () => {
         case "write":
           return service.write({ do: "add" });
         case "read":
-          return (service.read(), items);
+          service.read();
+          return items;
         case "start":
-          return (Service.start({}), items);
+          Service.start({});
+          return items;
         case "change":
-          return (items.push(1), items);
+          items.push(1);
+          return items;
         case "forget":
           return undefined;
         case "wait":

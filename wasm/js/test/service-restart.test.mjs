@@ -46,7 +46,7 @@ test("a state that has become deep step by step is loaded", async (t) => {
 });
 
 test("a state that contains itself is refused at the sender", async (t) => {
-  const apply = (state, isCircular) => {
+  const apply = (_state, isCircular) => {
     const next = { items: [] };
     if (isCircular) next.items.push(next);
     return next;

@@ -45,7 +45,7 @@ test("two pages buy the last lamps, and go on without a node", { timeout: TIMEOU
   await shows(bob, /Lamp\s+€24.50\s+1 in stock/);
   nodes[0].kill("SIGKILL");
   await press(bob, "Buy");
-  await shows(ada, /0 in stock[^]*Ada\s+1 ordered\s+€24.50\s+Bob\s+1 ordered/);
+  await shows(ada, /0 in stock.*Ada\s+1 ordered\s+€24\.50\s+Bob\s+1 ordered/s);
   await press(ada, "Buy");
   await shows(ada, /Sold out/);
   await press(ada, "Restock");

@@ -49,7 +49,7 @@ test("JSON.stringify writes messages and actions with the replacer", () => {
 
 test("console.log shows what is inside", () => {
   assert.match(inspect(message), /commitIndex: 2n,\s+entries: LogEntries 1\/2\[cmd\]/);
-  assert.match(inspect(leader), /^Node \{\s+id: 1n,\s+role: 'leader',[^]* log: Log snapshot \{\} log 0\/0\[config/);
+  assert.match(inspect(leader), /^Node \{\s+id: 1n,\s+role: 'leader',.* log: Log snapshot \{\} log 0\/0\[config/s);
   assert.equal(inspect(leader.actions), "Actions []");
   assert.equal(inspect(leader.readIndex()), "ReadToken {}");
   const world = new api.Simulation(1n);

@@ -65,7 +65,10 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     assert.equal(items.length, 5);
     while (tabs.length > 1) {
       let host;
-      await until(async () => (host = (await Promise.all(tabs.map(isHost))).indexOf(true)) >= 0);
+      await until(async () => {
+        host = (await Promise.all(tabs.map(isHost))).indexOf(true);
+        return host >= 0;
+      });
       await tabs.splice(host, 1)[0].close();
       items.push(`${tabs.length} left`);
       assert.deepEqual(await write(tabs.at(-1), items.at(-1)), items);

@@ -52,7 +52,7 @@ export const typeRoots = join(js, "node_modules/@types");
 export function snippets(language) {
   const names = ["README.md", "STORAGE.md", "MEMBERS.md", "NETWORK.md"];
   const pages = names.map((name) => readFileSync(join(installed, name), "utf8")).join("\n");
-  return [...pages.matchAll(/^```(\w+)\n([^]*?)^```$/gm)].filter(([, of]) => of === language).map(([, , code]) => code);
+  return [...pages.matchAll(/^```(\w+)\n(.*?)^```$/gms)].filter(([, of]) => of === language).map(([, , code]) => code);
 }
 
 const TYPES = {

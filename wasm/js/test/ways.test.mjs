@@ -30,10 +30,12 @@ function simulate(t) {
   const net = { servers: new Map(), sockets: [], accepted: [], isMute: false, timers };
   net.pass = (waitMs) => {
     const endMs = nowMs + waitMs;
-    for (let next; (next = [...timers].sort((a, b) => a.atMs - b.atMs)[0])?.atMs <= endMs; next.run()) {
+    const earliest = () => [...timers].sort((a, b) => a.atMs - b.atMs)[0];
+    for (let next = earliest(); next?.atMs <= endMs; next = earliest()) {
       nowMs = next.atMs;
       if (next.everyMs === undefined) timers.delete(next);
       else next.atMs += next.everyMs;
+      next.run();
     }
     nowMs = endMs;
   };

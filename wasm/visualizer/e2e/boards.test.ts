@@ -59,7 +59,7 @@ function fakeSerial(): void {
     async close(): Promise<void> {}
   }
   let last = 0;
-  const serial = { requestPort: async () => new Port((last += 1)) };
+  const serial = { requestPort: async () => new Port(++last) };
   Object.defineProperty(navigator, "serial", { value: serial });
 }
 

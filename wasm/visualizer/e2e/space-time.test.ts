@@ -1,4 +1,4 @@
-import { type Page } from "playwright-core";
+import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { DESKTOP, PHONE, leader, problems, shownTime, stepUntil, visit as visitPage, withBrowser } from "./tools.js";
 

@@ -25,7 +25,7 @@ export const DEVICES = [
 ] as const;
 
 /** Whether this is `cargo xtask test --long`. */
-export const IS_LONG = process.env["RAFTBARE_LONG"] !== undefined;
+export const IS_LONG = process.env.RAFTBARE_LONG !== undefined;
 
 let browser: Browser;
 

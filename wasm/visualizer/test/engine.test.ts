@@ -163,7 +163,7 @@ describe("by hand", () => {
   test.each([2, 3, 4, 5, 6, 7, 8, 9])("the vote of %i nodes is split", (size) => {
     const run = started(size, 1_000_000);
     const terms = [...run.moment.outline.values()].map((node) => node?.currentTerm ?? 0n);
-    const term = terms.reduce((most, one) => (one > most ? one : most)) + 1n;
+    const term = BigInt(Math.max(...terms.map(Number))) + 1n;
     splitVote(run);
     run.runTo(run.moment.now + 60_000);
     const inTerm = [...run.moment.outline.values()].filter((node) => node?.currentTerm === term);

@@ -69,7 +69,7 @@ test("a running cluster grows while its past is looked at, and shows messages fo
 test("entries that are not on the disk yet are shown", () => {
   const incoming = new Incoming();
   incoming.push(
-    start(1, 0) + `{"at":5,"node":1,"did":"note","durable":0}\n{"at":9,"node":1,"did":"note","durable":1}\n`,
+    `${start(1, 0)}{"at":5,"node":1,"did":"note","durable":0}\n{"at":9,"node":1,"did":"note","durable":1}\n`,
     0,
   );
   const live = new Live(incoming.take(1_000), notesBefore);

@@ -153,7 +153,10 @@ export class Desk {
           `the expectation fails after ${((cluster.now - start) / 1e9).toFixed(3)} s: ${states.join(", ")}`,
         );
       } else {
-        if (isSearch) this.timeline.event((this.found = first), "is found");
+        if (isSearch) {
+          this.found = first;
+          this.timeline.event(first, "is found");
+        }
         return met;
       }
     }

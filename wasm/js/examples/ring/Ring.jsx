@@ -11,7 +11,7 @@ export function Ring() {
   useEffect(() => cluster.play(), []);
   return (
     <div className="ring">
-      <svg viewBox="-100 -100 200 200">
+      <svg viewBox="-100 -100 200 200" role="img" aria-label="The cluster">
         {shown.messages.map((message) => (
           <circle
             key={message.id}
@@ -40,7 +40,9 @@ export function Ring() {
         value={shown.time}
         onChange={(event) => cluster.seek(Number(event.target.value))}
       />
-      <button onClick={() => cluster.propose()}>Propose a command</button>
+      <button type="button" onClick={() => cluster.propose()}>
+        Propose a command
+      </button>
       <p>Committed: {Math.max(...shown.nodes.map((node) => node.commitIndex))}</p>
     </div>
   );

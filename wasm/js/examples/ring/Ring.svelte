@@ -1,18 +1,18 @@
 <script>
-  import { onMount } from "svelte";
-  import { Cluster } from "raftbare/simulator";
-  import { placeOf, placeOnTheWay } from "./places.js";
-  import "./ring.css";
+import { onMount } from "svelte";
+import { Cluster } from "raftbare/simulator";
+import { placeOf, placeOnTheWay } from "./places.js";
+import "./ring.css";
 
-  const cluster = new Cluster({ nodes: 5 }).runUntil(150_000); // shortly before the first election
-  onMount(() => cluster.play());
+const cluster = new Cluster({ nodes: 5 }).runUntil(150_000); // shortly before the first election
+onMount(() => cluster.play());
 
-  const translate = ({ x, y }) => `translate(${x} ${y})`;
-  const toggle = ({ id, role }) => (role === "down" ? cluster.restart(id) : cluster.crash(id));
+const translate = ({ x, y }) => `translate(${x} ${y})`;
+const toggle = ({ id, role }) => (role === "down" ? cluster.restart(id) : cluster.crash(id));
 </script>
 
 <div class="ring">
-  <svg viewBox="-100 -100 200 200">
+  <svg viewBox="-100 -100 200 200" role="img" aria-label="The cluster">
     {#each $cluster.messages as message (message.id)}
       <circle class="message" r="4" {...placeOnTheWay(message, $cluster)} onclick={() => cluster.lose(message.id)} />
     {/each}
@@ -25,6 +25,6 @@
     {/each}
   </svg>
   <input type="range" aria-label="Time" max={cluster.history.end} value={$cluster.time} oninput={(event) => cluster.seek(Number(event.currentTarget.value))}>
-  <button onclick={() => cluster.propose()}>Propose a command</button>
+  <button type="button" onclick={() => cluster.propose()}>Propose a command</button>
   <p>Committed: {Math.max(...$cluster.nodes.map((node) => node.commitIndex))}</p>
 </div>

@@ -6,9 +6,13 @@ import "./ring.css";
 
 const cluster = new Cluster({ nodes: 5 }).runUntil(150_000); // shortly before the first election
 const shown = shallowRef(cluster.snapshot());
-cluster.subscribe((snapshot) => { shown.value = snapshot; });
+cluster.subscribe((snapshot) => {
+  shown.value = snapshot;
+});
 let stop;
-onMounted(() => { stop = cluster.play(); });
+onMounted(() => {
+  stop = cluster.play();
+});
 onUnmounted(() => stop());
 
 const translate = ({ x, y }) => `translate(${x} ${y})`;
@@ -17,7 +21,7 @@ const toggle = ({ id, role }) => (role === "down" ? cluster.restart(id) : cluste
 
 <template>
   <div class="ring">
-    <svg viewBox="-100 -100 200 200">
+    <svg viewBox="-100 -100 200 200" role="img" aria-label="The cluster">
       <circle v-for="message in shown.messages" :key="message.id" class="message" r="4" v-bind="placeOnTheWay(message, shown)" @click="cluster.lose(message.id)" />
       <g v-for="node in shown.nodes" :key="node.id" :class="node.role" :transform="translate(placeOf(node.id, shown))" @click="toggle(node)">
         <title>node {{ node.id }}: {{ node.role }} in term {{ node.term }}</title>
@@ -26,7 +30,7 @@ const toggle = ({ id, role }) => (role === "down" ? cluster.restart(id) : cluste
       </g>
     </svg>
     <input type="range" aria-label="Time" :max="cluster.history.end" :value="shown.time" @input="cluster.seek(Number($event.target.value))">
-    <button @click="cluster.propose()">Propose a command</button>
+    <button type="button" @click="cluster.propose()">Propose a command</button>
     <p>Committed: {{ Math.max(...shown.nodes.map((node) => node.commitIndex)) }}</p>
   </div>
 </template>

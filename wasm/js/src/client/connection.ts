@@ -107,7 +107,8 @@ export class Connection {
   /** Resolves to the answer. Resolves to `failed` after `patienceMs` without progress, and at the time `endMs`. */
   ask(question: Question, patienceMs: number, endMs: number): Promise<Reply> {
     if (this.#hasEnded) return Promise.resolve({ failed: null });
-    const id = (this.#last += 1);
+    this.#last += 1;
+    const id = this.#last;
     const text = JSON.stringify({ id, ask: question, parts: true });
     const now = performance.now();
     this.#busyMs = Math.max(this.#busyMs, now + text.length / CHARACTERS_PER_MS);

@@ -66,7 +66,8 @@ export class Nodes {
       if (this.#isClosed) throw new ServiceError("stopped", "this client was closed");
       const place = this.#place;
       const url = this.#urls[place]!;
-      const connection = (this.#connection ??= new Connection(this.#Socket, url, () => this.reach.opened(url)));
+      this.#connection ??= new Connection(this.#Socket, url, () => this.reach.opened(url));
+      const connection = this.#connection;
       // If all nodes seem silent, the link can be slow.
       const rounds = Math.floor(silences / this.#urls.length);
       const asked = question(connection.known);

@@ -10,7 +10,7 @@ const PATIENCE = { first: 4, most: 64 };
 
 /** Returns the class for connections: that of the options, or the global one. */
 export function socketClass(options: Record<string, unknown>, example: string): SocketClass {
-  const Class = options["WebSocket"] ?? globalThis.WebSocket;
+  const Class = options.WebSocket ?? globalThis.WebSocket;
   if (typeof Class !== "function")
     throw new Error(`there is no WebSocket here: pass that of the package ws as ${example}`);
   return Class as SocketClass;

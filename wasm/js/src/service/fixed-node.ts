@@ -3,7 +3,7 @@ import { type ClientWrite, Engine } from "./engine.js";
 import { ServiceError } from "./error.js";
 import { EventLoop } from "./event-loop.js";
 import { callError, unsendable } from "./failures.js";
-import { MachineState } from "./machine.js";
+import { type Encoded, MachineState } from "./machine.js";
 import type { ServiceOptions, WriteOptions } from "./options.js";
 import type { Status } from "./status.js";
 
@@ -24,7 +24,7 @@ export class FixedNode<State, Command> implements Backend<State, Command> {
   ): Promise<FixedNode<State, Command>> {
     const state = new MachineState(machine);
     const rows = await store.open();
-    let engine;
+    let engine: Engine;
     try {
       engine = await Engine.start(id, firstNodes, rows, machine.needsVersion === undefined ? 0 : state.versions.own);
       // The others will know this node by the identity of its store.
@@ -54,7 +54,7 @@ export class FixedNode<State, Command> implements Backend<State, Command> {
   writeForClient(command: Command, client?: ClientWrite): Promise<State> {
     if (this.status.role === "stopped") return this.#loop.request();
     if (this.status.isOutdated) return Promise.reject(callError("outdated"));
-    let encoded;
+    let encoded: Encoded;
     try {
       encoded = this.#machine.encode(command);
     } catch (error) {

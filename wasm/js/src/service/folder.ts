@@ -158,7 +158,7 @@ function encode(changes: Changes): Buffer {
 /** Reads all changes. Returns where the last whole ones are: a crash can have cut the ones after them short. */
 function decode(bytes: Buffer, rows: Rows, file: string): Span {
   let [last, at] = [0, 0];
-  for (let body; (body = bodyAt(bytes, at)) !== undefined; ) {
+  for (let body = bodyAt(bytes, at); body !== undefined; body = bodyAt(bytes, at)) {
     merge(rows, decodeChanges(body));
     [last, at] = [at, at + HEAD + body.length];
   }

@@ -8,8 +8,8 @@ function isPlainObject(value: object): boolean {
 
 /** Describes an object by its class. */
 function classOf(value: object): string {
-  const { constructor } = value;
-  return typeof constructor === "function" && constructor.name !== "" ? `a ${constructor.name}` : describe(value);
+  const Class = value.constructor;
+  return typeof Class === "function" && Class.name !== "" ? `a ${Class.name}` : describe(value);
 }
 
 /** Whether a value needs no further look. */
@@ -50,7 +50,7 @@ export function plain<T>(value: T, name: string, advice: string): T {
     path.push({ object, keys, parts, next: 0 });
   };
   if (!isChecked(value)) enter(value);
-  for (let level; (level = path.at(-1)) !== undefined; ) {
+  for (let level = path.at(-1); level !== undefined; level = path.at(-1)) {
     const { object, keys, parts } = level;
     let at = level.next;
     // JSON leaves out a property that is `undefined`, but would change such an element.

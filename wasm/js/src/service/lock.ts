@@ -37,7 +37,7 @@ export async function lock(directory: string): Promise<Unlock> {
 
 /** Returns `undefined` where the system has no lock that Node.js can take. */
 async function lockInKernel(directory: string): Promise<Unlock | undefined> {
-  let unlock;
+  let unlock: Unlock | undefined;
   try {
     unlock =
       EXCLUSIVE === undefined

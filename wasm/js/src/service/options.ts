@@ -76,10 +76,10 @@ const TRANSPORT = ["send", "listen"];
 export function checkOptions(options: unknown): ServiceOptions<unknown, unknown> | NamedOptions<unknown, unknown> {
   const given = object(options, "the argument");
   const { firstNodes, ...named } = given;
-  const isFixed = given["id"] !== undefined || firstNodes !== undefined;
+  const isFixed = given.id !== undefined || firstNodes !== undefined;
   if (isFixed) checkFixed(given);
   else checkNamed(named);
-  checkMachine(object(given["machine"], "machine"));
+  checkMachine(object(given.machine, "machine"));
   return (isFixed ? options : named) as ServiceOptions<unknown, unknown> | NamedOptions<unknown, unknown>;
 }
 
@@ -96,7 +96,7 @@ function checkNamed(given: Record<string, unknown>): void {
 }
 
 function checkFixed(given: Record<string, unknown>): void {
-  const own = id(given["id"], "id");
+  const own = id(given.id, "id");
   const { firstNodes } = given;
   if (!Array.isArray(firstNodes)) {
     throw new TypeError(`firstNodes must be a list of numbers such as [1, 2, 3], got ${describe(firstNodes)}`);
@@ -105,8 +105,8 @@ function checkFixed(given: Record<string, unknown>): void {
   if (new Set(nodes).size < nodes.length) throw new RangeError("firstNodes contains a number twice");
   if (!nodes.includes(own))
     throw new RangeError(`firstNodes must contain ${own}, the id of this node, got [${nodes.join(", ")}]`);
-  methods(given["store"], "store", STORE, "`indexedDb(name)`");
-  methods(given["transport"], "transport", TRANSPORT, "`broadcastChannel(name)`");
+  methods(given.store, "store", STORE, "`indexedDb(name)`");
+  methods(given.transport, "transport", TRANSPORT, "`broadcastChannel(name)`");
 }
 
 /** Checks the options of a write. Ignores the index that `commands.map(service.write, service)` passes. */

@@ -32,7 +32,7 @@ export function answerQuestions(socket: TextSocket, answer: (question: Question)
   const idle = setTimeout(drop, IDLE_MS).unref();
   const work = async (): Promise<void> => {
     running += 1;
-    for (let text; (text = queue.shift()) !== undefined && socket.readyState === OPEN; ) {
+    for (let text = queue.shift(); text !== undefined && socket.readyState === OPEN; text = queue.shift()) {
       queued -= text.length;
       const messages = await reply(text, answer);
       if (socket.bufferedAmount > MOST_WAITING) drop();
@@ -58,9 +58,9 @@ async function reply(text: string, answer: (question: Question) => Promise<Reply
   let id = 0;
   try {
     const given = object(JSON.parse(text), "the question");
-    id = count(given["id"], "id");
-    const whole = JSON.stringify({ id, reply: await answer(questionIn(object(given["ask"], "ask"))) });
-    return given["parts"] === true ? partsOf(whole) : [whole];
+    id = count(given.id, "id");
+    const whole = JSON.stringify({ id, reply: await answer(questionIn(object(given.ask, "ask"))) });
+    return given.parts === true ? partsOf(whole) : [whole];
   } catch (error) {
     return [JSON.stringify({ id, reply: { invalid: `this node cannot answer the question: ${reason(error)}` } })];
   }
@@ -77,7 +77,7 @@ function questionIn(ask: Record<string, unknown>): Question {
           session: number("session"),
           number: number("number"),
           openFrom: number("openFrom"),
-          command: fields["command"],
+          command: fields.command,
         },
       };
     case "read":
@@ -85,7 +85,7 @@ function questionIn(ask: Record<string, unknown>): Question {
     case "watch":
       return { watch: { known: number("known") } };
     case "query":
-      return { query: { when: whenIn(fields["when"]), query: fields["query"] } };
+      return { query: { when: whenIn(fields.when), query: fields.query } };
     case "end":
       return { end: { session: number("session"), openFrom: number("openFrom") } };
     default:
@@ -94,9 +94,7 @@ function questionIn(ask: Record<string, unknown>): Question {
 }
 
 function whenIn(when: unknown): When {
-  return when === "fresh" || when === "old"
-    ? when
-    : { changed: count(object(when, "when")["changed"], "when.changed") };
+  return when === "fresh" || when === "old" ? when : { changed: count(object(when, "when").changed, "when.changed") };
 }
 
 /** Cuts a long answer into messages that begin with `+`, and a last one that begins with `=`. */

@@ -38,7 +38,7 @@ const PATIENCE = 30;
  */
 export function relay(options: RelayOptions = {}): Relay {
   const given = object(options, "the argument");
-  const others = addresses(given["others"] ?? [], "others[]");
+  const others = addresses(given.others ?? [], "others[]");
   const Class = others.length === 0 ? undefined : socketClass(given, "relay({ others, WebSocket })");
   const routes = new Routes();
   const guests = new Set<Link>();

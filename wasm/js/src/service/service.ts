@@ -63,7 +63,9 @@ export class Service<State, Command, Shown extends Status = Status> {
   static async #start(given: unknown): Promise<Service<unknown, unknown>> {
     const options = checkOptions(given);
     let service: Service<unknown, unknown> | undefined;
-    const publish = (): void => service && service.#publish();
+    const publish = (): void => {
+      if (service !== undefined) service.#publish();
+    };
     service = new Service(
       await ("firstNodes" in options ? FixedNode.start(options, publish) : startGuest(options, publish)),
     );

@@ -48,14 +48,15 @@ export function webRtc(
       `signal must be a function (text) => {} or a transport such as webSocket(url), got ${describe(signal)}`,
     );
   }
-  const configuration = { iceServers: object(options, "the second argument")["iceServers"] ?? [] } as RTCConfiguration;
+  const configuration = { iceServers: object(options, "the second argument").iceServers ?? [] } as RTCConfiguration;
   let mesh: Mesh | undefined;
   const transport: Transport = {
     send: (to, packet) => mesh?.send(to, packet),
     listen(receive, report = () => {}) {
       if (mesh !== undefined) throw new Error("this transport is in use: call webRtc() for each node");
       checkBrowser(configuration);
-      const own = (mesh = new Mesh(configuration, typeof signal === "function" ? undefined : signal, receive, report));
+      const own = new Mesh(configuration, typeof signal === "function" ? undefined : signal, receive, report);
+      mesh = own;
       return () => {
         own.end();
         if (mesh === own) mesh = undefined;

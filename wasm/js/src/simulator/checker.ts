@@ -1,7 +1,7 @@
 import { describe, object, u64 } from "../check.js";
 import { Writer } from "../codec/writer.js";
 import { type LogEntries, checkEntries } from "../entries.js";
-import { type Log } from "../log.js";
+import type { Log } from "../log.js";
 import { type Message, checkMessage } from "../message.js";
 import { Node, partsOf } from "../node-class.js";
 import { checkStored } from "../parts.js";
@@ -37,7 +37,7 @@ export interface Stored {
  */
 export class Checker extends Handle<RawChecker> {
   static {
-    show(this.prototype, "Checker", (it) => it.view());
+    show(Checker.prototype, "Checker", (it) => it.view());
   }
 
   /** Creates a checker for one cluster. Use it across restarts of the nodes. */

@@ -77,7 +77,7 @@ export function rawSimulationOptions(value: unknown): number[] {
     if (!(name in CALM) && name !== "nodeOptions") throw new TypeError(`there is no option ${name}`);
   }
   const checked = NAMES.map((name) => {
-    const one = given[name] ?? (name === "voters" ? (given["servers"] ?? CALM.servers) : CALM[name]);
+    const one = given[name] ?? (name === "voters" ? (given.servers ?? CALM.servers) : CALM[name]);
     const isFlag = typeof CALM[name] === "boolean";
     return [name, Number(isFlag ? boolean(one, name) : count(one, name, MOST[name] ?? 1_000))];
   });
@@ -86,7 +86,7 @@ export function rawSimulationOptions(value: unknown): number[] {
     if (options[name] < 1) throw new RangeError(`${name} must be at least 1`);
   }
   if (options.voters > options.servers) throw new RangeError("there are more voters than servers");
-  return [...NAMES.map((name) => options[name]), ...rawOptions(given["nodeOptions"] ?? {})];
+  return [...NAMES.map((name) => options[name]), ...rawOptions(given.nodeOptions ?? {})];
 }
 
 /** Reads the options that {@link rawSimulationOptions} makes such numbers of. */

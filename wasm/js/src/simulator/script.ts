@@ -25,7 +25,7 @@ import type { SimulatorWire } from "./wire.js";
  */
 export class ScriptWorld extends Handle<RawScriptWorld> {
   static {
-    show(this.prototype, "ScriptWorld", (it) => it.view());
+    show(ScriptWorld.prototype, "ScriptWorld", (it) => it.view());
   }
 
   /** Creates a cluster without servers. */

@@ -75,7 +75,7 @@ export interface Rough {
  */
 export class Simulation extends Handle<RawSimulation> {
   static {
-    show(this.prototype, "Simulation", (it) => it.view());
+    show(Simulation.prototype, "Simulation", (it) => it.view());
   }
 
   /**

@@ -12,7 +12,7 @@ import {
   LogEntries,
   LogPosition,
   Node,
-  RaftNode,
+  type RaftNode,
   assertNever,
   decodeMessage,
   encodeMessage,

@@ -38,7 +38,7 @@ function now(): number {
 
 /** Lets the user choose the console of a board, and shows that board from now on. */
 export async function connectBoard(): Promise<void> {
-  let port;
+  let port: SerialPort;
   try {
     port = await serial!.requestPort();
   } catch {

@@ -18,11 +18,17 @@ function now(id: number, config: ClusterConfig | undefined): Part {
 function change(config: ClusterConfig): void {
   const { ids, servers } = view.value;
   const leader = presentLeader(servers);
-  if (leader === undefined) return void (message.value = "There is no leader now, so the members cannot change.");
+  if (leader === undefined) {
+    message.value = "There is no leader now, so the members cannot change.";
+    return;
+  }
   const parts = new Map(ids.map((id) => [id, wanted.value.get(id) ?? now(id, config)]));
   const of = (part: Part): bigint[] => ids.filter((id) => parts.get(id) === part).map(BigInt);
   const voters = of("voter");
-  if (voters.length === 0) return void (message.value = "A cluster needs a voter.");
+  if (voters.length === 0) {
+    message.value = "A cluster needs a voter.";
+    return;
+  }
   const old = [...config.voters];
   const isSame = old.length === voters.length && old.every((id) => voters.includes(id));
   const newVoters = isSame ? [] : voters;

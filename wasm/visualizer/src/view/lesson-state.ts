@@ -79,7 +79,7 @@ export function openLessonOf(hash: string): boolean {
   }
   if (parts.has("lecture")) enterLecture();
   else leaveLecture();
-  openLesson(named, Math.max(0, (Number.parseInt(parts.get("step") ?? "") || 1) - 1));
+  openLesson(named, Math.max(0, (Number.parseInt(parts.get("step") ?? "", 10) || 1) - 1));
   return true;
 }
 

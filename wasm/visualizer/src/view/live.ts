@@ -50,7 +50,10 @@ async function watch(): Promise<void> {
   for (let isFirst = true; isFirst || recording.value?.live === "servers"; isFirst = false) {
     try {
       const response = await ask("events");
-      if (!response.ok) return void (message.value = await response.text());
+      if (!response.ok) {
+        message.value = await response.text();
+        return;
+      }
       await new Connection(isFirst).read(response.body!);
     } catch {
       message.value = SILENT;

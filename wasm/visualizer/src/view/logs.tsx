@@ -30,7 +30,11 @@ function EntryCell({ cell, row, index }: { cell: Cell | undefined; row: Row; ind
       <span>
         {cell.term}
         <sup>{LETTER[cell.kind]}</sup>
-        {cell.isDivergent && <i aria-label="diverges">≠</i>}
+        {cell.isDivergent && (
+          <i role="img" aria-label="diverges">
+            ≠
+          </i>
+        )}
       </span>
     </td>
   );

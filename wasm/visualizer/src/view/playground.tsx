@@ -25,7 +25,10 @@ export function welcome(): void {
   isPlaying.value = !isCalm();
 }
 
-const command = computed(() => (view.value, branch.value.run.nextCommands()[0]));
+const command = computed(() => {
+  void view.value; // The run is no signal, so this subscribes to its changes.
+  return branch.value.run.nextCommands()[0];
+});
 const hasLeader = computed(() => servers.value.some(({ node }) => node?.role === "leader"));
 const isAllUp = computed(() => servers.value.every(({ node }) => node !== undefined));
 

@@ -3,7 +3,7 @@ import type { Filter, Frame } from "../model/space-time.js";
 import { view } from "./store.js";
 
 /** Microseconds in a pixel: the zoom. */
-export const SCALES = [50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 20_000] as const;
+export const SCALES: readonly number[] = [50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 20_000];
 export const HEIGHT = 440;
 
 export const scale = signal<number>(500);

@@ -112,6 +112,7 @@ function Plot() {
         onKeyDown={onKey}
       >
         <div class="tall" ref={(element) => void element?.style.setProperty("height", `${wholeHeight()}px`)}>
+          {/* biome-ignore lint/a11y: the strip around this element handles the keyboard. */}
           <div
             class="sticky"
             onPointerMove={(event) => point(rowAt(event))}
@@ -161,7 +162,7 @@ function List() {
 }
 
 function Zoom() {
-  const at = SCALES.findIndex((one) => one === scale.value);
+  const at = SCALES.indexOf(scale.value);
   const zoom = (by: number): void => {
     const middle = (shownTop() + HEIGHT / 2) * usPerPixel();
     scale.value = SCALES[Math.max(0, Math.min(SCALES.length - 1, at + by))]!;
@@ -179,7 +180,10 @@ function Zoom() {
       <button
         type="button"
         aria-pressed={isFollowing.value}
-        onClick={() => (isFollowing.value ? scrollTo(shownTop()) : (isFollowing.value = true))}
+        onClick={() => {
+          if (isFollowing.value) scrollTo(shownTop());
+          else isFollowing.value = true;
+        }}
       >
         Follow now
       </button>

@@ -18,7 +18,7 @@ export interface Branch {
 }
 
 /** Simulated seconds in a real one. */
-export const SPEEDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1, 10] as const;
+export const SPEEDS: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1, 10];
 
 const FIRST_TIME = 1_000_000;
 
@@ -68,7 +68,8 @@ export function changed(): void {
 }
 
 function add(run: Run, forkedAt: Branch["forkedAt"]): void {
-  const id = (newestId += 1);
+  newestId += 1;
+  const id = newestId;
   const name = names[(id - 1) % names.length]! + (id > names.length ? Math.ceil(id / names.length) : "");
   batch(() => {
     branches.value = [...branches.value, { id, name, run, forkedAt }];
@@ -112,7 +113,10 @@ export function beginScenario(text: string): void {
 
 /** Does something at the shown moment; if that is in the past, in a branch of its own. Both are kept. */
 export function act(what: readonly string[] | ((run: Run) => void)): void {
-  if (recording.value !== undefined) return void (message.value = readOnly.value);
+  if (recording.value !== undefined) {
+    message.value = readOnly.value;
+    return;
+  }
   const { run, name } = branch.value;
   if (run.isOver) {
     message.value = "This run has ended, because a guarantee is violated. Go back in time to continue from there.";

@@ -16,7 +16,7 @@ export function togglePlay(): void {
 }
 
 export function changeSpeed(by: number): void {
-  const at = SPEEDS.findIndex((one) => one === speed.value) + by;
+  const at = SPEEDS.indexOf(speed.value) + by;
   speed.value = SPEEDS[Math.max(0, Math.min(SPEEDS.length - 1, at))]!;
 }
 

@@ -24,7 +24,13 @@ export function TryIt() {
       <button type="button" onClick={twoLeaders} title="Makes a node forget its vote, until two lead one term">
         Two leaders
       </button>
-      <button type="button" onClick={() => (beginCalm(5), (isPlaying.value = true))}>
+      <button
+        type="button"
+        onClick={() => {
+          beginCalm(5);
+          isPlaying.value = true;
+        }}
+      >
         Calm cluster
       </button>
     </section>

@@ -36,7 +36,7 @@ function readOrEmpty(path: string): Promise<string> {
 
 /** Returns the PID that the holder of a directory has in its own namespace, if it has written the file yet. */
 export async function readPid(directory: string): Promise<number | undefined> {
-  return Number.parseInt(await readOrEmpty(join(directory, NAME))) || undefined;
+  return Number.parseInt(await readOrEmpty(join(directory, NAME)), 10) || undefined;
 }
 
 /** Returns the process that has written the file, unless it has ended. Another process can have its PID by now. */

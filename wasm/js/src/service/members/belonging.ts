@@ -52,7 +52,7 @@ export function encodeBelonging(belonging: Belonging): Uint8Array {
 }
 
 export function decodeBelonging(row: Uint8Array): Belonging {
-  let format, belonging;
+  let format: number, belonging: Belonging;
   try {
     [format, belonging] = JSON.parse(new TextDecoder().decode(row)) as [number, Belonging];
   } catch (error) {

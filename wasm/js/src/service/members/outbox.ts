@@ -66,7 +66,7 @@ export class Outbox<State, Command> {
       const same = queue.find((entry) => entry.serial === serial);
       return same?.written ?? Promise.reject(new RangeError(`serial ${serial} comes after a higher one of its writer`));
     }
-    let encoded;
+    let encoded: Encoded;
     try {
       encoded = machine.encode(command, version);
     } catch (error) {

@@ -186,7 +186,7 @@ export class Guest<State, Command> implements Backend<State, Command> {
 
 /** Returns a command as all nodes will read it. */
 function copyOf<Command>(command: Command): Command {
-  let text;
+  let text: string;
   try {
     text = JSON.stringify(plain(command, "the command", ADVICE));
   } catch (error) {

@@ -46,7 +46,7 @@ const MOST_FRAME_MS = 100;
  */
 export class Cluster<T = undefined> extends Acts {
   static {
-    show(this.prototype, "Cluster", (it) => it.snapshot());
+    show(Cluster.prototype, "Cluster", (it) => it.snapshot());
   }
 
   #run: Run<T>;

@@ -158,7 +158,7 @@ function counterparts(list: readonly unknown[]): (place: string, element: unknow
 }
 
 function nameOf(place: string, element: unknown): unknown {
-  return isObject(element) ? (element["id"] ?? element["index"] ?? place) : place;
+  return isObject(element) ? (element.id ?? element.index ?? place) : place;
 }
 
 function isObject(value: unknown): value is Record<string, unknown> {

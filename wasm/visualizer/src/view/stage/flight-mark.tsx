@@ -30,6 +30,7 @@ function FlightMark({ flight }: { flight: Flight }) {
     openDrawer("Messages");
   };
   return (
+    // biome-ignore lint/a11y/noStaticElementInteractions: a shortcut for pointers; the drawer "Messages" has the same list.
     <g class={classes.join(" ")} data-flight={number} onClick={show}>
       <title>{`${from} to ${to}: ${payloadText(payload, moment.witnesses.has(from) || moment.witnesses.has(to))}`}</title>
       {label === undefined ? (

@@ -14,7 +14,9 @@ export function Stage() {
   const frame = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
     const element = frame.current!;
-    const measure = (): void => void (room.value = { width: element.clientWidth, height: element.clientHeight });
+    const measure = (): void => {
+      room.value = { width: element.clientWidth, height: element.clientHeight };
+    };
     const observer = new ResizeObserver(measure);
     observer.observe(element);
     measure();
