@@ -77,6 +77,16 @@ test("a restart fails the run unless the script expects it", () => {
   assert.match(run(1, elf(), "expect 1 restart"), /board 1 has not restarted/);
 });
 
+test("each `expect restart` accounts for one restart", () => {
+  // The program restarts every 50 µs or so.
+  const program = elf(DELAY, RESET);
+  run(0, program, "expect 1 restart\nexpect 1 restart");
+  run(0, program, "wait 0.13 ms\nexpect 1 restart within 0 ms\nexpect 1 restart within 0 ms");
+  const twice = /board 1 has restarted 2 times, and the script has expected 1: .* add `expect 1 restart` for each/;
+  assert.match(run(1, program, "wait 0.13 ms\nexpect 1 restart"), twice);
+  assert.match(run(1, program, "expect 1 restart\nwait 1 s"), /restarted 11 times, and the script has expected 1:/);
+});
+
 test("a part that the emulator lacks is named", () => {
   for (const [code, part] of [
     [write(0x50200000, 1), "PIO"],

@@ -31,7 +31,7 @@ export class Desk {
     for (const board of cluster.boards) {
       board.onRestart = (restart) => {
         timeline.event(board, `restarts: ${restart === "request" ? "panic, or reset by the firmware" : restart}`);
-        if (board.restarts.length >= RESTARTS) this.checkRestarts(board);
+        if (this.unexpectedRestarts(board) >= RESTARTS) this.checkRestarts(board);
       };
     }
   }
@@ -110,10 +110,13 @@ export class Desk {
     for (const board of this.expect(some, hasSaid, state, within)) this.lines.set(board, (next.get(board) ?? 0) + 1);
   }
 
+  /** Accounts for one restart of each matching board: the earliest that no `expect` has passed. */
   expectRestart(some: Some, within: number): void {
-    const hasRestarted = (board: Board): boolean => board.restarts.length > (this.restarts.get(board) ?? 0);
+    const hasRestarted = (board: Board): boolean => this.unexpectedRestarts(board) > 0;
     const state = (board: Board): string => (hasRestarted(board) ? "restarted" : "not restarted");
-    for (const board of this.expect(some, hasRestarted, state, within)) this.restarts.set(board, board.restarts.length);
+    for (const board of this.expect(some, hasRestarted, state, within)) {
+      this.restarts.set(board, (this.restarts.get(board) ?? 0) + 1);
+    }
   }
 
   expectLife(years: number): void {
@@ -162,8 +165,17 @@ export class Desk {
     }
   }
 
+  private unexpectedRestarts(board: Board): number {
+    return board.restarts.length - (this.restarts.get(board) ?? 0);
+  }
+
   private checkRestarts(board: Board): void {
-    if (board.restarts.length === 0 || this.restarts.has(board)) return;
-    throw new Error(`board ${board.id} has restarted: if it should, add \`expect ${board.id} restart\` to the script`);
+    const unexpected = this.unexpectedRestarts(board);
+    if (unexpected === 0) return;
+    const total = board.restarts.length;
+    throw new Error(
+      `board ${board.id} has restarted ${total === 1 ? "once" : `${total} times`}, and the script has expected ${total - unexpected}: ` +
+        `if it should, add \`expect ${board.id} restart\` for each restart`,
+    );
   }
 }
