@@ -158,25 +158,75 @@ test("numbers at the ends of their range are taken", () => {
   }
 });
 
-test("any sequence of decoded garbage leaves a node that works", () => {
-  const { leader, run } = cluster(Node);
-  let state = 1n;
-  for (let round = 0; round < 5_000; round += 1) {
-    state = BigInt.asUintN(64, state * 6364136223846793005n + 1442695040888963407n);
-    const bytes = Uint8Array.from({ length: Number(state % 24n) + 1 }, (_, at) =>
-      Number((state >> BigInt(at)) & 0xffn),
-    );
-    bytes[0] = 0x20 | (bytes[0] & 0x1f);
-    try {
-      leader.handleMessage(api.decodeMessage(bytes));
-    } catch (error) {
-      assert.ok(error instanceof api.DecodeError, error);
-    }
+/** Returns the bytes of a message that is close to the state of a node, in half of the cases with a random byte. */
+function garbage(node, random) {
+  const near = (number) => BigInt(Math.max(0, Number(number) + random(4) - 2));
+  const last = node.log.lastPosition;
+  const term = near(node.currentTerm);
+  const position = random(2) === 0 ? last : { term: near(last.term), index: near(last.index) };
+  const config = new ClusterConfig({ voters: [BigInt(1 + random(3)), BigInt(2 + random(3))] });
+  const entries = new LogEntries(position);
+  if (term > position.term) entries.push({ type: "term", term });
+  for (let left = random(3); left > 0; left -= 1) {
+    entries.push(random(4) === 0 ? { type: "clusterConfig", config } : { type: "command" });
   }
-  run();
-  leader.handleElectionTimeout();
-  run();
-  assert.equal(typeof leader.role, "string");
+  const bytes = api.encodeMessage({
+    type: Object.keys(good)[random(4)],
+    from: BigInt(random(5)),
+    term,
+    seqno: BigInt(random(100)),
+    lastPosition: position,
+    voteGranted: random(2) === 0,
+    commitIndex: near(node.commitIndex),
+    entries,
+  });
+  if (random(2) === 0) bytes[random(bytes.length)] = random(256);
+  return bytes;
+}
+
+/** Checks that a node follows a new leader that makes it the only voter, and then leads and commits by itself. */
+function assertWorks(node) {
+  const term = node.currentTerm + 1n;
+  const entries = new LogEntries(node.log.lastPosition);
+  entries.push({ type: "term", term });
+  entries.push({ type: "clusterConfig", config: new ClusterConfig({ voters: [node.id] }) });
+  const commitIndex = entries.lastPosition.index;
+  node.handleMessage({ ...good.appendEntriesCall, term, commitIndex, entries });
+  assert.deepEqual([node.role, node.currentTerm, node.commitIndex], ["follower", term, commitIndex], `${node}`);
+  node.drainActions();
+  node.handleElectionTimeout();
+  node.drainActions();
+  const position = node.proposeCommand();
+  node.drainActions();
+  assert.deepEqual([node.role, node.getCommitStatus(position)], ["leader", "committed"], `${node}`);
+}
+
+test("any sequence of decoded garbage leaves a node that works", (t) => {
+  let state = 1n;
+  const random = (end) => {
+    state = BigInt.asUintN(64, state * 6364136223846793005n + 1442695040888963407n);
+    return Number(state >> 33n) % end;
+  };
+  let [decoded, changes] = [0, 0];
+  for (let sequence = 0; sequence < 100; sequence += 1) {
+    const { leader: node, run } = cluster(Node);
+    for (let input = 0; input < 50; input += 1) {
+      const [bytes, before] = [garbage(node, random), `${node}`];
+      try {
+        node.handleMessage(api.decodeMessage(bytes));
+        decoded += 1;
+      } catch (error) {
+        assert.ok(error instanceof api.DecodeError, error);
+      }
+      if (`${node}` !== before) changes += 1;
+      if (random(10) === 0) node.handleElectionTimeout();
+    }
+    run();
+    assertWorks(node);
+  }
+  const counts = `of 5000 inputs, ${decoded} reach the node, and ${changes} change it`;
+  t.diagnostic(counts);
+  assert.ok(decoded > 3_000 && decoded < 5_000 && changes > 500, counts);
 });
 
 test("structured clones are refused with a hint", () => {
