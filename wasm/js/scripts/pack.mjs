@@ -2,6 +2,7 @@
 // node scripts/pack.mjs FOLDER
 //
 // Packs FOLDER/package as FOLDER/raftbare.tgz. Prints the sizes of the modules.
+import { fail } from "node:assert";
 import { execFileSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
@@ -13,23 +14,29 @@ import { gzipSync } from "node:zlib";
 
 const js = dirname(dirname(fileURLToPath(import.meta.url)));
 const root = dirname(dirname(js));
-const folder = process.argv[2];
+const folder = process.argv[2] ?? fail("usage: node scripts/pack.mjs FOLDER");
 const target = join(folder, "package");
 const wasm = join(js, "src/wasm");
 
-/** The folder of a development dependency, and its manifest. */
+/**
+ * The directory of a development dependency, and its manifest.
+ * @param {string} dependency
+ */
 function find(dependency) {
   const manifest = createRequire(join(js, "package.json")).resolve(`${dependency}/package.json`);
   return [dirname(manifest), JSON.parse(readFileSync(manifest, "utf8"))];
 }
 
-function program(dependency, name) {
-  const [place, { bin }] = find(dependency);
-  return join(place, typeof bin === "string" ? bin : bin[name]);
-}
-
+/**
+ * Runs a binary of a development dependency.
+ * @param {string} dependency
+ * @param {string} name
+ * @param {string[]} args
+ */
 async function run(dependency, name, ...args) {
-  const child = spawn(process.execPath, [program(dependency, name), ...args], { cwd: js, stdio: "inherit" });
+  const [directory, { bin }] = find(dependency);
+  const binary = join(directory, typeof bin === "string" ? bin : bin[name]);
+  const child = spawn(process.execPath, [binary, ...args], { cwd: js, stdio: "inherit" });
   const [code] = await once(child, "exit");
   if (code !== 0) throw new Error(`${name} has failed`);
 }
@@ -56,10 +63,13 @@ const PASSES = {
   simulator: [],
 };
 
-/** Node.js 20 must understand the module, so no features are added. */
-async function optimise(name) {
+/**
+ * Node.js 20 must understand the module, so no features are added.
+ * @param {[string, string[]]} module
+ */
+async function optimise([name, passes]) {
   const file = join(wasm, `${name}_bg.wasm`);
-  const options = [...PASSES[name], "--strip-debug", "--strip-producers", "--strip-target-features"];
+  const options = [...passes, "--strip-debug", "--strip-producers", "--strip-target-features"];
   // The same module always has the same result.
   const [, { version }] = find("binaryen");
   const key = createHash("sha256")
@@ -77,7 +87,7 @@ async function optimise(name) {
   console.log(`${name}_bg.wasm: ${bytes.length} bytes, ${gzipSync(bytes, { level: 9 }).length} gzip`);
 }
 
-await Promise.all(Object.keys(PASSES).map(optimise));
+await Promise.all(Object.entries(PASSES).map(optimise));
 
 for (const name of ["raftbare", "service", "simulator"]) {
   const base64 = readFileSync(join(wasm, `${name}_bg.wasm`)).toString("base64");
@@ -111,6 +121,6 @@ for (const [path, { types, default: main }] of Object.entries(manifest.exports))
 writeFileSync(join(target, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
 const npm = process.platform === "win32" ? "npm.cmd" : "npm";
 const packed = execFileSync(npm, ["pack", "--json", "--silent", "--pack-destination", folder], { cwd: target });
-const [{ filename, size, entryCount }] = Object.values(JSON.parse(packed));
+const [{ filename, size, entryCount }] = Object.values(JSON.parse(packed.toString()));
 renameSync(join(folder, filename), join(folder, "raftbare.tgz"));
 console.log(`${filename}: ${size} bytes, ${entryCount} files`);

@@ -51,6 +51,12 @@ for (const resolution of ["nodenext", "bundler"]) {
   });
 }
 
+test("the script that packs the package compiles in strict mode", async () => {
+  const options = { allowJs: true, checkJs: true, types: ["node"], typeRoots: [typeRoots] };
+  const { code, output } = await compile("nodenext", [join(process.env.RAFTBARE_JS, "scripts/pack.mjs")], options);
+  assert.equal(code, 0, output);
+});
+
 test("the examples, which the README shows, use names and arguments that are there", async () => {
   const dom = { lib: ["es2023", "dom", "esnext.disposable"], types: ["node"], typeRoots: [typeRoots] };
   const examples = join(installed, "examples");

@@ -6,15 +6,19 @@ import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
 const [dist, file] = process.argv.slice(2);
+if (dist === undefined || file === undefined) throw new Error("usage: node scripts/single.mjs DIST FILE");
 const assets = join(dist, "assets");
 const names = readdirSync(assets);
 
+/** @param {string} extension */
 function only(extension) {
-  const found = names.filter((name) => name.endsWith(extension));
-  if (found.length !== 1) throw new Error(`one ${extension} was expected in ${assets}, not ${names}`);
-  return readFileSync(join(assets, found[0]), "utf8");
+  const [found, ...others] = names.filter((name) => name.endsWith(extension));
+  if (found === undefined || others.length > 0)
+    throw new Error(`one ${extension} was expected in ${assets}, not ${names}`);
+  return readFileSync(join(assets, found), "utf8");
 }
 
+/** @param {string} text */
 const hash = (text) => `'sha256-${createHash("sha256").update(text).digest("base64")}'`;
 // Its strings can contain the text that ends a script in HTML.
 const script = only(".js").replaceAll("</script", "<\\/script");
