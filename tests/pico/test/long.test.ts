@@ -6,9 +6,10 @@ import { emulate } from "../src/emulate/command.js";
 import { SUPPLY } from "../src/pins.js";
 import { image, imageFile } from "./image.js";
 
+const LONG = { skip: process.env.RAFTBARE_LONG === undefined && "only `cargo xtask test --long` builds the firmware" };
 const [SENSOR, ALARM] = [26, 15];
 
-test("a low tank raises the alarm at all boards; small and quick changes are not written", () => {
+test("a low tank raises the alarm at all boards; small and quick changes are not written", LONG, () => {
   const cluster = new Cluster(image("RAFTBARE_TANK_UF2"), 3, 44);
   const fill = (id: number, percent: number): void => cluster.board(id).pins.drive(SENSOR, (SUPPLY * percent) / 100);
   const alarms = (): number => cluster.boards.filter((board) => board.isHigh(ALARM)).length;
@@ -32,7 +33,7 @@ test("a low tank raises the alarm at all boards; small and quick changes are not
   assert.equal(alarms(), 0);
 });
 
-test("a full flash, a full heap and panics make no board restart in a circle", () => {
+test("a full flash, a full heap and panics make no board restart in a circle", LONG, () => {
   const options = { program: imageFile("RAFTBARE_FAULTY_UF2"), script: "scripts/faulty.txt", boards: 3, seed: 1 };
   assert.equal(emulate(options, console), 0);
 });

@@ -6,8 +6,8 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import test from "node:test";
 import { promisify } from "node:util";
-import { CSP, open, until } from "./chromium.mjs";
-import { here, serve } from "./tools.mjs";
+import { CSP, open } from "./chromium.mjs";
+import { here, serve, until } from "./tools.mjs";
 
 const main = join(here, "main.js");
 const EXPECTED = "leader true";

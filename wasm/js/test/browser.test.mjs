@@ -6,8 +6,8 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 import * as api from "raftbare/simulator";
-import { CSP, TIMEOUT, open, until } from "./chromium.mjs";
-import { here, serve, snippets, tool } from "./tools.mjs";
+import { CSP, TIMEOUT, open } from "./chromium.mjs";
+import { here, serve, snippets, tool, until } from "./tools.mjs";
 
 const document = (script) => `<!doctype html><meta charset="utf-8"><link rel="icon" href="data:,">${script}`;
 

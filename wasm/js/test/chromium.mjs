@@ -1,7 +1,6 @@
 // Chromium for the tests of a file: starts before them, and ends after them.
-import assert from "node:assert/strict";
 import { after, before } from "node:test";
-import { tool } from "./tools.mjs";
+import { tool, until } from "./tools.mjs";
 
 /** Allows WebAssembly, and no inline script. */
 export const CSP = "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; worker-src 'self'";
@@ -37,13 +36,4 @@ export async function open(url, context) {
   await page.goto(url);
   await until(() => errors.length > 0 || page.evaluate("globalThis.result !== undefined"));
   return { page, result: await page.evaluate("globalThis.result"), errors };
-}
-
-/** Waits for a condition. (Playwright's own method needs `unsafe-eval`.) */
-export async function until(isSo) {
-  const end = Date.now() + TIMEOUT;
-  while (!(await isSo())) {
-    assert.ok(Date.now() < end, `waited in vain: ${isSo}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
 }

@@ -3,12 +3,11 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import test, { after, before } from "node:test";
 import { Client } from "raftbare/client";
-import { TIMEOUT, browser, until } from "./chromium.mjs";
-import { here, serve, tool } from "./tools.mjs";
+import { TIMEOUT, browser } from "./chromium.mjs";
+import { here, reservePorts, serve, tool, until } from "./tools.mjs";
 
 const { WebSocket } = await tool("ws");
 const folder = mkdtempSync(join(here, "poll-"));
@@ -18,19 +17,6 @@ let urls;
 /** The website whose pages the nodes know. */
 let website;
 let endWebsite;
-
-/** Whether a port is free. */
-async function isFree(port) {
-  const probe = createServer().listen(port, "127.0.0.1");
-  const [event] = await Promise.race([
-    once(probe, "listening").then(() => ["yes"]),
-    once(probe, "error").then(() => ["no"]),
-  ]);
-  await new Promise((resolve) => {
-    probe.close(resolve);
-  });
-  return event === "yes";
-}
 
 async function start(id) {
   const env = { ...process.env, TMPDIR: folder, TEMP: folder };
@@ -61,10 +47,7 @@ before(
       here,
       { pages: { "/poll.html": html, "/favicon.ico": "" } },
     );
-    for (first = 20_000 + (process.pid % 1_000) * 6; ; first += 6) {
-      const free = await Promise.all([0, 1, 2, 3, 4, 5].map((more) => isFree(first + more)));
-      if (free.every(Boolean)) break;
-    }
+    [first] = await reservePorts(6);
     urls = [0, 1, 2].map((more) => `ws://127.0.0.1:${first + more}`);
     await Promise.all([1, 2, 3].map(start));
   },

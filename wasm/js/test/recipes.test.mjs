@@ -4,12 +4,11 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { copyFileSync, mkdtempSync, readFileSync } from "node:fs";
 import { request } from "node:http";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import test from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { here } from "./tools.mjs";
+import { here, reservePorts, until } from "./tools.mjs";
 
 const TIMEOUT = 120_000;
 const badDisk = ["--import", join(here, "recipes-disk.mjs")];
@@ -18,7 +17,7 @@ const badDisk = ["--import", join(here, "recipes-disk.mjs")];
 async function cluster(t, count) {
   const folder = mkdtempSync(join(here, "servers-"));
   copyFileSync(join(process.env.RAFTBARE_JS, "examples/server.mjs"), join(folder, "server.mjs"));
-  const addresses = await freeAddresses(count);
+  const addresses = (await reservePorts(count)).map((port) => `127.0.0.1:${port}`);
   const urls = addresses.map((address) => `http://${address}`);
   const running = new Set();
   t.after(() => running.forEach((server) => server.kill("SIGKILL")));
@@ -43,21 +42,6 @@ async function cluster(t, count) {
     return { ended, stop };
   };
   return { folder, urls, start };
-}
-
-/** Free addresses, below the range from which systems assign ports. */
-async function freeAddresses(count) {
-  const found = new Set();
-  while (found.size < count) {
-    const port = 20_000 + Math.floor(12_000 * Math.random());
-    const probe = createServer().listen(port, "127.0.0.1");
-    await once(probe, "listening").then(
-      () => found.add(`127.0.0.1:${port}`),
-      () => {},
-    );
-    probe.close();
-  }
-  return [...found];
 }
 
 /** Sends a request on a connection of its own: one that is used again can be closed by then. */
@@ -85,7 +69,7 @@ const read = async (url) => (await ask("GET", url)).body.split("\n").slice(0, -1
 
 /** Waits until a server has these lines. */
 async function hasList(url, lines) {
-  while (`${await read(url)}` !== `${lines}`) await sleep(10);
+  await until(async () => `${await read(url)}` === `${lines}`);
 }
 
 test("three servers keep a list, without one of them and after a restart of all", { timeout: TIMEOUT }, async (t) => {

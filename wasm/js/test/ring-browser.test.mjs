@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import test, { before } from "node:test";
-import { CSP, TIMEOUT, browser, until } from "./chromium.mjs";
-import { here, installed, linkTool, serve, tool } from "./tools.mjs";
+import { CSP, TIMEOUT, browser } from "./chromium.mjs";
+import { here, installed, linkTool, serve, tool, until } from "./tools.mjs";
 
 const FRAMEWORKS = ["react", "vue", "svelte"];
 const root = join(here, "ring");

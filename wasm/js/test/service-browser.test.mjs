@@ -3,13 +3,12 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import test from "node:test";
 import { Service, memory } from "raftbare/service";
 import { relay } from "raftbare/service/node";
-import { CSP, TIMEOUT, newContext, open, until } from "./chromium.mjs";
-import { here, linkTool, serve, tool } from "./tools.mjs";
+import { CSP, TIMEOUT, newContext, open } from "./chromium.mjs";
+import { here, linkTool, reservePorts, serve, tool, until } from "./tools.mjs";
 
 /** Serves an example. Returns a function that opens it in a browser, and the errors of all these pages. */
 async function example(t, name, hash = "") {
@@ -57,7 +56,7 @@ test("the first example is short, and its list is in all tabs", { timeout: TIMEO
 /** Starts the server of the second example. Returns it, a function that starts it again, and what `example` returns. */
 async function sharedList(t) {
   const place = mkdtempSync(join(here, "relay-"));
-  const port = await freePort();
+  const [port] = await reservePorts(1);
   const program = readFileSync(join(process.env.RAFTBARE_JS, "examples/relay.mjs"), "utf8");
   writeFileSync(join(place, "relay.mjs"), program.replace("port: 8080", `port: ${port}`));
   linkTool("ws");
@@ -113,15 +112,6 @@ test("the second example shares its list between two browsers, also after a time
   await show(pages, "milk", "eggs");
   assert.deepEqual(errors, []);
 });
-
-/** Returns a port that was free a moment ago. */
-async function freePort() {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address();
-  await once(server.close(), "close");
-  return port;
-}
 
 test("a service runs under a strict policy, and in a page without https says what it needs", {
   timeout: TIMEOUT,

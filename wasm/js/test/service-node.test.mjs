@@ -5,22 +5,16 @@ import { once } from "node:events";
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { MessageChannel } from "node:worker_threads";
 import { gunzipSync } from "node:zlib";
 import { Service, memory, messagePort, webSocket } from "raftbare/service";
 import { folder, relay } from "raftbare/service/node";
-import { freePorts, here, linkTool } from "./tools.mjs";
+import { here, linkTool, reservePorts, until } from "./tools.mjs";
 
 const TIMEOUT = 120_000;
 const list = { initial: [], apply: (items, text) => [...items, text] };
 const bytes = (...values) => Uint8Array.from(values);
 const newFolder = () => mkdtempSync(join(here, "folder-"));
-
-/** Waits until a condition holds. */
-async function until(isSo) {
-  while (!isSo()) await sleep(10);
-}
 
 test("a folder keeps rows, and drops what a crash has cut short", { timeout: TIMEOUT }, async () => {
   const path = join(newFolder(), "new/one");
@@ -117,7 +111,7 @@ test("nodes behind a relay share a list with its server, which is killed and com
 }, async (t) => {
   linkTool("ws");
   const { WebSocket } = await import("ws");
-  const [port] = await freePorts(1);
+  const [port] = await reservePorts(1);
   const place = newFolder();
   const program = readFileSync(join(process.env.RAFTBARE_JS, "examples/relay.mjs"), "utf8");
   writeFileSync(join(place, "relay.mjs"), program.replace("port: 8080", `port: ${port}`));

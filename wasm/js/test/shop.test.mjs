@@ -2,31 +2,16 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import test from "node:test";
-import { TIMEOUT, newContext, until } from "./chromium.mjs";
-import { here, serve } from "./tools.mjs";
-
-/** Returns the first of six free ports. No outgoing connection gets them: systems give those higher ones. */
-async function sixPorts(first) {
-  const probes = [0, 1, 2, 3, 4, 5].map((more) => createServer().listen(first + more, "127.0.0.1"));
-  const results = await Promise.allSettled(probes.map((probe) => once(probe, "listening")));
-  await Promise.all(
-    probes.map(
-      (probe) =>
-        new Promise((resolve) => {
-          probe.close(resolve);
-        }),
-    ),
-  );
-  return results.every(({ status }) => status === "fulfilled") ? first : sixPorts(first + 6);
-}
+import { TIMEOUT, newContext } from "./chromium.mjs";
+import { here, reservePorts, serve, until } from "./tools.mjs";
 
 test("two pages buy the last lamps, and go on without a node", { timeout: TIMEOUT }, async (t) => {
   const html = readFileSync(join(process.env.RAFTBARE_ROOT, "core/server/examples/shop/shop.html"), "utf8");
   const website = await serve(t, here, { pages: { "/shop.html": html, "/favicon.ico": "" } });
-  const [first, folder] = [await sixPorts(26_100 + (process.pid % 100) * 6), mkdtempSync(join(here, "shop-"))];
+  const [first] = await reservePorts(6);
+  const folder = mkdtempSync(join(here, "shop-"));
   const env = { ...process.env, SHOP_PORT: `${first}`, SHOP_WEBSITE: website, TMPDIR: folder, TEMP: folder };
   const nodes = ["1", "2", "3"].map((id) =>
     spawn(process.env.RAFTBARE_SHOP, [id], { env, stdio: ["ignore", "pipe", "inherit"] }),

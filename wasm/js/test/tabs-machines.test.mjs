@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { describe, test } from "node:test";
 import { relay } from "raftbare/service/node";
-import { TIMEOUT, until } from "./chromium.mjs";
-import { Browser, freeze, longTest, read, show, site, state, write } from "./tabs.mjs";
-import { tool } from "./tools.mjs";
+import { TIMEOUT } from "./chromium.mjs";
+import { Browser, LONG, freeze, read, show, site, state, write } from "./tabs.mjs";
+import { tool, until } from "./tools.mjs";
 
 /** Starts a relay. `person(label)` opens a browser with one tab, and `setOnline` cuts or mends its connection. */
 async function group(t, options) {
@@ -42,7 +42,7 @@ const status = (tab) => tab.evaluate(() => list.status);
 const pending = (tab) => tab.evaluate(() => list.pending.map(({ command }) => command));
 
 describe("machines", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
-  longTest("one of three voters leaves, a newcomer takes its place, and then another can leave", async (t) => {
+  test("one of three voters leaves, a newcomer takes its place, and then another can leave", LONG, async (t) => {
     const { person } = await group(t, { voteAfter: 0 });
     const [ann, bob, dan] = await Promise.all(["Ann", "Bob", "Dan"].map(person));
     const vote = (labels) =>
@@ -112,7 +112,7 @@ describe("machines", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     await until(() => bob.tab.evaluate(() => list.state.at(-1) === "eggs"));
   });
 
-  longTest("the visible tab takes over from a frozen leader, and the other machine goes on", async (t) => {
+  test("the visible tab takes over from a frozen leader, and the other machine goes on", LONG, async (t) => {
     const { person } = await group(t);
     const [ann, bob] = await Promise.all(["Ann", "Bob"].map(person));
     await ann.tab.evaluate(() => list.create());

@@ -4,8 +4,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { TIMEOUT, until } from "./chromium.mjs";
-import { Browser, freeze, hide, longTest, read, show, state, write } from "./tabs.mjs";
+import { TIMEOUT } from "./chromium.mjs";
+import { Browser, LONG, freeze, hide, read, show, state, write } from "./tabs.mjs";
+import { until } from "./tools.mjs";
 
 const QUOTA = 300_000;
 
@@ -64,7 +65,7 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     await show([tab], "milk", "rice");
   });
 
-  longTest("a command that is too large for the room is refused, and smaller ones follow", async (t) => {
+  test("a command that is too large for the room is refused, and smaller ones follow", LONG, async (t) => {
     const { tab } = await cramped(t);
     assert.deepEqual(codes(await writeNoise(tab, 2 * QUOTA)), ["busy", "storage-full"]);
     await reach(tab, "ready");
@@ -72,7 +73,8 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
   });
 
   test("a command that is stored, but does not fit into the log, is applied once when there is room", async (t) => {
-    // Chromium only estimates the room. If it refuses the command itself, that must never be applied.
+    // Chromium only estimates the free space, and can refuse the command itself. Then the command must never be applied.
+    // Each attempt must pass its assertions, and the test goes on until an attempt has reached the case of its name.
     for (let attempt = 0; attempt < 3; attempt += 1) {
       const { browser, tab } = await cramped(t);
       const outcome = codes(await writeNoise(tab, 0.7 * QUOTA));
@@ -84,11 +86,12 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
       const items = await write(tab, "eggs");
       assert.deepEqual([items[0], items.length, await tab.evaluate(() => list.pending)], ["milk", 2 + kept, []]);
       if (kept) return;
+      t.diagnostic(`attempt ${attempt + 1}: Chromium has refused the command itself`);
     }
     assert.fail("the command was never stored");
   });
 
-  longTest("a command that a frozen tab can still store is not reported as refused", async (t) => {
+  test("a command that a frozen tab can still store is not reported as refused", LONG, async (t) => {
     const { browser, tab } = await cramped(t);
     const other = await browser.tab();
     await fill(browser, tab);

@@ -1,10 +1,9 @@
 // A site with a list, and the things that people and browsers do to its tabs.
-import nodeTest from "node:test";
-import { browser as chromium, newContext, until } from "./chromium.mjs";
-import { here, serve, tool } from "./tools.mjs";
+import { browser as chromium, newContext } from "./chromium.mjs";
+import { here, serve, tool, until } from "./tools.mjs";
 
-/** Declares a test that only the long run has. */
-export const longTest = process.env.RAFTBARE_LONG === undefined ? () => {} : nodeTest;
+/** The options of a test that only a long run executes. */
+export const LONG = { skip: process.env.RAFTBARE_LONG === undefined && "slow: set RAFTBARE_LONG=1" };
 
 /** The page. `start(options)` sets `list`; `outcome(promise)` returns a result or an error as plain data. */
 const PROGRAM = `

@@ -1,23 +1,23 @@
 // A service with a name in Chromium: the tabs of one browser are one node, whatever happens to them.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { TIMEOUT, until } from "./chromium.mjs";
+import { TIMEOUT } from "./chromium.mjs";
 import {
   Browser,
+  LONG,
   bundle,
   discard,
   freezableTab,
   freeze,
   hide,
   isHost,
-  longTest,
   read,
   show,
   site,
   state,
   write,
 } from "./tabs.mjs";
-import { linkTool } from "./tools.mjs";
+import { linkTool, until } from "./tools.mjs";
 
 const numbers = (length) => Array.from({ length }, (_, at) => at);
 
@@ -322,7 +322,7 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     );
   });
 
-  longTest("three tabs of a fresh browser start on a processor that is six times slower", async (t) => {
+  test("three tabs of a fresh browser start on a processor that is six times slower", LONG, async (t) => {
     const browser = await Browser.open(t);
     const tabs = await Promise.all(numbers(3).map(() => browser.blankTab()));
     for (const tab of tabs)

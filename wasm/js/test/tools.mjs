@@ -1,11 +1,14 @@
 // Helpers for the tests. These run in a folder of their own, where the packed file is
 // installed, so that nothing of the source tree can help it.
+import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { createReadStream, existsSync, readFileSync, statSync, symlinkSync } from "node:fs";
 import http from "node:http";
 import { createRequire } from "node:module";
+import net from "node:net";
 import { dirname, extname, join, normalize } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL, fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
@@ -82,13 +85,39 @@ export async function serve(test, folder, { csp, pages = {} } = {}) {
   return `http://127.0.0.1:${server.address().port}`;
 }
 
-/** Returns ports that are free now. */
-export async function freePorts(count) {
-  const probes = Array.from({ length: count }, () => http.createServer().listen(0, "127.0.0.1"));
-  await Promise.all(probes.map((probe) => once(probe, "listening")));
-  const ports = probes.map((probe) => probe.address().port);
-  await Promise.all(probes.map((probe) => once(probe.close(), "close")));
-  return ports;
+/** Listens on a port of 127.0.0.1. Returns `undefined` if the port is in use. */
+function tryListen(port) {
+  const server = net.createServer().listen(port, "127.0.0.1").unref();
+  return once(server, "listening").then(
+    () => server,
+    () => undefined,
+  );
+}
+
+/**
+ * Returns `count` consecutive ports that no other test gets until this process ends, for examples that cannot use port 0.
+ *
+ * The protocol is that of `tests/kit/src/ports.rs`: a process reserves a block of 100 ports by listening on its first port.
+ * Operating systems give higher ports to outgoing connections.
+ */
+export async function reservePorts(count) {
+  for (let first = 10_000; first < 32_000; first += 100) {
+    if ((await tryListen(first)) === undefined) continue;
+    const ports = Array.from({ length: count }, (_, at) => first + 1 + at);
+    const probes = await Promise.all(ports.map(tryListen));
+    await Promise.all(probes.map((probe) => probe && once(probe.close(), "close")));
+    if (!probes.includes(undefined)) return ports;
+  }
+  throw new Error("no block of ports is free on 127.0.0.1");
+}
+
+/** Waits for a condition, and fails after two minutes. (Playwright's own method needs `unsafe-eval`.) */
+export async function until(isSo) {
+  const end = Date.now() + 120_000;
+  while (!(await isSo())) {
+    assert.ok(Date.now() < end, `waited in vain: ${isSo}`);
+    await sleep(20);
+  }
 }
 
 /** A cluster in memory: what every test begins with. */

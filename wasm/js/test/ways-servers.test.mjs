@@ -5,20 +5,15 @@ import { once } from "node:events";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { Client } from "raftbare/client";
 import { Service, memory } from "raftbare/service";
 import { clients, relay } from "raftbare/service/node";
-import { freePorts, here, installed, linkTool, tool } from "./tools.mjs";
+import { here, installed, linkTool, reservePorts, tool, until } from "./tools.mjs";
 
 const TIMEOUT = 120_000;
 const ROUNDS = process.env.RAFTBARE_LONG === undefined ? 2 : 9;
 const { WebSocket, WebSocketServer } = await tool("ws");
-
-async function until(isSo) {
-  while (!isSo()) await sleep(10);
-}
 
 async function connect(t, urls, options) {
   const client = await Client.connect(urls, { WebSocket, timeoutMs: 60_000, ...options });
@@ -47,7 +42,7 @@ test("three servers go on without any one of them, and each write of a client co
   timeout: TIMEOUT,
 }, async (t) => {
   linkTool("ws");
-  const ports = await freePorts(3);
+  const ports = await reservePorts(3);
   const cwd = mkdtempSync(join(here, "folder-"));
   for (const name of ["servers.mjs", "client.mjs"]) {
     const program = readFileSync(join(installed, "examples", name), "utf8");
@@ -168,7 +163,7 @@ test("a client says what is wrong with an address", { timeout: TIMEOUT }, async 
     code: "ERR_INVALID_URL",
     message: /use an address such as ws:/,
   });
-  const [port] = await freePorts(1);
+  const [port] = await reservePorts(1);
   await assert.rejects(connect(t, `ws://127.0.0.1:${port}`, { timeoutMs: 1 }), {
     code: "timed-out",
     message: /no server answers at 127/,

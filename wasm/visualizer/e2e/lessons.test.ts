@@ -118,16 +118,17 @@ describe("on a desktop", () => {
 describe("on a phone", () => {
   // The exercises of these four use all the panels that any of them needs.
   const chosen = IS_LONG ? names : ["log-repair", "figure-8", "partition", "joint-consensus"];
-  test.each(chosen)("%s is read to its end, tried and done", (name) =>
-    visit(
+  test.for(names)("%s is read to its end, tried and done", (name, { skip }) => {
+    skip(!chosen.includes(name), "slow: set RAFTBARE_LONG=1");
+    return visit(
       PHONE,
       async (page) => {
         await finish(page, name);
         expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(390);
       },
       { hash: `#lesson=${name}`, drawers: [] },
-    ),
-  );
+    );
+  });
 });
 
 test("somebody new finds the lessons, and goes from one to the next", () =>
