@@ -105,17 +105,16 @@ fn timeout(role: Role, id: u8) -> Duration {
 }
 
 #[cfg(not(target_os = "none"))]
-#[path = "../tests/support/random.rs"]
-pub(crate) mod random;
-#[cfg(not(target_os = "none"))]
-#[path = "../tests/support/wire.rs"]
-pub(crate) mod wire;
+#[allow(dead_code, reason = "the tests use the rest")]
+#[path = "../tests/host/support/mod.rs"]
+mod support;
 
 /// On a host: two nodes and two wires in memory, on a clock that runs as fast as it can. Returns what they show.
 #[cfg(not(target_os = "none"))]
 pub(crate) fn run(seconds: u64) -> [u8; 2] {
     use std::{cell::Cell, pin::pin, task::Context};
-    let [there, back] = [wire::Wire::default(), wire::Wire::default()];
+    use support::{random::Random, wire::Wire};
+    let [there, back] = [Wire::default(), Wire::default()];
     let shown = [Cell::new(0), Cell::new(0)];
     let (one, two) = ((back.clone(), there.clone()), (there.clone(), back.clone()));
     let mut one = pin!(node(1, &[1, 2], one, |value| shown[0].set(value)));
@@ -124,7 +123,7 @@ pub(crate) fn run(seconds: u64) -> [u8; 2] {
     for _ in 0..seconds * 1000 {
         embassy_time::MockDriver::get().advance(Duration::from_millis(1));
         for wire in [&there, &back] {
-            wire.carry(11, 0, false, &mut random::Random(0));
+            wire.carry(11, 0, false, &mut Random::new(0));
         }
         let _ = one.as_mut().poll(&mut context);
         let _ = two.as_mut().poll(&mut context);

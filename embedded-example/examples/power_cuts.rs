@@ -1,11 +1,10 @@
 //! Cuts the power of a store as often as asked: `cargo run --release --example power_cuts -- 1000000 [SEED]`.
 
-#[path = "../tests/support/nor.rs"]
-mod nor;
-#[path = "../tests/support/power.rs"]
+#[path = "../tests/host/store/power/mod.rs"]
 mod power;
-#[path = "../tests/support/random.rs"]
-mod random;
+#[allow(dead_code, reason = "the tests use the rest")]
+#[path = "../tests/host/support/mod.rs"]
+mod support;
 
 use power::World;
 use raftbare_embedded::store::Layout;

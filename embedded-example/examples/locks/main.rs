@@ -9,25 +9,20 @@
 
 extern crate alloc;
 
-#[path = "../../tests/support/boards.rs"]
-mod boards;
 mod locks;
-#[path = "../../tests/support/nor.rs"]
-mod nor;
-#[path = "../../tests/support/random.rs"]
-mod random;
-#[path = "../../tests/support/wire.rs"]
-mod wire;
+#[allow(dead_code, reason = "the tests use the rest")]
+#[path = "../../tests/host/support/mod.rs"]
+mod support;
 
 use std::cell::Cell;
 use std::rc::Rc;
 
-use boards::{Boards, Parts};
 use embassy_futures::join::join;
 use embassy_time::Instant;
 use locks::Locks;
 use raftbare_embedded::node::Board;
 use raftbare_embedded::service::{Config, Service};
+use support::boards::{Boards, Parts};
 
 struct Host;
 

@@ -12,7 +12,7 @@ use crate::cluster::{Cluster, Service};
 use crate::text;
 
 #[allow(dead_code, reason = "only the example `write` programs and cuts")]
-#[path = "../../../embedded-example/tests/support/nor.rs"]
+#[path = "../../../embedded-example/tests/host/support/nor.rs"]
 pub(crate) mod nor;
 use nor::Nor;
 

@@ -11,7 +11,7 @@ use crate::wires::Wires;
 
 mod cluster;
 #[allow(dead_code, reason = "not all of it is asked here")]
-#[path = "../../../../embedded-example/tests/support/nor.rs"]
+#[path = "../../../../embedded-example/tests/host/support/nor.rs"]
 mod nor;
 use cluster::Boards;
 use nor::{Nor, Step};
