@@ -25,6 +25,15 @@ async function cramped(t) {
   return { browser, tab };
 }
 
+/** Opens a tab that never takes over from a slow host. After a takeover, the outcome of its write would be `unknown`. */
+async function patientTab(browser) {
+  const tab = await browser.blankTab();
+  await tab.evaluate(() => {
+    navigator.locks.query = async () => ({ held: [] }); // A tab steals only a lock that is held.
+  });
+  return browser.start(tab);
+}
+
 /** Takes all room away. Chromium asks for the quota again only when a write is larger than the room that it remembers. */
 async function fill(browser, tab) {
   await browser.setQuota(tab, 1);
@@ -49,7 +58,7 @@ function restore(json) {
 describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
   test("with full storage, all tabs show the state and refuse changes, and go on when there is room", async (t) => {
     const { browser, tab } = await cramped(t);
-    const other = await browser.tab();
+    const other = await patientTab(browser);
     const error = await fill(browser, other);
     assert.deepEqual(codes(error), ["busy", "storage-full"]);
     assert.match(error.message, /storage of this device is full/);
@@ -57,7 +66,7 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     assert.match(await tab.evaluate(() => list.status.problems[0]), /Free some space/);
     await other.close();
     assert.deepEqual([await state(await browser.reload(tab)), await read(tab)], [["milk"], ["milk"]]);
-    const late = await browser.tab();
+    const late = await patientTab(browser);
     assert.deepEqual([await read(late), codes(await write(late, "eggs"))], [["milk"], ["busy", "storage-full"]]);
     await browser.setQuota(tab, 1e9);
     await reach(late, "ready");
