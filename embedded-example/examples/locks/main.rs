@@ -4,7 +4,7 @@
 //! This runs the boards in one process, on a clock that is as fast as it can:
 //!
 //! ```sh
-//! cargo run -p raftbare-embedded --example locks
+//! cargo run -p raftbare-embedded --example board_locks
 //! ```
 
 extern crate alloc;

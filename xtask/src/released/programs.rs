@@ -212,7 +212,7 @@ fn jobs(command: &mut Command) -> Result<()> {
     Ok(())
 }
 
-/// The witness listens, and locks its data directory. `upgrade.rs` runs it with servers.
+/// The witness listens, and locks its data directory. The test `upgrade` runs it with servers.
 fn witness(command: &mut Command) -> Result<()> {
     let address = format!("127.0.0.1:{}", free_port()? + 1);
     let arguments = ["--address", &address, "--dir", "data"];

@@ -1,4 +1,4 @@
-//! Builds servers as they were released. `tests/released/tests/upgrade.rs` forms clusters of these and today's.
+//! Builds servers as they were released. `tests/released/tests/upgrade` forms clusters of these and today's.
 
 use super::{
     compiler::{Compiler, Output},
@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     npm::copy,
-    process::{program, root, run},
+    process::{cargo, program, root, run},
 };
 use anyhow::{Context, Result};
 use std::path::{Path, PathBuf};
@@ -29,7 +29,7 @@ const TEXTS: [&str; 2] = [
     "\"error: node 3 cannot take over: it is no other voter, or one is on the way\"",
 ];
 
-/// Released tests that wait ten seconds for nodes which are not there. `upgrade.rs` adds and removes nodes that are.
+/// Released tests that wait ten seconds for nodes which are not there. The test `upgrade` adds and removes nodes that are.
 const SLOW: [&str; 2] = [
     "a_cluster_that_is_not_there_is_told",
     "nodes_join_and_leave",
@@ -59,9 +59,16 @@ pub(super) fn test(today: &Compiler) -> Result<()> {
     let adapted = kv(&mut compiler)?;
     kv_tests(&compiler, &adapted)?;
     programs.push((variable(KV_MAIN.0, "adapted"), adapted));
-    let source = root().join("tests/released/tests/upgrade.rs");
-    let upgrade = today.build(KV_RELEASE, "upgrade", &source, Output::Tests)?;
-    run(program(upgrade).arg(THREADS).envs(programs))
+    run(cargo()
+        .args([
+            "test",
+            "--locked",
+            "--test=upgrade",
+            "--",
+            "--ignored",
+            THREADS,
+        ])
+        .envs(programs))
 }
 
 /// The environment variable with the path of a program, such as `RAFTBARE_KV_0_1_3`.

@@ -121,6 +121,7 @@ impl Esp {
         let bits = straps.iter().rev();
         let id = 1 + bits.fold(0, |id, strap| id << 1 | u8::from(strap.is_low()));
         // They keep their pull-ups: a pin that is left open takes power.
+        #[allow(clippy::forget_non_drop, reason = "a later HAL may reset dropped pins")]
         core::mem::forget(straps);
         let input = uart::RxConfig::default().with_fifo_full_threshold(Bus::read_threshold(BAUD));
         let speed = uart::Config::default().with_baudrate(BAUD).with_rx(input);
