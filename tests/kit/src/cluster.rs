@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use tokio::time::timeout;
 
 use crate::wait::{TIMEOUT, until, until_some};
-use crate::{log, ports};
+use crate::{Proxy, log, ports};
 
 /// The nodes of a service, with temporary data directories and reserved ports. Calls wait for up to [`TIMEOUT`].
 ///
@@ -54,6 +54,7 @@ pub struct Host {
     pub address: String,
     /// The address at which the node listens.
     pub listen: String,
+    proxy: Option<Proxy>,
 }
 
 impl<M: StateMachine + Send> Cluster<M> {
@@ -63,7 +64,14 @@ impl<M: StateMachine + Send> Cluster<M> {
         let host = |id| {
             let listen = ports::address();
             let address = listen.clone();
-            (id, Host { address, listen })
+            (
+                id,
+                Host {
+                    address,
+                    listen,
+                    proxy: None,
+                },
+            )
         };
         Self {
             nodes: BTreeMap::new(),
@@ -89,6 +97,20 @@ impl<M: StateMachine + Send> Cluster<M> {
     ) -> Self {
         self.configure = Box::new(configure);
         self
+    }
+
+    /// Puts a [`proxy`](Self::proxy) in front of each host. Call this before a node starts.
+    pub fn with_proxies(mut self) -> Self {
+        for host in self.hosts.values_mut() {
+            let proxy = host.proxy.insert(Proxy::new(&host.listen));
+            host.address = proxy.address().to_owned();
+        }
+        self
+    }
+
+    /// Returns the proxy through which others connect to a node.
+    pub fn proxy(&self, id: u64) -> &Proxy {
+        self.host(id).proxy.as_ref().expect("call `with_proxies`")
     }
 
     /// Returns a path in the temporary directory. `path(id)` is the data directory of a node.
@@ -134,7 +156,11 @@ impl<M: StateMachine + Send> Cluster<M> {
 
     /// Returns a builder that advertises no address, and names no other node.
     pub fn base<N: StateMachine + Send>(&self, id: u64) -> Builder<N> {
-        Service::builder(id, self.path(id)).timeout(TIMEOUT)
+        let builder = Service::builder(id, self.path(id)).timeout(TIMEOUT);
+        match &self.host(id).proxy {
+            Some(proxy) => builder.listen(proxy.target()),
+            None => builder,
+        }
     }
 
     /// Starts or restarts a node with its [`builder`](Self::builder). A node that joins is a member afterwards.
