@@ -1,8 +1,5 @@
 //! Tests that need more than the public interface: stores that fail, and early snapshots.
 
-#[path = "../tests/common/mod.rs"]
-mod common;
-
 use std::io;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,6 +7,8 @@ use std::sync::{Arc, Barrier, mpsc};
 use std::thread;
 
 use raftbare::replica::Stored;
+use raftbare_kit::ports;
+use raftbare_kit::wait::TIMEOUT;
 use serde::{Deserialize, Serialize};
 
 use crate::input::Input;
@@ -117,7 +116,7 @@ async fn end_after(error: io::ErrorKind) -> Stop {
         let store = LogStore::make_in(Box::new(disk), owner(1), Sizes::default()).unwrap();
         Ok((store, Stored::default()))
     };
-    let builder = Service::<Numbers>::builder(1, PathBuf::new());
+    let builder = Service::<Numbers>::builder(1, PathBuf::new()).timeout(TIMEOUT);
     let plan = builder.plan(later(open)).unwrap();
     let service = start::<Numbers>(plan).await.unwrap();
     assert_eq!(service.write(1).await, Ok(()));
@@ -151,10 +150,12 @@ async fn after_a_full_disk_a_plain_restart_is_enough() {
 #[tokio::test]
 async fn nodes_continue_from_snapshots() {
     let folder = tempfile::tempdir().unwrap();
-    let nodes = common::nodes(3);
+    let nodes = ports::addresses(3);
     let start_node = async |id: u64| {
         let folder = folder.path().join(id.to_string());
-        let builder = Service::<Numbers>::builder(id, &folder).first_nodes(nodes.clone());
+        let builder = Service::<Numbers>::builder(id, &folder)
+            .timeout(TIMEOUT)
+            .first_nodes(nodes.clone());
         let open = Box::new(move || open(id, &folder));
         let mut plan = builder.plan(later(open)).unwrap();
         let replica = &mut plan.options.driver.replica;
@@ -194,7 +195,7 @@ async fn nodes_continue_from_snapshots() {
 #[tokio::test]
 async fn a_turn_follows_a_slow_input_although_more_inputs_wait() {
     let folder = tempfile::tempdir().unwrap();
-    let builder = Service::<Numbers>::builder(1, folder.path());
+    let builder = Service::<Numbers>::builder(1, folder.path()).timeout(TIMEOUT);
     let service = builder.start().await.unwrap();
     service.write(1).await.unwrap();
     let ((sender, times), (open, gate)) = (mpsc::channel(), mpsc::channel::<()>());
@@ -240,7 +241,7 @@ async fn a_node_writes_and_restarts_while_a_snapshot_is_made() {
     let folder = tempfile::tempdir().unwrap();
     let start_node = async || {
         let folder = folder.path().to_owned();
-        let builder = Service::<Slow>::builder(1, &folder);
+        let builder = Service::<Slow>::builder(1, &folder).timeout(TIMEOUT);
         let mut plan = builder.plan(later(move || open(1, &folder))).unwrap();
         plan.options.driver.replica.snapshot_after = 50;
         start::<Slow>(plan).await.unwrap()

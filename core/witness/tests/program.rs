@@ -1,11 +1,9 @@
 //! The program as an operator uses it, with two servers.
 
-use std::io::{BufRead as _, BufReader};
-use std::net::TcpListener;
-use std::process::{Child, Command, Output, Stdio};
-use std::time::Duration;
+use std::process::{Command, Output};
 
-use raftbare_server::{Context, Service, StateMachine};
+use raftbare_kit::{Cluster, Process};
+use raftbare_server::{Context, StateMachine};
 
 #[derive(Default, serde::Serialize, serde::Deserialize)]
 struct Sum(u64);
@@ -43,54 +41,27 @@ fn assert_ends(arguments: &[&str], code: i32, text: &str) {
     );
 }
 
-struct Running(Child);
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
 #[tokio::test]
 async fn it_joins_and_votes_after_it_was_killed() {
     wrong_options_get_help();
-    // Outgoing connections get higher ports.
-    let ports = (31_000..32_000).filter_map(|port| TcpListener::bind(("127.0.0.1", port)).ok());
-    let addresses: Vec<_> = ports
-        .take(3)
-        .map(|it| it.local_addr().unwrap().to_string())
-        .collect();
-    let folder = tempfile::tempdir().unwrap();
-    let start = |id: u64| {
-        Service::<Sum>::builder(id, folder.path().join(id.to_string()))
-            .first_nodes((1..).zip(&addresses[..2]))
-            .timeout(Duration::from_secs(60))
-            .start()
-    };
-    let (one, two) = (start(1).await.unwrap(), start(2).await.unwrap());
-    assert_eq!(one.write(1).await, Ok(1));
-    let dir = folder.path().join("witness");
-    let own = ["--address", &addresses[2], "--dir", dir.to_str().unwrap()];
-    let joining = |id| [&own[..], &["--join", &addresses[0], "--id", id]].concat();
+    let mut cluster = Cluster::<Sum>::running(2).await;
+    assert_eq!(cluster[1].write(1).await, Ok(1));
+    let (member, address) = (cluster.address(1).to_owned(), cluster.address(3).to_owned());
+    let dir = cluster.path("witness");
+    let own = ["--address", &address, "--dir", dir.to_str().unwrap()];
+    let joining = |id| [&own[..], &["--join", &member, "--id", id]].concat();
     assert_ends(&joining("2"), 3, "the cluster knows another node 2");
 
-    let mut witness = Running(
-        program(&joining("3"))
-            .stderr(Stdio::piped())
-            .spawn()
-            .unwrap(),
-    );
-    let mut log = BufReader::new(witness.0.stderr.take().unwrap()).lines();
-    assert!(log.any(|line| line.unwrap().contains("the witness is a member")));
+    let mut witness = Process::start(&mut program(&joining("3")));
+    witness.wait_for_log("the witness is a member");
     assert_ends(&own, 3, "another process has it open");
-    drop(witness);
+    witness.kill();
     assert_ends(&joining("4"), 2, "belongs to witness 3");
 
-    assert_eq!(two.write(2).await, Ok(3));
-    drop(one);
-    let _witness = Running(program(&joining("3")).spawn().unwrap());
-    assert_eq!(two.write(4).await, Ok(7));
+    assert_eq!(cluster[2].write(2).await, Ok(3));
+    cluster.kill(1).await;
+    let _witness = Process::start(&mut program(&joining("3")));
+    assert_eq!(cluster[2].write(4).await, Ok(7));
 }
 
 /// Not a test of its own: while another thread starts a process, that process holds the locks of the stores for a moment.

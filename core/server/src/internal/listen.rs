@@ -230,9 +230,7 @@ mod tests {
             .build()
             .unwrap();
         runtime.block_on(async {
-            let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-            let port = free.local_addr().unwrap().port();
-            drop(free);
+            let port = raftbare_kit::ports::port();
             let settings = Settings {
                 id: "the number",
                 listen: "`listen`",

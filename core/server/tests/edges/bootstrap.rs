@@ -1,28 +1,23 @@
 //! A node with an empty data directory does not start a second cluster unnoticed.
 
-use std::collections::BTreeMap;
 use std::fs;
 
 use raftbare::NodeId;
+use raftbare_kit::log::logged;
+use raftbare_kit::wait::{TIMEOUT, until};
 use raftbare_server::{Builder, Problem, Service, Stop, restore};
 use tokio::time::timeout;
 
-use crate::cluster::{Cluster, FOREVER, Numbers, push, until};
-use crate::log::logged;
+use crate::numbers::{Cluster, Numbers, agree, prepared, push, running};
 
 /// Grows a cluster from node 1, then stops that node and takes its volume away.
 async fn without_first_volume() -> Cluster {
-    let mut cluster = Cluster::new(1).await;
-    cluster.join(2, 2).await;
-    cluster.join(3, 3).await;
+    let mut cluster = running(1).await;
+    cluster.start(2).await;
+    cluster.start(3).await;
     cluster.kill(1).await;
     fs::rename(cluster.path(1), cluster.path("volume")).unwrap();
     cluster
-}
-
-fn first_node(cluster: &Cluster) -> Builder<Numbers> {
-    let first = [(1, &cluster.wires[1].front)];
-    cluster.at(1, 1).first_nodes(first)
 }
 
 #[track_caller]
@@ -35,7 +30,7 @@ fn assert_volume_is_missing(stop: &Stop) {
 /// A node that was slow to be reached has bootstrapped before it stops.
 async fn stop_of(builder: Builder<Numbers>) -> Stop {
     match builder.start().await {
-        Ok(node) => timeout(FOREVER, node.stopped()).await.expect("it stops"),
+        Ok(node) => timeout(TIMEOUT, node.stopped()).await.expect("it stops"),
         Err(stop) => stop,
     }
 }
@@ -49,26 +44,26 @@ fn problems_with(node: &Service<Numbers>, text: &str) -> Vec<String> {
 #[tokio::test]
 async fn a_first_node_without_its_volume_stops_and_works_again_with_it() {
     let mut cluster = without_first_volume().await;
-    for builder in [first_node(&cluster), cluster.at(1, 1)] {
+    for builder in [cluster.builder(1), cluster.standalone(1)] {
         assert_volume_is_missing(&stop_of(builder).await);
         fs::remove_dir_all(cluster.path(1)).unwrap();
     }
     fs::rename(cluster.path("volume"), cluster.path(1)).unwrap();
-    cluster.run(1, 1, first_node(&cluster)).await.unwrap();
-    assert_eq!(cluster.agree().await, [0]);
+    cluster.start(1).await;
+    assert_eq!(agree(&cluster).await, [0]);
 }
 
 #[tokio::test]
 async fn a_node_that_is_reached_late_stops_once_and_then_reports_it() {
     let mut cluster = without_first_volume().await;
     cluster.kill_all().await;
-    let empty = first_node(&cluster).start().await.unwrap();
+    let empty = cluster.builder(1).start().await.unwrap();
     assert_eq!(empty.write(push(9)).await, Ok(0));
-    cluster.start(2, 2).await;
-    cluster.start(3, 3).await;
-    assert_volume_is_missing(&timeout(FOREVER, empty.stopped()).await.unwrap());
+    cluster.resume(2).await;
+    cluster.resume(3).await;
+    assert_volume_is_missing(&timeout(TIMEOUT, empty.stopped()).await.unwrap());
 
-    let established = first_node(&cluster).start().await.unwrap();
+    let established = cluster.builder(1).start().await.unwrap();
     let is_reported = || !problems_with(&established, "another cluster").is_empty();
     until("the node reports the other cluster", is_reported).await;
     assert_eq!(established.write(push(10)).await, Ok(1));
@@ -84,30 +79,28 @@ async fn a_node_that_is_reached_late_stops_once_and_then_reports_it() {
 
 #[tokio::test]
 async fn a_node_of_a_stray_cluster_does_not_stop_the_real_majority() {
-    let mut cluster = Cluster::new(3).await;
+    let mut cluster = running(3).await;
     cluster.kill_all().await;
     let volume = |cluster: &Cluster, id| cluster.path(format!("volume {id}"));
     for id in 1..=3 {
         fs::rename(cluster.path(id), volume(&cluster, id)).unwrap();
     }
-    cluster
-        .start_all(&BTreeMap::from([(1, 1), (2, 2), (3, 3)]))
-        .await;
-    cluster.nodes[&1].write(push(9)).await.unwrap();
-    cluster.agree().await;
+    cluster.start_all().await;
+    cluster[1].write(push(9)).await.unwrap();
+    agree(&cluster).await;
     cluster.kill_all().await;
     for id in [1, 2] {
         fs::remove_dir_all(cluster.path(id)).unwrap();
         fs::rename(volume(&cluster, id), cluster.path(id)).unwrap();
     }
     for id in [3, 1, 2] {
-        cluster.start(id, id as usize).await;
+        cluster.resume(id).await;
     }
     let refused = Problem::RefusedBy {
         node: NodeId::new(3),
     };
     for id in [1, 2] {
-        let node = &cluster.nodes[&id];
+        let node = &cluster[id];
         let is_reported = || node.status().problems.contains(&refused);
         tokio::select! {
             stop = node.stopped() => panic!("node {id}: {stop}"),
@@ -119,22 +112,22 @@ async fn a_node_of_a_stray_cluster_does_not_stop_the_real_majority() {
 
 #[tokio::test]
 async fn a_restored_node_with_join_says_that_it_has_not_joined() {
-    let mut cluster = Cluster::new(1).await;
+    let mut cluster = running(1).await;
     let backup = cluster.path("backup");
-    cluster.nodes[&1].backup(&backup).await.unwrap();
+    cluster[1].backup(&backup).await.unwrap();
     restore(backup, 2, cluster.path(2)).unwrap();
-    cluster.join(2, 2).await;
-    assert_eq!(problems_with(&cluster.nodes[&2], "has `join`").len(), 1);
+    cluster.start(2).await;
+    assert_eq!(problems_with(&cluster[2], "has `join`").len(), 1);
 }
 
 #[tokio::test]
 async fn a_restored_node_is_not_stopped_by_its_former_cluster() {
     let mut cluster = without_first_volume().await;
     let backup = cluster.path("backup");
-    cluster.nodes[&2].backup(&backup).await.unwrap();
+    cluster[2].backup(&backup).await.unwrap();
     restore(backup, 1, cluster.path(1)).unwrap();
-    cluster.run(1, 1, first_node(&cluster)).await.unwrap();
-    let node = &cluster.nodes[&1];
+    cluster.start(1).await;
+    let node = &cluster[1];
     until("the node reports the former cluster", || {
         !problems_with(node, "another cluster").is_empty()
     })
@@ -144,57 +137,57 @@ async fn a_restored_node_is_not_stopped_by_its_former_cluster() {
 
 #[tokio::test]
 async fn a_node_that_must_not_bootstrap_only_continues_or_joins() {
-    let mut cluster = Cluster::empty().await;
-    let two = [1, 2].map(|id| (id, cluster.wires[id as usize].front.clone()));
+    let mut cluster = prepared(1);
+    let two = [1, 2].map(|id| (id, cluster.address(id).to_owned()));
     let refused = async |builder: Builder<Numbers>| {
         let stop = builder.allow_bootstrap(false).start().await.unwrap_err();
         assert!(stop.to_string().contains("mount"), "{stop}");
         assert_eq!(stop.exit_code(), 3);
     };
     refused(Service::builder(1, cluster.path(1))).await;
-    refused(first_node(&cluster)).await;
-    refused(cluster.at(1, 1).first_nodes(two.clone())).await;
+    refused(cluster.builder(1)).await;
+    refused(cluster.standalone(1).first_nodes(two.clone())).await;
     assert!(!cluster.path(1).exists());
 
     // This start leaves a store without a cluster.
-    let waiting = cluster.at(1, 1).first_nodes(two);
-    cluster.run(1, 1, waiting).await.unwrap();
+    let waiting = cluster.standalone(1).first_nodes(two);
+    cluster.start_with(1, waiting).await;
     cluster.kill(1).await;
-    refused(cluster.at(1, 1)).await;
+    refused(cluster.standalone(1)).await;
 
-    cluster.start(1, 1).await;
-    cluster.nodes[&1].write(push(0)).await.unwrap();
+    cluster.resume(1).await;
+    cluster[1].write(push(0)).await.unwrap();
     cluster.kill(1).await;
-    let existing = cluster.at(1, 1).allow_bootstrap(false);
-    cluster.run(1, 1, existing).await.unwrap();
-    let joining = cluster.joining(2, 2).allow_bootstrap(false);
-    cluster.run(2, 2, joining).await.unwrap();
-    assert_eq!(cluster.agree().await, [0]);
+    let existing = cluster.standalone(1).allow_bootstrap(false);
+    cluster.start_with(1, existing).await;
+    let joining = cluster.builder(2).allow_bootstrap(false);
+    cluster.start_with(2, joining).await;
+    assert_eq!(agree(&cluster).await, [0]);
 }
 
 #[tokio::test]
 async fn first_nodes_that_a_restored_cluster_lacks_are_reported_on_both_sides() {
-    let mut cluster = Cluster::new(3).await;
+    let mut cluster = running(3).await;
     let backup = cluster.path("backup");
-    cluster.nodes[&1].backup(&backup).await.unwrap();
+    cluster[1].backup(&backup).await.unwrap();
     cluster.kill_all().await;
     (1..=3).for_each(|id| fs::remove_dir_all(cluster.path(id)).unwrap());
     restore(backup, 1, cluster.path(1)).unwrap();
-    let places = BTreeMap::from([(1, 1), (2, 2), (3, 3)]);
-    cluster.start_all(&places).await;
-    let strangers = |cluster: &Cluster| problems_with(&cluster.nodes[&1], "`first_nodes`");
+    cluster.start_all().await;
+    let strangers = |cluster: &Cluster| problems_with(&cluster[1], "`first_nodes`");
     until("node 1 names both", || strangers(&cluster).len() == 2).await;
     until("node 2 knows that it must join", || {
-        let problems = cluster.nodes[&2].status().problems;
+        let problems = cluster[2].status().problems;
         problems.contains(&Problem::NotJoined) && !problems.contains(&Problem::NotFounded)
     })
     .await;
 
+    cluster.initial = vec![1];
     for id in [2, 3] {
         assert!(strangers(&cluster)[0].starts_with(&format!("node {id} ")));
         cluster.kill(id).await;
-        cluster.join(id, id as usize).await;
+        cluster.start(id).await;
     }
-    assert_eq!(strangers(&cluster), [""; 0]);
-    assert_eq!(cluster.agree().await, [0]);
+    until("node 1 names neither", || strangers(&cluster).is_empty()).await;
+    assert_eq!(agree(&cluster).await, [0]);
 }

@@ -3,20 +3,19 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftbare_kit::Link;
+use raftbare_kit::wait::TIMEOUT;
 use raftbare_server::{Client, recover, restore};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::cluster::{Cluster, FOREVER, Numbers, push};
+use crate::numbers::{Numbers, agree, push, running};
 
 /// The new cluster has a lower index than the clients have seen, the same one, and a higher one.
 #[tokio::test]
 async fn clients_continue_after_a_restore() {
-    let mut cluster = Cluster::new(1).await;
-    cluster.nodes[&1]
-        .backup(cluster.path("backup"))
-        .await
-        .unwrap();
+    let mut cluster = running(1).await;
+    cluster[1].backup(cluster.path("backup")).await.unwrap();
     let writer = cluster.client([1]).await;
     for number in 1..=10 {
         writer.write(push(number)).await.unwrap();
@@ -32,10 +31,11 @@ async fn clients_continue_after_a_restore() {
 
     cluster.kill(1).await;
     restore(cluster.path("backup"), 2, cluster.path(2)).unwrap();
-    cluster.start(2, 1).await;
+    cluster.relocate(2, 1);
+    cluster.resume(2).await;
     let mut expected = vec![0];
     assert_eq!(
-        timeout(FOREVER, watch.next()).await.unwrap().unwrap().0,
+        timeout(TIMEOUT, watch.next()).await.unwrap().unwrap().0,
         expected
     );
     for (number, reader) in (100..).zip(readers) {
@@ -47,9 +47,9 @@ async fn clients_continue_after_a_restore() {
 
 #[tokio::test]
 async fn clients_continue_after_the_recovery_of_a_node_that_lagged() {
-    let mut cluster = Cluster::new(3).await;
+    let mut cluster = running(3).await;
     cluster.kill(3).await;
-    cluster.nodes[&1].write(push(1)).await.unwrap();
+    cluster[1].write(push(1)).await.unwrap();
     let client = cluster.client([1, 3]).await;
     for number in 2..10 {
         client.write(push(number)).await.unwrap();
@@ -57,8 +57,8 @@ async fn clients_continue_after_the_recovery_of_a_node_that_lagged() {
     assert_eq!(client.read(|it| it.0.len()).await, Ok(10));
     cluster.kill_all().await;
     recover(3, cluster.path(3), &[1, 2]).unwrap();
-    cluster.start(3, 3).await;
-    let kept = cluster.agree().await;
+    cluster.resume(3).await;
+    let kept = agree(&cluster).await;
     assert!(kept.len() <= 1, "{kept:?}");
     assert_eq!(client.write(push(10)).await, Ok(kept.len()));
     assert_eq!(
@@ -69,12 +69,12 @@ async fn clients_continue_after_the_recovery_of_a_node_that_lagged() {
 
 #[tokio::test]
 async fn a_client_follows_its_cluster_to_new_nodes() {
-    let mut cluster = Cluster::new(1).await;
+    let mut cluster = running(1).await;
     let client = cluster.client([1]).await;
-    for (old, place) in [(1, 2), (2, 3)] {
-        cluster.join(old + 1, place).await;
+    for old in [1, 2] {
+        cluster.start(old + 1).await;
         client.write(push(old)).await.unwrap();
-        cluster.nodes[&(old + 1)].remove_node(old).await.unwrap();
+        cluster[old + 1].remove_node(old).await.unwrap();
         cluster.kill(old).await;
     }
     assert_eq!(client.read(|it| it.0.clone()).await, Ok(vec![0, 1, 2]));
@@ -82,10 +82,10 @@ async fn a_client_follows_its_cluster_to_new_nodes() {
 
 #[tokio::test]
 async fn dead_connections_cost_no_attempts() {
-    let mut cluster = Cluster::new(1).await;
+    let mut cluster = running(1).await;
     // There is time for 20 attempts per second. Under Wine, hundreds of sockets are too slow.
     let (connections, seconds) = if cfg!(windows) { (50, 2) } else { (300, 10) };
-    let client = Client::<Numbers>::connect([&cluster.wires[1].back]);
+    let client = Client::<Numbers>::connect([&cluster.host(1).listen]);
     let client = Arc::new(client.await.unwrap());
     let read = |client: Arc<Client<_>>| async move { client.read(|_| ()).await.unwrap() };
     JoinSet::from_iter((0..connections).map(|_| read(client.clone())))
@@ -95,18 +95,17 @@ async fn dead_connections_cost_no_attempts() {
         .unwrap()
         .with_timeout(Duration::from_secs(seconds));
     cluster.kill(1).await;
-    cluster.start(1, 1).await;
+    cluster.resume(1).await;
+    // The restart must not use up the time of the client.
+    cluster[1].read(|_| ()).await.unwrap();
     assert_eq!(client.write(push(1)).await, Ok(1));
 }
 
 #[tokio::test]
 async fn a_read_continues_while_bytes_arrive() {
-    let cluster = Cluster::new(1).await;
-    cluster.nodes[&1]
-        .write((1, "x".repeat(300_000)))
-        .await
-        .unwrap();
+    let cluster = running(1).await;
+    cluster[1].write((1, "x".repeat(300_000))).await.unwrap();
     let client = cluster.client([1]).await;
-    cluster.wires[1].set_rate(100_000);
+    cluster.proxy(1).set(Link::Throttled(100_000));
     assert_eq!(client.read(|it| it.1.len()).await, Ok(300_000));
 }

@@ -1,14 +1,15 @@
 //! Random faults, one after the other, under clients that stay open. `cargo xtask faults` runs this for longer.
 
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::time::{Duration, Instant};
 
+use raftbare_kit::Link;
+use raftbare_kit::wait::until;
 use raftbare_server::{recover, restore};
+use raftbare_sim::random::Random;
 use tokio::time::sleep;
 
-use crate::cluster::{Cluster, until};
+use crate::numbers::{Cluster, agree, interrupt_join, running};
 use crate::users::Users;
-use crate::wire::Wire;
 
 #[derive(Debug, Clone, Copy)]
 enum Fault {
@@ -30,15 +31,14 @@ async fn random_faults_lose_nothing_and_leave_nobody_out() {
         setting("RAFTBARE_FAULTS_SEED"),
         setting("RAFTBARE_FAULTS_SECONDS"),
     );
-    let cluster = Cluster::new(3).await;
+    let cluster = running(3).await;
     let users = Users::start(&cluster).await;
     let mut world = World {
         users,
         cluster,
-        random: DefaultHasher::new(),
+        random: Random::new(seed),
         last_id: 3,
     };
-    seed.hash(&mut world.random);
     let (begun, mut count) = (Instant::now(), 0);
     while count == 0 || begun.elapsed().as_secs() < seconds {
         for fault in world.shuffled(vec![
@@ -76,54 +76,50 @@ async fn random_faults_lose_nothing_and_leave_nobody_out() {
 struct World {
     users: Users,
     cluster: Cluster,
-    random: DefaultHasher,
+    random: Random,
     last_id: u64,
 }
 
 impl World {
     async fn cause(&mut self, fault: Fault) {
         let ids = self.shuffled(self.cluster.nodes.keys().copied().collect());
-        let (id, place) = (ids[0], self.cluster.places[&ids[0]]);
+        let id = ids[0];
         match fault {
             Fault::Crash => {
                 self.cluster.kill(id).await;
                 sleep(self.time(1_000)).await;
-                self.cluster.start(id, place).await;
+                self.cluster.resume(id).await;
             }
             Fault::Silence => {
-                self.cluster.wires[place].set_rate(Wire::SILENT);
+                self.cluster.proxy(id).set(Link::Stalled);
                 sleep(self.time(4_000)).await;
-                self.cluster.wires[place].set_rate(Wire::WIDE);
+                self.cluster.proxy(id).set(Link::Open);
             }
             Fault::NarrowLinks => {
-                self.cluster
-                    .wires
-                    .iter()
-                    .for_each(|it| it.set_rate(125_000));
-                let long = (self.draw(), "x".repeat(100_000));
-                self.cluster.nodes[&id].write(long).await.unwrap();
+                let set = |link| ids.iter().for_each(|&id| self.cluster.proxy(id).set(link));
+                set(Link::Throttled(125_000));
+                let long = (self.random.next_u64(), "x".repeat(100_000));
+                self.cluster[id].write(long).await.unwrap();
                 self.users.check(&self.cluster).await;
-                self.cluster
-                    .wires
-                    .iter()
-                    .for_each(|it| it.set_rate(Wire::WIDE));
+                set(Link::Open);
             }
             Fault::MoveTwo => {
                 self.cluster.kill(ids[0]).await;
                 self.cluster.kill(ids[1]).await;
-                for (&id, place) in ids[..2].iter().zip(self.free_places()) {
-                    self.cluster.start(id, place).await;
-                }
+                self.relocate(&ids[..2]);
+                self.cluster.resume(ids[0]).await;
+                self.cluster.resume(ids[1]).await;
             }
             Fault::MoveAll => {
                 self.cluster.kill_all().await;
-                let places = ids.into_iter().zip(self.free_places()).collect();
-                self.cluster.start_all(&places).await;
+                self.relocate(&ids);
+                self.cluster.initial = ids;
+                self.cluster.start_all().await;
             }
             Fault::Replace => {
                 self.add_node().await;
                 let at = self.shuffled(ids)[0];
-                self.cluster.nodes[&at].remove_node(id).await.unwrap();
+                self.cluster[at].remove_node(id).await.unwrap();
                 self.cluster.kill(id).await;
             }
             Fault::Restore => self.restore(&ids).await,
@@ -134,10 +130,10 @@ impl World {
     /// All nodes write a backup to one file at the same time. Later, a new cluster begins with that file.
     async fn restore(&mut self, ids: &[u64]) {
         let (len, file) = (
-            self.cluster.agree().await.len(),
+            agree(&self.cluster).await.len(),
             self.cluster.path("backup"),
         );
-        let backup = |place: usize| self.cluster.nodes[&ids[place]].backup(&file);
+        let backup = |place: usize| self.cluster[ids[place]].backup(&file);
         tokio::try_join!(backup(0), backup(1), backup(2)).unwrap();
         self.lose_cluster(len).await;
         self.last_id += 1;
@@ -147,7 +143,7 @@ impl World {
 
     /// A node falls behind, and is then the only one that is left.
     async fn recover(&mut self, id: u64, others: &[u64]) {
-        let node = &self.cluster.nodes[&id];
+        let node = &self.cluster[id];
         let len = node.read(|it| it.0.len()).await.unwrap();
         node.shutdown().await.unwrap();
         self.lose_cluster(len).await;
@@ -164,8 +160,8 @@ impl World {
     }
 
     async fn grow_from(&mut self, id: u64) {
-        let place = self.free_places()[0];
-        self.cluster.start(id, place).await;
+        self.relocate(&[id]);
+        self.cluster.resume(id).await;
         self.users.check(&self.cluster).await;
         self.add_node().await;
         self.add_node().await;
@@ -174,29 +170,43 @@ impl World {
     /// Adds a node, whose first attempt is killed.
     async fn add_node(&mut self) {
         self.last_id += 1;
-        let (places, after) = (self.free_places(), self.time(300));
-        self.cluster
-            .interrupt_join(self.last_id, places[0], after)
-            .await;
-        self.cluster.join(self.last_id, places[1]).await;
+        let (id, delay) = (self.last_id, self.time(300));
+        let hosts = self.free_hosts();
+        self.cluster.relocate(id, hosts[0]);
+        interrupt_join(&mut self.cluster, id, delay).await;
+        self.cluster.relocate(id, hosts[1]);
+        self.cluster.start(id).await;
     }
 
-    fn free_places(&mut self) -> Vec<usize> {
-        let is_free = |place: &usize| self.cluster.places.values().all(|it| it != place);
-        self.shuffled((0..self.cluster.wires.len()).filter(is_free).collect())
+    /// Assigns stopped nodes to random free hosts.
+    fn relocate(&mut self, ids: &[u64]) {
+        for (&id, host) in ids.iter().zip(self.free_hosts()) {
+            self.cluster.relocate(id, host);
+        }
+    }
+
+    fn free_hosts(&mut self) -> Vec<u64> {
+        let used = Vec::from_iter(
+            self.cluster
+                .nodes
+                .keys()
+                .map(|&id| self.cluster.address(id)),
+        );
+        let free = self
+            .cluster
+            .hosts
+            .iter()
+            .filter(|it| !used.contains(&&*it.1.address));
+        self.shuffled(free.map(|it| *it.0).collect())
     }
 
     fn shuffled<T>(&mut self, mut items: Vec<T>) -> Vec<T> {
-        items.sort_by_cached_key(|_| self.draw());
+        items.sort_by_cached_key(|_| self.random.next_u64());
         items
     }
 
+    /// Returns a random duration for a fault. No check depends on it.
     fn time(&mut self, max_ms: u64) -> Duration {
-        Duration::from_millis(self.draw() % max_ms)
-    }
-
-    fn draw(&mut self) -> u64 {
-        self.random.write_u8(1);
-        self.random.finish()
+        Duration::from_millis(self.random.below(max_ms))
     }
 }

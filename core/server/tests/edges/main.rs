@@ -4,13 +4,9 @@
 mod addresses;
 mod bootstrap;
 mod clients;
-mod cluster;
-#[path = "../common/mod.rs"]
-mod common;
 mod faults;
 mod joins;
-#[path = "../common/log.rs"]
-mod log;
+mod numbers;
 mod panics;
 mod problems;
 mod queries;
@@ -21,5 +17,4 @@ mod serial;
 mod strangers;
 mod upgrades;
 mod users;
-mod wire;
 mod witnesses;

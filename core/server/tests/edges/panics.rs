@@ -1,14 +1,13 @@
 //! Mistakes in a state machine: it panics, or does not do the same on all nodes.
 
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
-use std::time::Duration;
 
+use raftbare_kit::log::logged;
+use raftbare_kit::wait::{TIMEOUT, until, until_some};
 use raftbare_server::{Context, Problem, Service, StateMachine};
 use serde::{Deserialize, Serialize};
-use tokio::time::{sleep, timeout};
 
-use crate::cluster::{Cluster, FOREVER, assert_invalid, push, until};
-use crate::log::logged;
+use crate::numbers::{agree, assert_invalid, push, running};
 
 fn stalled_at<M: StateMachine + Send>(node: &Service<M>) -> Option<u64> {
     node.status().problems.into_iter().find_map(|it| match it {
@@ -19,7 +18,7 @@ fn stalled_at<M: StateMachine + Send>(node: &Service<M>) -> Option<u64> {
 
 #[tokio::test]
 async fn a_command_that_panics_everywhere_is_named_and_skipped() {
-    let mut cluster = Cluster::new(3).await;
+    let mut cluster = running(3).await;
     let client = cluster.client([2]).await;
     // The second time, the nodes have snapshots.
     for number in [1, 2] {
@@ -28,30 +27,33 @@ async fn a_command_that_panics_everywhere_is_named_and_skipped() {
     }
     logged(r#"command=(71, "panic at 1 2 3")"#).await;
     cluster.kill(2).await;
-    cluster.start(2, 2).await;
-    assert_eq!(cluster.agree().await, [0, 1, 2]);
+    cluster.resume(2).await;
+    assert_eq!(agree(&cluster).await, [0, 1, 2]);
     assert_eq!(client.read(|it| it.0.clone()).await, Ok(vec![0, 1, 2]));
-    let skipped = |id| cluster.nodes[&id].status().skipped_commands;
-    assert_eq!(skipped(2).len(), 2);
+    let skipped = |id| cluster[id].status().skipped_commands;
+    until("each node lists both commands", || {
+        (1..=3).all(|id| skipped(id).len() == 2)
+    })
+    .await;
     assert_eq!([skipped(1), skipped(3)], [skipped(2), skipped(2)]);
 }
 
 #[tokio::test]
 async fn nodes_that_panic_take_the_state_of_one_that_does_not() {
-    let cluster = Cluster::new(3).await;
+    let cluster = running(3).await;
     // The state needs several frames.
     let text = format!("panic at 1 2{}", " ".repeat(600_000));
-    assert_eq!(cluster.nodes[&3].write((1, text)).await, Ok(1));
-    assert_eq!(cluster.agree().await, [0, 1]);
-    assert_eq!(cluster.nodes[&1].write(push(2)).await, Ok(2));
+    assert_eq!(cluster[3].write((1, text)).await, Ok(1));
+    assert_eq!(agree(&cluster).await, [0, 1]);
+    assert_eq!(cluster[1].write(push(2)).await, Ok(2));
     assert_eq!(cluster.client([1]).await.read(|it| it.0.len()).await, Ok(3));
 }
 
 #[tokio::test]
 async fn an_operator_skips_a_command_while_a_member_is_down() {
-    let mut cluster = Cluster::new(3).await;
+    let mut cluster = running(3).await;
     cluster.kill(3).await;
-    let node = &cluster.nodes[&2];
+    let node = &cluster[2];
     assert_invalid(node.skip_command(1).await, "does not wait");
     let stalled = || stalled_at(node);
     let skip = async {
@@ -63,8 +65,8 @@ async fn an_operator_skips_a_command_while_a_member_is_down() {
         tokio::join!(node.write((1, "panic at 1 2".into())), skip).0,
         "skipped",
     );
-    cluster.start(3, 3).await;
-    assert_eq!(cluster.agree().await, [0]);
+    cluster.resume(3).await;
+    assert_eq!(agree(&cluster).await, [0]);
 }
 
 /// Whether the binary of [`Fragile`] has the bug.
@@ -89,7 +91,7 @@ async fn acknowledged_writes_survive_a_binary_that_panics_at_the_first_one() {
     let start = async |is_broken| {
         IS_BROKEN.store(is_broken, SeqCst);
         let builder = Service::<Fragile>::builder(1, folder.path());
-        builder.timeout(FOREVER).start().await.unwrap()
+        builder.timeout(TIMEOUT).start().await.unwrap()
     };
     let node = start(false).await;
     for number in 1..=3 {
@@ -115,20 +117,18 @@ async fn acknowledged_writes_survive_a_binary_that_panics_at_the_first_one() {
 
 #[tokio::test]
 async fn a_node_with_another_state_is_found() {
-    let cluster = Cluster::new(3).await;
-    let first = &cluster.nodes[&1];
+    let cluster = running(3).await;
+    let first = &cluster[1];
     let before = first.status().applied;
     first.write((1, "differ at 3".into())).await.unwrap();
-    let search = async {
-        loop {
-            first.write(push(2)).await.unwrap();
-            if let [Problem::StatesDiffer { node, after, at }] = first.status().problems[..] {
-                return (node.get(), after, at);
-            }
-            sleep(Duration::from_millis(20)).await;
+    let search = async || {
+        first.write(push(2)).await.unwrap();
+        match first.status().problems[..] {
+            [Problem::StatesDiffer { node, after, at }] => Some((node.get(), after, at)),
+            _ => None,
         }
     };
-    let (node, after, at) = timeout(FOREVER, search).await.unwrap();
+    let (node, after, at) = until_some("the difference is reported", search).await;
     assert!(node == 3 && after < at && before < at);
     assert!(
         first

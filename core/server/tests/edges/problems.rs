@@ -5,10 +5,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use raftbare::NodeId;
+use raftbare_kit::log::logged;
+use raftbare_kit::wait::until;
 use raftbare_server::{Error, Problem, Service};
 
-use crate::cluster::{Cluster, Numbers, push, until};
-use crate::log::logged;
+use crate::numbers::{Numbers, prepared, push, running};
 
 const SHORT: Duration = Duration::from_millis(300);
 
@@ -20,9 +21,10 @@ async fn reports(node: &Service<Numbers>, problem: Problem) {
 
 #[tokio::test]
 async fn a_first_node_names_the_one_that_it_waits_for() {
-    let cluster = Cluster::empty().await;
-    let first = [(1, &cluster.wires[1].front), (71, &cluster.wires[2].front)];
-    let node = cluster.at(1, 1).first_nodes(first).start().await.unwrap();
+    let mut cluster = prepared(0);
+    cluster.initial = vec![1, 71];
+    cluster.relocate(71, 2);
+    let node = cluster.builder(1).start().await.unwrap();
     reports(&node, Problem::NotFounded).await;
     reports(
         &node,
@@ -31,16 +33,17 @@ async fn a_first_node_names_the_one_that_it_waits_for() {
         },
     )
     .await;
-    let _other = cluster.at(71, 2).first_nodes(first).start().await.unwrap();
+    cluster.start(71).await;
     until("the problems end", || node.status().problems.is_empty()).await;
 }
 
 #[tokio::test]
 async fn a_node_whose_partner_was_replaced_by_a_stranger_says_so() {
-    let mut cluster = Cluster::new(2).await;
+    let mut cluster = running(2).await;
     cluster.kill_all().await;
-    cluster.start(9, 2).await;
-    let node = cluster.at(1, 1).timeout(SHORT).start().await.unwrap();
+    cluster.relocate(9, 2);
+    cluster.resume(9).await;
+    let node = cluster.standalone(1).timeout(SHORT).start().await.unwrap();
     let problem = Problem::RefusedBy {
         node: NodeId::new(2),
     };
@@ -54,12 +57,12 @@ async fn a_node_whose_partner_was_replaced_by_a_stranger_says_so() {
 
 #[tokio::test]
 async fn a_node_whose_disk_went_back_says_so() {
-    let mut cluster = Cluster::new(3).await;
+    let mut cluster = running(3).await;
     cluster.kill(3).await;
     let store = cluster.path(3).join("store");
     copy(&store, &cluster.path("copy"));
-    cluster.nodes[&1].write(push(1)).await.unwrap();
-    cluster.start(3, 3).await;
+    cluster[1].write(push(1)).await.unwrap();
+    cluster.resume(3).await;
     let knows_it_has_all = |node: &Service<Numbers>| node.status().members[2].lag == Some(0);
     until("node 3 has caught up", || {
         cluster.nodes.values().any(knows_it_has_all)
@@ -69,7 +72,7 @@ async fn a_node_whose_disk_went_back_says_so() {
     fs::remove_dir_all(&store).unwrap();
     copy(&cluster.path("copy"), &store);
 
-    let node = cluster.at(3, 3).timeout(SHORT).start().await.unwrap();
+    let node = cluster.standalone(3).timeout(SHORT).start().await.unwrap();
     reports(&node, Problem::LostData).await;
     assert_eq!(
         node.read(|_| ()).await,

@@ -2,11 +2,12 @@
 
 use std::sync::Barrier;
 
+use raftbare_kit::wait::{TIMEOUT, until};
 use raftbare_server::{Client, Context, Error, Queries, Service, StateMachine};
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 
-use crate::cluster::{Cluster, FOREVER, Numbers, assert_invalid, push, until};
+use crate::numbers::{Numbers, agree, assert_invalid, prepared, push, running};
 
 static GATE: Barrier = Barrier::new(2);
 
@@ -35,29 +36,26 @@ impl Queries for Numbers {
 
 #[tokio::test]
 async fn queries_are_fresh_at_any_node_and_old_ones_need_no_majority() {
-    let mut cluster = Cluster::new(3).await;
+    let mut cluster = running(3).await;
     let client = cluster.client([3]).await;
     for number in 1..30 {
-        cluster.nodes[&1].write(push(number)).await.unwrap();
+        cluster[1].write(push(number)).await.unwrap();
         let found = tokio::try_join!(
             client.query(Query::Highest),
-            cluster.nodes[&2].query(Query::Highest)
+            cluster[2].query(Query::Highest)
         );
         assert_eq!(found, Ok((number.to_string(), number.to_string())));
     }
-    cluster.agree().await;
+    agree(&cluster).await;
     cluster.kill(1).await;
     cluster.kill(2).await;
     assert_eq!(client.query_old(Query::Highest).await.unwrap(), "29");
-    assert_eq!(
-        cluster.nodes[&3].query_old(Query::Highest).await.unwrap(),
-        "29"
-    );
+    assert_eq!(cluster[3].query_old(Query::Highest).await.unwrap(), "29");
 }
 
 #[tokio::test]
 async fn a_watch_returns_only_answers_that_have_changed() {
-    let mut cluster = Cluster::new(3).await;
+    let mut cluster = running(3).await;
     let (client, node) = (
         cluster.client([1, 2]).await,
         cluster.nodes.remove(&3).unwrap(),
@@ -80,7 +78,7 @@ async fn a_watch_returns_only_answers_that_have_changed() {
 
 #[tokio::test]
 async fn writes_go_on_during_a_long_query() {
-    let cluster = Cluster::new(1).await;
+    let cluster = running(1).await;
     let client = cluster.client([1]).await;
     let write = async {
         spawn_blocking(|| GATE.wait()).await.unwrap();
@@ -88,7 +86,7 @@ async fn writes_go_on_during_a_long_query() {
         GATE.wait();
         written
     };
-    tokio::try_join!(cluster.nodes[&1].query(Query::Wait), write).unwrap();
+    tokio::try_join!(cluster[1].query(Query::Wait), write).unwrap();
 }
 
 /// A client of another version.
@@ -111,7 +109,7 @@ impl Queries for Other {
 
 #[tokio::test]
 async fn a_question_without_an_answer_gets_a_sentence() {
-    let mut cluster = Cluster::new(1).await;
+    let mut cluster = running(1).await;
     let client = cluster.client([1]).await;
     assert_invalid(
         client.query(Query::Spaces(64 << 20)).await,
@@ -126,7 +124,7 @@ async fn a_question_without_an_answer_gets_a_sentence() {
         Ok(2 << 20)
     );
 
-    let other = Client::<Other>::connect([&cluster.wires[1].front])
+    let other = Client::<Other>::connect([cluster.address(1)])
         .await
         .unwrap();
     assert_invalid(other.query(9).await, "cannot read the query");
@@ -135,7 +133,7 @@ async fn a_question_without_an_answer_gets_a_sentence() {
     assert!(matches!(error, Error::Applied(_)) && format!("{error:?}") == error.to_string());
 
     cluster.kill(1).await;
-    cluster.run(1, 1, cluster.behind(1, 1)).await.unwrap();
+    cluster.start_with(1, cluster.base(1)).await;
     assert_invalid(client.query(Query::Highest).await, "add `.queries()`");
 }
 
@@ -155,12 +153,12 @@ impl StateMachine for Spaces {
 
 #[tokio::test]
 async fn long_answers_are_refused_or_leave_with_their_client() {
-    let cluster = Cluster::empty().await;
-    let node: Service<Spaces> = cluster.behind(1, 1).start().await.unwrap();
-    let client = Client::<Spaces>::connect([&cluster.wires[1].front])
+    let cluster = prepared(0);
+    let node: Service<Spaces> = cluster.base(1).start().await.unwrap();
+    let client = Client::<Spaces>::connect([cluster.address(1)])
         .await
         .unwrap()
-        .with_timeout(FOREVER);
+        .with_timeout(TIMEOUT);
     let answer = client.write((64 << 20, 64 << 20)).await.map(drop);
     assert!(matches!(answer, Err(Error::Applied(_))), "{answer:?}");
     assert_invalid(client.read(|_| ()).await, "with `query`");

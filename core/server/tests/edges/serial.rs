@@ -7,14 +7,15 @@ use std::thread;
 use std::time::Instant;
 
 use raftbare::NodeId;
+use raftbare_kit::log::logged;
+use raftbare_kit::wait::until;
 use raftbare_server::Problem;
 use raftbare_service::witness::{Engine, Reader};
 use rustix::fs::{Mode, OFlags, open};
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 
-use crate::cluster::{Cluster, push, until};
-use crate::log::logged;
-use crate::witnesses::await_problem;
+use crate::numbers::{prepared, push};
+use crate::witnesses::{await_problem, await_witness, numbers};
 
 /// The device for a server. Its far end is served while this is open.
 struct Port {
@@ -55,28 +56,27 @@ async fn a_board_votes_through_noise_and_waits_for_a_port_that_is_in_use() {
     board.writes_left = Some(0);
     let (board, started) = (Arc::new(Mutex::new(board)), Instant::now());
     let ports = [(); 2].map(|()| port(board.clone(), started));
-    let mut cluster = Cluster::empty().await;
+    let mut cluster = prepared(2);
     ports[0].file.lock().unwrap();
     for (id, port) in [1, 2].into_iter().zip(&ports) {
-        let builder = cluster.of_pair(id).witness(3, &port.path);
-        cluster.run(id, id as usize, builder).await.unwrap();
+        let builder = cluster.builder(id).witness(3, &port.path);
+        cluster.start_with(id, builder).await;
     }
     logged("another program uses the port").await;
     let node = NodeId::new(3);
-    await_problem(&cluster.nodes[&1], Problem::Unreachable { node }).await;
+    await_problem(&cluster[1], Problem::Unreachable { node }).await;
     logged("the board cannot use its flash").await;
-    await_problem(&cluster.nodes[&2], Problem::RefusedBy { node }).await;
+    await_problem(&cluster[2], Problem::RefusedBy { node }).await;
     board.lock().unwrap().writes_left = Some(7);
     ports[0].file.unlock().unwrap();
-    cluster.await_witness(3).await;
-    let witness = || cluster.nodes[&2].status().members.remove(2);
+    await_witness(&cluster, 3).await;
+    let witness = || cluster[2].status().members.remove(2);
     until("the wear is known", || witness().writes_left == Some(7)).await;
     assert_eq!(witness().address, ports[1].path);
 
     cluster.kill(1).await;
-    cluster.nodes[&2].write(push(1)).await.unwrap();
-    let builder = cluster.of_pair(1);
-    cluster.run(1, 1, builder).await.unwrap();
+    cluster[2].write(push(1)).await.unwrap();
+    cluster.start(1).await;
     logged("start this node with `witness` and the name of its device").await;
-    assert_eq!(cluster.numbers(1).await, [1]);
+    assert_eq!(numbers(&cluster[1]).await, [1]);
 }

@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpListener;
 
-use crate::cluster::{Cluster, Numbers, push};
+use crate::numbers::{Numbers, agree, prepared, push, running};
 
 /// A service that takes commands of this type, with the name "other" or with no name.
 #[derive(Default, Serialize, Deserialize)]
@@ -39,22 +39,22 @@ fn assert_refused(result: Result<impl Debug, impl Display>, expected: &str) {
 
 #[tokio::test]
 async fn a_command_of_another_type_does_not_enter_the_log() {
-    let cluster = Cluster::new(3).await;
-    for wire in &cluster.wires[1..=3] {
-        let client = Client::<Other<i64, false>>::connect([&wire.front])
+    let cluster = running(3).await;
+    for id in 1..=3 {
+        let client = Client::<Other<i64, false>>::connect([cluster.address(id)])
             .await
             .unwrap();
         assert_refused(client.write(5).await, "cannot read the command");
     }
-    assert_eq!(cluster.nodes[&1].write(push(1)).await, Ok(1));
-    assert_eq!(cluster.agree().await, [0, 1]);
+    assert_eq!(cluster[1].write(push(1)).await, Ok(1));
+    assert_eq!(agree(&cluster).await, [0, 1]);
 }
 
 #[tokio::test]
 async fn a_command_that_is_nested_too_deeply_does_not_enter_the_log() {
-    let cluster = Cluster::empty().await;
+    let cluster = prepared(0);
     let node = cluster
-        .behind::<Other<(u64, Chain), false>>(1, 1)
+        .base::<Other<(u64, Chain), false>>(1)
         .start()
         .await
         .unwrap();
@@ -66,7 +66,7 @@ async fn a_command_that_is_nested_too_deeply_does_not_enter_the_log() {
     };
     assert_refused(node.write(chain(128)).await, "MAX_COMMAND_DEPTH");
     // These bytes are a number and a chain of 100,000 links.
-    let client = Client::<Other<String, false>>::connect([&cluster.wires[1].front])
+    let client = Client::<Other<String, false>>::connect([cluster.address(1)])
         .await
         .unwrap();
     assert_refused(
@@ -79,42 +79,36 @@ async fn a_command_that_is_nested_too_deeply_does_not_enter_the_log() {
 
 #[tokio::test]
 async fn a_service_with_another_name_is_refused_everywhere() {
-    let mut cluster = Cluster::new(1).await;
-    let (address, text) = (&cluster.wires[1].front, r#"service "numbers""#);
+    let mut cluster = running(1).await;
+    let (address, text) = (cluster.address(1), r#"service "numbers""#);
     assert_refused(Client::<Twin>::connect([address]).await, text);
-    let joining = cluster
-        .behind::<Twin>(2, 2)
-        .address(&cluster.wires[2].front);
-    assert_refused(joining.join(address).start().await, text);
-    cluster.nodes[&1]
-        .backup(cluster.path("backup"))
-        .await
-        .unwrap();
+    assert_refused(cluster.builder_for::<Twin>(2).start().await, text);
+    cluster[1].backup(cluster.path("backup")).await.unwrap();
     restore(cluster.path("backup"), 3, cluster.path(3)).unwrap();
-    assert_refused(cluster.behind::<Twin>(3, 3).start().await, text);
+    assert_refused(cluster.base::<Twin>(3).start().await, text);
     cluster.kill(1).await;
-    assert_refused(cluster.behind::<Twin>(1, 1).start().await, text);
-    cluster.start(1, 1).await;
-    assert_eq!(cluster.agree().await, [0]);
+    assert_refused(cluster.base::<Twin>(1).start().await, text);
+    cluster.resume(1).await;
+    assert_eq!(agree(&cluster).await, [0]);
 }
 
 #[tokio::test]
 async fn a_service_gets_its_name_later() {
-    let mut cluster = Cluster::empty().await;
+    let mut cluster = prepared(0);
     let unnamed = cluster
-        .behind::<Other<(u64, String), false>>(1, 1)
+        .base::<Other<(u64, String), false>>(1)
         .start()
         .await
         .unwrap();
     unnamed.write(push(7)).await.unwrap();
     unnamed.shutdown().await.unwrap();
-    cluster.start(1, 1).await;
-    assert_eq!(cluster.agree().await, [7]);
+    cluster.resume(1).await;
+    assert_eq!(agree(&cluster).await, [7]);
 }
 
 #[tokio::test]
 async fn a_command_that_fits_into_no_frame_is_refused() {
-    let cluster = Cluster::new(1).await;
+    let cluster = running(1).await;
     let refused = cluster
         .client([1])
         .await

@@ -4,13 +4,14 @@ use std::any::Any;
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
+use raftbare_kit::wait::{TIMEOUT, until};
 use raftbare_server::{
-    Client, Context, Error, Problem, Role, Service, StateMachine, Status, decode, restore,
+    Client, Context, Error, Problem, Service, StateMachine, Status, decode, restore,
 };
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::{Cluster, FOREVER, assert_invalid, until};
+use crate::numbers::{Cluster, assert_invalid, prepared, running};
 use crate::queue::{self, Jobs};
 
 /// Version 1 limits leases, version 2 counts the finished jobs in `F`, and version 3 can clear the queue.
@@ -89,15 +90,8 @@ impl Nodes {
         if self.1.remove(&id).is_some() {
             self.0.kill(id).await;
         }
-        let first = (1..=3).map(|id| (id, &self.0.wires[id as usize].front));
-        let service = self
-            .0
-            .behind::<M>(id, id as usize)
-            .first_nodes(first)
-            .start()
-            .await;
+        let service = self.0.builder_for::<M>(id).start().await;
         self.1.insert(id, Box::new(service.unwrap()));
-        self.0.places.insert(id, id as usize);
         self.get(id)
     }
 
@@ -130,6 +124,7 @@ impl Nodes {
         let folder = self.0.path(format!("restored-{version}"));
         restore(self.0.path(format!("backup-{version}")), 1, &folder).unwrap();
         let node = Service::<Clearing>::builder(1, folder)
+            .timeout(TIMEOUT)
             .start()
             .await
             .unwrap();
@@ -139,12 +134,12 @@ impl Nodes {
 
 #[tokio::test]
 async fn a_fix_a_new_field_and_a_new_command_leave_equal_states() {
-    let mut nodes = Nodes(Cluster::empty().await, BTreeMap::new());
+    let mut nodes = Nodes(prepared(3), BTreeMap::new());
     for id in 1..=3 {
         nodes.start::<Jobs>(id).await;
     }
-    let client = Client::<Jobs>::connect((1..=3).map(|id| &nodes.0.wires[id].front)).await;
-    let (client, is_done) = (client.unwrap().with_timeout(FOREVER), Cell::new(false));
+    let client = Client::<Jobs>::connect((1..=3).map(|id| nodes.0.address(id))).await;
+    let (client, is_done) = (client.unwrap().with_timeout(TIMEOUT), Cell::new(false));
     // Every second job stays, with its lease.
     let work = async {
         let mut rounds = 0_u64;
@@ -207,12 +202,9 @@ async fn a_fix_a_new_field_and_a_new_command_leave_equal_states() {
 
 #[tokio::test]
 async fn the_leadership_moves_on_request() {
-    let cluster = Cluster::new(3).await;
-    let (id, leader) = cluster
-        .nodes
-        .iter()
-        .find(|it| it.1.status().role == Role::Leader)
-        .unwrap();
+    let cluster = running(3).await;
+    let id = cluster.leader().await;
+    let leader = &cluster[id];
     assert_invalid(leader.transfer_leadership(9).await, "node 9");
     leader.transfer_leadership(id % 3 + 1).await.unwrap();
     assert_eq!(leader.status().leader, Some(id % 3 + 1));

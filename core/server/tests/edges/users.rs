@@ -4,13 +4,17 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use raftbare_kit::wait::until;
 use raftbare_server::{Client, Error};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::cluster::{Cluster, Numbers, until};
+use crate::numbers::{Cluster, Numbers, agree};
 
 const WRITERS: usize = 3;
+/// The pauses limit the load, so that a narrow link can carry it.
+const WRITE_PAUSE: Duration = Duration::from_millis(25);
+const WATCH_PAUSE: Duration = Duration::from_millis(200);
 
 #[derive(Default)]
 struct History {
@@ -38,10 +42,15 @@ pub(crate) struct Users {
 
 impl Users {
     pub(crate) async fn start(cluster: &Cluster) -> Self {
-        let client = |first| cluster.client((first..cluster.wires.len()).chain(0..first));
+        // The clients know all hosts, and each tries another one first.
+        let client = |first| cluster.client((first..=cluster.hosts.len() as u64).chain(1..first));
         let (history, mut tasks) = (Arc::<Mutex<History>>::default(), JoinSet::new());
         for writer in 0..WRITERS {
-            tasks.spawn(write(writer, client(writer + 1).await, history.clone()));
+            tasks.spawn(write(
+                writer,
+                client(writer as u64 + 1).await,
+                history.clone(),
+            ));
         }
         tasks.spawn(watch(client(2).await, history.clone()));
         Self {
@@ -81,7 +90,7 @@ impl Users {
             }
         }
         assert!(
-            cluster.agree().await.starts_with(&read),
+            agree(cluster).await.starts_with(&read),
             "a client has read a state that does not exist"
         );
         until("the watch follows", || history().watched.starts_with(&read)).await;
@@ -109,7 +118,7 @@ async fn write(writer: usize, client: Client<Numbers>, history: Arc<Mutex<Histor
             }),
             Err(error) => assert_eq!(error, Error::TimedOut),
         }
-        sleep(Duration::from_millis(25)).await;
+        sleep(WRITE_PAUSE).await;
     }
 }
 
@@ -118,6 +127,6 @@ async fn watch(client: Client<Numbers>, history: Arc<Mutex<History>>) {
     loop {
         let state = watch.next().await.unwrap().0.clone();
         history.lock().unwrap().watched = state;
-        sleep(Duration::from_millis(200)).await;
+        sleep(WATCH_PAUSE).await;
     }
 }

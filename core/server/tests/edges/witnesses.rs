@@ -5,72 +5,66 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use raftbare::NodeId;
+use raftbare_kit::log::logged;
+use raftbare_kit::wait::{TIMEOUT, until};
 use raftbare_server::{
-    Builder, Problem, Service, Witness, WitnessBuilder, recover, recover_without_witness,
+    Member, Problem, Service, Witness, WitnessBuilder, recover, recover_without_witness,
 };
 use tokio::time::timeout;
 
-use crate::cluster::{Cluster, FOREVER, Numbers, assert_invalid, push, until};
-use crate::log::logged;
+use crate::numbers::{Cluster, Numbers, agree, assert_invalid, prepared, push, running};
 
-/// The wire of the witness.
-const PLACE: usize = 7;
+/// The host of the witness.
+const HOST: u64 = 7;
 
-impl Cluster {
-    fn witness(&self, folder: &str) -> WitnessBuilder {
-        let wire = &self.wires[PLACE];
-        Witness::builder(&wire.front, self.path(folder))
-            .listen(&wire.back)
-            .timeout(FOREVER)
+fn witness_in(cluster: &Cluster, directory: &str) -> WitnessBuilder {
+    let builder = Witness::builder(cluster.address(HOST), cluster.path(directory));
+    builder.listen(&cluster.host(HOST).listen).timeout(TIMEOUT)
+}
+
+/// Starts a server that names witness 3.
+async fn start_server(cluster: &mut Cluster, id: u64) {
+    let builder = cluster.builder(id).witness(3, cluster.address(HOST));
+    cluster.start_with(id, builder).await;
+}
+
+/// Starts two servers and a witness.
+async fn with_witness() -> (Cluster, Witness) {
+    let mut cluster = prepared(2);
+    let witness = witness_in(&cluster, "witness").start().await.unwrap();
+    start_server(&mut cluster, 1).await;
+    start_server(&mut cluster, 2).await;
+    await_witness(&cluster, 3).await;
+    (cluster, witness)
+}
+
+/// Waits until the witness is a voter at all nodes, and all are healthy.
+pub(crate) async fn await_witness(cluster: &Cluster, id: u64) {
+    let is_it = |it: &Member| it.id == id && it.is_witness && it.is_voter;
+    for node in cluster.nodes.values() {
+        let has_it = || node.status().members.iter().any(is_it);
+        until("the witness is a member", has_it).await;
     }
+    await_health(cluster).await;
+}
 
-    /// The settings of one of two first servers.
-    pub(crate) fn of_pair(&self, id: u64) -> Builder<Numbers> {
-        let first = [1, 2].map(|id| (id as u64, &self.wires[id].front));
-        self.at(id, id as usize).first_nodes(first)
+async fn await_health(cluster: &Cluster) {
+    for node in cluster.nodes.values() {
+        node.read(|_| ()).await.unwrap();
+        until("no problem is left", || node.status().problems.is_empty()).await;
     }
+}
 
-    async fn start_with_witness(&mut self, id: u64) {
-        let builder = self.of_pair(id).witness(3, &self.wires[PLACE].front);
-        self.run(id, id as usize, builder).await.unwrap();
-    }
+/// Returns the numbers in the state, without the zeros.
+pub(crate) async fn numbers(node: &Service<Numbers>) -> Vec<u64> {
+    let read = |it: &Numbers| it.0.iter().copied().filter(|it| *it != 0).collect();
+    node.read(read).await.unwrap()
+}
 
-    /// Starts two servers and a witness.
-    async fn with_witness() -> (Self, Witness) {
-        let mut this = Self::empty().await;
-        let witness = this.witness("witness").start().await.unwrap();
-        this.start_with_witness(1).await;
-        this.start_with_witness(2).await;
-        this.await_witness(3).await;
-        (this, witness)
-    }
-
-    /// Waits until the witness is a voter at all nodes, and all are healthy.
-    pub(crate) async fn await_witness(&self, id: u64) {
-        for node in self.nodes.values() {
-            let has_it = || {
-                node.status()
-                    .members
-                    .iter()
-                    .any(|it| it.id == id && it.is_witness && it.is_voter)
-            };
-            until("the witness is a member", has_it).await;
-        }
-        self.await_health().await;
-    }
-
-    async fn await_health(&self) {
-        for node in self.nodes.values() {
-            node.read(|_| ()).await.unwrap();
-            until("no problem is left", || node.status().problems.is_empty()).await;
-        }
-    }
-
-    /// Returns the numbers in the state, without the zeros.
-    pub(crate) async fn numbers(&self, id: u64) -> Vec<u64> {
-        let read = |it: &Numbers| it.0.iter().copied().filter(|it| *it != 0).collect();
-        self.nodes[&id].read(read).await.unwrap()
-    }
+/// Returns why a server cannot be recovered without the other server and witness 3.
+async fn recovery_refusal(cluster: &Cluster, id: u64) -> String {
+    let recovered = cluster.builder(id).recover(&[3 - id, 3]).await;
+    recovered.unwrap_err().to_string()
 }
 
 pub(crate) async fn await_problem(node: &Service<Numbers>, problem: Problem) {
@@ -94,77 +88,75 @@ async fn await_advice(node: &Service<Numbers>, text: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_servers_and_a_witness_survive_the_loss_of_any_one() {
-    let (mut cluster, witness) = Cluster::with_witness().await;
-    let client = cluster.client([PLACE, 1]).await;
+    let (mut cluster, witness) = with_witness().await;
+    let client = cluster.client([HOST, 1]).await;
     for (lost, left) in [(1, 2), (2, 1)] {
-        cluster.nodes[&left].write(push(0)).await.unwrap();
+        cluster[left].write(push(0)).await.unwrap();
         cluster.kill(lost).await;
         client.write(push(lost)).await.unwrap();
         let witness = NodeId::new(3);
-        await_problem(&cluster.nodes[&left], Problem::WitnessInUse { witness }).await;
-        cluster.start_with_witness(lost).await;
-        cluster.await_health().await;
+        await_problem(&cluster[left], Problem::WitnessInUse { witness }).await;
+        start_server(&mut cluster, lost).await;
+        await_health(&cluster).await;
     }
     witness.shutdown().await;
     client.write(push(3)).await.unwrap();
-    assert_eq!(cluster.numbers(1).await, [1, 2, 3]);
-    let members = cluster.nodes[&1].status().members;
-    assert_eq!(members[2].address, cluster.wires[PLACE].front);
+    assert_eq!(numbers(&cluster[1]).await, [1, 2, 3]);
+    let members = cluster[1].status().members;
+    assert_eq!(members[2].address, cluster.address(HOST));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_server_that_lacks_writes_waits_and_names_the_other_one() {
-    let (mut cluster, witness) = Cluster::with_witness().await;
+    let (mut cluster, witness) = with_witness().await;
     cluster.kill(2).await;
-    cluster.nodes[&1].write(push(1)).await.unwrap();
+    cluster[1].write(push(1)).await.unwrap();
     cluster.kill(1).await;
     witness.shutdown().await;
-    let _witness = cluster.witness("witness").start().await.unwrap();
-    cluster.start_with_witness(2).await;
+    let _witness = witness_in(&cluster, "witness").start().await.unwrap();
+    start_server(&mut cluster, 2).await;
     let node = NodeId::new(1);
-    await_problem(&cluster.nodes[&2], Problem::WitnessAhead { node }).await;
-    await_problem(&cluster.nodes[&2], Problem::Unreachable { node }).await;
-    assert_eq!(cluster.nodes[&2].status().leader, None);
-    cluster.start_with_witness(1).await;
-    assert_eq!(cluster.numbers(2).await, [1]);
+    await_problem(&cluster[2], Problem::WitnessAhead { node }).await;
+    await_problem(&cluster[2], Problem::Unreachable { node }).await;
+    assert_eq!(cluster[2].status().leader, None);
+    start_server(&mut cluster, 1).await;
+    assert_eq!(numbers(&cluster[2]).await, [1]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_witness_replaces_the_third_server_and_back() {
-    let mut cluster = Cluster::new(3).await;
-    let member = cluster.wires[1].front.clone();
-    let used = cluster.witness("witness").join(3, &member).start().await;
+    let mut cluster = running(3).await;
+    let member = cluster.address(1).to_owned();
+    let used = witness_in(&cluster, "witness")
+        .join(3, &member)
+        .start()
+        .await;
     assert_eq!(used.unwrap_err().exit_code(), 3);
-    let witness = cluster
-        .witness("witness")
+    let witness = witness_in(&cluster, "witness")
         .join(4, &member)
         .start()
         .await
         .unwrap();
-    cluster.nodes[&1].remove_node(3).await.unwrap();
+    cluster[1].remove_node(3).await.unwrap();
     cluster.kill(3).await;
-    cluster.await_witness(4).await;
-    let leader = cluster.nodes[&1].status().leader.unwrap();
-    assert_invalid(
-        cluster.nodes[&leader].transfer_leadership(4).await,
-        "node 4",
-    );
+    await_witness(&cluster, 4).await;
+    let leader = cluster.leader().await;
+    assert_invalid(cluster[leader].transfer_leadership(4).await, "node 4");
 
     cluster.kill(1).await;
-    cluster.nodes[&2].write(push(1)).await.unwrap();
+    cluster[2].write(push(1)).await.unwrap();
     // The roster has the address of the witness, also after a restart.
     cluster.kill(2).await;
-    cluster.start(2, 2).await;
-    cluster.nodes[&2].write(push(2)).await.unwrap();
-    cluster.start(1, 1).await;
+    cluster.resume(2).await;
+    cluster[2].write(push(2)).await.unwrap();
+    cluster.resume(1).await;
 
-    cluster.join(5, 5).await;
-    cluster.nodes[&5].remove_node(4).await.unwrap();
-    cluster.agree().await;
-    assert_eq!(cluster.numbers(5).await, [1, 2]);
+    cluster.start(5).await;
+    cluster[5].remove_node(4).await.unwrap();
+    agree(&cluster).await;
+    assert_eq!(numbers(&cluster[5]).await, [1, 2]);
     witness.shutdown().await;
-    let again = cluster
-        .witness("witness")
+    let again = witness_in(&cluster, "witness")
         .join(4, &member)
         .start()
         .await
@@ -180,13 +172,13 @@ async fn a_witness_replaces_the_third_server_and_back() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_recovery_makes_the_witness_leave_first() {
-    let (mut cluster, witness) = Cluster::with_witness().await;
-    cluster.nodes[&1].write(push(1)).await.unwrap();
-    cluster.await_health().await;
+    let (mut cluster, witness) = with_witness().await;
+    cluster[1].write(push(1)).await.unwrap();
+    await_health(&cluster).await;
     cluster.kill(2).await;
     // Enough writes for a grant.
     for _ in 0..15 {
-        cluster.nodes[&1].write(push(2)).await.unwrap();
+        cluster[1].write(push(2)).await.unwrap();
     }
 
     let refused = recover(2, cluster.path(2), &[1, 3])
@@ -194,102 +186,79 @@ async fn a_recovery_makes_the_witness_leave_first() {
         .to_string();
     assert!(refused.contains("call `Builder::recover`"), "{refused}");
     witness.shutdown().await;
-    let refused = cluster
-        .of_pair(2)
-        .recover(&[1, 3])
-        .await
-        .unwrap_err()
-        .to_string();
+    let refused = recovery_refusal(&cluster, 2).await;
     assert!(refused.contains("witness 3 has not left"), "{refused}");
-    let _witness = cluster.witness("witness").start().await.unwrap();
-    cluster.of_pair(2).recover(&[1, 3]).await.unwrap();
+    let _witness = witness_in(&cluster, "witness").start().await.unwrap();
+    cluster.builder(2).recover(&[1, 3]).await.unwrap();
     // Node 1 was only cut off, and must not go on.
     tokio::select! {
-        Ok(_) = cluster.nodes[&1].write(push(3)) => panic!("the old leader acknowledges a write"),
-        () = await_problem(&cluster.nodes[&1], Problem::NoLeader) => {}
+        Ok(_) = cluster[1].write(push(3)) => panic!("the old leader acknowledges a write"),
+        () = await_problem(&cluster[1], Problem::NoLeader) => {}
     }
     await_advice(
-        &cluster.nodes[&1],
+        &cluster[1],
         "because its cluster was recovered on another server",
     )
     .await;
     cluster.kill(1).await;
-    let refused = cluster
-        .of_pair(1)
-        .recover(&[2, 3])
-        .await
-        .unwrap_err()
-        .to_string();
+    let refused = recovery_refusal(&cluster, 1).await;
     assert!(refused.contains("already recovered on node 2"), "{refused}");
 
-    let builder = cluster.at(2, 2).witness(4, &cluster.wires[PLACE].front);
-    cluster.run(2, 2, builder).await.unwrap();
-    cluster.join(5, 5).await;
-    cluster.await_witness(4).await;
-    assert_eq!(cluster.numbers(5).await, [1]);
+    let builder = cluster.standalone(2).witness(4, cluster.address(HOST));
+    cluster.start_with(2, builder).await;
+    cluster.start(5).await;
+    await_witness(&cluster, 4).await;
+    assert_eq!(numbers(&cluster[5]).await, [1]);
 
     cluster.kill_all().await;
     // The witness now votes in the recovered cluster, where it must stay.
-    let refused = cluster
-        .of_pair(1)
-        .recover(&[2, 3])
-        .await
-        .unwrap_err()
-        .to_string();
+    let refused = recovery_refusal(&cluster, 1).await;
     assert!(
         refused.contains("witness 4 of the same cluster"),
         "{refused}"
     );
-    cluster.start_with_witness(1).await;
-    await_advice(&cluster.nodes[&1], "Unless the witness was replaced").await;
+    start_server(&mut cluster, 1).await;
+    await_advice(&cluster[1], "Unless the witness was replaced").await;
     cluster.kill(1).await;
 
     recover_without_witness(5, cluster.path(5), &[2, 4]).unwrap();
-    cluster.start(5, 5).await;
-    assert_eq!(cluster.agree().await.iter().sum::<u64>(), 1);
+    cluster.resume(5).await;
+    assert_eq!(agree(&cluster).await.iter().sum::<u64>(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_removed_server_is_not_recovered_beside_its_running_cluster() {
-    let (mut cluster, _witness) = Cluster::with_witness().await;
-    cluster.nodes[&1].write(push(1)).await.unwrap();
-    cluster.await_health().await;
+    let (mut cluster, _witness) = with_witness().await;
+    cluster[1].write(push(1)).await.unwrap();
+    await_health(&cluster).await;
     cluster.kill(2).await;
-    cluster.nodes[&1].remove_node(2).await.unwrap();
-    let refused = cluster.of_pair(2).recover(&[1, 3]).await.unwrap_err();
-    assert!(
-        refused.to_string().contains("does not list it"),
-        "{refused}"
-    );
+    cluster[1].remove_node(2).await.unwrap();
+    let refused = recovery_refusal(&cluster, 2).await;
+    assert!(refused.contains("does not list it"), "{refused}");
     // The witness still votes.
-    cluster.nodes[&1].write(push(2)).await.unwrap();
+    cluster[1].write(push(2)).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_the_server_that_has_dismissed_the_witness_can_repeat_an_interrupted_recovery() {
-    let (mut cluster, witness) = Cluster::with_witness().await;
+    let (mut cluster, witness) = with_witness().await;
     cluster.kill_all().await;
     // With this copy, the recovery has ended before it could change the store.
     let copy = copy_of(&cluster.path(2));
-    cluster.of_pair(2).recover(&[1, 3]).await.unwrap();
+    cluster.builder(2).recover(&[1, 3]).await.unwrap();
     fs::remove_dir_all(cluster.path(2)).unwrap();
     fs::rename(copy, cluster.path(2)).unwrap();
     witness.shutdown().await;
-    let _witness = cluster.witness("witness").start().await.unwrap();
+    let _witness = witness_in(&cluster, "witness").start().await.unwrap();
 
-    let refused = cluster
-        .of_pair(1)
-        .recover(&[2, 3])
-        .await
-        .unwrap_err()
-        .to_string();
+    let refused = recovery_refusal(&cluster, 1).await;
     assert!(refused.contains("already recovered on node 2"), "{refused}");
-    cluster.start_with_witness(2).await;
-    await_advice(&cluster.nodes[&2], "repeat `recover`").await;
+    start_server(&mut cluster, 2).await;
+    await_advice(&cluster[2], "repeat `recover`").await;
     cluster.kill(2).await;
-    cluster.of_pair(2).recover(&[1, 3]).await.unwrap();
-    cluster.start(2, 2).await;
-    cluster.nodes[&2].write(push(1)).await.unwrap();
+    cluster.builder(2).recover(&[1, 3]).await.unwrap();
+    cluster.resume(2).await;
+    cluster[2].write(push(1)).await.unwrap();
 }
 
 /// Copies a data directory, and returns the path of the copy.
@@ -312,8 +281,7 @@ fn copy_of(path: &Path) -> PathBuf {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_erased_witness_and_that_of_another_cluster_do_not_vote() {
-    let ((mut cluster, witness), (other, stranger)) =
-        tokio::join!(Cluster::with_witness(), Cluster::with_witness());
+    let ((mut cluster, witness), (other, stranger)) = tokio::join!(with_witness(), with_witness());
     witness.shutdown().await;
     stranger.shutdown().await;
     fs::rename(other.path("witness"), cluster.path("stranger")).unwrap();
@@ -323,13 +291,14 @@ async fn an_erased_witness_and_that_of_another_cluster_do_not_vote() {
         ("erased", Problem::MemberLostData(witness)),
         ("stranger", Problem::WitnessForeign { witness }),
     ] {
-        let witness = cluster.witness(folder).start().await.unwrap();
-        await_advice(&cluster.nodes[&1], &problem.to_string()).await;
-        cluster.nodes[&1].write(push(1)).await.unwrap();
+        let witness = witness_in(&cluster, folder).start().await.unwrap();
+        await_advice(&cluster[1], &problem.to_string()).await;
+        cluster[1].write(push(1)).await.unwrap();
         cluster.kill(2).await;
-        let alone = timeout(Duration::from_secs(2), cluster.nodes[&1].write(push(2))).await;
+        // Elapsed time is the subject: no write succeeds for five election timeouts.
+        let alone = timeout(Duration::from_secs(2), cluster[1].write(push(2))).await;
         assert!(alone.is_err(), "{alone:?}");
-        cluster.start_with_witness(2).await;
+        start_server(&mut cluster, 2).await;
         witness.shutdown().await;
     }
     assert_eq!(
@@ -344,29 +313,29 @@ async fn an_erased_witness_and_that_of_another_cluster_do_not_vote() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_removed_witness_returns_under_a_new_number() {
-    let (mut cluster, _witness) = Cluster::with_witness().await;
-    cluster.nodes[&1].remove_node(3).await.unwrap();
+    let (mut cluster, _witness) = with_witness().await;
+    cluster[1].remove_node(3).await.unwrap();
     logged("node 3 was removed: take witness 3 out of the settings").await;
     for id in [1, 2] {
         cluster.kill(id).await;
-        let builder = cluster.of_pair(id).witness(4, &cluster.wires[PLACE].front);
-        cluster.run(id, id as usize, builder).await.unwrap();
+        let builder = cluster.builder(id).witness(4, cluster.address(HOST));
+        cluster.start_with(id, builder).await;
     }
-    cluster.await_witness(4).await;
+    await_witness(&cluster, 4).await;
     cluster.kill(1).await;
-    cluster.nodes[&2].write(push(1)).await.unwrap();
+    cluster[2].write(push(1)).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn wrong_settings_get_a_sentence() {
-    let mut cluster = Cluster::empty().await;
-    let server = cluster.wires[2].front.clone();
+    let mut cluster = prepared(2);
+    let server = cluster.address(2).to_owned();
     for (id, place, text) in [
         (2, &*server, "leave it out of `first_nodes`"),
         (3, "ttyACM0", "give a device"),
     ] {
         let stop = cluster
-            .of_pair(1)
+            .builder(1)
             .witness(id, place)
             .start()
             .await
@@ -377,12 +346,12 @@ async fn wrong_settings_get_a_sentence() {
     let file = cluster.path("file");
     fs::write(&file, "not a port").unwrap();
     let builder = cluster
-        .of_pair(1)
+        .builder(1)
         .witness(3, server)
         .witness(4, file.to_str().unwrap())
         .witness(5, cluster.path("unplugged").to_str().unwrap());
-    cluster.run(1, 1, builder).await.unwrap();
-    cluster.run(2, 2, cluster.of_pair(2)).await.unwrap();
+    cluster.start_with(1, builder).await;
+    cluster.start(2).await;
     for text in [
         "a server answers at this address",
         "check that it is a serial port",
@@ -391,8 +360,8 @@ async fn wrong_settings_get_a_sentence() {
         logged(text).await;
     }
     let node = NodeId::new(5);
-    await_problem(&cluster.nodes[&1], Problem::Unreachable { node }).await;
-    cluster.nodes[&1].write(push(1)).await.unwrap();
-    assert_eq!(cluster.agree().await, [1]);
+    await_problem(&cluster[1], Problem::Unreachable { node }).await;
+    cluster[1].write(push(1)).await.unwrap();
+    assert_eq!(agree(&cluster).await, [1]);
     assert_eq!(fs::read(file).unwrap(), b"not a port");
 }

@@ -1,133 +1,156 @@
-//! One incident: the leader of a new cluster suffers, and the nodes must say why another one took over.
+//! [`Incident`]: the leader of a new cluster suffers, and the nodes must say why another one took over.
 
-use std::collections::BTreeMap;
+use std::process::Command;
+use std::sync::{Mutex, MutexGuard};
+use std::thread;
 use std::time::Duration;
 
+use raftbare_kit::process::{Signal, this_test};
+use raftbare_kit::{Link, Process, wait};
 use raftbare_server::{Cause, LeaderChange};
-use rustix::process::{Pid, Signal, kill_process};
-use tokio::process::{Child, Command};
-use tokio::sync::Mutex;
-use tokio::time::sleep;
 
-use crate::cluster::{Cluster, Wires};
-use crate::node::View;
+use crate::cluster::{Cluster, Views};
+use crate::node::{Child, View};
 
 /// One cluster at a time gets busy loops, so that the others still find a processor.
-static PROCESSOR: Mutex<()> = Mutex::const_new(());
+static PROCESSOR: Mutex<()> = Mutex::new(());
 
-/// Causes an incident, which lasts for `more_ms` after the change of the leader. Returns that change, if there was one.
-pub(crate) async fn cause(cause: Cause, more_ms: u64) -> Option<LeaderChange> {
-    let _turn = match cause {
-        Cause::Starvation => Some(PROCESSOR.lock().await),
-        _ => None,
-    };
-    let mut cluster = Cluster::start().await;
-    let (leader, term) = cluster.calm_leader().await;
-    let pid = cluster.children[&leader].id().unwrap();
-    let busy_loops = strike(&mut cluster, cause, (leader, pid), more_ms).await;
-    let next = |view: &View| view.changes.iter().copied().find(|it| it.term > term);
-    // A transfer can time out. A later change of the leader has another cause.
-    let seconds = if cause == Cause::Operator { 3 } else { 15 };
-    let first = cluster
-        .find(seconds, |it| it.values().find_map(next))
-        .await?;
-    sleep(Duration::from_millis(more_ms)).await;
-
-    drop(busy_loops);
-    cluster.cut.send_replace(Wires::new());
-    match cause {
-        Cause::Disk => cluster.tell(leader, "disk", 0).await,
-        Cause::Pause => signal(pid, Signal::CONT),
-        Cause::Starvation => run("taskset", &["-apc", "0-1023", &pid.to_string()]).await,
-        Cause::Shutdown | Cause::Crash => {
-            let child = cluster.children.get_mut(&leader).unwrap();
-            child.wait().await.unwrap();
-            cluster.start_node(leader);
-        }
-        _ => {}
-    }
-    let agreed = |views: &BTreeMap<u64, View>| {
-        let change = next(&views[&1]).filter(|it| it.cause.is_some())?;
-        (views.values().all(|it| next(it) == Some(change))).then_some(change)
-    };
-    let Some(change) = cluster.find(30, agreed).await else {
-        return Some(first);
-    };
-    check_log_and_metrics(&cluster, change).await;
-    Some(change)
-}
-
-/// Begins the incident. Returns the processes that keep the machine full.
-async fn strike(
-    cluster: &mut Cluster,
+pub(crate) struct Incident {
     cause: Cause,
-    (leader, pid): (u64, u32),
-    more_ms: u64,
-) -> Vec<Child> {
-    let others = [leader % 3 + 1, (leader + 1) % 3 + 1];
-    let (outgoing, incoming) = (others.map(|id| (leader, id)), others.map(|id| (id, leader)));
-    let cut = |wires: &[_]| drop(cluster.cut.send_replace(wires.iter().copied().collect()));
-    match cause {
-        Cause::LinkBothWays => cut(&[outgoing, incoming].concat()),
-        Cause::LinkOutgoing => cut(&outgoing),
-        Cause::LinkIncoming => cut(&incoming),
-        Cause::Disk => cluster.tell(leader, "disk", 60_000).await,
-        Cause::Pause => signal(pid, Signal::STOP),
-        Cause::Busy => cluster.tell(leader, "block", 2_000 + more_ms).await,
-        Cause::Operator => cluster.tell(leader, "transfer", others[0]).await,
-        Cause::Shutdown => drop(cluster.children.get_mut(&leader).unwrap().stdin.take()),
-        Cause::Crash => signal(pid, Signal::KILL),
-        _ => return starve(pid).await,
-    }
-    Vec::new()
+    cluster: Cluster,
+    leader: u64,
+    term: u64,
+    followers: [u64; 2],
+    busy_loops: Vec<Process>,
+    _processor: Option<MutexGuard<'static, ()>>,
 }
 
-/// Pins a node to the first processor, at the lowest priority, beside two busy loops.
-async fn starve(pid: u32) -> Vec<Child> {
-    run("taskset", &["-apc", "0", &pid.to_string()]).await;
-    run(
-        "chrt",
-        &["--all-tasks", "--idle", "--pid", "0", &pid.to_string()],
-    )
-    .await;
-    let mut command = Command::new("taskset");
-    let program = std::env::current_exe().unwrap();
-    command.args(["-c", "0"]).arg(program).arg("spin");
-    command.kill_on_drop(true);
-    (0..2).map(|_| command.spawn().unwrap()).collect()
-}
-
-async fn run(program: &str, arguments: &[&str]) {
-    let output = Command::new(program).args(arguments).output().await;
-    let output = output.unwrap_or_else(|error| panic!("install {program} (util-linux): {error}"));
-    assert!(output.status.success(), "{output:?}");
-}
-
-fn signal(pid: u32, signal: Signal) {
-    kill_process(Pid::from_raw(pid.try_into().unwrap()).unwrap(), signal).unwrap();
-}
-
-async fn check_log_and_metrics(cluster: &Cluster, change: LeaderChange) {
-    let mut labels = Cause::LABELS.iter();
-    let (_, label) = labels.find(|it| Some(it.0) == change.cause).unwrap();
-    let name = format!("raftbare_leader_changes_total{{cause=\"{label}\"}} ");
-    let metrics = cluster.views.borrow()[&change.leader].metrics.clone();
-    let count = metrics.iter().find_map(|it| it.strip_prefix(&name));
-    assert!(count.is_some_and(|it| it != "0"), "{change}: {metrics:?}");
-    // A node that is shut down is gone before the sentence exists.
-    let is_gone = |id| (change.former, change.cause) == (Some(id), Some(Cause::Shutdown));
-    for id in (1..=3).filter(|id| !is_gone(*id)) {
-        logged(cluster, id, &change.to_string()).await;
-    }
-}
-
-/// Waits until the log of a node has this text.
-pub(crate) async fn logged(cluster: &Cluster, id: u64, text: &str) {
-    for _ in 0..600 {
-        if cluster.log(id).contains(text) {
-            return;
+impl Incident {
+    /// Starts a cluster, and waits until it is calm.
+    pub(crate) fn new(cause: Cause) -> Self {
+        let processor = (cause == Cause::Starvation).then(|| PROCESSOR.lock().unwrap());
+        let mut cluster = Cluster::start();
+        let (leader, term) = cluster.calm_leader();
+        Self {
+            cause,
+            cluster,
+            leader,
+            term,
+            followers: [leader % 3 + 1, (leader + 1) % 3 + 1],
+            busy_loops: Vec::new(),
+            _processor: processor,
         }
-        sleep(Duration::from_millis(100)).await;
     }
-    panic!("the log of node {id} lacks `{text}`: {}", cluster.log(id));
+
+    pub(crate) fn begin(&mut self) {
+        self.cluster.set(&self.lost_links(), Link::Cut);
+        let leader = &mut self.cluster.nodes[self.leader];
+        match self.cause {
+            Cause::Disk => leader.send_line("stall the disk"),
+            Cause::Busy => leader.send_line("block the thread"),
+            Cause::Operator => leader.send_line(&format!("transfer to {}", self.followers[0])),
+            Cause::Pause => leader.signal(Signal::STOP),
+            Cause::Shutdown => leader.close_stdin(),
+            Cause::Crash => leader.kill(),
+            Cause::Starvation => self.busy_loops = starve(leader.pid()),
+            _ => {}
+        }
+    }
+
+    /// As [`begin`](Self::begin), but the followers cannot elect a leader until the old leader has stepped down.
+    pub(crate) fn begin_with_late_election(&mut self) {
+        let ([one, other], old) = (self.followers, (self.leader, self.term));
+        self.cluster.set(&[(one, other), (other, one)], Link::Cut);
+        self.begin();
+        let has_stepped_down = || (self.cluster.views()[&old.0].leader != Some(old)).then_some(());
+        wait::blocking("the leader has stepped down", has_stepped_down);
+        self.cluster.set(&[(one, other), (other, one)], Link::Open);
+    }
+
+    fn lost_links(&self) -> Vec<(u64, u64)> {
+        let outgoing = self.followers.map(|id| (self.leader, id));
+        let incoming = self.followers.map(|id| (id, self.leader));
+        match self.cause {
+            Cause::LinkBothWays => [outgoing, incoming].concat(),
+            Cause::LinkOutgoing => outgoing.into(),
+            Cause::LinkIncoming => incoming.into(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Lets the incident last this long beyond the leader change, and ends it. Returns that change, if there was one.
+    pub(crate) fn end_after(mut self, duration: Duration) -> Option<LeaderChange> {
+        let term = self.term;
+        let next = |view: &View| view.changes.iter().copied().find(|it| it.term > term);
+        // Only a starved leader can survive.
+        let seconds = if self.busy_loops.is_empty() { 60 } else { 15 };
+        let first = self
+            .cluster
+            .find(seconds, |it| it.values().find_map(next))?;
+        thread::sleep(duration);
+        self.end();
+        let agreed = |views: &Views| {
+            let change = next(&views[&1]).filter(|it| it.cause.is_some())?;
+            (views.values().all(|it| next(it) == Some(change))).then_some(change)
+        };
+        let Some(change) = self.cluster.find(60, agreed) else {
+            return Some(first);
+        };
+        self.check_log_and_metrics(change);
+        Some(change)
+    }
+
+    fn end(&mut self) {
+        self.busy_loops.clear();
+        self.cluster.set(&self.lost_links(), Link::Open);
+        let leader = &mut self.cluster.nodes[self.leader];
+        match self.cause {
+            Cause::Disk | Cause::Busy => leader.send_line("continue"),
+            Cause::Pause => leader.signal(Signal::CONT),
+            Cause::Starvation => run("taskset -apc 0-1023", leader.pid()),
+            Cause::Shutdown | Cause::Crash => {
+                leader.wait();
+                self.cluster.start_node(self.leader);
+            }
+            _ => {}
+        }
+    }
+
+    fn check_log_and_metrics(&mut self, change: LeaderChange) {
+        let mut labels = Cause::LABELS.iter();
+        let (_, label) = labels.find(|it| Some(it.0) == change.cause).unwrap();
+        let name = format!("raftbare_leader_changes_total{{cause=\"{label}\"}} ");
+        wait::blocking(&format!("the metrics count `{change}`"), || {
+            let metrics = &self.cluster.views()[&change.leader].metrics;
+            let count = metrics.iter().find_map(|it| it.strip_prefix(&name))?;
+            (count != "0").then_some(())
+        });
+        // A node that is shut down is gone before the sentence exists.
+        let is_gone = |id| (change.former, change.cause) == (Some(id), Some(Cause::Shutdown));
+        for id in (1..=3).filter(|id| !is_gone(*id)) {
+            self.cluster.nodes[id].wait_for_log(&change.to_string());
+        }
+    }
+}
+
+/// Pins a node to the first processor, at the lowest priority, beside two busy loops. Returns those.
+fn starve(pid: u32) -> Vec<Process> {
+    let busy_loops =
+        [(); 2].map(|()| Process::start(&mut this_test(crate::HOST, &Child::BusyLoop)));
+    for pid in busy_loops.iter().map(Process::pid).chain([pid]) {
+        run("taskset -apc 0", pid);
+    }
+    run("chrt --all-tasks --idle --pid 0", pid);
+    busy_loops.into()
+}
+
+/// Runs a tool of util-linux on a process.
+fn run(command: &str, pid: u32) {
+    let (tool, arguments) = command.split_once(' ').unwrap();
+    let output = (Command::new(tool)
+        .args(arguments.split(' '))
+        .arg(pid.to_string()))
+    .output();
+    let output = output.unwrap_or_else(|error| panic!("install {tool} (util-linux): {error}"));
+    assert!(output.status.success(), "{output:?}");
 }

@@ -1,22 +1,30 @@
 //! The process of a node. It obeys lines on its input, prints its view whenever that changes, and logs to standard error.
 
+use std::collections::BTreeMap;
 use std::error::Error;
-use std::io::stdin;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread;
 use std::time::Duration;
 
 use raftbare::NodeId;
 use raftbare::replica::Batch;
+use raftbare_kit::process::{child_settings, stdin_lines};
 use raftbare_server::custom::{Custom, Dialect};
 use raftbare_server::internal::store::{LogStore, Owner, Payload, ReadSnapshot, Store, StoreError};
 use raftbare_server::{Context, LeaderChange, Problem, Service, StateMachine};
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpListener;
-use tokio::sync::mpsc::unbounded_channel;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
+
+/// The job of a child process. It ends with its standard input.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum Child {
+    /// The node ID, the data directory, and the address of each node as this node must use it.
+    Node(u64, PathBuf, BTreeMap<u64, String>),
+    BusyLoop,
+}
 
 /// The part of its status and its metrics that a node prints.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -40,8 +48,14 @@ impl StateMachine for Count {
     }
 }
 
-/// Number of milliseconds that the disk needs for a batch, beyond its real time.
-static DISK_MS: AtomicU64 = AtomicU64::new(0);
+static IS_DISK_STALLED: AtomicBool = AtomicBool::new(false);
+static IS_THREAD_BLOCKED: AtomicBool = AtomicBool::new(false);
+
+fn block_while(flag: &AtomicBool) {
+    while flag.load(Relaxed) {
+        thread::sleep(Duration::from_millis(10));
+    }
+}
 
 #[derive(Debug)]
 struct SlowStore(LogStore);
@@ -52,11 +66,7 @@ impl Store for SlowStore {
     }
 
     fn save(&mut self, batch: &Batch<Payload>) -> Result<(), StoreError> {
-        let mut waited_ms = 0;
-        while waited_ms < DISK_MS.load(Relaxed) {
-            thread::sleep(Duration::from_millis(50));
-            waited_ms += 50;
-        }
+        block_while(&IS_DISK_STALLED);
         self.0.save(batch)
     }
 
@@ -91,32 +101,62 @@ impl Dialect for Plain {
     }
 }
 
-/// Runs until the input ends. `routes` has the addresses of nodes 1 to 3, as this node must use them.
+/// Does the job of a child process and exits, if this process is a child.
+pub(crate) fn run_if_child() {
+    match child_settings() {
+        None => return,
+        Some(Child::Node(id, directory, routes)) => run(id, &directory, routes).unwrap(),
+        Some(Child::BusyLoop) => {
+            let stdin = stdin_lines();
+            while !stdin.is_closed() {}
+        }
+    }
+    std::process::exit(0);
+}
+
 #[tokio::main(flavor = "current_thread")]
-pub(crate) async fn run(id: u64, folder: &Path, routes: &[String]) -> Result<(), Box<dyn Error>> {
+async fn run(
+    id: u64,
+    directory: &Path,
+    routes: BTreeMap<u64, String>,
+) -> Result<(), Box<dyn Error>> {
     let log = tracing_subscriber::fmt().with_ansi(false);
     log.with_writer(std::io::stderr).init();
-    let service = Arc::new(start(id, folder, routes).await?);
+    let service = Arc::new(start(id, directory, routes).await?);
     tokio::spawn(show(service.clone()));
     let writer = service.clone();
+    // A stalled disk shows only if there is something to write.
     tokio::spawn(async move {
         loop {
             let _ = writer.write(()).await;
             sleep(Duration::from_millis(200)).await;
         }
     });
-    let (sender, mut lines) = unbounded_channel();
-    thread::spawn(move || stdin().lines().try_for_each(|it| sender.send(it)));
+    let mut lines = stdin_lines();
     while let Some(line) = lines.recv().await {
-        let line = line?;
-        let (verb, number) = line.split_once(' ').ok_or("a verb and a number")?;
-        let number = number.parse()?;
-        let block = move |_: &Count| thread::sleep(Duration::from_millis(number));
-        match verb {
-            "disk" => DISK_MS.store(number, Relaxed),
-            "block" => service.peek(block).await?,
-            // The test sees whether it has worked.
-            _ => drop(service.transfer_leadership(number).await),
+        match &*line {
+            "stall the disk" => IS_DISK_STALLED.store(true, Relaxed),
+            "block the thread" => {
+                IS_THREAD_BLOCKED.store(true, Relaxed);
+                let service = service.clone();
+                tokio::spawn(
+                    async move { service.peek(|_| block_while(&IS_THREAD_BLOCKED)).await },
+                );
+            }
+            "continue" => {
+                IS_DISK_STALLED.store(false, Relaxed);
+                IS_THREAD_BLOCKED.store(false, Relaxed);
+            }
+            _ => {
+                let to = line
+                    .strip_prefix("transfer to ")
+                    .ok_or("an unknown request")?
+                    .parse()?;
+                // Raft abandons a transfer if the target does not catch up within an election timeout.
+                while service.status().role.is_leader() {
+                    let _ = timeout(Duration::from_secs(1), service.transfer_leadership(to)).await;
+                }
+            }
         }
     }
     Ok(service.shutdown().await?)
@@ -124,26 +164,26 @@ pub(crate) async fn run(id: u64, folder: &Path, routes: &[String]) -> Result<(),
 
 async fn start(
     id: u64,
-    folder: &Path,
-    routes: &[String],
+    directory: &Path,
+    routes: BTreeMap<u64, String>,
 ) -> Result<Service<Count>, Box<dyn Error>> {
     let owner = Owner {
         id: NodeId::new(id),
         format: 1,
     };
-    if !LogStore::exists(folder)? {
-        LogStore::make(folder, owner, |_| Ok(()))?;
+    if !LogStore::exists(directory)? {
+        LogStore::make(directory, owner, |_| Ok(()))?;
     }
-    let (store, stored) = LogStore::open(folder, owner, true)?;
+    let (store, stored) = LogStore::open(directory, owner, true)?;
     let custom = Custom {
         store: (Box::new(SlowStore(store)), stored),
-        routes: (1..).zip(routes.iter().cloned()).collect(),
+        routes,
         dialect: Arc::new(Plain),
         recorder: None,
         snapshot_after: 1_000_000,
     };
     let listener = TcpListener::bind(&custom.routes[&id]).await?;
-    let (service, access) = custom.start(Service::builder(id, folder)).await?;
+    let (service, access) = custom.start(Service::builder(id, directory)).await?;
     let access = Arc::new(access);
     let shared = access.clone();
     access.accept(listener, move |incoming, hello| {
@@ -160,17 +200,15 @@ async fn start(
 async fn show(service: Arc<Service<Count>>) {
     let mut shown = View::default();
     loop {
-        let status = service.status();
-        let mut view = View {
+        let (status, metrics) = (service.status(), service.metrics().await);
+        let metrics = metrics.lines().filter(|it| it.contains("leader_changes"));
+        let view = View {
             leader: status.leader.map(|id| (id, status.term)),
             changes: status.leader_changes,
             problems: status.problems.iter().map(Problem::to_string).collect(),
-            metrics: shown.metrics.clone(),
+            metrics: metrics.map(String::from).collect(),
         };
         if view != shown {
-            let metrics = service.metrics().await;
-            let lines = metrics.lines().filter(|it| it.contains("leader_changes"));
-            view.metrics = lines.map(String::from).collect();
             println!("{}", serde_json::json!(view));
             shown = view;
         }

@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::process::ExitStatus;
-use std::time::Duration;
 
+use raftbare_kit::ports;
+use raftbare_kit::wait::{TIMEOUT, until_some};
 use raftbare_server::Client;
 use raftbare_server::sqlite::Sqlite;
-use tokio::time::{sleep, timeout};
 
-use crate::common;
-use crate::node::{Node, PATIENCE};
+use crate::node::Node;
 use crate::notes::{Note, Notes};
 
 /// The numbers of bytes that a command adds to the database and to the log.
@@ -26,15 +25,10 @@ pub(crate) const FOR_WAL: Size = Size(2_000_000, 0);
 pub(crate) type Writer = Client<Sqlite<Notes<true>>>;
 
 pub(crate) async fn connect(nodes: &BTreeMap<u64, String>) -> Writer {
-    let connect = async {
-        loop {
-            match Writer::connect(nodes.values()).await {
-                Ok(client) => return client.with_timeout(PATIENCE),
-                Err(_) => sleep(Duration::from_millis(10)).await,
-            }
-        }
-    };
-    timeout(PATIENCE, connect).await.expect("a node listens")
+    let connect = async || Writer::connect(nodes.values()).await.ok();
+    until_some("a node listens", connect)
+        .await
+        .with_timeout(TIMEOUT)
 }
 
 pub(crate) fn note(number: u32, Size(len, ballast): Size) -> Note {
@@ -68,7 +62,7 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Starts nodes 1 to `count`.
     pub(crate) async fn start(count: u64, recorded: Option<u64>) -> Self {
-        let addresses = common::nodes(count);
+        let addresses = ports::addresses(count);
         let mut nodes = BTreeMap::new();
         for id in 1..=count {
             let mut node = Node::new(id, addresses.clone());
@@ -108,14 +102,13 @@ impl Cluster {
     }
 
     /// Lets a node lead, and waits until the running nodes have all writes.
-    pub(crate) async fn lead(&mut self, leader: u64) {
-        let running = self.nodes.values_mut().filter(|it| it.is_running());
-        let mut running: Vec<_> = running.collect();
-        for node in &mut running {
-            node.ask_to_follow(leader).await;
+    pub(crate) fn lead(&mut self, leader: u64) {
+        let mut running = Vec::from_iter(self.nodes.values_mut().filter_map(Node::running));
+        for process in &mut running {
+            process.send_line(&leader.to_string());
         }
-        for node in running {
-            node.done().await;
+        for process in running {
+            process.read_line();
         }
     }
 

@@ -3,11 +3,11 @@
 use std::fs;
 use std::path::Path;
 
+use raftbare_kit::wait::TIMEOUT;
 use rustix::io::Errno;
 use tokio::time::timeout;
 
 use crate::cluster::{Cluster, FOR_LOG, FOR_WAL, SMALL, Size};
-use crate::node::PATIENCE;
 use crate::notes::inspect;
 
 /// The error, the call as `shim.c` names it, commands that lead to this call, and words of the node's last sentence.
@@ -39,7 +39,7 @@ async fn a_lone_node_whose_database_fails_stops_and_continues_later() {
 #[tokio::test]
 async fn a_node_whose_disk_fills_up_during_a_fetch_stops_and_frees_the_space() {
     let mut cluster = Cluster::start(3, None).await;
-    cluster.lead(1).await;
+    cluster.lead(1);
     // Without its database and the beginning of its log, node 3 needs a copy.
     let folder = cluster.node(3).folder().to_owned();
     while !has_file(&folder.join("store"), is_later_snapshot) {
@@ -53,7 +53,7 @@ async fn a_node_whose_disk_fills_up_during_a_fetch_stops_and_frees_the_space() {
         let fault = format!("{} {call}", Errno::NOSPC.raw_os_error());
         cluster.node(3).start_with(Some(&fault));
         cluster.write(3, SMALL).await;
-        let status = timeout(PATIENCE, cluster.node(3).ended()).await;
+        let status = timeout(TIMEOUT, cluster.node(3).ended()).await;
         let output = cluster.node(3).output();
         assert_eq!(status.map(|it| it.code()), Ok(Some(3)), "{output}");
         let sentence = output.rsplit_once("error: ").unwrap().1;
@@ -80,7 +80,7 @@ async fn fail(nodes: u64) {
     let mut cluster = Cluster::start(nodes, None).await;
     let count = std::env::var_os("RAFTBARE_LONG").map_or(2, |_| FAULTS.len());
     for (error, call, size, words) in &FAULTS[..count] {
-        cluster.lead(1).await;
+        cluster.lead(1);
         cluster.write(3, SMALL).await;
         let fault = format!("{} {call}", error.raw_os_error());
         cluster.node(1).set_fault(&fault);
@@ -98,7 +98,7 @@ async fn fail(nodes: u64) {
 }
 
 async fn expect_all_writes(mut cluster: Cluster) {
-    cluster.lead(1).await;
+    cluster.lead(1);
     for node in cluster.nodes.values_mut() {
         node.shut_down().await.unwrap();
         let numbers = inspect(node.folder(), false).unwrap();

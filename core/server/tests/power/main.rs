@@ -9,8 +9,6 @@
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 mod cluster;
-#[path = "../common/mod.rs"]
-mod common;
 mod faults;
 mod image;
 mod node;
@@ -28,7 +26,7 @@ use trial::Trial;
 
 #[tokio::test]
 async fn no_image_of_a_lone_node_loses_a_write() {
-    node::run_if_asked().await;
+    node::run_if_child().await;
     let expected = [("rename to snapshot-", 4), ("write state.sqlite", 1_000)];
     examine(&stories::alone().await, &expected).await;
 }

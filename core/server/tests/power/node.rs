@@ -4,27 +4,22 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
-use std::process::{ExitStatus, Stdio};
+use std::process::ExitStatus;
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use raftbare_kit::Process;
+use raftbare_kit::process::{child_settings, stdin_lines, this_test};
+use raftbare_kit::wait::TIMEOUT;
 use raftbare_server::sqlite::{Database, Sqlite};
 use raftbare_server::{Service, Stop};
 use serde::{Deserialize, Serialize};
-use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
-use tokio::process::{Child, Command};
-use tokio::sync::mpsc::unbounded_channel;
 use tokio::time::{sleep, timeout};
 
 use crate::notes::Notes;
 
-/// How long a test waits for anything. The machine can be busy.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
-/// The environment variable that makes a process a node.
-const SETTINGS: &str = "POWER_NODE";
-/// The test that calls [`run_if_asked`].
+/// The test that calls [`run_if_child`].
 const HOST: &str = "no_image_of_a_lone_node_loses_a_write";
-const DONE: &str = "the node has done it";
 
 /// The compiled `shim.c`. Rust needs `cc` to link, so it is there.
 static SHIM: LazyLock<PathBuf> = LazyLock::new(|| {
@@ -48,9 +43,12 @@ struct Settings {
 
 pub(crate) struct Node {
     settings: Settings,
-    /// It has the disk, the record, the fault and the output.
+    /// It has the disk, the record and the fault.
     home: tempfile::TempDir,
-    child: Option<Child>,
+    /// The last process.
+    process: Option<Process>,
+    /// Whether the test has yet to see the end of that process.
+    is_running: bool,
 }
 
 impl Node {
@@ -67,7 +65,8 @@ impl Node {
         Self {
             settings,
             home,
-            child: None,
+            process: None,
+            is_running: false,
         }
     }
 
@@ -86,7 +85,7 @@ impl Node {
 
     /// Returns the output of the last process.
     pub(crate) fn output(&self) -> String {
-        fs::read_to_string(self.home.path().join("output")).unwrap()
+        self.process.as_ref().unwrap().log()
     }
 
     /// Lets later starts run the new program.
@@ -95,7 +94,11 @@ impl Node {
     }
 
     pub(crate) fn is_running(&self) -> bool {
-        self.child.is_some()
+        self.is_running
+    }
+
+    pub(crate) fn running(&mut self) -> Option<&mut Process> {
+        self.process.as_mut().filter(|_| self.is_running)
     }
 
     /// Starts a process without a fault.
@@ -107,22 +110,15 @@ impl Node {
         let home = self.home.path();
         let _ = fs::remove_file(home.join("fault"));
         fault.inspect(|it| self.set_fault(it));
-        let mut command = Command::new(std::env::current_exe().unwrap());
+        let mut command = this_test(HOST, &self.settings);
         command
-            .args(["--exact", HOST, "--nocapture"])
-            .env(SETTINGS, serde_json::to_string(&self.settings).unwrap())
             .env("LD_PRELOAD", &*SHIM)
-            .env("POWER_DISK", self.disk())
-            .env("POWER_FAULT", home.join("fault"))
-            .envs(
-                self.record()
-                    .exists()
-                    .then(|| ("POWER_RECORD", self.record())),
-            )
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(File::create(home.join("output")).unwrap());
-        self.child = Some(command.kill_on_drop(true).spawn().unwrap());
+            .env("POWER_DISK", self.disk());
+        command.env("POWER_FAULT", home.join("fault"));
+        if self.record().exists() {
+            command.env("POWER_RECORD", self.record());
+        }
+        (self.process, self.is_running) = (Some(Process::start(&mut command)), true);
     }
 
     /// `fault` is as `shim.c` describes it.
@@ -130,32 +126,11 @@ impl Node {
         symlink(fault, self.home.path().join("fault")).unwrap();
     }
 
-    /// Asks the node to get all acknowledged writes, and to wait until `leader` leads. If it leads, it hands over.
-    pub(crate) async fn ask_to_follow(&mut self, leader: u64) {
-        let child = self.child.as_mut().unwrap();
-        let (input, line) = (child.stdin.as_mut().unwrap(), format!("{leader}\n"));
-        input.write_all(line.as_bytes()).await.unwrap();
-    }
-
-    /// Waits until the node has done what it was asked to do.
-    pub(crate) async fn done(&mut self) {
-        let child = self.child.as_mut().unwrap();
-        let mut lines = BufReader::new(child.stdout.as_mut().unwrap()).lines();
-        while let Ok(Ok(Some(line))) = timeout(PATIENCE, lines.next_line()).await {
-            if line.ends_with(DONE) {
-                return;
-            }
-        }
-        panic!("no answer from a node:\n{}", self.output());
-    }
-
-    /// Waits until the process has ended on its own.
+    /// Waits until the process has ended on its own. The caller sets the time limit.
     pub(crate) async fn ended(&mut self) -> ExitStatus {
-        let child = self.child.as_mut().unwrap();
-        // `wait` would close the input.
         loop {
-            if let Some(status) = child.try_wait().unwrap() {
-                self.child = None;
+            if let Some(status) = self.running().unwrap().status() {
+                self.is_running = false;
                 return status;
             }
             sleep(Duration::from_millis(5)).await;
@@ -163,8 +138,9 @@ impl Node {
     }
 
     pub(crate) async fn shut_down(&mut self) -> Result<(), String> {
-        match timeout(PATIENCE, self.child.take().unwrap().wait()).await {
-            Ok(Ok(status)) if status.success() => Ok(()),
+        self.running().unwrap().close_stdin();
+        match timeout(TIMEOUT, self.ended()).await {
+            Ok(status) if status.success() => Ok(()),
             end => Err(format!(
                 "no clean shutdown, but {end:?}:\n{}",
                 self.output()
@@ -172,21 +148,21 @@ impl Node {
         }
     }
 
-    pub(crate) async fn kill(&mut self) {
+    pub(crate) fn kill(&mut self) {
         let record = File::open(self.record()).unwrap();
         record.lock().unwrap();
-        self.child.take().unwrap().kill().await.unwrap();
+        self.running().unwrap().kill();
+        self.is_running = false;
     }
 }
 
 /// Runs a node and ends the process, if [`Node`] has started it.
-pub(crate) async fn run_if_asked() {
-    let Ok(settings) = std::env::var(SETTINGS) else {
+pub(crate) async fn run_if_child() {
+    let Some(settings) = child_settings::<Settings>() else {
         return;
     };
     let log = tracing_subscriber::fmt().with_ansi(false);
     log.with_writer(std::io::stderr).init();
-    let settings: Settings = serde_json::from_str(&settings).unwrap();
     let result = match settings.is_new {
         true => run::<Notes<true>>(settings).await,
         false => run::<Notes<false>>(settings).await,
@@ -195,20 +171,20 @@ pub(crate) async fn run_if_asked() {
     std::process::exit(stop.map_or(0, |it| it.exit_code().into()));
 }
 
-/// Shuts down when the input ends.
+/// Each line of the input is a node ID. The node prints a line when that node leads, and it has all acknowledged writes. If it
+/// leads itself, it hands over. It shuts down when the input ends.
 async fn run<D: Database>(it: Settings) -> Result<(), Stop> {
     let builder = Service::<Sqlite<D>>::builder(it.id, it.folder);
     let service = builder.first_nodes(it.nodes).start().await?;
-    let (sender, mut lines) = unbounded_channel();
-    std::thread::spawn(move || std::io::stdin().lines().try_for_each(|it| sender.send(it)));
+    let mut lines = stdin_lines();
     let serve = async {
         while let Some(line) = lines.recv().await {
-            let leader = line.unwrap().parse().unwrap();
+            let leader = line.parse().unwrap();
             while service.read(|_| ()).await.is_err() || service.status().leader != Some(leader) {
                 let _ = service.transfer_leadership(leader).await;
                 sleep(Duration::from_millis(20)).await;
             }
-            println!("{DONE}");
+            println!("node {leader} leads");
         }
     };
     tokio::select! {

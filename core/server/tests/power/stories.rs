@@ -43,7 +43,7 @@ pub(crate) async fn alone() -> Cluster {
     cluster.write(5, SMALL).await;
 
     cluster.chapter("a kill between writes");
-    cluster.node(1).kill().await;
+    cluster.node(1).kill();
     cluster.node(1).start();
     cluster.write(10, FOR_LOG).await;
     cluster.node(1).shut_down().await.unwrap();
@@ -60,7 +60,7 @@ fn header_of(wal: &Path) -> [u8; 32] {
 /// Node 3 of three misses writes twice, and replaces its database with that of the leader.
 pub(crate) async fn member() -> Cluster {
     let mut cluster = Cluster::start(3, Some(3)).await;
-    cluster.lead(1).await;
+    cluster.lead(1);
     cluster.chapter("a follower");
     cluster.node(2).shut_down().await.unwrap();
     cluster.write(10, SMALL).await;
@@ -82,12 +82,12 @@ pub(crate) async fn member() -> Cluster {
 
 /// Kills node 3, and writes without it. A leader keeps its log for node 3, so the other node takes over.
 async fn miss_writes(cluster: &mut Cluster, leader: u64, other: u64) {
-    cluster.node(3).kill().await;
+    cluster.node(3).kill();
     cluster.node(other).start();
-    cluster.lead(leader).await;
+    cluster.lead(leader);
     cluster.write(1, FOR_WAL).await;
     cluster.write(10, FOR_LOG).await;
-    cluster.lead(other).await;
+    cluster.lead(other);
     cluster.node(leader).shut_down().await.unwrap();
 }
 

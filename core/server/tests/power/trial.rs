@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::fs;
 
+use raftbare_kit::ports;
 use raftbare_server::{recover, restore, restore_unsealed};
 
 use crate::cluster::{Cluster, Mark, SMALL, connect, note};
-use crate::common;
 use crate::image::{Image, choose};
 use crate::node::Node;
 use crate::notes::{AFTERWARDS, inspect};
@@ -15,6 +15,8 @@ use crate::record::Event;
 
 pub(crate) struct Trial<'a> {
     cluster: &'a Cluster,
+    /// The address of the node that starts from an image.
+    address: String,
     pub(crate) events: Vec<Event<'a>>,
     /// The moments between the events, by their descriptions. Each kind gets the same number of images, even a rare one.
     pub(crate) kinds: BTreeMap<String, Vec<usize>>,
@@ -25,6 +27,7 @@ impl<'a> Trial<'a> {
         let kinds = BTreeMap::new();
         let mut this = Self {
             cluster,
+            address: ports::address(),
             events,
             kinds,
         };
@@ -62,7 +65,7 @@ impl<'a> Trial<'a> {
     /// Cuts the power before the event with this number. The node must then start without help, take a write, and shut down.
     pub(crate) async fn check(&self, moment: usize, seed: u64) -> Result<(), Box<dyn Error>> {
         let id = self.cluster.recorded;
-        let address = BTreeMap::from([(id, common::nodes(1).remove(&1).unwrap())]);
+        let address = BTreeMap::from([(id, self.address.clone())]);
         let mut node = Node::new(id, address.clone());
         Image::after_failure(&self.events[..moment], seed).save(&node.disk());
         let others = self.cluster.nodes.keys().copied().filter(|it| *it != id);

@@ -1,16 +1,13 @@
 //! Backups, and clusters that begin again with one node.
 
-use std::collections::BTreeMap;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use raftbare_kit::wait::TIMEOUT;
 use raftbare_server::{Builder, Context, Service, StateMachine, last_entry, recover, restore};
 use serde::{Deserialize, Serialize};
-use tempfile::TempDir;
-
-use crate::common;
 
 /// All numbers that were written, each with its index in the log.
 #[derive(Default, Serialize, Deserialize)]
@@ -26,39 +23,18 @@ impl StateMachine for Numbers {
     }
 }
 
-struct Cluster {
-    folder: TempDir,
-    nodes: BTreeMap<u64, String>,
+type Cluster = raftbare_kit::Cluster<Numbers>;
+
+/// Starts three nodes, and writes a number.
+async fn running() -> Cluster {
+    let cluster = Cluster::running(3).await;
+    assert_eq!(cluster[1].write(0).await, Ok(1));
+    cluster
 }
 
-impl Cluster {
-    /// Starts three nodes, and writes a number.
-    async fn start() -> (Self, Vec<Arc<Service<Numbers>>>) {
-        let this = Self {
-            folder: tempfile::tempdir().unwrap(),
-            nodes: common::nodes(6),
-        };
-        let mut services = Vec::new();
-        for id in 1..=3 {
-            services.push(Arc::new(this.first(id).start().await.unwrap()));
-        }
-        assert_eq!(services[0].write(0).await, Ok(1));
-        (this, services)
-    }
-
-    fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
-    }
-
-    fn builder(&self, id: u64, folder: &str) -> Builder<Numbers> {
-        Service::builder(id, self.path(folder))
-    }
-
-    fn first(&self, id: u64) -> Builder<Numbers> {
-        let nodes = self.nodes.iter().take(3);
-        let nodes = nodes.map(|(id, address)| (*id, address.clone()));
-        self.builder(id, &id.to_string()).first_nodes(nodes)
-    }
+/// Returns the builder of another node 1, with this data directory.
+fn node_in(cluster: &Cluster, directory: &str) -> Builder<Numbers> {
+    Service::builder(1, cluster.path(directory)).timeout(TIMEOUT)
 }
 
 async fn numbers(service: &Service<Numbers>) -> Vec<(u64, u64)> {
@@ -67,10 +43,11 @@ async fn numbers(service: &Service<Numbers>) -> Vec<(u64, u64)> {
 
 #[tokio::test]
 async fn a_backup_under_load_begins_another_cluster() {
-    let (cluster, services) = Cluster::start().await;
+    let mut cluster = running().await;
+    let writing = Arc::new(cluster.nodes.remove(&2).unwrap());
     let is_over = Arc::new(AtomicBool::new(false));
     let write = |first: u64| {
-        let (service, is_over) = (services[1].clone(), is_over.clone());
+        let (service, is_over) = (writing.clone(), is_over.clone());
         tokio::spawn(async move {
             for number in first.. {
                 if is_over.load(Ordering::SeqCst) {
@@ -83,13 +60,13 @@ async fn a_backup_under_load_begins_another_cluster() {
     let writers: Vec<_> = (1..9).map(|it| write(it * 1_000_000)).collect();
     let file = cluster.path("backup");
     for _ in 0..3 {
-        let before = numbers(&services[0]).await;
-        services[2].backup(&file).await.unwrap();
-        let after = numbers(&services[0]).await;
+        let before = numbers(&cluster[1]).await;
+        cluster[3].backup(&file).await.unwrap();
+        let after = numbers(&cluster[1]).await;
 
         let folder = cluster.path("restored");
         restore(&file, 1, &folder).unwrap();
-        let restored = cluster.builder(1, "restored").start().await.unwrap();
+        let restored = node_in(&cluster, "restored").start().await.unwrap();
         let state = numbers(&restored).await;
         assert!(state.starts_with(&before) && after.starts_with(&state));
         restored.shutdown().await.unwrap();
@@ -101,21 +78,21 @@ async fn a_backup_under_load_begins_another_cluster() {
     }
 
     // The new cluster begins at the address of a node of the old one, which goes on without that.
-    services[2].backup(&file).await.unwrap();
-    let old = numbers(&services[1]).await;
-    services[0].shutdown().await.unwrap();
+    cluster[3].backup(&file).await.unwrap();
+    let old = numbers(&writing).await;
+    cluster[1].shutdown().await.unwrap();
     restore(&file, 1, cluster.path("new")).unwrap();
-    let own = [(1, cluster.nodes[&1].clone())];
-    let new = cluster.builder(1, "new").first_nodes(own);
+    let own = [(1, cluster.address(1))];
+    let new = node_in(&cluster, "new").first_nodes(own);
     let new = new.start().await.unwrap();
     assert_eq!(new.write(7).await, Ok(old.len() + 1));
     let state = numbers(&new).await;
     assert!(state.starts_with(&old));
     assert!(state[old.len()].1 > old[old.len() - 1].1, "indexes go on");
-    let second = cluster.builder(5, "5").address(&cluster.nodes[&5]);
-    let second = second.join(&cluster.nodes[&1]).start().await.unwrap();
+    let second = cluster.builder(5).join(cluster.address(1));
+    let second = second.start().await.unwrap();
     assert_eq!(numbers(&second).await, state);
-    assert_eq!(services[1].write(8).await, Ok(old.len() + 1));
+    assert_eq!(writing.write(8).await, Ok(old.len() + 1));
     assert_eq!(numbers(&new).await, state);
 }
 
@@ -130,9 +107,9 @@ fn refusal(file: &Path, folder: &Path) -> String {
 
 #[tokio::test]
 async fn damaged_backups_are_refused() {
-    let (cluster, services) = Cluster::start().await;
+    let cluster = running().await;
     let (file, folder) = (cluster.path("backup"), cluster.path("new"));
-    services[0].backup(&file).await.unwrap();
+    cluster[1].backup(&file).await.unwrap();
     let whole = fs::read(&file).unwrap();
     for len in 0..whole.len() {
         fs::write(&file, &whole[..len]).unwrap();
@@ -155,23 +132,19 @@ async fn damaged_backups_are_refused() {
     assert!(text.contains("choose an empty folder"), "{text}");
     restore(&file, 1, &folder).unwrap();
 
-    let error = services[0].backup(cluster.path("no folder").join("backup"));
+    let error = cluster[1].backup(cluster.path("no folder").join("backup"));
     let error = error.await.expect_err("there is no such folder");
     assert_eq!(error.kind(), std::io::ErrorKind::NotFound);
-    assert_eq!(services[0].write(1).await, Ok(2));
+    assert_eq!(cluster[1].write(1).await, Ok(2));
 }
 
 #[tokio::test]
 async fn a_node_that_sends_a_damaged_snapshot_stops_and_says_why() {
-    let cluster = Cluster {
-        folder: tempfile::tempdir().unwrap(),
-        nodes: common::nodes(2),
-    };
-    let old = cluster.builder(1, "old").start().await.unwrap();
+    let cluster = Cluster::new(1);
+    let old = node_in(&cluster, "old").start().await.unwrap();
     old.backup(cluster.path("backup")).await.unwrap();
     restore(cluster.path("backup"), 1, cluster.path("1")).unwrap();
-    let first = cluster.builder(1, "1").address(&cluster.nodes[&1]);
-    let first = first.start().await.unwrap();
+    let first = cluster.standalone(1).start().await.unwrap();
     first.write(1).await.unwrap();
 
     let mut files = fs::read_dir(cluster.path("1/store")).unwrap().flatten();
@@ -181,9 +154,8 @@ async fn a_node_that_sends_a_damaged_snapshot_stops_and_says_why() {
     bytes[0] ^= 1;
     fs::write(snapshot, bytes).unwrap();
 
-    let second = cluster.builder(2, "2").address(&cluster.nodes[&2]);
-    tokio::spawn(second.join(&cluster.nodes[&1]).start());
-    let stop = tokio::time::timeout(std::time::Duration::from_secs(60), first.stopped());
+    tokio::spawn(cluster.builder(2).start());
+    let stop = tokio::time::timeout(TIMEOUT, first.stopped());
     let text = stop.await.unwrap().to_string();
     assert!(text.contains("for node 2 has the wrong checksum"), "{text}");
     assert!(text.contains("keep its data directory"), "{text}");
@@ -191,7 +163,7 @@ async fn a_node_that_sends_a_damaged_snapshot_stops_and_says_why() {
 
 #[tokio::test]
 async fn one_of_three_nodes_goes_on_alone() {
-    let (cluster, services) = Cluster::start().await;
+    let mut cluster = running().await;
     let folder = cluster.path("1");
     let recover = |others: &[u64]| {
         let result = recover(1, &folder, others);
@@ -200,11 +172,11 @@ async fn one_of_three_nodes_goes_on_alone() {
     let text = recover(&[2, 3]).unwrap_err();
     assert!(text.contains("another process has it open: stop"), "{text}");
     for number in 1..=100 {
-        services[1].write(number).await.unwrap();
+        cluster[2].write(number).await.unwrap();
     }
-    let state = numbers(&services[0]).await;
-    for service in services {
-        service.shutdown().await.unwrap();
+    let state = numbers(&cluster[1]).await;
+    for id in 1..=3 {
+        cluster.stop(id).await;
     }
 
     let last = last_entry(1, &folder).unwrap();
@@ -219,23 +191,17 @@ async fn one_of_three_nodes_goes_on_alone() {
     assert!(stop.to_string().contains("there is no store"), "{stop}");
     assert!(!cluster.path("nothing").exists());
 
-    let first = cluster.first(1).start().await.unwrap();
-    assert_eq!(numbers(&first).await, state);
-    assert_eq!(first.write(101).await, Ok(102));
-    let mut services = vec![first];
-    for id in [4, 5] {
-        let builder = cluster
-            .builder(id, &id.to_string())
-            .address(&cluster.nodes[&id]);
-        let service = builder.join(&cluster.nodes[&1]).start().await.unwrap();
-        services.push(service);
-    }
-    assert_eq!(services[2].write(102).await, Ok(103));
+    cluster.start(1).await;
+    assert_eq!(numbers(&cluster[1]).await, state);
+    assert_eq!(cluster[1].write(101).await, Ok(102));
+    cluster.start(4).await;
+    cluster.start(5).await;
+    assert_eq!(cluster[5].write(102).await, Ok(103));
     // The lost nodes come back. Together, they would be a majority of the old cluster.
     for id in [2, 3] {
-        let lost = cluster.first(id).start().await.unwrap();
+        let lost = cluster.builder(id).start().await.unwrap();
         let text = lost.stopped().await.to_string();
         assert!(text.contains("was removed from the cluster"), "{text}");
     }
-    assert_eq!(services[0].write(103).await, Ok(104));
+    assert_eq!(cluster[1].write(103).await, Ok(104));
 }

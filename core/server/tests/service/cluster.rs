@@ -1,16 +1,12 @@
 //! A service as its users see it: three nodes in one process.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use raftbare::NodeId;
-use raftbare_server::{Builder, Context, Error, Problem, Role, Service, StateMachine};
+use raftbare_kit::wait::{until, until_some};
+use raftbare_server::{Builder, Cause, Context, Error, Problem, Role, Service, StateMachine};
 use serde::{Deserialize, Serialize};
-use tempfile::TempDir;
-use tokio::time::{sleep, timeout};
-
-use crate::common;
 
 /// All texts that were written. The answer is their number.
 #[derive(Default, Serialize, Deserialize)]
@@ -27,120 +23,81 @@ impl StateMachine for Texts {
     }
 }
 
-struct Cluster {
-    folder: TempDir,
-    nodes: BTreeMap<u64, String>,
-}
-
-impl Cluster {
-    fn new(count: u64) -> Self {
-        Self {
-            folder: tempfile::tempdir().unwrap(),
-            nodes: common::nodes(count),
-        }
-    }
-
-    fn builder(&self, id: u64) -> Builder<Texts> {
-        let folder = self.folder.path().join(id.to_string());
-        Service::builder(id, folder).first_nodes(self.nodes.clone())
-    }
-
-    async fn start(&self, id: u64) -> Service<Texts> {
-        self.builder(id).start().await.unwrap()
-    }
-
-    async fn start_all(&self) -> Services {
-        let mut services = Services::new();
-        for &id in self.nodes.keys() {
-            services.insert(id, self.start(id).await);
-        }
-        services
-    }
-}
-
-type Services = BTreeMap<u64, Service<Texts>>;
-
-fn leader(services: &Services) -> Option<u64> {
-    let mut leaders = services
-        .iter()
-        .filter(|(_, it)| it.status().role == Role::Leader);
-    leaders.next().map(|(id, _)| *id)
-}
+type Cluster = raftbare_kit::Cluster<Texts>;
 
 #[tokio::test]
 async fn every_node_writes_and_reads() {
-    let cluster = Cluster::new(3);
-    let services = cluster.start_all().await;
-    for (number, service) in services.values().enumerate() {
+    let cluster = Cluster::running(3).await;
+    for (number, service) in cluster.nodes.values().enumerate() {
         let text = format!("text {number}");
         assert_eq!(service.write(text.clone()).await, Ok(number + 1));
-        for reader in services.values() {
+        for reader in cluster.nodes.values() {
             let last = reader.read(|texts| texts.0.last().cloned()).await;
             assert_eq!(last, Ok(Some(text.clone())));
         }
     }
-    assert_eq!(services[&3].peek(|texts| texts.0.len()).await, Ok(3));
-    for service in services.values() {
-        let status = service.status();
-        assert!(status.leader.is_some() && status.applied > 3, "{status:?}");
-        let members = status.members.into_iter().map(|it| (it.id, it.address));
-        assert_eq!(members.collect::<BTreeMap<_, _>>(), cluster.nodes);
+    assert_eq!(cluster[3].peek(|texts| texts.0.len()).await, Ok(3));
+    for service in cluster.nodes.values() {
+        let is_current = || service.status().leader.is_some() && service.status().applied > 3;
+        until("the status has the leader and the writes", is_current).await;
+        let members = service.status().members;
+        let members = Vec::from_iter(members.iter().map(|it| (it.id, &*it.address)));
+        assert_eq!(members, [1, 2, 3].map(|id| (id, cluster.address(id))));
     }
 }
 
 #[tokio::test]
 async fn a_leader_that_shuts_down_hands_over_and_comes_back() {
-    let cluster = Cluster::new(3);
-    let mut services = cluster.start_all().await;
+    let mut cluster = Cluster::running(3).await;
     for round in 1..=3 {
-        let written = services[&1].write(format!("round {round}")).await;
+        let written = cluster[1].write(format!("round {round}")).await;
         assert_eq!(written, Ok(round));
-        let id = leader(&services).expect("a write needs a leader");
-        let service = services.remove(&id).unwrap();
+        let id = cluster.leader().await;
+        let service = cluster.nodes.remove(&id).unwrap();
+        let term = service.status().term;
         assert_eq!(service.shutdown().await, Ok(()));
-        // It leads already, and says so a moment later. Without the hand-over, an election takes at least 400 ms.
-        let has_leader = async {
-            while leader(&services).is_none() {
-                sleep(Duration::from_millis(1)).await;
-            }
-        };
-        let waited = timeout(Duration::from_millis(200), has_leader).await;
-        waited.expect("another node has taken over");
         let late = service.write("late".into()).await;
         assert!(matches!(late, Err(Error::Stopped(stop)) if stop.exit_code() == 0));
-        // Its folder and its port are free again.
-        services.insert(id, cluster.start(id).await);
-        assert_eq!(services[&id].read(|it| it.0.len()).await, Ok(round));
+        // Its data directory and its port are free again.
+        cluster.start(id).await;
+        let explained = async || {
+            let mut changes = cluster[id % 3 + 1].status().leader_changes.into_iter();
+            changes
+                .find(|it| it.term > term)
+                .filter(|it| it.cause.is_some())
+        };
+        // Without the handover, the cause would be a crash.
+        let change = until_some("the next leader is explained", explained).await;
+        assert_eq!(change.cause, Some(Cause::Shutdown), "{change}");
+        assert_ne!(change.leader, id);
+        assert_eq!(cluster[id].read(|it| it.0.len()).await, Ok(round));
     }
 }
 
 /// Nodes that end all at once have nobody to hand over to.
 #[tokio::test]
 async fn all_nodes_shut_down_and_come_back() {
-    let cluster = Cluster::new(3);
-    let services = cluster.start_all().await;
-    services[&2].write("kept".into()).await.unwrap();
-    let ends = services.into_values().map(|service| {
-        let end = async move { service.shutdown().await };
-        tokio::spawn(end)
-    });
+    let mut cluster = Cluster::running(3).await;
+    cluster[2].write("kept".into()).await.unwrap();
+    let ends = std::mem::take(&mut cluster.nodes)
+        .into_values()
+        .map(|service| {
+            let end = async move { service.shutdown().await };
+            tokio::spawn(end)
+        });
     for end in ends.collect::<Vec<_>>() {
         assert_eq!(end.await.unwrap(), Ok(()));
     }
-    let services = cluster.start_all().await;
-    let texts = services[&3].read(|it| it.0.clone()).await;
+    cluster.start_all().await;
+    let texts = cluster[3].read(|it| it.0.clone()).await;
     assert_eq!(texts, Ok(vec!["kept".to_owned()]));
 }
 
 #[tokio::test]
 async fn long_commands_need_a_higher_limit() {
-    let cluster = Cluster::new(3);
-    let mut services = Services::new();
-    for &id in cluster.nodes.keys() {
-        let builder = cluster.builder(id).max_command(150_000);
-        services.insert(id, builder.start().await.unwrap());
-    }
-    for (number, service) in services.values().enumerate() {
+    let mut cluster = Cluster::new(3).configure(|_, builder| builder.max_command(150_000));
+    cluster.start_all().await;
+    for (number, service) in cluster.nodes.values().enumerate() {
         assert_eq!(service.write("x".repeat(100_000)).await, Ok(number + 1));
         let refused = service.write("x".repeat(150_001)).await;
         let reason = "the command is longer than 150000 bytes".to_owned();
@@ -155,31 +112,30 @@ async fn without_a_majority_calls_time_out() {
     let service = builder.start().await.unwrap();
     assert_eq!(service.write("lost".into()).await, Err(Error::TimedOut));
     assert_eq!(service.read(|it| it.0.len()).await, Err(Error::TimedOut));
-    assert_eq!(service.peek(|it| it.0.len()).await, Ok(0));
+    // The short timeout can also hit this read, on a busy machine.
+    let stale_read = async || service.peek(|it| it.0.len()).await.ok();
+    assert_eq!(until_some("a stale read succeeds", stale_read).await, 0);
 }
 
 #[tokio::test]
 async fn the_status_names_problems_and_lags() {
-    let cluster = Cluster::new(3);
-    let alone = cluster.start(1).await;
-    assert_eq!(alone.status().problems, [Problem::NoLeader]);
-    let mut services = Services::from([(1, alone)]);
-    for id in [2, 3] {
-        services.insert(id, cluster.start(id).await);
-    }
-    services[&1].write("first".into()).await.unwrap();
-    let lost = leader(&services).expect("a write needs a leader") % 3 + 1;
-    services.remove(&lost);
+    let mut cluster = Cluster::new(3);
+    cluster.start(1).await;
+    assert_eq!(cluster[1].status().problems, [Problem::NoLeader]);
+    cluster.start(2).await;
+    cluster.start(3).await;
+    cluster[1].write("first".into()).await.unwrap();
+    let lost = cluster.leader().await % 3 + 1;
+    cluster.kill(lost).await;
     let silent = Problem::MemberSilent(NodeId::new(lost));
-    let status = loop {
-        for service in services.values() {
+    let reported = async || {
+        for service in cluster.nodes.values() {
             service.write("more".into()).await.unwrap();
         }
-        let mut statuses = services.values().map(Service::status);
-        if let Some(status) = statuses.find(|it| it.problems == [silent]) {
-            break status;
-        }
+        let mut statuses = cluster.nodes.values().map(Service::status);
+        statuses.find(|it| it.problems == [silent])
     };
+    let status = until_some("a node reports the silent member", reported).await;
     assert_eq!(status.role, Role::Leader);
     let lags = status.members.iter().map(|it| (it.id == lost, it.lag));
     assert!(lags.clone().any(|(is_lost, lag)| is_lost && lag > Some(1)));
@@ -211,7 +167,7 @@ async fn calls_that_find_no_room_are_busy() {
 #[tokio::test]
 async fn a_panic_of_a_reader_is_its_own() {
     let cluster = Cluster::new(1);
-    let service = Arc::new(cluster.start(1).await);
+    let service = Arc::new(cluster.builder(1).start().await.unwrap());
     let reader = service.clone();
     let read = async move { reader.read(|_| panic!("a mistake in a reader")).await };
     let result: Result<Result<(), Error>, _> = tokio::spawn(read).await;
@@ -222,7 +178,7 @@ async fn a_panic_of_a_reader_is_its_own() {
 #[tokio::test]
 async fn a_panic_of_the_state_machine_fails_its_command() {
     let cluster = Cluster::new(1);
-    let service = cluster.start(1).await;
+    let service = cluster.builder(1).start().await.unwrap();
     let result = service.write("panic".into()).await;
     assert!(
         matches!(&result, Err(Error::Invalid(text)) if text.contains("skipped")),
@@ -241,7 +197,7 @@ async fn refusal(builder: Builder<Texts>) -> (u8, String) {
 #[tokio::test]
 async fn wrong_settings_are_explained() {
     let cluster = Cluster::new(1);
-    let (code, text) = refusal(cluster.builder(2)).await;
+    let (code, text) = refusal(cluster.base(2).first_nodes([(1, cluster.address(1))])).await;
     assert_eq!(code, 2);
     assert!(text.contains("does not contain node 2"), "{text}");
     let twice = cluster.builder(1).first_nodes([(1, "a:1"), (1, "b:1")]);
@@ -256,7 +212,7 @@ async fn wrong_settings_are_explained() {
 #[tokio::test]
 async fn a_taken_port_is_named() {
     let cluster = Cluster::new(1);
-    let address = &cluster.nodes[&1];
+    let address = cluster.address(1);
     let _other = std::net::TcpListener::bind(address).unwrap();
     let (code, text) = refusal(cluster.builder(1)).await;
     assert_eq!(code, 1);
@@ -267,16 +223,17 @@ async fn a_taken_port_is_named() {
 #[tokio::test]
 async fn a_store_that_cannot_be_used_is_left_alone() {
     let cluster = Cluster::new(2);
-    let folder = cluster.folder.path().join("1");
+    let folder = cluster.path(1);
     let store = folder.join("store");
-    let service = cluster.start(1).await;
+    let service = cluster.builder(1).start().await.unwrap();
     let (code, text) = refusal(cluster.builder(1)).await;
     assert_eq!(code, 3);
     assert!(text.contains("another process has it open"), "{text}");
     assert!(text.contains(&store.display().to_string()), "{text}");
     service.shutdown().await.unwrap();
 
-    let other = Service::<Texts>::builder(2, &folder).first_nodes(cluster.nodes.clone());
+    let other = Service::<Texts>::builder(2, &folder)
+        .first_nodes([1, 2].map(|id| (id, cluster.address(id))));
     let (code, text) = refusal(other).await;
     assert_eq!(code, 3);
     assert!(

@@ -3,9 +3,6 @@
 mod backup;
 mod client;
 mod cluster;
-#[path = "../common/mod.rs"]
-mod common;
 mod members;
 mod metrics;
-#[cfg(feature = "web")]
 mod web;

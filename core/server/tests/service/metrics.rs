@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use raftbare_server::{Context, Service, StateMachine};
+use raftbare_kit::Cluster;
+use raftbare_kit::wait::until_some;
+use raftbare_server::{Context, StateMachine};
 use raftbare_sim::notation::{parse_message, parse_node};
 use serde_json::Value;
-
-use crate::common;
 
 /// The number of writes.
 #[derive(Default, serde::Serialize, serde::Deserialize)]
@@ -60,27 +60,18 @@ fn parse(text: &str) -> BTreeMap<String, f64> {
 
 #[tokio::test]
 async fn every_line_is_one_of_prometheus() {
-    let folder = tempfile::tempdir().unwrap();
-    let nodes = common::nodes(3);
-    let mut services = Vec::new();
-    for id in 1..=3 {
-        let builder = Service::<Count>::builder(id, folder.path().join(id.to_string()));
-        let builder = builder.first_nodes(nodes.clone());
-        services.push(builder.start().await.unwrap());
-    }
+    let cluster = Cluster::<Count>::running(3).await;
     for count in 1..=20 {
-        assert_eq!(services[0].write(()).await, Ok(count));
+        assert_eq!(cluster[1].write(()).await, Ok(count));
     }
     for _ in 0..7 {
-        assert_eq!(services[0].read(|it| it.0).await, Ok(20));
+        assert_eq!(cluster[1].read(|it| it.0).await, Ok(20));
     }
-    let mut values = BTreeMap::new();
-    for service in services.iter().cycle() {
-        values = parse(&service.metrics().await);
-        if values["raftbare_role{role=\"leader\"}"] == 1.0 {
-            break;
-        }
-    }
+    let of_leader = async || {
+        let values = parse(&cluster[cluster.leader().await].metrics().await);
+        (values["raftbare_role{role=\"leader\"}"] == 1.0).then_some(values)
+    };
+    let values = until_some("a node is the leader in its metrics", of_leader).await;
     assert_eq!(values["raftbare_running"], 1.0);
     assert_eq!(values["raftbare_role{role=\"follower\"}"], 0.0);
     assert!(values["raftbare_term"] >= 1.0);
@@ -89,7 +80,7 @@ async fn every_line_is_one_of_prometheus() {
     let lags = values.keys().filter(|it| it.contains("member_lag"));
     assert_eq!(lags.count(), 2, "{values:?}");
 
-    let values = parse(&services[0].metrics().await);
+    let values = parse(&cluster[1].metrics().await);
     let requests = |labels| values[&format!("raftbare_requests_total{{{labels}}}")];
     assert_eq!(requests("kind=\"write\",result=\"answered\""), 20.0);
     assert_eq!(requests("kind=\"read\",result=\"answered\""), 7.0);
@@ -100,25 +91,27 @@ async fn every_line_is_one_of_prometheus() {
     assert!(stored > 0.0 && values["raftbare_store_seconds_sum"] > 0.0);
     assert_eq!(values["raftbare_store_seconds_bucket{le=\"+Inf\"}"], stored);
 
-    services[0].shutdown().await.unwrap();
-    let values = parse(&services[0].metrics().await);
+    cluster[1].shutdown().await.unwrap();
+    let values = parse(&cluster[1].metrics().await);
     assert_eq!(values, [("raftbare_running".to_owned(), 0.0)].into());
 }
 
 #[tokio::test]
 async fn in_the_recordings_each_message_has_left_before_it_arrives() {
-    let (folder, nodes) = (tempfile::tempdir().unwrap(), common::nodes(2));
-    let file = |id: u64| folder.path().join(format!("{id}.jsonl"));
-    let builder = |id: u64| {
-        Service::<Count>::builder(id, folder.path().join(id.to_string())).first_nodes(nodes.clone())
-    };
-    let stop = builder(1).record(folder.path()).start().await.unwrap_err();
+    let cluster = Cluster::<Count>::new(2);
+    let file = |id: u64| cluster.path(format!("{id}.jsonl"));
+    let stop = cluster
+        .builder(1)
+        .record(cluster.path(""))
+        .start()
+        .await
+        .unwrap_err();
     assert!(
         stop.exit_code() == 2 && stop.to_string().starts_with("cannot record to"),
         "{stop}"
     );
-    let first = builder(1).record(file(1)).start().await.unwrap();
-    let second = builder(2).record(file(2)).start().await.unwrap();
+    let first = cluster.builder(1).record(file(1)).start().await.unwrap();
+    let second = cluster.builder(2).record(file(2)).start().await.unwrap();
     second.write(()).await.unwrap();
     first.shutdown().await.unwrap();
     second.shutdown().await.unwrap();

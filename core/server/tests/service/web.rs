@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 
 use futures_util::{SinkExt as _, StreamExt as _};
-use raftbare_server::{Context, Service, StateMachine};
+use raftbare_kit::{Cluster, ports};
+use raftbare_server::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
 use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{WebSocketStream, client_async};
-
-use crate::common;
 
 /// The number of votes for each answer.
 #[derive(Default, Serialize, Deserialize)]
@@ -26,6 +25,15 @@ impl StateMachine for Poll {
         *votes += 1;
         *votes
     }
+}
+
+/// Starts a node that allows this origin, and returns its address for browsers.
+async fn serve(origin: &str) -> (Cluster<Poll>, String) {
+    let (mut cluster, address) = (Cluster::new(1), ports::address());
+    cluster
+        .start_with(1, cluster.base(1).web(&address, [origin]))
+        .await;
+    (cluster, address)
 }
 
 type Socket = WebSocketStream<TcpStream>;
@@ -58,10 +66,7 @@ fn vote(number: u64, answer: &str) -> Value {
 
 #[tokio::test]
 async fn browsers_write_read_and_watch() {
-    let folder = tempfile::tempdir().unwrap();
-    let address = common::nodes(1).remove(&1).unwrap();
-    let builder = Service::<Poll>::builder(1, folder.path()).web(&address, ["http://here"]);
-    let service = builder.start().await.unwrap();
+    let (cluster, address) = serve("http://here").await;
     let mut socket = connect(&address, "http://here").await.unwrap();
 
     send(&mut socket, 1, vote(1, "yes")).await;
@@ -95,16 +100,13 @@ async fn browsers_write_read_and_watch() {
         watched["reply"]["state"]["value"],
         json!({ "no": 1, "yes": 1 })
     );
-    assert_eq!(service.read(|poll| poll.0.len()).await, Ok(2));
-    service.shutdown().await.unwrap();
+    assert_eq!(cluster[1].read(|poll| poll.0.len()).await, Ok(2));
+    cluster[1].shutdown().await.unwrap();
 }
 
 #[tokio::test]
 async fn other_websites_and_unknown_commands_are_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    let address = common::nodes(1).remove(&1).unwrap();
-    let builder = Service::<Poll>::builder(1, folder.path()).web(&address, ["http://here"]);
-    let _service = builder.start().await.unwrap();
+    let (_cluster, address) = serve("http://here").await;
     let Err(Error::Http(refused)) = connect(&address, "http://elsewhere").await else {
         panic!("another website has connected");
     };
@@ -143,10 +145,7 @@ async fn other_websites_and_unknown_commands_are_refused() {
 
 #[tokio::test]
 async fn a_frame_can_have_more_than_16_mib() {
-    let folder = tempfile::tempdir().unwrap();
-    let address = common::nodes(1).remove(&1).unwrap();
-    let builder = Service::<Poll>::builder(1, folder.path()).web(&address, ["http://here/"]);
-    let _service = builder.start().await.unwrap();
+    let (_cluster, address) = serve("http://here/").await;
     let mut socket = connect(&address, "http://here").await.unwrap();
     let text = json!({ "id": 1, "ask": vote(1, "yes") }).to_string() + &" ".repeat(16 << 20);
     socket.send(Message::text(text)).await.unwrap();
@@ -155,11 +154,8 @@ async fn a_frame_can_have_more_than_16_mib() {
 
 #[tokio::test]
 async fn a_long_answer_comes_in_parts_only_on_request() {
-    let folder = tempfile::tempdir().unwrap();
-    let address = common::nodes(1).remove(&1).unwrap();
-    let builder = Service::<Poll>::builder(1, folder.path()).web(&address, ["http://here"]);
-    let service = builder.start().await.unwrap();
-    service.write("€".repeat(14_000)).await.unwrap();
+    let (cluster, address) = serve("http://here").await;
+    cluster[1].write("€".repeat(14_000)).await.unwrap();
     let mut socket = connect(&address, "http://here").await.unwrap();
     let read = json!({ "read": { "known": 0 } });
     send(&mut socket, 1, read.clone()).await;

@@ -1,124 +1,87 @@
-//! [`Cluster`]: the folders and addresses of nodes.
+//! Helpers for clusters with a database.
+//!
+//! The tests own their nodes, because each node can have another schema, and therefore another type.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::time::Duration;
 
+use raftbare_kit::wait::{TIMEOUT, until};
 use raftbare_server::sqlite::{Database, DatabaseQueries, Sqlite};
-use raftbare_server::{Builder, Error, Problem, Service, StateMachine, Stop};
-use tempfile::TempDir;
-use tokio::time::{sleep, timeout};
+use raftbare_server::{Error, Problem, Service, StateMachine, Stop};
+use tokio::time::timeout;
 
 use crate::scripts::{NAMES, Scripts, ballast};
 
-/// Only a call that hangs takes this long, even on a busy machine.
-pub(crate) const FOREVER: Duration = Duration::from_secs(60);
-
+pub(crate) type Cluster = raftbare_kit::Cluster<Sqlite<Scripts>>;
 pub(crate) type Node<const VERSION: usize = 1> = Service<Sqlite<Scripts<VERSION>>>;
 
-pub(crate) struct Cluster {
-    /// Those of the first nodes, and of one more.
-    pub(crate) addresses: BTreeMap<u64, String>,
-    first: usize,
-    folder: TempDir,
+/// Starts a cluster, and waits until its tables exist.
+pub(crate) async fn running<const SIZE: usize>() -> (Cluster, [Node; SIZE]) {
+    let cluster = Cluster::new(SIZE as u64);
+    let nodes = deploy(&cluster).await;
+    assert_eq!(names(&nodes[0]).await, "");
+    (cluster, nodes.try_into().unwrap())
 }
 
-impl Cluster {
-    pub(crate) fn new(first: usize) -> Self {
-        crate::log::start();
-        let (addresses, folder) = (
-            crate::common::nodes(first as u64 + 1),
-            tempfile::tempdir().unwrap(),
-        );
-        Self {
-            addresses,
-            first,
-            folder,
-        }
-    }
+pub(crate) fn database(cluster: &Cluster, id: u64) -> PathBuf {
+    cluster.path(id).join("state.sqlite")
+}
 
-    pub(crate) async fn of<const COUNT: usize>() -> (Self, [Node; COUNT]) {
-        let (this, mut nodes) = (Self::new(COUNT), Vec::new());
-        for id in 1..=COUNT as u64 {
-            nodes.push(this.start(id).await);
-        }
-        // The tables are there.
-        assert_eq!(names(&nodes[0]).await, "");
-        (this, nodes.try_into().unwrap())
-    }
+pub(crate) async fn start<D: DatabaseQueries>(cluster: &Cluster, id: u64) -> Service<Sqlite<D>> {
+    let started = timeout(TIMEOUT, cluster.builder_for(id).queries().start()).await;
+    started.expect("the start ends").unwrap()
+}
 
-    pub(crate) fn path(&self, name: impl std::fmt::Display) -> PathBuf {
-        self.folder.path().join(name.to_string())
+/// Starts the nodes of the initial cluster with this schema.
+pub(crate) async fn deploy<D: DatabaseQueries>(cluster: &Cluster) -> Vec<Service<Sqlite<D>>> {
+    let mut nodes = Vec::new();
+    for &id in &cluster.initial {
+        nodes.push(start(cluster, id).await);
     }
+    nodes
+}
 
-    pub(crate) fn database(&self, id: u64) -> PathBuf {
-        self.path(id).join("state.sqlite")
+/// Stops all nodes, and starts them with another schema.
+pub(crate) async fn redeploy<D: DatabaseQueries>(
+    cluster: &Cluster,
+    nodes: Vec<Service<Sqlite<impl Database>>>,
+) -> Vec<Service<Sqlite<D>>> {
+    for node in nodes {
+        node.shutdown().await.unwrap();
     }
+    deploy(cluster).await
+}
 
-    pub(crate) fn builder<M: StateMachine + Send>(&self, id: u64) -> Builder<M> {
-        let builder = Service::builder(id, self.path(id)).timeout(FOREVER);
-        match id > self.first as u64 {
-            true => builder
-                .address(&self.addresses[&id])
-                .join(&self.addresses[&1]),
-            false => builder.first_nodes(self.addresses.clone().into_iter().take(self.first)),
-        }
+/// Returns why a node does not start.
+pub(crate) async fn refusal<D: Database>(cluster: &Cluster, id: u64) -> Stop {
+    cluster
+        .builder_for::<Sqlite<D>>(id)
+        .start()
+        .await
+        .unwrap_err()
+}
+
+/// Writes at `node` until the nodes `ids` have compacted their logs.
+pub(crate) async fn compact<D: Database<Command = Vec<String>>>(
+    cluster: &Cluster,
+    node: &Service<Sqlite<D>>,
+    ids: &[u64],
+) {
+    for _ in 0..12 {
+        node.write(ballast()).await.unwrap();
     }
-
-    pub(crate) async fn start<D: DatabaseQueries>(&self, id: u64) -> Service<Sqlite<D>> {
-        let started = timeout(FOREVER, self.builder(id).queries().start()).await;
-        started.expect("the start ends").unwrap()
-    }
-
-    pub(crate) async fn start_all<D: DatabaseQueries>(&self) -> Vec<Service<Sqlite<D>>> {
-        let mut nodes = Vec::new();
-        for id in 1..=self.first as u64 {
-            nodes.push(self.start(id).await);
-        }
-        nodes
-    }
-
-    /// Stops all nodes, and starts them with another schema.
-    pub(crate) async fn redeploy<D: DatabaseQueries>(
-        &self,
-        nodes: Vec<Service<Sqlite<impl Database>>>,
-    ) -> Vec<Service<Sqlite<D>>> {
-        for node in nodes {
-            node.shutdown().await.unwrap();
-        }
-        self.start_all().await
-    }
-
-    /// Returns why a node does not start.
-    pub(crate) async fn refusal<D: Database>(&self, id: u64) -> Stop {
-        self.builder::<Sqlite<D>>(id).start().await.unwrap_err()
-    }
-
-    /// Lets the running nodes drop the beginning of their logs.
-    pub(crate) async fn compact<D: Database<Command = Vec<String>>>(
-        &self,
-        node: &Service<Sqlite<D>>,
-        ids: &[u64],
-    ) {
-        for _ in 0..12 {
-            node.write(ballast()).await.unwrap();
-        }
-        let applied = node.status().applied;
-        for id in ids {
-            let is_recent = |name: String| {
-                name.strip_prefix("snapshot-")?
-                    .split('-')
-                    .next()?
-                    .parse::<u64>()
-                    .ok()
-                    .filter(|it| it + 7 >= applied)
-            };
-            let files = || self.path(id).join("store").read_dir().unwrap().flatten();
-            until("a snapshot", || {
-                files().any(|it| is_recent(it.file_name().into_string().unwrap()).is_some())
-            })
-            .await;
-        }
+    let applied = node.status().applied;
+    let index = |name: &str| {
+        name.strip_prefix("snapshot-")?
+            .split('-')
+            .next()?
+            .parse()
+            .ok()
+    };
+    let is_recent = |name: &str| index(name).is_some_and(|it: u64| it + 7 >= applied);
+    for id in ids {
+        let files = || cluster.path(id).join("store").read_dir().unwrap().flatten();
+        let has_snapshot = || files().any(|it| is_recent(&it.file_name().to_string_lossy()));
+        until("the node has a recent snapshot", has_snapshot).await;
     }
 }
 
@@ -126,24 +89,21 @@ pub(crate) async fn names<const VERSION: usize>(node: &Node<VERSION>) -> String 
     node.query(NAMES.into()).await.unwrap()
 }
 
-pub(crate) async fn until(what: &str, mut holds: impl FnMut() -> bool) {
-    let wait = async {
-        while !holds() {
-            sleep(Duration::from_millis(10)).await;
-        }
-    };
-    timeout(FOREVER, wait).await.expect(what);
-}
-
 pub(crate) async fn until_problem<M: StateMachine + Send>(
     node: &Service<M>,
     is_it: fn(&Problem) -> bool,
 ) {
-    until("a problem", || node.status().problems.iter().any(is_it)).await;
+    until("the node has the problem", || {
+        node.status().problems.iter().any(is_it)
+    })
+    .await;
 }
 
 pub(crate) async fn until_version<M: StateMachine + Send>(node: &Service<M>, version: u32) {
-    until("the version", || node.status().version == version).await;
+    until("the version is finalized", || {
+        node.status().version == version
+    })
+    .await;
 }
 
 /// Returns whether a problem in the status of a node contains this text.

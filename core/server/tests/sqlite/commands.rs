@@ -1,18 +1,15 @@
 //! Commands that fail, panic, or differ between nodes.
 
-use raftbare_server::sqlite::Sqlite;
-use raftbare_server::{Client, Problem};
+use raftbare_kit::wait::until;
+use raftbare_server::Problem;
 
-use crate::cluster::{Cluster, FOREVER, assert_invalid, names, until};
-use crate::scripts::{NAMES, Scripts, add, script};
+use crate::cluster::{assert_invalid, names, running};
+use crate::scripts::{NAMES, add, script};
 
 #[tokio::test]
 async fn a_command_that_fails_changes_nothing_and_says_why() {
-    let (cluster, [one, two, three]) = Cluster::of().await;
-    let client = Client::<Sqlite<Scripts>>::connect([&cluster.addresses[&2]])
-        .await
-        .unwrap()
-        .with_timeout(FOREVER);
+    let (cluster, [one, two, three]) = running().await;
+    let client = cluster.client([2]).await;
     assert_eq!(client.write(add("milk")).await, Ok(1));
     let twice = [add("bread"), add("milk")].concat();
     assert_invalid(
@@ -32,7 +29,7 @@ async fn a_command_that_fails_changes_nothing_and_says_why() {
 
 #[tokio::test]
 async fn statements_that_would_differ_between_nodes_are_refused_by_name() {
-    let (_cluster, [node]) = Cluster::of().await;
+    let (_cluster, [node]) = running().await;
     let rule = "Change the schema only in SCHEMA";
     for (sql, text) in [
         ("SELECT random()", "random() differs between nodes"),
@@ -78,7 +75,7 @@ async fn statements_that_would_differ_between_nodes_are_refused_by_name() {
 
 #[tokio::test]
 async fn a_command_sees_nothing_of_the_statements_before_it() {
-    let (_cluster, [node]) = Cluster::of().await;
+    let (_cluster, [node]) = running().await;
     let note = "INSERT INTO items (name) VALUES (last_insert_rowid() || ' ' || changes())";
     node.write(script(&["INSERT INTO items (name) VALUES ('a'), ('b')"]))
         .await
@@ -89,7 +86,7 @@ async fn a_command_sees_nothing_of_the_statements_before_it() {
 
 #[tokio::test]
 async fn a_command_that_all_nodes_panic_at_is_skipped_with_its_changes() {
-    let (_cluster, nodes) = Cluster::of::<3>().await;
+    let (_cluster, nodes) = running::<3>().await;
     let rollback = "?INSERT OR ROLLBACK INTO items (name) VALUES ('before')";
     let after = "?INSERT INTO items (name) VALUES ('after the rollback')";
     nodes[0].write(add("before")).await.unwrap();
@@ -110,7 +107,7 @@ async fn a_command_that_all_nodes_panic_at_is_skipped_with_its_changes() {
 
 #[tokio::test]
 async fn a_node_that_panics_alone_takes_the_database_of_another() {
-    let (_cluster, [one, _two, three]) = Cluster::of().await;
+    let (_cluster, [one, _two, three]) = running().await;
     assert_eq!(
         one.write([add("milk"), script(&["panic at 3"])].concat())
             .await,
@@ -123,7 +120,7 @@ async fn a_node_that_panics_alone_takes_the_database_of_another() {
 
 #[tokio::test]
 async fn rows_that_differ_are_found_although_the_answers_are_equal() {
-    let (_cluster, [one, _two, _three]) = Cluster::of().await;
+    let (_cluster, [one, _two, _three]) = running().await;
     one.write(add("milk")).await.unwrap();
     let write_until = async |holds: &dyn Fn() -> bool| {
         let write = async {
@@ -131,7 +128,7 @@ async fn rows_that_differ_are_found_although_the_answers_are_equal() {
                 one.write(Vec::new()).await.unwrap();
             }
         };
-        tokio::select! { () = until("the comparison", holds) => {}, () = write => {} }
+        tokio::select! { () = until("the comparison has a result", holds) => {}, () = write => {} }
     };
     write_until(&|| one.status().members[1..].iter().all(|it| it.equal_at > 0)).await;
     one.write(script(&["differ at 2"])).await.unwrap();
@@ -146,7 +143,7 @@ async fn rows_that_differ_are_found_although_the_answers_are_equal() {
 
 #[tokio::test]
 async fn the_tables_wake_up_without_a_command() {
-    let (_cluster, [node]) = Cluster::of().await;
+    let (_cluster, [node]) = running().await;
     node.write(script(&["INSERT INTO alarms VALUES (300), (1e15)"]))
         .await
         .unwrap();

@@ -2,21 +2,24 @@
 
 use std::fs;
 
+use raftbare_kit::wait::{TIMEOUT, until};
 use raftbare_server::sqlite::rusqlite::Connection;
 use raftbare_server::{Service, recover, restore, restore_unsealed};
 
-use crate::cluster::{Cluster, Node, assert_stop, names, reports, until};
+use crate::cluster::{
+    Cluster, Node, assert_stop, compact, database, names, reports, running, start,
+};
 use crate::scripts::{Scripts, add, script};
 
 #[tokio::test]
 async fn a_new_node_copies_the_database_while_writes_go_on() {
-    let (cluster, [one]) = Cluster::of().await;
+    let (cluster, [one]) = running().await;
     one.write(script(&[
         "INSERT INTO items VALUES (1, 'big', zeroblob(5000000))",
     ]))
     .await
     .unwrap();
-    cluster.compact(&one, &[1]).await;
+    compact(&cluster, &one, &[1]).await;
     let mut count = 1;
     let write = async {
         loop {
@@ -24,7 +27,8 @@ async fn a_new_node_copies_the_database_while_writes_go_on() {
             assert_eq!(one.write(add(&count.to_string())).await, Ok(count));
         }
     };
-    let two: Node = tokio::select! { two = cluster.start(2) => two, () = write => unreachable!() };
+    let two: Node =
+        tokio::select! { two = start(&cluster, 2) => two, () = write => unreachable!() };
     two.write(add("last")).await.unwrap();
     assert_eq!(names(&two).await, names(&one).await);
     assert_eq!(
@@ -35,25 +39,25 @@ async fn a_new_node_copies_the_database_while_writes_go_on() {
     );
 
     two.shutdown().await.unwrap();
-    let two: Node = cluster.start(2).await;
+    let two: Node = start(&cluster, 2).await;
     assert_eq!(names(&two).await, names(&one).await);
 }
 
 #[cfg(unix)]
 #[tokio::test]
 async fn a_member_that_was_away_gets_the_log_and_one_without_a_database_a_copy() {
-    let (cluster, [one, two, three]) = Cluster::of().await;
+    let (cluster, [one, two, three]) = running().await;
     one.write(add("milk")).await.unwrap();
-    cluster.compact(&one, &[1, 2, 3]).await;
+    compact(&cluster, &one, &[1, 2, 3]).await;
     three.shutdown().await.unwrap();
     // A copy would be another file.
     let link = cluster.path("link");
-    fs::hard_link(cluster.database(3), &link).unwrap();
+    fs::hard_link(database(&cluster, 3), &link).unwrap();
     one.write(add("tea")).await.unwrap();
     // Only the leader keeps its log.
     let follower = if two.status().role.is_leader() { 1 } else { 2 };
-    cluster.compact(&one, &[follower]).await;
-    let three: Node = cluster.start(3).await;
+    compact(&cluster, &one, &[follower]).await;
+    let three: Node = start(&cluster, 3).await;
     assert_eq!(names(&three).await, "milk,tea");
     assert_eq!(
         std::os::unix::fs::MetadataExt::nlink(&link.metadata().unwrap()),
@@ -61,15 +65,15 @@ async fn a_member_that_was_away_gets_the_log_and_one_without_a_database_a_copy()
     );
 
     three.shutdown().await.unwrap();
-    fs::remove_file(cluster.database(3)).unwrap();
-    let three: Node = cluster.start(3).await;
+    fs::remove_file(database(&cluster, 3)).unwrap();
+    let three: Node = start(&cluster, 3).await;
     assert_eq!(names(&three).await, "milk,tea");
     assert_eq!(three.write(add("rice")).await, Ok(3));
 }
 
 #[tokio::test]
 async fn a_backup_is_a_sqlite_file_that_begins_a_new_cluster() {
-    let (old, [one, two, _three]) = Cluster::of().await;
+    let (old, [one, two, _three]) = running().await;
     one.write(add("milk")).await.unwrap();
     let backup = old.path("backup.sqlite");
     two.backup(&backup).await.unwrap();
@@ -84,21 +88,24 @@ async fn a_backup_is_a_sqlite_file_that_begins_a_new_cluster() {
         "take another backup",
     );
     restore(&backup, 1, new.path(1)).unwrap();
-    let first: Node = new.start(1).await;
-    tokio::time::sleep(std::time::Duration::from_secs(3)).await;
+    let first: Node = start(&new, 1).await;
+    until("the restored node is healthy", || {
+        first.status().problems.is_empty()
+    })
+    .await;
     assert_eq!(first.write(add("tea")).await, Ok(2));
-    assert_eq!(names(&new.start::<Scripts>(2).await).await, "milk,tea");
+    assert_eq!(names(&start::<Scripts>(&new, 2).await).await, "milk,tea");
 }
 
 #[tokio::test]
 async fn the_last_node_goes_on_alone_unless_its_database_is_not_that_of_its_log() {
-    let (cluster, [one, two]) = Cluster::of().await;
+    let (cluster, [one, two]) = running().await;
     one.write(add("milk")).await.unwrap();
     assert_eq!(names(&two).await, "milk");
     two.shutdown().await.unwrap();
     one.shutdown().await.unwrap();
     recover(1, cluster.path(1), &[2]).unwrap();
-    let one: Node = Service::builder(1, cluster.path(1)).start().await.unwrap();
+    let one: Node = cluster.base(1).start().await.unwrap();
     for name in 0..10 {
         one.write(add(&name.to_string())).await.unwrap();
     }
@@ -106,14 +113,15 @@ async fn the_last_node_goes_on_alone_unless_its_database_is_not_that_of_its_log(
     one.shutdown().await.unwrap();
 
     // As after a crash between a copy and its snapshot.
-    fs::copy(cluster.database(1), cluster.database(2)).unwrap();
+    fs::copy(database(&cluster, 1), database(&cluster, 2)).unwrap();
     assert_stop(
         &recover(2, cluster.path(2), &[1]).unwrap_err(),
         3,
         "has all writes of this node: call `restore` with",
     );
-    restore(cluster.database(2), 2, cluster.path("new")).unwrap();
+    restore(database(&cluster, 2), 2, cluster.path("new")).unwrap();
     let two: Node = Service::builder(2, cluster.path("new"))
+        .timeout(TIMEOUT)
         .start()
         .await
         .unwrap();
@@ -122,17 +130,17 @@ async fn the_last_node_goes_on_alone_unless_its_database_is_not_that_of_its_log(
 
 #[tokio::test]
 async fn the_file_of_a_killed_node_is_restored_only_if_the_loss_is_accepted() {
-    let (old, [node]) = Cluster::of().await;
+    let (old, [node]) = running().await;
     node.write(add("milk")).await.unwrap();
     node.shutdown().await.unwrap();
-    let node: Node = old.start(1).await;
+    let node: Node = start(&old, 1).await;
     node.write(add("tea")).await.unwrap();
     assert_eq!(names(&node).await, "milk,tea");
 
     // The files of an idle node are those that a kill leaves.
     let (new, copy) = (Cluster::new(1), old.path("copy"));
-    fs::copy(old.database(1), &copy).unwrap();
-    for file in [&copy, &old.database(1)] {
+    fs::copy(database(&old, 1), &copy).unwrap();
+    for file in [&copy, &database(&old, 1)] {
         let stop = restore(file, 1, new.path(1)).unwrap_err();
         for text in [
             "may lack acknowledged writes",
@@ -143,31 +151,31 @@ async fn the_file_of_a_killed_node_is_restored_only_if_the_loss_is_accepted() {
         }
     }
     restore_unsealed(&copy, 1, new.path(1)).unwrap();
-    assert_eq!(names(&new.start::<Scripts>(1).await).await, "milk");
+    assert_eq!(names(&start::<Scripts>(&new, 1).await).await, "milk");
 }
 
 #[tokio::test]
 async fn nodes_report_that_no_member_has_a_database_that_is_new_enough() {
     const NO_SOURCE: &str = "finds no member whose database is new enough";
-    let (cluster, nodes) = Cluster::of::<3>().await;
+    let (cluster, nodes) = running::<3>().await;
     nodes[0].write(add("milk")).await.unwrap();
-    cluster.compact(&nodes[0], &[1, 2, 3]).await;
+    compact(&cluster, &nodes[0], &[1, 2, 3]).await;
     for node in nodes {
         node.shutdown().await.unwrap();
     }
     let mut nodes: Vec<Node> = Vec::new();
     for id in 1..=3 {
-        fs::rename(cluster.database(id), cluster.path(format!("aside-{id}"))).unwrap();
-        nodes.push(cluster.start(id).await);
+        fs::rename(database(&cluster, id), cluster.path(format!("aside-{id}"))).unwrap();
+        nodes.push(start(&cluster, id).await);
     }
     for node in &nodes {
-        until("the problem", || reports(node, NO_SOURCE)).await;
+        until("the problem is reported", || reports(node, NO_SOURCE)).await;
         assert!(!reports(node, "copies the database"));
     }
 
     nodes.pop().unwrap().shutdown().await.unwrap();
-    fs::rename(cluster.path("aside-3"), cluster.database(3)).unwrap();
-    nodes.push(cluster.start(3).await);
+    fs::rename(cluster.path("aside-3"), database(&cluster, 3)).unwrap();
+    nodes.push(start(&cluster, 3).await);
     for node in &nodes {
         assert_eq!(names(node).await, "milk");
         assert!(!reports(node, NO_SOURCE));

@@ -2,12 +2,15 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
+use raftbare_kit::log::logged;
+use raftbare_kit::wait::{until, until_some};
 use raftbare_server::restore;
 use raftbare_server::sqlite::rusqlite::Connection;
+use tokio::time::timeout;
 
-use crate::cluster::{Cluster, Node, names, reports, until};
-use crate::log::logged;
+use crate::cluster::{Cluster, Node, compact, database, names, reports, running, start};
 use crate::scripts::{add, with_steps};
 
 /// Zeroes the root page of a table that the commands of these tests do not use. The node must be stopped.
@@ -25,7 +28,7 @@ fn damage(path: &Path) {
 
 /// Stops node 3, lets the others drop the entries that it lacks, damages these nodes, and starts all with node 1 as leader.
 async fn with_lagging_member(damaged: &[u64]) -> (Cluster, [Node; 3]) {
-    let (cluster, [one, two, three]) = Cluster::of().await;
+    let (cluster, [one, two, three]) = running().await;
     one.write(add("milk")).await.unwrap();
     assert_eq!(names(&three).await, "milk");
     three.shutdown().await.unwrap();
@@ -33,23 +36,27 @@ async fn with_lagging_member(damaged: &[u64]) -> (Cluster, [Node; 3]) {
     // Only a follower compacts its log while a member is down.
     for (leader, follower) in [(2, 1), (1, 2)] {
         lead(leader, [&one, &two]).await;
-        cluster.compact(&one, &[follower]).await;
+        compact(&cluster, &one, &[follower]).await;
     }
     one.shutdown().await.unwrap();
     two.shutdown().await.unwrap();
     for id in damaged {
-        damage(&cluster.database(*id));
+        damage(&database(&cluster, *id));
     }
-    let (one, two) = (cluster.start(1).await, cluster.start(2).await);
+    let (one, two) = (start(&cluster, 1).await, start(&cluster, 2).await);
     lead(1, [&one, &two]).await;
-    let three = cluster.start(3).await;
+    let three = start(&cluster, 3).await;
     (cluster, [one, two, three])
 }
 
 async fn lead(id: u64, nodes: [&Node; 2]) {
-    let leader = || nodes.into_iter().find(|it| it.status().role.is_leader());
-    until("a leader", || leader().is_some()).await;
-    leader().unwrap().transfer_leadership(id).await.unwrap();
+    let has_moved = async || {
+        let leader = nodes.into_iter().find(|it| it.status().role.is_leader())?;
+        // Raft abandons a transfer if the target does not catch up within an election timeout.
+        let transfer = timeout(Duration::from_secs(2), leader.transfer_leadership(id));
+        transfer.await.ok()?.ok()
+    };
+    until_some("the leadership has moved", has_moved).await;
     names(nodes[id as usize - 1]).await;
 }
 
@@ -62,7 +69,7 @@ async fn a_lagging_member_copies_a_follower_if_the_leader_is_damaged() {
     assert_eq!(names(&three).await, "milk,tea");
     assert_eq!(three.query(STAMPS.into()).await.unwrap(), "0");
     logged(&format!("node 1 {DAMAGED}")).await;
-    until("the end of the problem", || !reports(&three, DAMAGED)).await;
+    until("the problem ends", || !reports(&three, DAMAGED)).await;
 }
 
 #[tokio::test]
@@ -71,26 +78,26 @@ async fn a_lagging_member_keeps_its_file_if_all_others_are_damaged() {
     let applied = one.status().applied;
     for id in [1, 2] {
         let problem = format!("node {id} {DAMAGED}");
-        until("a copy", || {
+        until("a copy has arrived", || {
             reports(&three, &problem) || three.status().applied >= applied
         })
         .await;
     }
     three.shutdown().await.unwrap();
-    let kept = Connection::open(cluster.database(3)).unwrap();
+    let kept = Connection::open(database(&cluster, 3)).unwrap();
     assert_eq!(kept.query_one(STAMPS, [], |row| row.get(0)), Ok(0));
 }
 
 #[tokio::test]
 async fn a_damaged_node_keeps_the_older_backup() {
-    let (cluster, [node]) = Cluster::of().await;
+    let (cluster, [node]) = running().await;
     let backup = cluster.path("backup");
     node.backup(&backup).await.unwrap();
     let good = fs::read(&backup).unwrap();
     node.shutdown().await.unwrap();
-    damage(&cluster.database(1));
+    damage(&database(&cluster, 1));
 
-    let node: Node = cluster.start(1).await;
+    let node: Node = start(&cluster, 1).await;
     let error = node.backup(&backup).await.unwrap_err().to_string();
     assert!(error.contains("database is damaged"), "{error}");
     assert!(fs::read(&backup).unwrap() == good);
@@ -100,7 +107,7 @@ async fn a_damaged_node_keeps_the_older_backup() {
 
 #[tokio::test]
 async fn a_backup_does_not_replace_a_file_of_the_database() {
-    let (cluster, [node]) = Cluster::of().await;
+    let (cluster, [node]) = running().await;
     for name in [
         "state.sqlite",
         "state.sqlite-wal",
@@ -123,10 +130,10 @@ async fn a_stale_full_text_index_does_not_count_as_damage() {
         "CREATE VIRTUAL TABLE words USING fts4 (name, content=items)"
     );
     let cluster = Cluster::new(1);
-    let one = cluster.start::<Indexed>(1).await;
+    let one = start::<Indexed>(&cluster, 1).await;
     one.write(add("milk")).await.unwrap();
-    cluster.compact(&one, &[1]).await;
-    let two = cluster.start::<Indexed>(2).await;
+    compact(&cluster, &one, &[1]).await;
+    let two = start::<Indexed>(&cluster, 2).await;
     assert_eq!(two.write(add("tea")).await, Ok(2));
     two.backup(cluster.path("backup")).await.unwrap();
     restore(cluster.path("backup"), 1, cluster.path("new")).unwrap();

@@ -2,17 +2,18 @@
 
 use std::fs;
 
+use raftbare_kit::wait::TIMEOUT;
 use raftbare_server::sqlite::rusqlite::Connection;
 use raftbare_server::{Context, Error, StateMachine};
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
-use crate::cluster::{Cluster, FOREVER, Node, assert_stop, names};
+use crate::cluster::{Node, assert_stop, compact, database, names, refusal, running, start};
 use crate::scripts::{NAMES, Scripts, add};
 
 #[tokio::test]
 async fn other_programs_can_read_the_file_of_a_stopped_node_but_not_change_it() {
-    let (cluster, [node]) = Cluster::of().await;
+    let (cluster, [node]) = running().await;
     node.write(add("milk")).await.unwrap();
     node.shutdown().await.unwrap();
     assert_eq!(
@@ -21,7 +22,7 @@ async fn other_programs_can_read_the_file_of_a_stopped_node_but_not_change_it() 
         "the store and one file"
     );
 
-    let other = Connection::open(cluster.database(1)).unwrap();
+    let other = Connection::open(database(&cluster, 1)).unwrap();
     assert_eq!(
         other.query_one(NAMES, [], |row| row.get(0)),
         Ok("milk".to_owned())
@@ -30,16 +31,16 @@ async fn other_programs_can_read_the_file_of_a_stopped_node_but_not_change_it() 
     assert!(error.to_string().contains("readonly"), "{error}");
     drop(other);
 
-    let node: Node = cluster.start(1).await;
+    let node: Node = start(&cluster, 1).await;
     assert_eq!(node.write(add("tea")).await, Ok(2));
 }
 
 #[tokio::test]
 async fn a_node_whose_file_is_changed_while_it_runs_stops_and_gets_a_copy() {
-    let (cluster, [one, _two, three]) = Cluster::of().await;
+    let (cluster, [one, _two, three]) = running().await;
     one.write(add("milk")).await.unwrap();
     assert_eq!(names(&three).await, "milk");
-    Connection::open(cluster.database(3))
+    Connection::open(database(&cluster, 3))
         .unwrap()
         .execute("DELETE FROM items", [])
         .unwrap();
@@ -54,25 +55,28 @@ async fn a_node_whose_file_is_changed_while_it_runs_stops_and_gets_a_copy() {
         Err(Error::Stopped(_))
     ));
 
-    fs::remove_file(cluster.database(3)).unwrap();
-    assert_eq!(names(&cluster.start::<Scripts>(3).await).await, "milk,tea");
+    fs::remove_file(database(&cluster, 3)).unwrap();
+    assert_eq!(
+        names(&start::<Scripts>(&cluster, 3).await).await,
+        "milk,tea"
+    );
 }
 
 #[cfg(unix)]
 #[tokio::test]
 async fn a_node_whose_wal_is_unlinked_stops_and_keeps_its_writes() {
-    let (cluster, [node]) = Cluster::of().await;
+    let (cluster, [node]) = running().await;
     node.write(add("milk")).await.unwrap();
     // From here on, only the WAL has the row.
-    cluster.compact(&node, &[1]).await;
+    compact(&cluster, &node, &[1]).await;
     fs::remove_file(cluster.path(1).join("state.sqlite-wal")).unwrap();
-    let stop = timeout(FOREVER, node.stopped()).await;
+    let stop = timeout(TIMEOUT, node.stopped()).await;
     assert_stop(
         &stop.expect("the node stops"),
         3,
         "`state.sqlite-wal` was deleted",
     );
-    assert_eq!(names(&cluster.start::<Scripts>(1).await).await, "milk");
+    assert_eq!(names(&start::<Scripts>(&cluster, 1).await).await, "milk");
 }
 
 #[derive(Default, Serialize, Deserialize)]
@@ -88,10 +92,14 @@ impl StateMachine for InMemory {
 
 #[tokio::test]
 async fn a_folder_that_is_not_whole_or_of_another_kind_is_refused() {
-    let (cluster, [node]) = Cluster::of().await;
-    cluster.compact(&node, &[1]).await;
+    let (cluster, [node]) = running().await;
+    compact(&cluster, &node, &[1]).await;
     node.shutdown().await.unwrap();
-    let stop = cluster.builder::<InMemory>(1).start().await.unwrap_err();
+    let stop = cluster
+        .builder_for::<InMemory>(1)
+        .start()
+        .await
+        .unwrap_err();
     assert_stop(
         &stop,
         3,
@@ -99,38 +107,38 @@ async fn a_folder_that_is_not_whole_or_of_another_kind_is_refused() {
     );
 
     let whole = cluster.path("whole");
-    fs::rename(cluster.database(1), &whole).unwrap();
+    fs::rename(database(&cluster, 1), &whole).unwrap();
     fs::write(
-        cluster.database(1),
+        database(&cluster, 1),
         "not a database, but long enough to have a header",
     )
     .unwrap();
     assert_stop(
-        &cluster.refusal::<Scripts>(1).await,
+        &refusal::<Scripts>(&cluster, 1).await,
         3,
         "file is not a database",
     );
-    fs::remove_file(cluster.database(1)).unwrap();
+    fs::remove_file(database(&cluster, 1)).unwrap();
     assert_stop(
-        &cluster.start::<Scripts>(1).await.stopped().await,
+        &start::<Scripts>(&cluster, 1).await.stopped().await,
         3,
         "missing or older than the log",
     );
 
-    fs::rename(&whole, cluster.database(1)).unwrap();
+    fs::rename(&whole, database(&cluster, 1)).unwrap();
     fs::remove_dir_all(cluster.path(1).join("store")).unwrap();
     assert_stop(
-        &cluster.refusal::<Scripts>(1).await,
+        &refusal::<Scripts>(&cluster, 1).await,
         3,
         "has no log: call `restore`",
     );
 
     fs::remove_dir_all(cluster.path(1)).unwrap();
-    let node = cluster.builder::<InMemory>(1).start().await.unwrap();
+    let node = cluster.builder_for::<InMemory>(1).start().await.unwrap();
     node.write(()).await.unwrap();
     node.shutdown().await.unwrap();
     assert_stop(
-        &cluster.refusal::<Scripts>(1).await,
+        &refusal::<Scripts>(&cluster, 1).await,
         3,
         "its state in memory, but this program has it in a database",
     );

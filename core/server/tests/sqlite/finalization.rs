@@ -1,10 +1,14 @@
 //! The comparison of the steps before a version is finalized.
 
+use raftbare_kit::log::logged;
+use raftbare_kit::wait::until;
 use raftbare_server::sqlite::{Database, Sqlite};
 use raftbare_server::{Problem, Service};
 
-use crate::cluster::{Cluster, assert_stop, reports, until, until_problem, until_version};
-use crate::log::logged;
+use crate::cluster::{
+    Cluster, assert_stop, deploy, redeploy, refusal, reports, running, start, until_problem,
+    until_version,
+};
 use crate::scripts::{Scripts, add, script, with_steps};
 
 const TABLES: &str = Scripts::<1>::SCHEMA[0];
@@ -24,18 +28,18 @@ async fn a_step_is_not_finalized_while_its_texts_differ() {
         TABLES,
         " CREATE UNIQUE INDEX by_data\n\tON items (data)"
     );
-    let (cluster, nodes) = Cluster::of::<3>().await;
+    let (cluster, nodes) = running::<3>().await;
     for node in nodes {
         node.shutdown().await.unwrap();
     }
-    let one = cluster.start::<Plain>(1).await;
+    let one = start::<Plain>(&cluster, 1).await;
     let (two, three) = (
-        cluster.start::<Unique>(2).await,
-        cluster.start::<Unique>(3).await,
+        start::<Unique>(&cluster, 2).await,
+        start::<Unique>(&cluster, 3).await,
     );
     assert_eq!(two.write(add("milk")).await, Ok(1));
     assert_eq!(two.status().version, 1);
-    until("the problem", || {
+    until("the problem is reported", || {
         let of_one = format!("node 1 {DIFFERS}");
         reports(&one, DIFFERS) && reports(&two, &of_one) && reports(&three, &of_one)
     })
@@ -44,31 +48,31 @@ async fn a_step_is_not_finalized_while_its_texts_differ() {
     assert_eq!(two.status().version, 1);
 
     one.shutdown().await.unwrap();
-    let one = cluster.start::<Spaced>(1).await;
+    let one = start::<Spaced>(&cluster, 1).await;
     until_version(&one, 2).await;
-    until("the end of the problem", || !reports(&two, DIFFERS)).await;
+    until("the problem ends", || !reports(&two, DIFFERS)).await;
 }
 
 #[tokio::test]
 async fn a_new_cluster_finalizes_only_the_steps_that_are_equal() {
     let cluster = Cluster::new(2);
     let (one, two) = (
-        cluster.start::<Plain>(1).await,
-        cluster.start::<Unique>(2).await,
+        start::<Plain>(&cluster, 1).await,
+        start::<Unique>(&cluster, 2).await,
     );
     assert_eq!(one.write(add("milk")).await, Ok(1));
     assert_eq!(one.status().version, 1);
-    until("the problem", || reports(&two, DIFFERS)).await;
+    until("the problem is reported", || reports(&two, DIFFERS)).await;
 }
 
 #[tokio::test]
 async fn different_corrections_of_a_failed_step_are_reported() {
     with_steps!(Empty, TABLES, "");
     let cluster = Cluster::new(2);
-    let nodes = cluster.start_all::<Scripts>().await;
+    let nodes = deploy::<Scripts>(&cluster).await;
     let equal = script(&["INSERT INTO items (data) VALUES (1), (1)"]);
     nodes[0].write(equal).await.unwrap();
-    let nodes = cluster.redeploy::<Unique>(nodes).await;
+    let nodes = redeploy::<Unique>(&cluster, nodes).await;
     for node in &nodes {
         until_problem(node, |it| matches!(it, Problem::CommandPanicked { .. })).await;
     }
@@ -77,17 +81,17 @@ async fn different_corrections_of_a_failed_step_are_reported() {
     }
 
     let (one, two) = (
-        cluster.start::<Plain>(1).await,
-        cluster.start::<Empty>(2).await,
+        start::<Plain>(&cluster, 1).await,
+        start::<Empty>(&cluster, 2).await,
     );
     until_version(&one, 2).await;
     until_version(&two, 2).await;
-    until("the problem", || {
+    until("the problem is reported", || {
         reports(&one, DIFFERS) && reports(&two, DIFFERS)
     })
     .await;
     two.shutdown().await.unwrap();
-    let stop = cluster.refusal::<Plain>(2).await;
+    let stop = refusal::<Plain>(&cluster, 2).await;
     assert_stop(&stop, 3, "move the files `state.sqlite*` aside");
 }
 
@@ -95,10 +99,13 @@ async fn different_corrections_of_a_failed_step_are_reported() {
 async fn white_space_that_changes_the_meaning_of_a_step_is_a_difference() {
     async fn assert_differ<A: Database, B: Database>() {
         let cluster = Cluster::new(2);
-        let start = (cluster.builder(1).start(), cluster.builder(2).start());
+        let start = (
+            cluster.builder_for(1).start(),
+            cluster.builder_for(2).start(),
+        );
         let one: Service<Sqlite<A>> = start.0.await.unwrap();
         let _two: Service<Sqlite<B>> = start.1.await.unwrap();
-        until("the comparison", || {
+        until("the comparison has a result", || {
             reports(&one, DIFFERS) || one.status().version == 2
         })
         .await;

@@ -2,14 +2,10 @@
 
 mod cluster;
 mod commands;
-#[path = "../common/mod.rs"]
-mod common;
 mod copies;
 mod damage;
 mod files;
 mod finalization;
-#[path = "../common/log.rs"]
-mod log;
 mod reads;
 mod rebuilds;
 mod scripts;

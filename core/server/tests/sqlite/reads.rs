@@ -3,19 +3,19 @@
 use std::sync::mpsc::channel;
 use std::time::Duration;
 
-use raftbare_server::sqlite::Sqlite;
-use raftbare_server::{Client, Service};
+use raftbare_kit::wait::until_some;
+use raftbare_server::{Error, Service};
 use tokio::sync::oneshot;
 
-use crate::cluster::{Cluster, FOREVER, Node, assert_invalid, names};
-use crate::scripts::{Scripts, add, script};
+use crate::cluster::{Node, assert_invalid, names, running};
+use crate::scripts::{add, script};
 
 const ENDLESS: &str =
     "WITH RECURSIVE up(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM up) SELECT max(n) FROM up";
 
 #[tokio::test]
 async fn a_long_read_sees_one_moment_and_delays_nobody() {
-    let (_cluster, [node]) = Cluster::of().await;
+    let (_cluster, [node]) = running().await;
     let ((begin, begun), (end, ended)) = (oneshot::channel(), channel());
     let report = node.read(move |db| {
         let count = || db.query_one("SELECT count(*) FROM items", [], |row| row.get::<_, u64>(0));
@@ -40,11 +40,8 @@ async fn a_long_read_sees_one_moment_and_delays_nobody() {
 
 #[tokio::test]
 async fn an_endless_query_is_interrupted_with_a_remedy() {
-    let (cluster, [node]) = Cluster::of().await;
-    let client = Client::<Sqlite<Scripts>>::connect([&cluster.addresses[&1]])
-        .await
-        .unwrap()
-        .with_timeout(FOREVER);
+    let (cluster, [node]) = running().await;
+    let client = cluster.client([1]).await;
     assert_invalid(
         client.query(ENDLESS.into()).await,
         "interrupted after 1.5s: add an index, or run it through `Service`",
@@ -57,19 +54,17 @@ async fn an_endless_query_is_interrupted_with_a_remedy() {
 
     let builder = Service::builder(1, cluster.path(1)).timeout(Duration::from_secs(2));
     let node: Node = builder.start().await.unwrap();
-    // A busy machine can take the rest of the time.
-    let result = loop {
-        match node.query(ENDLESS.into()).await {
-            Err(raftbare_server::Error::TimedOut) => {}
-            result => break result,
-        }
-    };
+    // The interrupt comes 200 ms before the timeout. If the query waits longer than that for a leader or a processor,
+    // `TimedOut` is the correct result.
+    let query =
+        async || Some(node.query(ENDLESS.into()).await).filter(|it| *it != Err(Error::TimedOut));
+    let result = until_some("a query is interrupted before its timeout", query).await;
     assert_invalid(result, "raise `Builder::timeout`");
 }
 
 #[tokio::test]
 async fn the_wal_is_reused_while_commands_and_reads_go_on() {
-    let (cluster, [node]) = Cluster::of().await;
+    let (cluster, [node]) = running().await;
     let wal = cluster.path(1).join("state.sqlite-wal");
     // The number of restarts is in the header.
     let restarts = || {

@@ -2,13 +2,15 @@
 
 use std::fs;
 
+use raftbare_kit::log::logged;
+use raftbare_kit::wait::until;
 use raftbare_server::sqlite::{Database, DatabaseQueries, Sqlite};
 use raftbare_server::{Problem, Service};
 
 use crate::cluster::{
-    Cluster, assert_invalid, assert_stop, reports, until, until_problem, until_version,
+    Cluster, assert_invalid, assert_stop, database, deploy, redeploy, refusal, reports, start,
+    until_problem, until_version,
 };
-use crate::log::logged;
 use crate::scripts::{script, with_steps};
 
 const TABLES: &str = "
@@ -45,9 +47,9 @@ with_steps!(
     )
 );
 
-async fn with_rows(nodes: usize) -> (Cluster, Vec<Service<Sqlite<First>>>) {
-    let cluster = Cluster::new(nodes);
-    let nodes = cluster.start_all::<First>().await;
+async fn with_rows(size: u64) -> (Cluster, Vec<Service<Sqlite<First>>>) {
+    let cluster = Cluster::new(size);
+    let nodes = deploy::<First>(&cluster).await;
     nodes[0].write(script(&ROWS)).await.unwrap();
     (cluster, nodes)
 }
@@ -64,7 +66,7 @@ where
 #[tokio::test]
 async fn a_rebuild_with_foreign_keys_off_keeps_the_child_rows() {
     let (cluster, nodes) = with_rows(3).await;
-    let nodes = cluster.redeploy::<Recipe>(nodes).await;
+    let nodes = redeploy::<Recipe>(&cluster, nodes).await;
     for node in &nodes {
         until_version(node, 2).await;
         assert_eq!(parts(node).await, "3");
@@ -85,7 +87,7 @@ async fn a_step_with_foreign_keys_off_fails_if_it_leaves_orphans() {
         rebuild!("PRAGMA foreign_keys=OFF;", "DELETE FROM items WHERE id = 2")
     );
     let (cluster, nodes) = with_rows(1).await;
-    let nodes = cluster.redeploy::<Orphaning>(nodes).await;
+    let nodes = redeploy::<Orphaning>(&cluster, nodes).await;
     until_problem(&nodes[0], |it| {
         matches!(it, Problem::CommandPanicked { .. })
     })
@@ -93,7 +95,7 @@ async fn a_step_with_foreign_keys_off_fails_if_it_leaves_orphans() {
     logged("step 2 of SCHEMA has failed: a row of `parts` references a row that `ITEMS` lacks")
         .await;
 
-    let nodes = cluster.redeploy::<Recipe>(nodes).await;
+    let nodes = redeploy::<Recipe>(&cluster, nodes).await;
     assert_eq!(parts(&nodes[0]).await, "3");
 }
 
@@ -104,7 +106,7 @@ async fn the_pragma_is_refused_where_it_would_have_no_effect() {
         TABLES,
         rebuild!("SELECT 1; PRAGMA foreign_keys=OFF;", "")
     );
-    let stop = Cluster::new(1).refusal::<Late>(1).await;
+    let stop = refusal::<Late>(&Cluster::new(1), 1).await;
     assert_stop(
         &stop,
         2,
@@ -115,7 +117,7 @@ async fn the_pragma_is_refused_where_it_would_have_no_effect() {
 #[tokio::test]
 async fn a_drop_that_would_cascade_is_not_finalized() {
     let (cluster, nodes) = with_rows(3).await;
-    let nodes = cluster.redeploy::<Cascading>(nodes).await;
+    let nodes = redeploy::<Cascading>(&cluster, nodes).await;
     assert_eq!(
         nodes[0]
             .write(script(&["INSERT INTO parts VALUES (2)"]))
@@ -124,14 +126,14 @@ async fn a_drop_that_would_cascade_is_not_finalized() {
     );
     for node in &nodes {
         assert_eq!(parts(node).await, "4");
-        until("the problem", || reports(node, WAITS)).await;
+        until("the problem is reported", || reports(node, WAITS)).await;
         assert_eq!(node.status().version, 1);
         let early = node.write(script(&["SELECT 1 -- needs step 2"]));
         assert_invalid(early.await, "needs version 2");
     }
     logged("step 2 of SCHEMA is not finalized: dropping `items` would delete or change rows of `parts`").await;
 
-    for node in &cluster.redeploy::<Recipe>(nodes).await {
+    for node in &redeploy::<Recipe>(&cluster, nodes).await {
         until_version(node, 2).await;
         assert_eq!(parts(node).await, "4");
         assert_eq!(node.status().problems, []);
@@ -141,19 +143,19 @@ async fn a_drop_that_would_cascade_is_not_finalized() {
 #[tokio::test]
 async fn rows_that_are_only_in_the_log_hold_back_a_drop() {
     let cluster = Cluster::new(1);
-    let node = cluster.start::<First>(1).await;
+    let node = start::<First>(&cluster, 1).await;
     node.write(script(&ROWS[..1])).await.unwrap();
     node.shutdown().await.unwrap();
-    fs::copy(cluster.database(1), cluster.path("older")).unwrap();
-    let node = cluster.start::<First>(1).await;
+    fs::copy(database(&cluster, 1), cluster.path("older")).unwrap();
+    let node = start::<First>(&cluster, 1).await;
     node.write(script(&ROWS[1..])).await.unwrap();
     node.shutdown().await.unwrap();
     // As after a power failure.
-    fs::rename(cluster.path("older"), cluster.database(1)).unwrap();
+    fs::rename(cluster.path("older"), database(&cluster, 1)).unwrap();
 
-    let node = cluster.start::<Cascading>(1).await;
+    let node = start::<Cascading>(&cluster, 1).await;
     assert_eq!(parts(&node).await, "3");
-    until("the problem", || reports(&node, WAITS)).await;
+    until("the problem is reported", || reports(&node, WAITS)).await;
     assert_eq!(node.write(script(&[])).await, Ok(2));
     assert_eq!(node.status().version, 1);
 }
@@ -161,8 +163,8 @@ async fn rows_that_are_only_in_the_log_hold_back_a_drop() {
 #[tokio::test]
 async fn a_drop_is_finalized_once_no_row_references_the_table() {
     let (cluster, nodes) = with_rows(1).await;
-    let node = &cluster.redeploy::<Cascading>(nodes).await[0];
-    until("the problem", || reports(node, WAITS)).await;
+    let node = &redeploy::<Cascading>(&cluster, nodes).await[0];
+    until("the problem is reported", || reports(node, WAITS)).await;
     let detach = script(&["UPDATE parts SET item = NULL"]);
     node.write(detach).await.unwrap();
     until_version(node, 2).await;
@@ -180,8 +182,8 @@ async fn the_steps_before_a_cascading_drop_are_finalized() {
         "ALTER TABLE stock RENAME TO parts; ALTER TABLE items RENAME TO old; DROP TABLE old"
     );
     let (cluster, nodes) = with_rows(1).await;
-    let node = &cluster.redeploy::<Copying>(nodes).await[0];
-    until("the problem", || reports(node, WAITS)).await;
+    let node = &redeploy::<Copying>(&cluster, nodes).await[0];
+    until("the problem is reported", || reports(node, WAITS)).await;
     assert_eq!(node.status().version, 2);
     let count = node.query("SELECT count(item) FROM stock".into());
     assert_eq!(count.await.unwrap(), "3");
@@ -202,7 +204,7 @@ async fn a_step_that_drops_the_child_table_first_is_finalized() {
          ALTER TABLE new_parts RENAME TO parts"
     );
     let (cluster, nodes) = with_rows(1).await;
-    let node = &cluster.redeploy::<Both>(nodes).await[0];
+    let node = &redeploy::<Both>(&cluster, nodes).await[0];
     until_version(node, 2).await;
     assert_eq!(parts(node).await, "3");
 }
@@ -212,7 +214,7 @@ async fn a_step_that_drops_the_child_table_first_is_finalized() {
 async fn a_new_cluster_runs_all_steps_even_if_they_cascade_into_their_own_rows() {
     with_steps!(Seeded, TABLES, ROWS[0], ROWS[1], rebuild!("", ""));
     let cluster = Cluster::new(1);
-    let node = cluster.start::<Seeded>(1).await;
+    let node = start::<Seeded>(&cluster, 1).await;
     assert_eq!(parts(&node).await, "0");
     assert_eq!(node.status().version, 4);
 }
@@ -226,15 +228,15 @@ async fn the_correction_of_a_failed_step_cannot_cascade() {
     );
     let has_failed = |it: &Problem| matches!(it, Problem::CommandPanicked { .. });
     let (cluster, nodes) = with_rows(3).await;
-    let nodes = cluster.redeploy::<Failing>(nodes).await;
+    let nodes = redeploy::<Failing>(&cluster, nodes).await;
     for node in &nodes {
         until_problem(node, has_failed).await;
     }
 
-    let nodes = cluster.redeploy::<Cascading>(nodes).await;
+    let nodes = redeploy::<Cascading>(&cluster, nodes).await;
     for node in &nodes {
         let has_run = || node.status().version == 2;
-        until("the step", || {
+        until("the step has run", || {
             has_run() || node.status().problems.iter().any(has_failed)
         })
         .await;
@@ -243,7 +245,7 @@ async fn the_correction_of_a_failed_step_cannot_cascade() {
     logged("step 2 of SCHEMA has failed: dropping `items` would delete or change rows of `parts`")
         .await;
 
-    for node in &cluster.redeploy::<Recipe>(nodes).await {
+    for node in &redeploy::<Recipe>(&cluster, nodes).await {
         assert_eq!(parts(node).await, "3");
     }
 }
@@ -258,19 +260,19 @@ async fn a_drop_that_would_violate_a_foreign_key_is_not_finalized() {
     with_steps!(Emptying, PLAIN, rebuild!("DELETE FROM parts;", ""));
     with_steps!(Split, PLAIN, "DELETE FROM parts", rebuild!("", ""));
     let cluster = Cluster::new(1);
-    let nodes = cluster.start_all::<Before>().await;
+    let nodes = deploy::<Before>(&cluster).await;
     nodes[0].write(script(&ROWS)).await.unwrap();
 
-    let nodes = cluster.redeploy::<Violating>(nodes).await;
+    let nodes = redeploy::<Violating>(&cluster, nodes).await;
     assert_held_back(&nodes[0]).await;
     logged(
         "step 2 of SCHEMA is not finalized: dropping `items` would fail, because rows of `parts`",
     )
     .await;
-    let nodes = cluster.redeploy::<Emptying>(nodes).await;
+    let nodes = redeploy::<Emptying>(&cluster, nodes).await;
     assert_held_back(&nodes[0]).await;
     logged("move those statements into an earlier step").await;
-    until_version(&cluster.redeploy::<Split>(nodes).await[0], 3).await;
+    until_version(&redeploy::<Split>(&cluster, nodes).await[0], 3).await;
 }
 
 #[tokio::test]
@@ -280,15 +282,15 @@ async fn a_table_that_restricts_its_own_deletion_holds_back_a_drop() {
     with_steps!(Before, TREE);
     with_steps!(Violating, TREE, rebuild!("", ""));
     let cluster = Cluster::new(1);
-    let nodes = cluster.start_all::<Before>().await;
+    let nodes = deploy::<Before>(&cluster).await;
     let rows = script(&["INSERT INTO items VALUES (1, NULL), (2, 1)"]);
     nodes[0].write(rows).await.unwrap();
-    assert_held_back(&cluster.redeploy::<Violating>(nodes).await[0]).await;
+    assert_held_back(&redeploy::<Violating>(&cluster, nodes).await[0]).await;
 }
 
 async fn assert_held_back<D: Database<Command = Vec<String>>>(node: &Service<Sqlite<D>>) {
     let has_failed = |it: &Problem| matches!(it, Problem::CommandPanicked { .. });
-    until("the check", || {
+    until("the step is checked", || {
         reports(node, WAITS) || node.status().problems.iter().any(has_failed)
     })
     .await;
@@ -308,7 +310,7 @@ async fn a_rebuild_that_leaves_a_reference_to_a_missing_table_is_refused() {
          INSERT INTO items SELECT * FROM old;
          DROP TABLE old"
     );
-    let stop = Cluster::new(1).refusal::<RenamedFirst>(1).await;
+    let stop = refusal::<RenamedFirst>(&Cluster::new(1), 1).await;
     assert_stop(&stop, 2, "`parts` references the missing table `old`");
     assert_stop(
         &stop,
@@ -327,7 +329,7 @@ async fn a_rebuild_refuses_a_double_quoted_name_that_is_no_column() {
             r#"UPDATE items SET name = "full_name""#
         )
     );
-    let stop = Cluster::new(1).refusal::<Misspelt>(1).await;
+    let stop = refusal::<Misspelt>(&Cluster::new(1), 1).await;
     assert_stop(&stop, 2, r#"no such column: "full_name""#);
 }
 
@@ -341,7 +343,7 @@ async fn other_steps_keep_their_missing_tables_and_double_quoted_strings() {
         r#"INSERT INTO items (name) VALUES ("bike")"#
     );
     let cluster = Cluster::new(1);
-    let node = cluster.start::<Lax>(1).await;
+    let node = start::<Lax>(&cluster, 1).await;
     let insert = script(&[r#"INSERT INTO items (name) VALUES ("car")"#]);
     assert_eq!(node.write(insert).await, Ok(2));
 }

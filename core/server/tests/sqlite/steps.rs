@@ -1,36 +1,40 @@
 //! Steps of the schema: upgrades, the way back, and steps that fail.
 
+use raftbare_kit::log::logged;
+use raftbare_kit::wait::until;
 use raftbare_server::Problem;
 use raftbare_server::sqlite::rusqlite::Connection;
 use raftbare_server::sqlite::{Database, Sqlite};
 
-use crate::cluster::{Cluster, Node, assert_invalid, assert_stop, names, until, until_problem};
-use crate::log::logged;
+use crate::cluster::{
+    Cluster, Node, assert_invalid, assert_stop, database, deploy, names, redeploy, refusal,
+    running, start, until_problem,
+};
 use crate::scripts::{Scripts, add, script, with_steps};
 
 const STOCK: &str = "SELECT sum(stock) FROM items";
 
 #[tokio::test]
 async fn a_step_runs_when_the_last_member_has_it() {
-    let (cluster, [one, two, three]) = Cluster::of().await;
+    let (cluster, [one, two, three]) = running().await;
     one.write(add("milk")).await.unwrap();
     one.shutdown().await.unwrap();
     two.shutdown().await.unwrap();
-    let (one, two): (Node<2>, Node<2>) = (cluster.start(1).await, cluster.start(2).await);
+    let (one, two): (Node<2>, Node<2>) = (start(&cluster, 1).await, start(&cluster, 2).await);
     assert_eq!(one.write(add("tea")).await, Ok(2));
     assert_invalid(two.query(STOCK.into()).await, "no such column");
 
     three.shutdown().await.unwrap();
-    let three: Node<2> = cluster.start(3).await;
+    let three: Node<2> = start(&cluster, 3).await;
     for node in [&one, &two, &three] {
-        until("the agreement", || node.status().version == 2).await;
+        until("the version is finalized", || node.status().version == 2).await;
         assert_eq!(node.query(STOCK.into()).await.unwrap(), "14");
     }
 
     // The old program keeps its vote.
     three.shutdown().await.unwrap();
     two.shutdown().await.unwrap();
-    let three: Node<1> = cluster.start(3).await;
+    let three: Node<1> = start(&cluster, 3).await;
     until_problem(&three, |it| matches!(it, Problem::Outdated { version: 2 })).await;
     assert_eq!(one.write(add("rice")).await, Ok(3));
 }
@@ -46,24 +50,24 @@ async fn wrong_steps_are_refused_at_the_start() {
         "CREATE TABLE parts (item REFERENCES items DEFERRABLE INITIALLY DEFERRED)"
     );
     with_steps!(Edited, "CREATE TABLE items (id)");
-    let (cluster, [node]) = Cluster::of().await;
+    let (cluster, [node]) = running().await;
     node.shutdown().await.unwrap();
     assert_stop(
-        &cluster.refusal::<Misspelt>(1).await,
+        &refusal::<Misspelt>(&cluster, 1).await,
         2,
         "step 2 of SCHEMA has failed: no such table: main.itmes",
     );
     assert_stop(
-        &cluster.refusal::<Deferred>(1).await,
+        &refusal::<Deferred>(&cluster, 1).await,
         2,
         "remove INITIALLY DEFERRED",
     );
     assert_stop(
-        &cluster.refusal::<Edited>(1).await,
+        &refusal::<Edited>(&cluster, 1).await,
         3,
         "step 1 of SCHEMA has changed since it has run",
     );
-    assert_eq!(names(&cluster.start::<Scripts>(1).await).await, "");
+    assert_eq!(names(&start::<Scripts>(&cluster, 1).await).await, "");
 }
 
 #[tokio::test]
@@ -79,11 +83,15 @@ async fn steps_can_rebuild_tables_that_are_larger_than_the_cache() {
         "",
         "CREATE VIEW short AS SELECT name FROM items; CREATE VIRTUAL TABLE words USING fts5 (name); ANALYZE"
     );
-    let (cluster, [node]) = Cluster::of().await;
+    let (cluster, [node]) = running().await;
     let big = "INSERT INTO items VALUES (1, 'big', zeroblob(20000000))";
     node.write(script(&[big])).await.unwrap();
     node.shutdown().await.unwrap();
-    let node = cluster.builder::<Sqlite<Rebuilt>>(1).start().await.unwrap();
+    let node = cluster
+        .builder_for::<Sqlite<Rebuilt>>(1)
+        .start()
+        .await
+        .unwrap();
     let index = script(&["INSERT INTO words SELECT name FROM short"]);
     assert_eq!(node.write([add("tea"), index].concat()).await, Ok(2));
     let found =
@@ -102,16 +110,16 @@ async fn a_step_that_fails_on_the_data_waits_for_a_corrected_program() {
         STEPS[1],
         "UPDATE items SET data = id; CREATE UNIQUE INDEX one_each ON items (data)"
     );
-    let (cluster, [node]) = Cluster::of().await;
+    let (cluster, [node]) = running().await;
     node.write(script(&[EQUAL])).await.unwrap();
     node.shutdown().await.unwrap();
-    let node: Node<3> = cluster.start(1).await;
+    let node: Node<3> = start(&cluster, 1).await;
     until_problem(&node, |it| matches!(it, Problem::CommandPanicked { .. })).await;
     logged("step 3 of SCHEMA has failed: UNIQUE constraint failed: items.data").await;
     node.shutdown().await.unwrap();
 
     let node = cluster
-        .builder::<Sqlite<Corrected>>(1)
+        .builder_for::<Sqlite<Corrected>>(1)
         .start()
         .await
         .unwrap();
@@ -121,14 +129,14 @@ async fn a_step_that_fails_on_the_data_waits_for_a_corrected_program() {
 
 #[tokio::test]
 async fn a_node_at_which_a_step_fails_takes_the_database_of_another() {
-    let (cluster, nodes) = Cluster::of::<3>().await;
+    let (cluster, nodes) = running::<3>().await;
     nodes[0]
         .write([add("milk"), add("tea")].concat())
         .await
         .unwrap();
     assert_eq!(names(&nodes[2]).await, "milk,tea");
     // Node 3 gets two rows with equal data, and stops before it notices.
-    Connection::open(cluster.database(3))
+    Connection::open(database(&cluster, 3))
         .unwrap()
         .execute("UPDATE items SET data = 1", [])
         .unwrap();
@@ -137,9 +145,9 @@ async fn a_node_at_which_a_step_fails_takes_the_database_of_another() {
     }
     let mut nodes: Vec<Node<3>> = Vec::new();
     for id in 1..=3 {
-        nodes.push(cluster.start(id).await);
+        nodes.push(start(&cluster, id).await);
     }
-    until("the step", || {
+    until("the step has run", || {
         nodes.iter().all(|it| it.status().version == 3)
     })
     .await;
@@ -157,9 +165,9 @@ async fn a_node_at_which_a_step_fails_takes_the_database_of_another() {
 async fn a_failed_step_cannot_be_skipped_but_can_be_emptied() {
     with_steps!(Emptied, STEPS[0], STEPS[1], "");
     let cluster = Cluster::new(1);
-    let nodes = cluster.start_all::<Scripts<2>>().await;
+    let nodes = deploy::<Scripts<2>>(&cluster).await;
     nodes[0].write(script(&[EQUAL])).await.unwrap();
-    let nodes = cluster.redeploy::<Scripts<3>>(nodes).await;
+    let nodes = redeploy::<Scripts<3>>(&cluster, nodes).await;
     let stalled = || {
         let mut problems = nodes[0].status().problems.into_iter();
         problems.find_map(|it| match it {
@@ -167,10 +175,10 @@ async fn a_failed_step_cannot_be_skipped_but_can_be_emptied() {
             _ => None,
         })
     };
-    until("the failure", || stalled().is_some()).await;
+    until("the step has failed", || stalled().is_some()).await;
     let skip = nodes[0].skip_command(stalled().unwrap()).await;
     assert_invalid(skip, "a step cannot be skipped");
 
-    let nodes = cluster.redeploy::<Emptied>(nodes).await;
+    let nodes = redeploy::<Emptied>(&cluster, nodes).await;
     assert_eq!(nodes[0].write(add("rice")).await, Ok(3));
 }

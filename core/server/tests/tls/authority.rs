@@ -8,7 +8,7 @@ use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, 
 
 /// Makes certificates, in a folder with its own.
 pub(crate) struct Authority {
-    pub(crate) folder: PathBuf,
+    folder: PathBuf,
     issuer: Issuer<'static, KeyPair>,
 }
 
