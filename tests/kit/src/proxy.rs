@@ -16,10 +16,11 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::ports;
 
-/// Proxies have their own thread, so that they keep forwarding while a test blocks.
+/// Proxies have their own threads, so that they keep forwarding while a test blocks. On a busy machine, a single thread would
+/// get too little processor time for the proxies of all tests.
 static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| {
     let mut builder = Builder::new_multi_thread();
-    builder.worker_threads(1).enable_all().build().unwrap()
+    builder.worker_threads(8).enable_all().build().unwrap()
 });
 
 /// The state of the connections through a proxy, in both directions.

@@ -117,19 +117,18 @@ impl Incident {
     }
 
     fn check_log_and_metrics(&mut self, change: LeaderChange) {
-        let mut labels = Cause::LABELS.iter();
-        let (_, label) = labels.find(|it| Some(it.0) == change.cause).unwrap();
-        let name = format!("raftbare_leader_changes_total{{cause=\"{label}\"}} ");
-        wait::blocking(&format!("the metrics count `{change}`"), || {
-            let metrics = &self.cluster.views()[&change.leader].metrics;
-            let count = metrics.iter().find_map(|it| it.strip_prefix(&name))?;
-            (count != "0").then_some(())
-        });
         // A node that is shut down is gone before the sentence exists.
         let is_gone = |id| (change.former, change.cause) == (Some(id), Some(Cause::Shutdown));
         for id in (1..=3).filter(|id| !is_gone(*id)) {
             self.cluster.nodes[id].wait_for_log(&change.to_string());
         }
+        let mut labels = Cause::LABELS.iter();
+        let (_, label) = labels.find(|it| Some(it.0) == change.cause).unwrap();
+        let name = format!("raftbare_leader_changes_total{{cause=\"{label}\"}} ");
+        let leader = &mut self.cluster.nodes[change.leader];
+        leader.send_line("log the metrics");
+        leader.wait_for_log(&name);
+        assert!(!leader.log().contains(&format!("{name}0\n")), "{change}");
     }
 }
 

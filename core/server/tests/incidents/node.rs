@@ -26,14 +26,13 @@ pub(crate) enum Child {
     BusyLoop,
 }
 
-/// The part of its status and its metrics that a node prints.
+/// The part of its status that a node prints.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct View {
     /// With its term.
     pub(crate) leader: Option<(u64, u64)>,
     pub(crate) changes: Vec<LeaderChange>,
     pub(crate) problems: Vec<String>,
-    pub(crate) metrics: Vec<String>,
 }
 
 #[derive(Default, Serialize, Deserialize)]
@@ -143,6 +142,7 @@ async fn run(
                     async move { service.peek(|_| block_while(&IS_THREAD_BLOCKED)).await },
                 );
             }
+            "log the metrics" => eprintln!("{}", service.metrics().await),
             "continue" => {
                 IS_DISK_STALLED.store(false, Relaxed);
                 IS_THREAD_BLOCKED.store(false, Relaxed);
@@ -200,13 +200,11 @@ async fn start(
 async fn show(service: Arc<Service<Count>>) {
     let mut shown = View::default();
     loop {
-        let (status, metrics) = (service.status(), service.metrics().await);
-        let metrics = metrics.lines().filter(|it| it.contains("leader_changes"));
+        let status = service.status();
         let view = View {
             leader: status.leader.map(|id| (id, status.term)),
             changes: status.leader_changes,
             problems: status.problems.iter().map(Problem::to_string).collect(),
-            metrics: metrics.map(String::from).collect(),
         };
         if view != shown {
             println!("{}", serde_json::json!(view));
