@@ -5,9 +5,9 @@ use anyhow::{Context, Result, ensure};
 use std::{
     fs,
     io::{BufRead, BufReader, Write},
-    net::{TcpListener, TcpStream},
+    net::TcpStream,
     path::Path,
-    process::{self, Child, ChildStdout, Command, Stdio},
+    process::{Child, ChildStdout, Command, Stdio},
 };
 
 /// The port in the program of the main README: that of node 1 is one higher.
@@ -38,17 +38,9 @@ pub(crate) fn blocks<'a>(page: &'a str, language: &str) -> impl Iterator<Item = 
     })
 }
 
-/// Returns a port after which six are free. No outgoing connection gets them: systems give those higher ones.
-pub(crate) fn free_port() -> Result<u16> {
-    let first = u16::try_from(10_000 + process::id() % 20_000)?;
-    let is_free = |port: &u16| {
-        let mut next = (1..=6).map(|more| TcpListener::bind(("127.0.0.1", port + more)));
-        next.all(|it| it.is_ok())
-    };
-    (first..30_000)
-        .chain(10_000..first)
-        .find(is_free)
-        .context("no port is free")
+/// Reserves ports for an application that derives those of its nodes from one, and returns the first.
+pub(crate) fn first_port() -> u16 {
+    raftbare_ports::consecutive(7).start
 }
 
 /// A running node.
@@ -89,7 +81,7 @@ impl Node {
 
 /// Starts a node of the example `poll`, and checks that it listens for browsers.
 pub(crate) fn start_poll(command: &mut Command) -> Result<()> {
-    let port = free_port()? + 1;
+    let port = first_port();
     let mut node = Node::start(command.args(["1", &port.to_string()]))?;
     let line = node.line()?;
     ensure!(line.starts_with("Node 1 runs"), "the node says {line:?}");
@@ -103,7 +95,7 @@ pub(crate) fn run(program: &Path, folder: &Path) -> Result<()> {
         fs::remove_dir_all(folder)?;
     }
     fs::create_dir_all(folder)?;
-    let port = free_port()?.to_string();
+    let port = first_port().to_string();
     let start = |id: u64| {
         let mut command = Command::new(program);
         command.arg(id.to_string()).env(VARIABLE, &port);

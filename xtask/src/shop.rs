@@ -2,7 +2,7 @@
 
 use crate::{
     process::{self, program, run_and_read},
-    readme::{Node, free_port},
+    readme::{Node, first_port},
     tools::Tool,
     workspace,
 };
@@ -23,7 +23,7 @@ pub(crate) fn test(file: &Path, folder: &Path) -> Result<()> {
         fs::remove_dir_all(folder)?;
     }
     fs::create_dir_all(folder)?;
-    let port = (free_port()? + 1).to_string();
+    let port = first_port().to_string();
     let shop = |arguments: &[&str]| {
         let mut command = program(file);
         command.env("SHOP_PORT", &port).env("TMPDIR", folder);

@@ -7,7 +7,6 @@ mod cluster;
 #[cfg(feature = "kv")]
 pub mod kv;
 pub mod log;
-pub mod ports;
 pub mod process;
 pub mod proxy;
 pub mod wait;
@@ -15,3 +14,4 @@ pub mod wait;
 pub use cluster::Cluster;
 pub use process::{Process, Processes};
 pub use proxy::{Link, Proxy};
+pub use raftbare_ports as ports;

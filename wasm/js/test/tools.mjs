@@ -97,7 +97,7 @@ function tryListen(port) {
 /**
  * Returns `count` consecutive ports that no other test gets until this process ends, for examples that cannot use port 0.
  *
- * The protocol is that of `tests/kit/src/ports.rs`: a process reserves a block of 100 ports by listening on its first port.
+ * The protocol is that of `tests/kit/ports`: a process reserves a block of 100 ports by listening on its first port.
  * Operating systems give higher ports to outgoing connections.
  */
 export async function reservePorts(count) {

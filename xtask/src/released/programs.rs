@@ -8,7 +8,7 @@ use super::{
 use crate::{
     examples,
     process::{program, root, run, run_and_read},
-    readme::{self, Node, free_port},
+    readme::{self, Node},
     shop,
 };
 use anyhow::{Context, Result, ensure};
@@ -214,7 +214,7 @@ fn jobs(command: &mut Command) -> Result<()> {
 
 /// The witness listens, and locks its data directory. The test `upgrade` runs it with servers.
 fn witness(command: &mut Command) -> Result<()> {
-    let address = format!("127.0.0.1:{}", free_port()? + 1);
+    let address = raftbare_ports::address();
     let arguments = ["--address", &address, "--dir", "data"];
     let mut first = Node::start(again(command, &arguments)?.stderr(Stdio::piped()))?;
     let log = first.process.stderr.take().context("no log")?;
