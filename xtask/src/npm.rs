@@ -143,7 +143,7 @@ fn test_alone(packed: &Path) -> Result<()> {
         trace.args([kind.to_owned(), steps.to_string(), worlds.to_string()]);
     }
     fs::write(consumer.join("trace.txt"), run_and_read(&mut trace)?)?;
-    run(node.env("RAFTBARE_MOST_GZIP", "31400"))
+    run(node.env("RAFTBARE_MOST_GZIP", most_gzip()?.to_string()))
 }
 
 fn test_with_servers(packed: &Path) -> Result<()> {
@@ -152,6 +152,12 @@ fn test_with_servers(packed: &Path) -> Result<()> {
         .args(CLIENT_TESTS)
         .env("RAFTBARE_POLL", workspace::example("poll")?)
         .env("RAFTBARE_SHOP", workspace::example("shop")?))
+}
+
+/// The limit for the module with `Node`, in bytes of gzip. A prebuilt standard library is not optimized for size.
+fn most_gzip() -> Result<u32> {
+    let builds_library = Toolchain::for_target(TARGET)?.builds_library();
+    Ok(if builds_library { 27_500 } else { 31_400 })
 }
 
 fn js() -> PathBuf {

@@ -173,6 +173,11 @@ impl Toolchain {
         command
     }
 
+    /// Whether cargo builds the standard library from its sources.
+    pub(crate) fn builds_library(&self) -> bool {
+        self.debian_linker.is_some() || self.conda.is_some() && self.target != WINDOWS
+    }
+
     fn build_library(&self, cargo: &mut Command) {
         let parts = if self.has_system() {
             "std"

@@ -1,6 +1,10 @@
 //! A program that calls what `node.rs` leaves out, too: the codec, the notation, a replica, and witnesses.
 #![no_std]
 #![no_main]
+#![allow(
+    clippy::suspicious_map,
+    reason = "`count` drives the iterator, so that its code is linked"
+)]
 
 extern crate alloc;
 
