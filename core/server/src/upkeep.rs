@@ -1,11 +1,12 @@
 //! [`Upkeep`]: the care for the state between the turns of a node.
 
+use std::ops::{Deref, DerefMut};
 use std::thread;
 
 use raftbare::replica::{Problem, Trouble};
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{
-    Comparing, Engine, Healing, Replicated, Stall, Tidying, describe, read_command,
+    Engine, Healing, Maintenance, Replicated, Stall, describe, read_command,
 };
 use tracing::error;
 
@@ -17,21 +18,17 @@ const MAY_BE_ACKNOWLEDGED: Trouble = Trouble::new(
      binary, or a corrected one",
 );
 
+/// [`Maintenance`] with logging. New steps belong there, so that the simulator runs them too.
 pub(crate) struct Upkeep {
-    healing: Healing,
-    tidying: Tidying,
-    pub(crate) comparing: Comparing,
+    maintenance: Maintenance,
     /// The stall that the log has named.
     named: Option<Stall>,
 }
 
 impl Upkeep {
     pub(crate) fn new(healing: Healing) -> Self {
-        let (tidying, comparing) = Default::default();
         Self {
-            healing,
-            tidying,
-            comparing,
+            maintenance: Maintenance::new(healing),
             named: None,
         }
     }
@@ -43,9 +40,7 @@ impl Upkeep {
         now_ms: u64,
     ) {
         self.name_command(engine);
-        discard(self.healing.step(engine, now_ms));
-        self.tidying.step(engine, now_ms);
-        self.comparing.step(engine);
+        discard(self.maintenance.step(engine, now_ms));
     }
 
     pub(crate) fn problems<M: StateMachine>(
@@ -67,6 +62,20 @@ impl Upkeep {
                 read_command::<M>(bytes).map_or_else(|_| describe(&bytes), |it| describe(&it));
             error!(index, session, %command, "cannot apply a command");
         }
+    }
+}
+
+impl Deref for Upkeep {
+    type Target = Maintenance;
+
+    fn deref(&self) -> &Maintenance {
+        &self.maintenance
+    }
+}
+
+impl DerefMut for Upkeep {
+    fn deref_mut(&mut self) -> &mut Maintenance {
+        &mut self.maintenance
     }
 }
 
