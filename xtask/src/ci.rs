@@ -168,7 +168,10 @@ mod tests {
         assert!(!chosen("").contains(&"bench-lint"));
         assert_eq!(chosen("--only bench-lint"), ["bench-lint"]);
         assert_eq!(chosen("--only host"), ["rust"]);
-        assert_eq!(chosen("--long --from released-npm"), all[all.len() - 2..]);
+        assert_eq!(
+            chosen("--long --from released-boards"),
+            all[all.len() - 2..]
+        );
         assert_eq!(chosen("--long --skip docs,kv").len(), all.len() - 2);
     }
 

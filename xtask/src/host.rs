@@ -11,6 +11,11 @@ pub(crate) fn test() -> Result<()> {
     run(cargo().args(["test", "--locked", "--no-fail-fast"]))
 }
 
+/// Runs the ignored test of the server that provokes elections.
+pub(crate) fn incidents() -> Result<()> {
+    run(cargo().args(["test", "--locked", "--test=incidents", "--", "--ignored"]))
+}
+
 /// Builds the documentation with its private items, which also finds public links to private items.
 pub(crate) fn docs() -> Result<()> {
     run(cargo()

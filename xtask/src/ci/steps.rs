@@ -46,6 +46,7 @@ pub(super) const REAL_TIME: &[Step] = &[
     step("released", "released Rust programs, and clusters of mixed versions", released::run, &[History, Sqlite]),
     step("released-npm", "released JavaScript programs", released::npm, &[History, Cross, Node, Browser, Namespaces]),
     step("released-boards", "released firmware", released::boards, &[History, Cross, Qemu, Node]),
+    step("incidents", "the reported causes of 100 provoked elections", host::incidents, &[]).long_only(),
 ];
 
 /// Deprecated names that are still accepted, and the step that includes each.
