@@ -17,7 +17,6 @@ mod cuts;
 mod kept;
 mod leaving;
 mod limits;
-mod live; // the harness: replicas whose timers run
 mod members;
 mod members_under_load;
 mod narrow;
@@ -36,7 +35,7 @@ mod store; // the harness: what is stored
 mod strange_chunks;
 mod taking_snapshots;
 mod tickets;
-mod timed; // the harness: replicas with delays
+mod timed; // the harness: replicas with timers and delays
 mod transfers;
 mod witnessed; // the harness: two replicas and a witness
 mod witnesses;

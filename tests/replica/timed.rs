@@ -1,9 +1,9 @@
 //! The harness for figures over time: replicas with timers, links that have a delay and a width, and disks that take
 //! time to sync. All of it in simulated time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use raftbare::replica::{Batch, Change, Output, Replica, ReplicaOptions, Stored};
+use raftbare::replica::{Batch, Change, Output, Replica, ReplicaOptions, Stored, Ticket};
 use raftbare::{ClusterConfig, LogIndex, LogPosition, Message, Role};
 use raftbare_sim::random::Random;
 use raftbare_tests::values::{id, ids};
@@ -50,13 +50,54 @@ pub(crate) struct Member {
     pub(crate) loads: usize,
 }
 
+/// How a ticket has ended.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum End {
+    Applied,
+    Config(ClusterConfig),
+    Unknown,
+    Rejected,
+}
+
+/// The outputs that clients see, by node.
+#[derive(Default)]
+pub(crate) struct History {
+    pub(crate) commands: BTreeMap<u64, Vec<Vec<u8>>>,
+    pub(crate) ends: BTreeMap<(u64, Ticket), End>,
+}
+
+impl History {
+    fn record(&mut self, node: u64, output: Output<'_, Vec<u8>>) {
+        let (ticket, end) = match output {
+            Output::Apply {
+                payload, ticket, ..
+            } => {
+                self.commands.entry(node).or_default().push(payload.clone());
+                (ticket, End::Applied)
+            }
+            Output::ConfigCommitted { config, ticket, .. } => (ticket, End::Config(config)),
+            Output::Unknown(ticket) => (Some(ticket), End::Unknown),
+            Output::Rejected(ticket) => (Some(ticket), End::Rejected),
+            other => panic!("{other:?}"),
+        };
+        if let Some(ticket) = ticket {
+            let other = self.ends.insert((node, ticket), end);
+            assert_eq!(other, None, "{ticket} ends twice");
+        }
+    }
+}
+
 /// Nodes from 1 on. All snapshots have the same bytes.
 pub(crate) struct Timed {
     pub(crate) members: BTreeMap<u64, Member>,
+    /// Nodes that stand still, and neither send nor receive.
+    pub(crate) paused: BTreeSet<u64>,
+    /// Only if it was asked for, because it keeps every command.
+    pub(crate) history: Option<History>,
     options: ReplicaOptions,
     random: Random,
-    /// Envelopes by the time when they arrive, each with its number, so that none overtakes another.
-    wire: BTreeMap<(u64, u64), (u64, Vec<u8>)>,
+    /// Envelopes by the time when they arrive, each with its number, so that none overtakes another: sender, receiver, bytes.
+    wire: BTreeMap<(u64, u64), (u64, u64, Vec<u8>)>,
     sent: u64,
     pub(crate) now_us: u64,
     state: Vec<u8>,
@@ -81,6 +122,8 @@ impl Timed {
     pub(crate) fn with_sites(options: &ReplicaOptions, sites: &[Site]) -> Self {
         let mut this = Self {
             members: BTreeMap::new(),
+            paused: BTreeSet::new(),
+            history: None,
             options: options.clone(),
             random: Random::new(1),
             wire: BTreeMap::new(),
@@ -99,6 +142,15 @@ impl Timed {
         this.pass(700);
         assert_eq!(this.leader(), 1);
         this
+    }
+
+    /// Nodes 1 to 3 with default options, led by node 1, and a [`History`]. The seed decides later timeouts.
+    pub(crate) fn with_history(seed: u64) -> Self {
+        Self {
+            history: Some(History::default()),
+            random: Random::new(seed),
+            ..Self::new(&ReplicaOptions::default(), 1)
+        }
     }
 
     /// Starts a node with an empty disk.
@@ -134,6 +186,14 @@ impl Timed {
         let (&leader, _) = leaders.next().expect("there is a leader");
         assert!(leaders.next().is_none(), "there is one leader");
         leader
+    }
+
+    /// The leader of the newest term among the nodes that run.
+    pub(crate) fn newest_leader(&self) -> Option<u64> {
+        let members = self.members.iter().filter(|it| !self.paused.contains(it.0));
+        let nodes = members.filter_map(|it| Some(it.1.replica.as_ref()?.node()));
+        let leaders = nodes.filter(|it| it.role().is_leader());
+        Some(leaders.max_by_key(|it| it.current_term())?.id().get())
     }
 
     /// The configuration in force at this node.
@@ -202,13 +262,15 @@ impl Timed {
             while let Some(entry) = self.wire.first_entry()
                 && entry.key().0 <= self.now_us
             {
-                let (to, bytes) = entry.remove();
-                let member = self.member(to);
+                let (from, to, bytes) = entry.remove();
+                let is_cut = self.paused.contains(&from) || self.paused.contains(&to);
+                let member = self.members.get_mut(&to).expect("a node");
                 let is_busy = member.site.drops_chunks && member.writing.is_some();
-                let is_dropped = is_busy && bytes.first() == Some(&CHUNK);
+                let is_dropped = is_cut || is_busy && bytes.first() == Some(&CHUNK);
                 if let Some(replica) = member.replica.as_mut().filter(|_| !is_dropped) {
                     // A node with lower limits refuses what is too long for it.
-                    let _ = replica.receive(&bytes);
+                    let is_taken = replica.receive(&bytes).is_ok();
+                    assert!(is_taken || self.history.is_none(), "an envelope is refused");
                 }
             }
             let nodes: Vec<u64> = self.members.keys().copied().collect();
@@ -231,7 +293,7 @@ impl Timed {
     fn run(&mut self, node: u64) {
         let now = self.now_us;
         let member = self.members.get_mut(&node).expect("a node");
-        let Some(replica) = &mut member.replica else {
+        let (Some(replica), false) = (&mut member.replica, self.paused.contains(&node)) else {
             return;
         };
         if member.timer_us <= now {
@@ -291,7 +353,12 @@ impl Timed {
                         member.loads += 1;
                         continue;
                     }
-                    _ => continue,
+                    other => {
+                        if let Some(history) = &mut self.history {
+                            history.record(node, other);
+                        }
+                        continue;
+                    }
                 };
                 envelopes.push((to, bytes));
             }
@@ -322,7 +389,7 @@ impl Timed {
             .delay_us
             .max(self.members[&to].site.delay_us);
         self.sent += 1;
-        self.wire.insert((time, self.sent), (to, bytes));
+        self.wire.insert((time, self.sent), (from, to, bytes));
     }
 
     /// The lengths of the payloads after the start of the log, up to the snapshot. All are of the first term.
