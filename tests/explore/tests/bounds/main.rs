@@ -9,7 +9,6 @@ use raftbare_explore::step::Local;
 use raftbare_explore::trace;
 use raftbare_sim::script::Script;
 
-#[path = "bounds/witness.rs"]
 mod witness;
 
 fn ids(ids: &[u64]) -> Vec<NodeId> {
