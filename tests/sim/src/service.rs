@@ -34,9 +34,9 @@ use raftbare_service::{Context, StateMachine};
 
 use crate::random::Random;
 
-mod disk;
+#[doc(hidden)]
+pub mod cluster;
 mod history;
-mod member;
 pub mod world;
 
 pub use history::{Condition, Draw};
@@ -46,6 +46,9 @@ use world::World;
 ///
 /// `next_command` draws the next command of a client. Nodes crash between any two writes, disks are slow, clocks run at
 /// different speeds, and messages get lost, come late or come twice. Nothing runs before [`Simulate::run`].
+///
+/// The nodes run the maintenance steps of a server: they agree on a version, expire sessions, compare checksums of their
+/// states, and diagnose changes of the leader. A server would also skip a command that panics; here the panic fails the run.
 pub fn simulate<M: StateMachine>(
     next_command: impl FnMut(&mut Random) -> M::Command + 'static,
 ) -> Simulate<M> {
@@ -92,6 +95,7 @@ impl<M: StateMachine> Simulate<M> {
     /// - Each write is applied exactly once, and gets the answer that the order of the log gives it.
     /// - Writes and reads are linearizable, whichever node they are sent to.
     /// - All nodes have the same state after the same command, also after a restart or a snapshot.
+    /// - The state machine does not panic.
     /// - When all faults end, every request gets its answer.
     ///
     /// # Panics

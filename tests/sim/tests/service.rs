@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::collections::{BTreeMap, HashMap};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use raftbare::NodeId;
 use raftbare_service::{Context, StateMachine};
 use raftbare_sim::random::Random;
 use raftbare_sim::service::Condition;
@@ -91,6 +92,65 @@ fn enough_happens_in_the_worlds() {
     println!("{writes} writes, {reads} reads, {snapshots} replayed snapshots");
     assert!(snapshots > 200, "{snapshots}");
     assert!(writes > 8_000 && reads > 3_000, "{writes}, {reads}");
+}
+
+#[test]
+fn the_nodes_run_the_maintenance_steps_of_a_server() {
+    let (mut expired, mut compared, mut diagnosed) = (0, 0, 0);
+    for seed in 0..20 {
+        let mut next = draw;
+        let always: Condition<Locks> = Box::new(|_, _| true);
+        let mut world = World::new(seed, &mut next, &always);
+        assert_eq!(world.run(), Ok(()), "seed {seed}");
+        expired += world.expired_sessions();
+        for (id, node) in world.cluster().processes() {
+            let comparing = &node.maintenance.as_ref().unwrap().comparing;
+            compared += (1..=5)
+                .filter(|&it| comparing.equal_at(NodeId::new(it)) > 0)
+                .count();
+            diagnosed += world.cluster().hosts[&id].leader_changes.len();
+        }
+    }
+    println!("{expired} expired sessions, {compared} equal checksums, {diagnosed} leader changes");
+    assert!(expired >= 5 && compared >= 5 && diagnosed >= 20);
+}
+
+/// The time of the last command.
+#[derive(Default, Serialize, Deserialize)]
+struct Stamp(u64);
+
+impl StateMachine for Stamp {
+    type Command = u8;
+    type Answer = ();
+
+    fn apply(&mut self, command: u8, context: &Context) {
+        assert_ne!(command, 7, "unlucky");
+        self.0 = context.time_ms;
+    }
+}
+
+/// A server would skip the command, and go on.
+#[test]
+fn a_panic_fails_the_run_with_its_command_and_seed() {
+    let text = failure::<Stamp>(|random| random.below(50) as u8);
+    for part in [
+        "has panicked at command ",
+        ", 7: ",
+        "unlucky",
+        "RAFTBARE_SEED=0",
+    ] {
+        assert!(text.contains(part), "{text}");
+    }
+    let text = failure::<Stamp>(|_| panic!("no command"));
+    assert!(text.contains("panicked: no command\n\nseed 0"), "{text}");
+}
+
+/// The entries of session expiry advance the time too. Seeds 0 to 19 have some.
+#[test]
+fn a_condition_is_checked_only_when_the_state_machine_has_run() {
+    simulate::<Stamp>(|_| 0)
+        .always(|stamp, context| stamp.0 == context.time_ms)
+        .run();
 }
 
 /// The panic message of `run`.

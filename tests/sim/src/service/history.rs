@@ -1,18 +1,19 @@
 //! Compares the answers to clients with the log.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use raftbare_service::driver::ReplicatedState;
 use raftbare_service::engine::{
-    ADVICE, Error, Replicated, command_in, contrast, describe, read_answer, read_command,
+    ADVICE, Error, Replicated, Written, command_in, contrast, describe, read_answer, read_command,
 };
 use raftbare_service::{Context, StateMachine};
 
-use crate::random::{Random, mix};
+use super::cluster::{bytes_of, digest};
+use crate::random::Random;
 
 /// Draws the next command of a client.
 pub type Draw<C> = dyn FnMut(&mut Random) -> C;
@@ -73,13 +74,31 @@ impl<'a, M: StateMachine> History<'a, M> {
         self.digests.len() as u64 - 1
     }
 
+    /// Returns the number of sessions that have written and are no longer in the state.
+    pub(super) fn expired_sessions(&self) -> usize {
+        let opened: BTreeSet<_> = self.writes.keys().map(|it| it.0).collect();
+        let ledger = self.reference.rows(0).expect("sessions can be encoded");
+        opened.len().saturating_sub(ledger.sessions.len())
+    }
+
     /// Takes the next committed entry. `None`: it is no command.
     pub(super) fn commit(&mut self, payload: Option<&[u8]>) -> Result<(), String> {
         let index = self.digests.len() as u64;
         if let Some(payload) = payload {
+            let (wakes_at, version) = (
+                self.reference.machine().wakes_at(),
+                self.reference.version(),
+            );
             let written = self.reference.apply(index, payload);
             let written = written.map_err(|error| format!("command {index}: {error}"))?;
             self.log.push((index, payload.to_vec()));
+            // Repeated writes and the entries of session expiry advance the time without a call of the state machine.
+            let is_new = |it: &Written| {
+                it.answer.is_some() && !self.writes.contains_key(&(it.session, it.number))
+            };
+            let has_run = written.as_ref().is_some_and(is_new)
+                || wakes_at.is_some_and(|it| it <= self.reference.time_ms())
+                || version != self.reference.version();
             if let Some(written) = written
                 && let Some(answer) = written.answer
             {
@@ -95,7 +114,7 @@ impl<'a, M: StateMachine> History<'a, M> {
             let mut context = Context::default();
             (context.index, context.time_ms) = (index, self.reference.time_ms());
             context.version = self.reference.version();
-            if !(self.always)(self.reference.machine(), &context) {
+            if has_run && !(self.always)(self.reference.machine(), &context) {
                 return Err(format!(
                     "the condition of `always` is broken at index {index}"
                 ));
@@ -210,27 +229,11 @@ impl<'a, M: StateMachine> History<'a, M> {
     }
 }
 
-fn command_text<M: StateMachine>(payload: &[u8]) -> String {
+pub(super) fn command_text<M: StateMachine>(payload: &[u8]) -> String {
     let command = command_in(payload).and_then(|it| read_command::<M>(it).ok());
     command.map_or_else(|| "the time".into(), |it| describe(&it))
 }
 
 fn digest_of<M: StateMachine>(state: &Replicated<M>) -> u64 {
     digest(&bytes_of(state))
-}
-
-/// The state as a snapshot has it. If it cannot be encoded, there are no bytes.
-pub(super) fn bytes_of<M: StateMachine>(state: &Replicated<M>) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    let saved = state.save(&mut bytes);
-    saved.map_or_else(|_| Vec::new(), |()| bytes)
-}
-
-fn digest(bytes: &[u8]) -> u64 {
-    let words = bytes.chunks(8).map(|chunk| {
-        let mut word = [0; 8];
-        word[..chunk.len()].copy_from_slice(chunk);
-        u64::from_le_bytes(word)
-    });
-    words.fold(bytes.len() as u64, |sum, word| mix(sum ^ mix(word)))
 }

@@ -1,31 +1,26 @@
-//! [`World`]: a cluster with one seed, its clients and its troubles, in simulated time.
+//! [`World`]: a cluster with one seed, its clients and its faults, in simulated time.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use raftbare::replica::ReplicaOptions;
+use raftbare::replica::Problem;
 use raftbare::{LogIndex, LogPosition, NodeId};
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Engine, Options, Output};
+use raftbare_service::engine::{ADVICE, Engine, RequestId};
 
-use super::history::{Condition, Draw, History, Request};
-use super::member::Member;
-use crate::random::Random;
+use super::cluster::{Cluster, Config, bytes_of, panic_message};
+use super::history::{Condition, Draw, History, Request, command_text};
 
 /// A simulated cluster.
 pub struct World<'a, M: StateMachine> {
-    now_ms: u64,
-    random: Random,
-    options: Options,
-    members: Vec<Member<M>>,
-    /// Packets by the time when they arrive: from, to, bytes.
-    wire: BTreeMap<(u64, u64), (NodeId, NodeId, Vec<u8>)>,
-    sent: u64,
-    /// A node that nothing reaches and nothing leaves.
-    cut_off: Option<NodeId>,
-    loss: u64,
+    cluster: Cluster<M>,
+    /// The requests that have no response yet, by node.
+    requests: BTreeMap<(u64, RequestId), Request>,
+    /// The index at which the state of each node was compared last.
+    checked: BTreeMap<u64, u64>,
     next_command: &'a mut Draw<M::Command>,
     history: History<'a, M>,
 }
@@ -33,13 +28,17 @@ pub struct World<'a, M: StateMachine> {
 impl<M: StateMachine> core::fmt::Debug for World<'_, M> {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         f.debug_struct("World")
-            .field("now_ms", &self.now_ms)
+            .field("now_ms", &self.now_ms())
             .finish_non_exhaustive()
     }
 }
 
 impl<'a, M: StateMachine> World<'a, M> {
     const TROUBLE_MS: u64 = 15_000;
+    const TIMEOUT_MS: u64 = 8_000;
+    /// Short enough for sessions to expire within a run. Like a server's limit, it outlasts every retry of a write, even
+    /// with drifting clocks and late packets.
+    const SESSION_MS: u64 = Self::TIMEOUT_MS + 2_000;
     /// How long a healed cluster can take to answer all requests.
     const PEACE_MS: u64 = 10_000;
 
@@ -49,57 +48,71 @@ impl<'a, M: StateMachine> World<'a, M> {
         next_command: &'a mut Draw<M::Command>,
         always: &'a Condition<M>,
     ) -> Self {
-        let mut random = Random::new(seed);
-        let mut replica = ReplicaOptions::default();
-        replica.snapshot_after = random.between(10, 200);
-        replica.keep_bytes = random.below(5_000) as usize;
-        replica.chunk_bytes = random.between(50, 500) as usize;
-        let mut options = Options::new(seed);
-        options.driver.replica = replica;
-        options.timeout_ms = 8_000;
-        let count = [1, 3, 3, 3, 5][random.below(5) as usize];
-        let members = (1..=count).map(|id| Member::new(NodeId::new(id), &mut random));
+        let config = Config {
+            has_disk_jitter: true,
+            has_maintenance: true,
+            has_checksums: true,
+            has_diagnostics: true,
+            ..Config::default()
+        };
+        let mut cluster = Cluster::new(seed, config);
+        let (random, options) = (&mut cluster.random, &mut cluster.config.options);
+        options.timeout_ms = Self::TIMEOUT_MS;
+        options.driver.replica.snapshot_after = random.between(10, 200);
+        options.driver.replica.keep_bytes = random.below(5_000) as usize;
+        options.driver.replica.chunk_bytes = random.between(50, 500) as usize;
+        let network = &mut cluster.network;
+        network.delay_ms = (1, 5);
+        network.loss_per_mille = [0, 10, 100][random.below(3) as usize];
+        network.late_per_mille = network.loss_per_mille;
+        for id in 1..=[1, 3, 3, 3, 5][random.below(5) as usize] {
+            let (random, mut config) = (&mut cluster.random, cluster.config.clone());
+            config.disk_ms = match random.below(4) {
+                0 => 100,
+                _ => random.between(1, 10),
+            };
+            config.clock_rate = random.between(950, 1_050);
+            config.options.driver.has_copy = random.chance(500);
+            cluster.host(id).config = config;
+        }
         let mut this = Self {
-            now_ms: 0,
-            members: members.collect(),
-            options,
-            wire: BTreeMap::new(),
-            sent: 0,
-            cut_off: None,
-            loss: random.pick(&[0, 10, 100]).copied().unwrap_or(0),
-            random,
+            cluster,
+            requests: BTreeMap::new(),
+            checked: BTreeMap::new(),
             next_command,
             history: History::new(always),
         };
-        this.start_all();
+        this.ids().for_each(|id| this.start(id));
         this
     }
 
-    /// Starts the nodes that are down.
-    fn start_all(&mut self) {
-        for node in 0..self.members.len() {
-            self.start(node);
-        }
+    fn ids(&self) -> core::ops::RangeInclusive<u64> {
+        1..=self.cluster.hosts.len() as u64
     }
 
-    /// Starts a node, if it is down. The first one founds the cluster, again if it has crashed before that was stored.
-    fn start(&mut self, node: usize) {
-        let ids: Vec<NodeId> = self.members.iter().map(|it| it.id).collect();
-        let Some(member) = self.members.get_mut(node) else {
+    /// Starts a node, if it is down. Node 1 bootstraps the cluster, again if it has crashed before that was stored.
+    fn start(&mut self, id: u64) {
+        if self.cluster.running(id).is_some() {
             return;
-        };
-        if member.engine.is_none() {
-            let engine = member.start(self.options.clone(), self.now_ms, &mut self.random);
-            if node == 0 {
-                engine.found(&ids);
-            }
+        }
+        let voters: Vec<_> = self.ids().map(NodeId::new).collect();
+        self.cluster.start(id);
+        let process = self.cluster.process(id);
+        let limits = &mut process.maintenance.as_mut().expect("it is on").tidying;
+        (limits.max_sessions, limits.idle_ms) = (0, Self::SESSION_MS);
+        // Dropping its answers renews a session, so only some leaders do that.
+        if id.is_multiple_of(2) {
+            limits.max_answer_bytes = 0;
+        }
+        if id == 1 {
+            process.engine.found(&voters);
         }
     }
 
     /// The simulated time.
     #[must_use]
     pub fn now_ms(&self) -> u64 {
-        self.now_ms
+        self.cluster.now_ms
     }
 
     /// Numbers of answered writes and reads.
@@ -114,25 +127,46 @@ impl<'a, M: StateMachine> World<'a, M> {
         self.history.snapshots
     }
 
+    #[doc(hidden)]
+    #[must_use]
+    pub fn cluster(&self) -> &Cluster<M> {
+        &self.cluster
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn expired_sessions(&self) -> usize {
+        self.history.expired_sessions()
+    }
+
     /// The last commands in the log.
     pub(super) fn last_commands(&self) -> impl Iterator<Item = (u64, String)> {
         self.history.last_commands()
     }
 
-    /// Runs the cluster through its troubles, and until all requests are answered.
+    /// Runs the cluster through its faults, and until all requests are answered. A panic is an error too.
     pub fn run(&mut self) -> Result<(), String> {
-        while self.now_ms < Self::TROUBLE_MS {
-            self.make_trouble();
-            if self.random.chance(50) {
+        catch_unwind(AssertUnwindSafe(|| self.run_phases())).unwrap_or_else(|panic| {
+            Err(format!("the run has panicked: {}", panic_message(&*panic)))
+        })
+    }
+
+    fn run_phases(&mut self) -> Result<(), String> {
+        while self.now_ms() < Self::TROUBLE_MS {
+            self.inject_fault();
+            if self.cluster.random.chance(50) {
                 self.act_as_client();
             }
             self.pass()?;
         }
-        self.heal();
-        let end_ms = self.now_ms + Self::PEACE_MS;
-        while self.now_ms < end_ms {
+        let network = &mut self.cluster.network;
+        network.cuts.clear();
+        (network.loss_per_mille, network.late_per_mille) = (0, 0);
+        self.ids().for_each(|id| self.start(id));
+        for _ in 0..Self::PEACE_MS {
             self.pass()?;
-            if self.is_settled() {
+            let mut applied = self.cluster.processes().map(|it| it.1.engine.applied());
+            if self.requests.is_empty() && applied.all(|it| it == self.history.end()) {
                 return Ok(());
             }
         }
@@ -142,150 +176,110 @@ impl<'a, M: StateMachine> World<'a, M> {
         ))
     }
 
-    fn is_settled(&self) -> bool {
-        let engines = self.members.iter().filter_map(|it| it.engine.as_ref());
-        let mut applied = engines.map(Engine::applied);
-        let end = self.history.end();
-        let has_answers = self.members.iter().all(|it| it.requests.is_empty());
-        has_answers && applied.all(|it| it == end)
+    fn random_node(&mut self) -> u64 {
+        self.cluster.random.between(1, *self.ids().end())
     }
 
     fn act_as_client(&mut self) {
-        let node = self.random.below(self.members.len() as u64) as usize;
-        let is_read = self.random.chance(250);
-        let Some(member) = self.members.get_mut(node) else {
+        let id = self.random_node();
+        if self.cluster.running(id).is_none() {
             return;
-        };
-        let clock_ms = member.clock_ms(self.now_ms);
-        let Some(engine) = &mut member.engine else {
-            return;
-        };
-        let begun = match is_read {
-            true => engine.read(clock_ms),
-            false => engine.write_command(&(self.next_command)(&mut self.random), clock_ms),
-        };
-        if let Ok(id) = begun {
-            let request = Request {
-                name: engine.name_in_log(id),
-                after: self.history.seen(),
-            };
-            member.requests.insert(id, request);
+        }
+        let random = &mut self.cluster.random;
+        let command = random.chance(750).then(|| (self.next_command)(random));
+        let begun = self.cluster.call(id, |engine, now_ms| match &command {
+            Some(command) => engine.write_command(command, now_ms),
+            None => engine.read(now_ms),
+        });
+        if let Ok(request) = begun {
+            let name = self.cluster.engine(id).name_in_log(request);
+            let after = self.history.seen();
+            self.requests.insert((id, request), Request { name, after });
         }
     }
 
-    fn make_trouble(&mut self) {
-        let node = self.random.below(self.members.len() as u64) as usize;
-        let Some(member) = self.members.get_mut(node) else {
-            return;
-        };
-        match self.random.below(4_000) {
-            0..2 => member.crash(&mut self.random),
-            2 => self.cut_off = Some(member.id),
-            3..6 => self.cut_off = None,
-            6..16 => self.start(node),
+    fn inject_fault(&mut self) {
+        let id = self.random_node();
+        match self.cluster.random.below(4_000) {
+            0..2 => {
+                self.cluster.crash(id);
+                self.requests.retain(|key, _| key.0 != id);
+            }
+            2 => {
+                self.cluster.network.cuts =
+                    self.ids().flat_map(|it| [(id, it), (it, id)]).collect();
+            }
+            3..6 => self.cluster.network.cuts.clear(),
+            6..16 => self.start(id),
             _ => {}
         }
     }
 
-    fn heal(&mut self) {
-        (self.cut_off, self.loss) = (None, 0);
-        self.start_all();
-    }
-
-    /// Lets a millisecond pass.
+    /// Lets a millisecond pass, with at most one turn for each node.
     fn pass(&mut self) -> Result<(), String> {
-        self.now_ms += 1;
-        let mut has_packets = 0_u64;
-        while let Some(entry) = self.wire.first_entry()
-            && entry.key().0 <= self.now_ms
-        {
-            let (from, to, bytes) = entry.remove();
-            let mut members = self.members.iter_mut().enumerate();
-            let Some((node, member)) = members.find(|(_, it)| it.id == to) else {
-                continue;
-            };
-            has_packets |= 1 << node;
-            let clock_ms = member.clock_ms(self.now_ms);
-            if let Some(engine) = &mut member.engine {
-                engine.receive(from, &bytes, clock_ms);
+        for id in self.cluster.tick() {
+            if self.cluster.turn(id) {
+                self.check(id)?;
             }
-        }
-        (0..self.members.len())
-            .try_for_each(|node| self.run_member(node, has_packets & 1 << node != 0))
-    }
-
-    fn run_member(&mut self, node: usize, has_packets: bool) -> Result<(), String> {
-        let Some(member) = self.members.get_mut(node) else {
-            return Ok(());
-        };
-        let from = member.id;
-        let mut packets = member.end_jobs(self.now_ms);
-        for (index, bytes) in member.replayed.drain(..) {
-            self.history.check_snapshot(&bytes, index)?;
-        }
-        let clock_ms = member.clock_ms(self.now_ms);
-        let Some(engine) = &mut member.engine else {
-            return Ok(());
-        };
-        if !has_packets && packets.is_empty() && clock_ms < engine.deadline(clock_ms) {
-            return Ok(());
-        }
-        let mut answers = Vec::new();
-        engine
-            .outputs(clock_ms, |output| match output {
-                Output::Send(to, packet) => {
-                    let mut bytes = Vec::new();
-                    packet.encode(&mut bytes).expect("a vector has room");
-                    packets.push((to, bytes));
-                }
-                Output::Answer(id, answer) => answers.push((id, answer)),
-            })
-            .map_err(|stop| format!("node {from} has stopped: {stop}"))?;
-        if let Some(problem) = engine.stall().and_then(|_| engine.problems().next()) {
-            return Err(format!("node {from} applies no commands: {problem}"));
-        }
-
-        // The log is the order of all events. The first node that applies an entry defines it.
-        let applied = engine.applied();
-        while self.history.end() < applied {
-            let index = LogIndex::new(self.history.end() + 1);
-            let term = engine.replica().node().log().entries().get_term(index);
-            let position = term.map(|term| LogPosition { term, index });
-            let payload = position.and_then(|it| engine.replica().payload(it));
-            self.history.commit(payload.map(Vec::as_slice))?;
-        }
-        if core::mem::replace(&mut member.checked, applied) != applied {
-            self.history.check_state(engine.replicated(), applied)?;
-        }
-        for (id, answer) in answers {
-            if let Some(request) = member.requests.remove(&id) {
-                self.history.end_request(request, answer, applied)?;
-            }
-        }
-        member.begin_jobs(self.now_ms, &mut self.random);
-        if self.random.chance(20) && applied == self.history.end() {
-            member.copy_state();
-        }
-        for (to, bytes) in packets {
-            self.send(from, to, &bytes);
         }
         Ok(())
     }
 
-    fn send(&mut self, from: NodeId, to: NodeId, bytes: &[u8]) {
-        let is_cut = self.cut_off.is_some_and(|it| it == from || it == to);
-        if is_cut || self.random.chance(self.loss) {
-            return;
+    /// Checks a node after its turn, before a snapshot can remove the entries that it has applied.
+    fn check(&mut self, id: u64) -> Result<(), String> {
+        let (hosts, random) = (&mut self.cluster.hosts, &mut self.cluster.random);
+        let Some(process) = hosts.get_mut(&id).and_then(|it| it.process.as_mut()) else {
+            return Err(format!(
+                "node {id} has stopped: {}",
+                self.cluster.stops[&id]
+            ));
+        };
+        let (engine, history) = (&process.engine, &mut self.history);
+        if let Some(problem) = engine.stall().and_then(|_| engine.problems().next()) {
+            return Err(format!("node {id} applies no commands: {problem}"));
         }
-        let copies = 1 + u64::from(self.random.chance(self.loss / 5));
-        for _ in 0..copies {
-            let delay_ms = match self.random.chance(self.loss) {
-                true => self.random.between(1, 500),
-                false => self.random.between(1, 5),
-            };
-            self.sent += 1;
-            let key = (self.now_ms + delay_ms, self.sent);
-            self.wire.insert(key, (from, to, bytes.to_vec()));
+
+        // The log is the order of all events. The first node that applies an entry defines it.
+        let applied = (process.panic.as_ref()).map_or(engine.applied(), |it| it.0 - 1);
+        while history.end() < applied {
+            history.commit(payload(engine, history.end() + 1))?;
+        }
+        // The run ends here, before the cluster can skip the command.
+        if let Some((index, message)) = &process.panic {
+            let command = command_text::<M>(payload(engine, *index).unwrap_or_default());
+            return Err(format!(
+                "the state machine has panicked at command {index}, {command}: {message}"
+            ));
+        }
+        // A command cannot be read. The node stalls before that command once its state is rebuilt.
+        if engine.is_rebuilding() {
+            return Ok(());
+        }
+        if self.checked.insert(id, applied).unwrap_or(0) != applied {
+            history.check_state(engine.replicated(), applied)?;
+        }
+        for (key, answer) in core::mem::take(&mut self.cluster.answers) {
+            if let Some(request) = self.requests.remove(&key) {
+                history.end_request(request, answer, applied)?;
+            }
+        }
+        if let Some((index, bytes)) = process.copied_snapshot.take() {
+            history.check_snapshot(&bytes, index)?;
+        }
+        if let Some(copy) = process.copy.as_ref().filter(|_| random.chance(20)) {
+            history.check_snapshot(&bytes_of(&copy.state), copy.index)?;
+        }
+        let mut problems = process.problems().into_iter();
+        match problems.find(|it| matches!(it, Problem::StatesDiffer { .. })) {
+            Some(problem) => Err(format!("node {id} reports: {problem}. {ADVICE}")),
+            None => Ok(()),
         }
     }
+}
+
+/// Returns the command at this index of the log. `None`: the entry is no command.
+fn payload<M: StateMachine>(engine: &Engine<M, Vec<u8>>, index: u64) -> Option<&[u8]> {
+    let (replica, index) = (engine.replica(), LogIndex::new(index));
+    let term = replica.node().log().entries().get_term(index)?;
+    (replica.payload(LogPosition { term, index })).map(Vec::as_slice)
 }

@@ -1,11 +1,7 @@
 //! The rules of the service layer that need a closer look than whole worlds: time, timers, members, and what reads
 //! cost.
 
-extern crate alloc;
-
-mod cluster;
-#[path = "../../src/service/disk.rs"]
-mod disk;
+mod diary;
 mod fleet;
 mod members;
 mod migrations;
@@ -15,48 +11,17 @@ mod upkeep;
 mod versions;
 mod witness;
 
-use cluster::Cluster;
+use diary::{Cluster, Command, note, three_nodes, three_nodes_with};
 use raftbare::NodeId;
 use raftbare::replica::Stored;
 use raftbare_service::engine::{Done, Engine, Error, Job, Options, Output, Packet};
 use raftbare_service::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 
-/// Remembers when it was called, and wakes every second.
-#[derive(Default, Debug, Serialize, Deserialize)]
-pub(crate) struct Diary {
-    commands: Vec<(u64, u64)>,
-    wakes: Vec<(u64, u64)>,
-}
-
-#[derive(Serialize, Deserialize)]
-pub(crate) enum Command {
-    Note,
-    Long(String),
-}
-
-impl StateMachine for Diary {
-    type Command = Command;
-    type Answer = u64;
-
-    fn apply(&mut self, _: Command, context: &Context) -> u64 {
-        self.commands.push((context.index, context.time_ms));
-        context.time_ms
-    }
-
-    fn wakes_at(&self) -> Option<u64> {
-        Some((self.wakes.len() as u64 + 1) * 1_000)
-    }
-
-    fn wake(&mut self, context: &Context) {
-        self.wakes.push((context.index, context.time_ms));
-    }
-}
-
 /// Over many leaders, the cluster time runs as fast as the clocks do.
 #[test]
 fn cluster_time_goes_on_over_changes_of_the_leader() {
-    let mut cluster = Cluster::new([1_000; 3]);
+    let mut cluster = three_nodes();
     let (mut last, mut elapsed) = (0, 500);
     for _ in 0..100 {
         cluster.pass(5_000);
@@ -65,7 +30,7 @@ fn cluster_time_goes_on_over_changes_of_the_leader() {
             continue;
         };
         let target = NodeId::new(leader % 3 + 1);
-        cluster.note(leader);
+        note(&mut cluster, leader);
         cluster.pass(100);
         elapsed += 100;
         let engine = cluster.engine(leader);
@@ -85,11 +50,12 @@ fn cluster_time_goes_on_over_changes_of_the_leader() {
 /// A node whose clock runs 10 % fast makes the cluster's time run at most that much faster.
 #[test]
 fn a_fast_clock_makes_no_larger_error() {
-    let mut cluster = Cluster::new([1_100, 1_000, 1_000]);
+    let mut cluster =
+        three_nodes_with(|id, it| it.clock_rate = if id == 1 { 1_100 } else { 1_000 });
     for _ in 0..20 {
         cluster.pass(2_000);
         let leader = cluster.leader().expect("somebody leads");
-        cluster.note(leader);
+        note(&mut cluster, leader);
         cluster.pass(100);
         let target = NodeId::new(leader % 3 + 1);
         let transfer = cluster.engine(leader).replica_mut();
@@ -103,18 +69,18 @@ fn a_fast_clock_makes_no_larger_error() {
 
 #[test]
 fn cluster_time_stands_still_while_all_nodes_are_down() {
-    let mut cluster = Cluster::new([1_000; 3]);
-    cluster.note(1);
+    let mut cluster = three_nodes();
+    note(&mut cluster, 1);
     cluster.pass(4_000);
     let before = cluster.engine(1).replicated().time_ms();
     assert!(before >= 3_000, "{before}");
     for id in 1..=3 {
-        cluster.start(id); // an hour later, which no clock shows
+        cluster.restart(id); // an hour later, which no clock shows
     }
-    cluster.wire.clear();
+    cluster.network.packets.clear();
     cluster.pass(2_000);
     let leader = cluster.leader().expect("somebody leads");
-    cluster.note(leader);
+    note(&mut cluster, leader);
     cluster.pass(10);
     let after = cluster.engine(leader).replicated().time_ms();
     assert!(
@@ -125,7 +91,7 @@ fn cluster_time_stands_still_while_all_nodes_are_down() {
 
 #[test]
 fn a_state_machine_wakes_in_time_and_once() {
-    let mut cluster = Cluster::new([1_000; 3]);
+    let mut cluster = three_nodes();
     for round in 0..20 {
         cluster.pass(990);
         if round % 4 == 0 {
@@ -148,23 +114,24 @@ fn a_state_machine_wakes_in_time_and_once() {
 
 #[test]
 fn a_command_that_the_leader_cannot_read_stays_out_of_the_log() {
-    let mut cluster = Cluster::new([1_000; 3]);
+    let mut cluster = three_nodes();
     let node = cluster.leader().expect("somebody leads") % 3 + 1;
-    let now_ms = cluster.members[&node].now_ms();
+    let now_ms = cluster.process(node).now_ms;
     assert_eq!(
         cluster.engine(node).write(vec![9], now_ms),
         Err(Error::Unreadable)
     );
     // The follower is a newer program: its frame has the command 9.
-    let (request, mut frames) = (cluster.note(node), Vec::new());
+    let (request, mut frames) = (note(&mut cluster, node), Vec::new());
     let outputs = cluster.engine(node).outputs(now_ms, |output| {
         if let Output::Send(to, Packet::Frame(mut bytes)) = output {
             *bytes.last_mut().unwrap() = 9;
-            frames.push((node, to.get(), bytes));
+            frames.push((to.get(), bytes));
         }
     });
     assert_eq!((outputs, frames.len()), (Ok(()), 1));
-    cluster.wire.extend(frames);
+    let (leader, frame) = frames.remove(0);
+    cluster.send(node, leader, frame);
     cluster.pass(50);
     assert_eq!(cluster.answers[&(node, request)], Err(Error::Unreadable));
     assert!(cluster.stops.is_empty());
@@ -172,7 +139,7 @@ fn a_command_that_the_leader_cannot_read_stays_out_of_the_log() {
 
 #[test]
 fn a_node_that_cannot_read_a_command_waits_before_it() {
-    let mut cluster = Cluster::new([1_000; 3]);
+    let mut cluster = three_nodes();
     // The leader is a newer program, which knows the command 9.
     let leader = cluster.leader().expect("somebody leads");
     let entry = vec![3, 7, 1, 1, 0, 1, 9];
@@ -191,26 +158,32 @@ fn a_node_that_cannot_read_a_command_waits_before_it() {
 
 #[test]
 fn a_thousand_reads_at_once_cost_two_questions() {
-    let mut cluster = Cluster::new([1_000; 3]);
+    let mut cluster = three_nodes();
     let node = cluster.leader().expect("somebody leads") % 3 + 1;
-    cluster.frames = 0;
-    let now_ms = cluster.members[&node].now_ms();
+    // A packet takes a millisecond, so each frame of the service layer is counted once.
+    let mut frames = 0;
+    let mut step = |cluster: &mut Cluster| {
+        cluster.pass(1);
+        let packets = cluster.network.packets.iter();
+        frames += packets.filter(|it| it.bytes[0] == 0x27).count();
+    };
+    let now_ms = cluster.process(node).now_ms;
     let read = |cluster: &mut Cluster| cluster.engine(node).read(now_ms).expect("there is room");
     let first = read(&mut cluster);
-    cluster.pass(1);
+    step(&mut cluster);
     let others: Vec<_> = (0..999).map(|_| read(&mut cluster)).collect();
-    cluster.pass(20);
+    (0..20).for_each(|_| step(&mut cluster));
     for id in [first].into_iter().chain(others) {
         assert_eq!(cluster.answers.get(&(node, id)), Some(&Ok(Vec::new())));
     }
-    assert_eq!(cluster.frames, 4, "two questions and two answers");
+    assert_eq!(frames, 4, "two questions and two answers");
 }
 
 #[test]
 fn a_write_at_a_follower_is_answered_by_the_leader() {
-    let mut cluster = Cluster::new([1_000; 3]);
+    let mut cluster = three_nodes();
     let node = cluster.leader().expect("somebody leads") % 3 + 1;
-    let id = cluster.note(node);
+    let id = note(&mut cluster, node);
     cluster.pass(6);
     assert!(
         cluster.answers.contains_key(&(node, id)),
@@ -220,7 +193,7 @@ fn a_write_at_a_follower_is_answered_by_the_leader() {
 
 #[test]
 fn too_many_requests_are_refused() {
-    let mut cluster = Cluster::new([1_000; 3]);
+    let mut cluster = three_nodes();
     let engine = cluster.engine(1);
     for _ in 0..1_024 {
         engine.read(500).expect("there is room");
@@ -236,10 +209,9 @@ fn too_many_requests_are_refused() {
 /// A node with a lower limit has the same state as the others. It refuses long commands only while it leads.
 #[test]
 fn the_limit_of_the_leader_counts() {
-    let mut cluster = Cluster::new([1_000; 3]);
-    let third = cluster.members.get_mut(&3).expect("a member");
-    third.max_command = 1_000;
-    cluster.start(3);
+    let mut cluster = three_nodes();
+    cluster.host(3).config.options.set_max_command(1_000);
+    cluster.restart(3);
     cluster.pass(1_000);
     for (leader, writer, is_refused) in [(1, 2, false), (3, 1, true), (2, 1, false)] {
         let old = cluster.leader().expect("somebody leads");
@@ -251,7 +223,7 @@ fn the_limit_of_the_leader_counts() {
             cluster.pass(200);
         }
         assert_eq!(cluster.leader(), Some(leader));
-        let now_ms = cluster.members[&writer].now_ms();
+        let now_ms = cluster.process(writer).now_ms;
         let long = Command::Long("x".repeat(5_000));
         let id = cluster.engine(writer).write_command(&long, now_ms);
         cluster.pass(200);
@@ -319,19 +291,17 @@ fn a_snapshot_is_due_after_16_mib_of_commands() {
 
 #[test]
 fn writes_go_on_after_some_have_timed_out() {
-    let mut cluster = Cluster::new([1_000; 3]);
+    let mut cluster = three_nodes();
     let node = cluster.leader().expect("somebody leads") % 3 + 1;
     let others: Vec<_> = (1..=3).filter(|id| *id != node).collect();
-    others
-        .iter()
-        .for_each(|id| cluster.members.get_mut(id).expect("a member").engine = None);
-    let lost = cluster.note(node);
+    others.iter().for_each(|&id| cluster.crash(id));
+    let lost = note(&mut cluster, node);
     cluster.pass(11_000);
     assert_eq!(cluster.answers[&(node, lost)], Err(Error::TimedOut));
     others.iter().for_each(|&id| cluster.start(id));
     cluster.pass(2_000);
     for _ in 0..3 {
-        let id = cluster.note(node);
+        let id = note(&mut cluster, node);
         cluster.pass(20);
         assert!(cluster.answers[&(node, id)].is_ok());
     }
@@ -341,14 +311,14 @@ fn writes_go_on_after_some_have_timed_out() {
 /// stored before anyone gives up.
 #[test]
 fn slow_disks_need_no_elections_and_allow_them() {
-    let mut cluster = Cluster::new([1_000; 3]);
-    cluster.disk_ms = 400;
+    let mut cluster = three_nodes();
+    (1..=3).for_each(|id| cluster.host(id).config.disk_ms = 400);
     let term = |cluster: &mut Cluster, id| cluster.engine(id).replica().node().current_term();
     let first_term = term(&mut cluster, 1);
     let mut writes = Vec::new();
     for round in 0..250 {
         let id = round % 3 + 1;
-        writes.push((id, cluster.note(id)));
+        writes.push((id, note(&mut cluster, id)));
         cluster.pass(100);
     }
     cluster.pass(2_000);
@@ -358,29 +328,24 @@ fn slow_disks_need_no_elections_and_allow_them() {
     }
 
     let leader = cluster.leader().expect("it has answered");
-    cluster.members.remove(&leader);
+    cluster.crash(leader);
     cluster.pass(4_000);
     let next = cluster.leader().expect("the others elect another one");
-    let write = (next, cluster.note(next));
+    let write = (next, note(&mut cluster, next));
     cluster.pass(2_000);
     assert!(matches!(cluster.answers.get(&write), Some(Ok(_))));
 }
 
 #[test]
 fn a_follower_that_stood_still_keeps_its_leader_if_a_heartbeat_is_waiting() {
-    let mut cluster = Cluster::new([1_000; 3]);
+    let mut cluster = three_nodes();
     cluster.pass(500);
     let leader = cluster.leader().expect("somebody leads");
     let follower = 1 + leader % 3;
-    while !cluster
-        .wire
-        .iter()
-        .any(|it| (it.0, it.1) == (leader, follower))
-    {
+    while !(cluster.network.packets.iter()).any(|it| (it.from, it.to) == (leader, follower)) {
         cluster.pass(1);
     }
-    let member = cluster.members.get_mut(&follower).expect("a member");
-    member.clock_us += 5_000_000;
+    cluster.process(follower).skew_ms = 5_000;
     cluster.pass(1);
     let node = cluster.engine(follower).replica().node();
     assert_eq!(node.leader_id(), Some(NodeId::new(leader)));

@@ -3,21 +3,24 @@
 use raftbare::NodeId;
 use raftbare::replica::{Replica, ReplicaOptions};
 use raftbare_service::engine::{
-    Change, Error, Member, Refused, RequestId, Standing, entry_of, roster_in_log,
+    About, Change, Error, Member, Refused, RequestId, Standing, entry_of, roster_in_log,
 };
 
-use crate::cluster::Cluster;
+use crate::diary::{Cluster, about, three_nodes};
 
-/// A node that the cluster can add.
-fn add(cluster: &Cluster, id: u64) -> Change {
-    let store = cluster.members.get(&id).map_or(77, |it| it.store);
-    let address = format!("node-{id}");
+/// Starts a node with an empty store.
+fn start(cluster: &mut Cluster, id: u64) {
+    cluster.host(id).config.options.about = Some(about(id));
+    cluster.start(id);
+}
+
+fn add(id: u64) -> Change {
+    let About { address, store } = about(id);
     Change::Add { id, address, store }
 }
 
 fn begin(cluster: &mut Cluster, at: u64, change: Change) -> RequestId {
-    let now_ms = cluster.members[&at].now_ms();
-    let id = cluster.engine(at).change_members(change, now_ms);
+    let id = cluster.call(at, |it, now_ms| it.change_members(change, now_ms));
     id.expect("there is room")
 }
 
@@ -41,9 +44,9 @@ fn voters(cluster: &mut Cluster) -> Vec<u64> {
 
 #[test]
 fn the_first_nodes_learn_who_is_who() {
-    let mut cluster = Cluster::new([1_000; 3]);
+    let mut cluster = three_nodes();
     cluster.pass(500);
-    let stores: Vec<_> = cluster.members.values().map(|it| it.store).collect();
+    let stores = [1, 2, 3].map(|id| about(id).store);
     for id in 1..=3 {
         let roster = cluster.engine(id).replicated().roster().clone();
         let listed: Vec<_> = roster.members().iter().map(|it| it.store).collect();
@@ -57,9 +60,9 @@ fn the_first_nodes_learn_who_is_who() {
 #[test]
 fn a_node_is_added_at_any_member() {
     for at in 1..=3 {
-        let mut cluster = Cluster::new([1_000; 3]);
-        cluster.add(4, 1_000);
-        let new = add(&cluster, 4);
+        let mut cluster = three_nodes();
+        start(&mut cluster, 4);
+        let new = add(4);
         assert_eq!(change(&mut cluster, at, new.clone()), Ok(()));
         assert_eq!(voters(&mut cluster), [1, 2, 3, 4]);
         // The same again finds it done.
@@ -75,14 +78,10 @@ fn a_node_is_added_at_any_member() {
 #[test]
 fn a_removal_wins_in_each_step_of_an_addition() {
     for delay_ms in (0..600).step_by(25) {
-        let mut cluster = Cluster::new([1_000; 3]);
-        cluster.add(4, 1_000);
+        let mut cluster = three_nodes();
         // Like a witness, it does not introduce itself. That would end the addition sooner.
-        let member = cluster.members.get_mut(&4).expect("it was added");
-        member.address.clear();
         cluster.start(4);
-        let new = add(&cluster, 4);
-        begin(&mut cluster, 2, new);
+        begin(&mut cluster, 2, add(4));
         cluster.pass(delay_ms);
         assert_eq!(change(&mut cluster, 3, Change::Remove(4)), Ok(()));
         cluster.pass(1_000);
@@ -92,7 +91,7 @@ fn a_removal_wins_in_each_step_of_an_addition() {
 
 #[test]
 fn a_number_that_was_used_is_refused() {
-    let mut cluster = Cluster::new([1_000; 3]);
+    let mut cluster = three_nodes();
     cluster.pass(500);
     let other = Change::Add {
         id: 3,
@@ -103,16 +102,14 @@ fn a_number_that_was_used_is_refused() {
     assert_eq!(change(&mut cluster, 2, other.clone()), refused);
     assert_eq!(change(&mut cluster, 2, Change::Remove(3)), Ok(()));
     assert_eq!(change(&mut cluster, 2, other), refused);
-    let same = add(&cluster, 3);
-    assert_eq!(change(&mut cluster, 2, same), refused);
+    assert_eq!(change(&mut cluster, 2, add(3)), refused);
     assert_eq!(voters(&mut cluster), [1, 2]);
 }
 
 #[test]
 fn a_silent_node_is_taken_out_again() {
-    let mut cluster = Cluster::new([1_000; 3]);
-    let missing = add(&cluster, 4);
-    let id = begin(&mut cluster, 1, missing);
+    let mut cluster = three_nodes();
+    let id = begin(&mut cluster, 1, add(4));
     cluster.pass(60_000);
     let refused = Err(Error::Refused(Refused::Silent));
     assert_eq!(cluster.answers.get(&(1, id)), Some(&refused));
@@ -121,15 +118,14 @@ fn a_silent_node_is_taken_out_again() {
 
 #[test]
 fn a_change_continues_under_the_next_leader() {
-    let mut cluster = Cluster::new([1_000; 3]);
-    cluster.add(4, 1_000);
+    let mut cluster = three_nodes();
+    start(&mut cluster, 4);
     let first = cluster.leader().expect("somebody leads");
     let at = first % 3 + 1;
     for steps in [1, 3, 5, 8, 13, 21, 120] {
-        let new = add(&cluster, 4);
-        let id = begin(&mut cluster, at, new);
+        let id = begin(&mut cluster, at, add(4));
         cluster.pass(steps);
-        cluster.start(first);
+        cluster.restart(first);
         cluster.pass(5_000);
         assert_eq!(cluster.answers.remove(&(at, id)), Some(Ok(Vec::new())));
         assert_eq!(voters(&mut cluster), [1, 2, 3, 4]);
@@ -138,12 +134,12 @@ fn a_change_continues_under_the_next_leader() {
 
 #[test]
 fn any_node_can_be_removed_but_not_the_last() {
-    let mut cluster = Cluster::new([1_000; 3]);
+    let mut cluster = three_nodes();
     for left in [2, 1] {
         // A leader hands over first.
         let leader = cluster.leader().expect("somebody leads");
         assert_eq!(change(&mut cluster, leader, Change::Remove(leader)), Ok(()));
-        cluster.members.remove(&leader);
+        cluster.crash(leader);
         cluster.pass(2_000);
         assert_eq!(voters(&mut cluster).len(), left);
     }
@@ -154,10 +150,11 @@ fn any_node_can_be_removed_but_not_the_last() {
 
 #[test]
 fn a_node_tells_its_new_address() {
-    let mut cluster = Cluster::new([1_000; 3]);
+    let mut cluster = three_nodes();
     cluster.pass(500);
-    cluster.members.get_mut(&2).expect("a member").address = "new".into();
-    cluster.start(2);
+    let about = cluster.host(2).config.options.about.as_mut();
+    about.expect("it has an address").address = "new".into();
+    cluster.restart(2);
     cluster.pass(2_000);
     let roster = cluster.engine(3).replicated().roster();
     assert_eq!(roster.get(2).expect("a member").address, "new");

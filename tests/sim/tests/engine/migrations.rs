@@ -8,9 +8,9 @@ use crate::fleet::{Fleet, version};
 
 /// Restarts a node with one step for each byte.
 fn start(fleet: &mut Fleet, id: u64, steps: &[u8]) {
-    fleet.start(id, version(steps.len() as u32));
+    fleet.deploy(id, version(steps.len() as u32));
     let hashes = steps.iter().map(|it| [*it; 4]).collect();
-    fleet.node(id).engine.set_step_hashes(hashes);
+    fleet.engine(id).set_step_hashes(hashes);
 }
 
 fn at_version_one() -> Fleet {
@@ -23,19 +23,19 @@ fn at_version_one() -> Fleet {
 #[test]
 fn a_leader_without_hashes_finalizes_nothing_for_members_that_have_them() {
     let mut fleet = at_version_one();
-    fleet.start(1, version(2));
-    fleet.start(2, version(2));
+    fleet.deploy(1, version(2));
+    fleet.deploy(2, version(2));
     start(&mut fleet, 3, b"ab");
     fleet.pass(3_000);
     for id in 2..=3 {
-        let replica = fleet.node(id).engine.replica_mut();
+        let replica = fleet.engine(id).replica_mut();
         let _ = replica.transfer_leadership(NodeId::new(1));
     }
     fleet.pass(3_000);
-    assert!(fleet.node(1).engine.replica().node().role().is_leader());
+    assert!(fleet.engine(1).replica().node().role().is_leader());
     assert_eq!(fleet.write(3, 1, 1), Ok(1));
     let node = NodeId::new(1);
-    let compared = fleet.node(3).engine.compare_steps();
+    let compared = fleet.engine(3).compare_steps();
     assert_eq!(compared, (1, Some(Mismatch::NoHashes { node })));
 }
 
@@ -44,23 +44,23 @@ fn hashes_count_only_for_the_process_that_sent_them() {
     let mut fleet = at_version_one();
     (1..=3).for_each(|id| start(&mut fleet, id, b"abc"));
     fleet.pass(2_000);
-    assert_eq!(fleet.node(1).engine.compare_steps(), (3, None));
+    assert_eq!(fleet.engine(1).compare_steps(), (3, None));
     assert_eq!(fleet.problems(1), []);
 
     let node = NodeId::new(3);
     start(&mut fleet, 3, b"abx");
     fleet.pass(2_000);
     let differs = Mismatch::Differs { node, step: 3 };
-    assert_eq!(fleet.node(1).engine.compare_steps(), (2, Some(differs)));
+    assert_eq!(fleet.engine(1).compare_steps(), (2, Some(differs)));
 
-    fleet.start(3, version(3));
+    fleet.deploy(3, version(3));
     fleet.pass(2_000);
-    let compared = fleet.node(1).engine.compare_steps();
+    let compared = fleet.engine(1).compare_steps();
     assert_eq!(compared, (1, Some(Mismatch::NoHashes { node })));
 
-    fleet.running.remove(&3);
+    fleet.crash(3);
     fleet.pass(3_000);
-    assert_eq!(fleet.node(1).engine.compare_steps(), (0, None));
+    assert_eq!(fleet.engine(1).compare_steps(), (0, None));
     let waits = Problem::NotUpgraded { node, version: 3 };
     assert_eq!(fleet.problems(1), [waits]);
 }
@@ -71,38 +71,29 @@ fn no_command_comes_between_the_check_of_a_drained_leader_and_its_version() {
     let mut fleet = at_version_one();
     (1..=3).for_each(|id| start(&mut fleet, id, &b"abc"[..if id == 3 { 2 } else { 3 }]));
     fleet.pass(3_000);
-    let id = (1..=3)
-        .find(|id| fleet.node(*id).engine.is_drained())
-        .unwrap();
+    let id = (1..=3).find(|id| fleet.engine(*id).is_drained()).unwrap();
     let write = |fleet: &mut Fleet| {
-        let now_ms = fleet.now_ms;
-        let request = fleet.node(id).engine.write(vec![1, 0], now_ms).unwrap();
+        let request = fleet.begin(id, 1, 0).unwrap();
         fleet.pass(10);
         request
     };
     fleet
-        .node(id)
-        .engine
+        .engine(id)
         .set_finalization(Finalization::Blocked, true);
     let earlier = write(&mut fleet);
-    assert!(!fleet.node(id).engine.is_drained());
+    assert!(!fleet.engine(id).is_drained());
 
     fleet
-        .node(id)
-        .engine
+        .engine(id)
         .set_finalization(Finalization::Draining, false);
     let later: Vec<_> = (0..20).map(|_| write(&mut fleet)).collect();
-    assert!(fleet.node(id).engine.is_drained());
-    let now_ms = fleet.now_ms;
-    fleet.node(id).engine.finalize(2, now_ms);
-    fleet
-        .node(id)
-        .engine
-        .set_finalization(Finalization::Idle, false);
-    assert_eq!(fleet.answer(earlier), Ok(1));
+    assert!(fleet.engine(id).is_drained());
+    fleet.call(id, |it, now_ms| it.finalize(2, now_ms));
+    fleet.engine(id).set_finalization(Finalization::Idle, false);
+    assert_eq!(fleet.answer(id, earlier), Ok(1));
     later
         .into_iter()
-        .for_each(|it| assert_eq!(fleet.answer(it), Ok(2)));
+        .for_each(|it| assert_eq!(fleet.answer(id, it), Ok(2)));
 }
 
 /// Until it has accepted a snapshot, a new member knows its leader, but no members to ask.
@@ -111,22 +102,21 @@ fn a_node_that_cannot_ask_its_leader_does_not_report_a_lack_of_donors() {
     let mut fleet = at_version_one();
     start(&mut fleet, 3, b"ab");
     fleet.pass(3_000);
-    let applied = fleet.node(3).engine.applied();
-    assert!(!fleet.node(3).engine.lacks_donor(applied));
-    assert!(fleet.node(3).engine.lacks_donor(applied + 1));
+    let applied = fleet.engine(3).applied();
+    assert!(!fleet.engine(3).lacks_donor(applied));
+    assert!(fleet.engine(3).lacks_donor(applied + 1));
 
-    fleet.disks.remove(&3);
+    fleet.crash(3);
+    fleet.hosts.remove(&3);
     start(&mut fleet, 3, b"ab");
-    let newcomer = NodeId::new(3);
     for _ in 0..300 {
-        let engine = &fleet.running[&3].engine;
-        let is_admitted = |bytes: &[u8]| engine.replica().snapshot_in(bytes).is_none();
-        fleet
-            .wire
-            .retain(|it| it.1 != newcomer || is_admitted(&it.2));
+        let mut packets = std::mem::take(&mut fleet.network.packets);
+        let replica = fleet.engine(3).replica();
+        packets.retain(|it| it.to != 3 || replica.snapshot_in(&it.bytes).is_none());
+        fleet.network.packets = packets;
         fleet.pass(10);
     }
-    let engine = &fleet.node(3).engine;
+    let engine = fleet.engine(3);
     assert!(engine.replica().node().leader_id().is_some());
     assert!(!engine.lacks_donor(applied));
 }

@@ -3,10 +3,11 @@
 use raftbare::NodeId;
 use raftbare::replica::Problem;
 use raftbare_service::engine::Error;
+use raftbare_sim::service::cluster::Binary;
 
-use crate::fleet::{FATAL, Fleet, POISON, Program, version};
+use crate::fleet::{FATAL, Fleet, POISON, version};
 
-const BAD: Program = Program {
+const BAD: Binary = Binary {
     version: 0,
     oldest: 0,
     panics: true,
@@ -27,7 +28,7 @@ fn a_command_at_which_all_members_panic_is_skipped_for_good() {
         assert_eq!(fleet.write(id, POISON, 1), Err(Error::Skipped));
     }
     // The third node has not heard yet that the order is committed.
-    (1..=3).for_each(|id| fleet.start(id, version(0)));
+    (1..=3).for_each(|id| fleet.deploy(id, version(0)));
     assert_eq!(fleet.settle(), [[0, 0]; 2]);
     assert_eq!(fleet.adoptions, 0);
 }
@@ -38,7 +39,7 @@ fn a_command_that_one_member_has_applied_counts_for_all() {
     assert_eq!(fleet.write(3, POISON, 0), Ok(0));
     assert_eq!(fleet.write(1, 0, 1), Ok(0));
     assert_eq!(fleet.settle(), [[0, 0], [1, 0]]);
-    (1..=2).for_each(|id| fleet.start(id, BAD));
+    (1..=2).for_each(|id| fleet.deploy(id, BAD));
     fleet.settle();
     assert_eq!(fleet.adoptions, 2);
 }
@@ -47,13 +48,13 @@ fn a_command_that_one_member_has_applied_counts_for_all() {
 fn while_a_member_is_down_only_an_operator_skips() {
     let mut fleet = Fleet::new([BAD, BAD, version(0)]);
     fleet.settle();
-    fleet.running.remove(&3);
+    fleet.crash(3);
     assert_eq!(fleet.write(1, POISON, 0), Err(Error::TimedOut));
     let index = stalled_at(&fleet, 2);
-    assert!(!fleet.node(2).engine.order_skip(index + 1));
-    assert!(fleet.node(2).engine.order_skip(index));
+    assert!(!fleet.engine(2).order_skip(index + 1));
+    assert!(fleet.engine(2).order_skip(index));
     assert_eq!(fleet.write(1, 0, 1), Ok(0));
-    fleet.start(3, version(0));
+    fleet.deploy(3, version(0));
     assert_eq!(fleet.settle(), [[1, 0]]);
     assert_eq!(fleet.adoptions, 0);
 }
@@ -62,24 +63,24 @@ fn while_a_member_is_down_only_an_operator_skips() {
 fn a_member_that_has_applied_a_skipped_command_takes_the_state_of_another() {
     let mut fleet = Fleet::new([version(0), BAD, BAD]);
     fleet.write(1, POISON, 0).unwrap();
-    let cut_off = fleet.running.remove(&1).unwrap();
+    let cut_off = fleet.host(1).process.take();
     fleet.pass(5_000);
     let index = stalled_at(&fleet, 2);
-    fleet.node(2).engine.order_skip(index);
+    fleet.engine(2).order_skip(index);
     fleet.settle();
-    fleet.running.insert(1, cut_off);
+    fleet.host(1).process = cut_off;
     assert!(fleet.settle().is_empty());
     assert_eq!(fleet.adoptions, 1);
 }
 
 /// Checks that no node gets past the command, and that a corrected binary brings it back.
-fn assert_kept(mut fleet: Fleet, corrected: Program) {
+fn assert_kept(mut fleet: Fleet, corrected: Binary) {
     fleet.pass(10_000);
-    let ids: Vec<_> = fleet.running.keys().copied().collect();
+    let ids: Vec<_> = fleet.processes().map(|it| it.0).collect();
     for &id in &ids {
         stalled_at(&fleet, id);
     }
-    ids.iter().for_each(|id| fleet.start(*id, corrected));
+    ids.iter().for_each(|id| fleet.deploy(*id, corrected));
     assert_eq!(fleet.settle()[0], [7, 0]);
 }
 
@@ -92,11 +93,11 @@ fn a_new_binary_that_panics_at_an_acknowledged_command_does_not_erase_it() {
         for number in 0..later_writes {
             fleet.write(1, 0, number).unwrap();
         }
-        let bad = Program {
+        let bad = Binary {
             version: new,
             ..BAD
         };
-        (1..=3).for_each(|id| fleet.start(id, bad));
+        (1..=3).for_each(|id| fleet.deploy(id, bad));
         assert_kept(fleet, version(new));
     }
 }
@@ -108,7 +109,7 @@ fn one_member_that_has_restarted_since_a_command_prevents_its_skip() {
         programs[applier as usize - 1] = version(0);
         let mut fleet = Fleet::new(programs);
         fleet.write(applier, POISON, 7).unwrap();
-        fleet.start(applier, BAD);
+        fleet.deploy(applier, BAD);
         assert_kept(fleet, version(0));
     }
 }
@@ -117,11 +118,11 @@ fn one_member_that_has_restarted_since_a_command_prevents_its_skip() {
 fn a_command_is_not_skipped_after_the_member_that_applied_it_was_removed() {
     let mut fleet = Fleet::new([BAD, BAD, version(0)]);
     fleet.write(3, POISON, 7).unwrap();
-    fleet.running.remove(&3);
-    let leader = fleet.node(1).engine.replica_mut();
+    fleet.crash(3);
+    let leader = fleet.engine(1).replica_mut();
     leader.remove_member(NodeId::new(3)).unwrap();
     fleet.pass(1_000);
-    assert_eq!(fleet.node(1).engine.replica().servers().count(), 1);
+    assert_eq!(fleet.engine(1).replica().servers().count(), 1);
     assert_kept(fleet, version(0));
 }
 
@@ -129,12 +130,10 @@ fn a_command_is_not_skipped_after_the_member_that_applied_it_was_removed() {
 fn a_member_that_panics_only_when_it_replays_a_command_prevents_its_skip() {
     let mut fleet = Fleet::new([version(0), BAD, BAD]);
     // Node 1 rebuilds its state for the second command, and then panics at the first.
-    fleet.node(1).next_state = BAD;
+    fleet.host(1).config.binary = BAD;
     fleet.write(1, POISON, 7).unwrap();
-    let now_ms = fleet.now_ms;
-    let node = &mut fleet.node(1).engine;
-    node.write(vec![FATAL, 8], now_ms).unwrap();
-    let first = node.applied();
+    fleet.begin(1, FATAL, 8).unwrap();
+    let first = fleet.engine(1).applied();
     fleet.pass(10_000);
     assert_eq!([1, 2, 3].map(|id| stalled_at(&fleet, id)), [first; 3]);
 }
@@ -147,10 +146,10 @@ fn an_order_to_skip_never_drops_other_writes() {
         for kind in kinds {
             fleet.write(2, kind, 7).unwrap();
         }
-        (1..=3).for_each(|id| fleet.start(id, BAD));
+        (1..=3).for_each(|id| fleet.deploy(id, BAD));
         fleet.pass(5_000);
         let index = stalled_at(&fleet, 3);
-        assert!(fleet.node(3).engine.order_skip(index));
+        assert!(fleet.engine(3).order_skip(index));
         if (before, after) == (0, 2) {
             assert_kept(fleet, version(0));
         } else {
@@ -163,7 +162,8 @@ fn an_order_to_skip_never_drops_other_writes() {
 fn the_report_of_a_member_with_version_0_1_4_is_no_evidence() {
     let mut fleet = Fleet::new([BAD; 3]);
     fleet.settle();
-    fleet.sends_old_frames = Some(3);
+    // Node 3 sends only the kinds of frames that version 0.1.4 has.
+    fleet.network.drops = |it| it.from == 3 && matches!(it.bytes[..], [0x27, 10..=255, ..]);
     assert_eq!(fleet.write(1, POISON, 7), Err(Error::TimedOut));
     assert_kept(fleet, version(0));
 }

@@ -2,15 +2,20 @@
 
 use raftbare::NodeId;
 use raftbare::replica::Problem;
-use raftbare_service::engine::{Checksum, ClientWrite, Error};
+use raftbare_service::engine::{Checksum, ClientWrite, Error, Tidying};
+use raftbare_sim::service::cluster::bytes_of;
 
-use crate::fleet::{Fleet, bytes_of, version};
+use crate::fleet::{Fleet, version};
+
+fn leader_limits(fleet: &mut Fleet) -> &mut Tidying {
+    &mut fleet.process(1).maintenance.as_mut().unwrap().tidying
+}
 
 fn check(fleet: &mut Fleet, index: u64, values: [u32; 3]) {
     for (id, value) in (1..).zip(values) {
-        let node = fleet.node(id);
-        node.comparing
-            .note(&mut node.engine, Checksum { index, value });
+        let node = fleet.process(id);
+        let comparing = &mut node.maintenance.as_mut().unwrap().comparing;
+        comparing.note(&mut node.engine, Checksum { index, value });
         fleet.pass(3_000);
     }
 }
@@ -44,15 +49,14 @@ fn write(fleet: &mut Fleet, session: u8, number: u64) -> Result<(), Error> {
         open_from: number,
         command: vec![0, session],
     };
-    let now_ms = fleet.now_ms;
-    let request = fleet.node(2).engine.write_for_client(write, now_ms)?;
-    fleet.answer(request).map(drop)
+    let request = fleet.call(2, |it, now_ms| it.write_for_client(write, now_ms))?;
+    fleet.answer(2, request).map(drop)
 }
 
 #[test]
 fn the_oldest_answers_go_and_their_commands_are_not_applied_again() {
     let mut fleet = Fleet::new([version(0); 3]);
-    fleet.node(1).tidying.max_answer_bytes = 2;
+    leader_limits(&mut fleet).max_answer_bytes = 2;
     // As long as a client can be asking again, it keeps its answer.
     [1, 2, 1, 2]
         .into_iter()
@@ -67,14 +71,14 @@ fn the_oldest_answers_go_and_their_commands_are_not_applied_again() {
 #[test]
 fn many_sessions_expire_early_once_all_members_can_read_that() {
     let mut fleet = Fleet::new([version(0); 3]);
-    let tidying = &mut fleet.node(1).tidying;
+    let tidying = leader_limits(&mut fleet);
     (tidying.max_sessions, tidying.idle_ms) = (5, 4_000);
     (0..10).for_each(|session| write(&mut fleet, session, 1).unwrap());
-    let len = bytes_of(fleet.node(1).engine.replicated()).len();
-    fleet.running.remove(&3);
+    let len = bytes_of(fleet.engine(1).replicated()).len();
+    fleet.crash(3);
     fleet.pass(10_000);
-    assert_eq!(bytes_of(fleet.node(1).engine.replicated()).len(), len);
-    fleet.start(3, version(0));
+    assert_eq!(bytes_of(fleet.engine(1).replicated()).len(), len);
+    fleet.deploy(3, version(0));
     fleet.settle();
     assert_eq!(write(&mut fleet, 9, 2), Err(Error::UnknownSession));
 }

@@ -4,8 +4,9 @@ use raftbare::NodeId;
 use raftbare::replica::Problem;
 use raftbare_service::engine::{Error, Stop};
 use raftbare_sim::random::Random;
+use raftbare_sim::service::cluster::Binary;
 
-use crate::fleet::{Fleet, POISON, Program, version};
+use crate::fleet::{Fleet, POISON, version};
 
 #[test]
 fn a_new_cluster_begins_in_the_version_of_its_programs() {
@@ -28,13 +29,13 @@ fn a_version_waits_for_the_last_member_even_if_that_is_down() {
                 version: 1
             }]
         );
-        fleet.running.remove(&3);
+        fleet.crash(3);
         fleet.pass(5_000);
     }
-    fleet.start(3, version(1));
+    fleet.deploy(3, version(1));
     // The node does not know the agreed version yet, so the command waits.
     assert_eq!(fleet.write(3, 1, 2), Ok(1));
-    (1..=3).for_each(|id| fleet.start(id, version(1)));
+    (1..=3).for_each(|id| fleet.deploy(id, version(1)));
     assert_eq!(fleet.settle(), [[0, 0], [1, 0], [2, 1]]);
     assert_eq!(fleet.problems(2), []);
 }
@@ -43,8 +44,8 @@ fn a_version_waits_for_the_last_member_even_if_that_is_down() {
 fn an_old_program_keeps_its_vote_and_hands_over_its_leadership() {
     let mut fleet = Fleet::new([version(1); 3]);
     fleet.settle();
-    fleet.start(3, version(0));
-    fleet.running.remove(&2);
+    fleet.deploy(3, version(0));
+    fleet.crash(2);
     (0..50).for_each(|number| assert_eq!(fleet.write(1, 1, number), Ok(1)));
     assert_eq!(fleet.problems(3), [Problem::Outdated { version: 1 }]);
     assert_eq!(
@@ -55,10 +56,10 @@ fn an_old_program_keeps_its_vote_and_hands_over_its_leadership() {
     );
     assert_eq!(fleet.write(3, 0, 99), Err(Error::Outdated));
     // Only node 3 has the log now.
-    fleet.running.remove(&1);
-    fleet.start(2, version(1));
+    fleet.crash(1);
+    fleet.deploy(2, version(1));
     assert_eq!(fleet.write(2, 1, 50), Ok(1));
-    fleet.start(3, version(1));
+    fleet.deploy(3, version(1));
     assert_eq!(fleet.settle().len(), 51);
 }
 
@@ -66,17 +67,17 @@ fn an_old_program_keeps_its_vote_and_hands_over_its_leadership() {
 fn old_branches_can_go_once_a_version_is_agreed() {
     let (mut fleet, tidy) = (
         Fleet::new([version(0); 3]),
-        Program {
+        Binary {
             oldest: 1,
             ..version(1)
         },
     );
     fleet.write(1, 0, 0).unwrap();
-    fleet.start(3, tidy);
+    fleet.deploy(3, tidy);
     fleet.settle();
     assert_eq!(fleet.stops.remove(&3), Some(Stop::Retired(0)));
     for program in [version(1), tidy] {
-        (1..=3).for_each(|id| fleet.start(id, program));
+        (1..=3).for_each(|id| fleet.deploy(id, program));
         assert_eq!(fleet.settle(), [[0, 0]]);
     }
     assert!(fleet.stops.is_empty());
@@ -87,7 +88,7 @@ fn version_0_keeps_the_first_format_of_snapshots() {
     for (program, format) in [(0, [0, 1]), (1, [0, 2])] {
         let mut fleet = Fleet::new([version(program); 3]);
         (0..30).for_each(|number| assert!(fleet.write(1, 0, number).is_ok()));
-        assert!(fleet.disks[&1].snapshot.starts_with(&format));
+        assert!(fleet.hosts[&1].disk.snapshot.starts_with(&format));
     }
 }
 
@@ -96,7 +97,7 @@ fn version_0_keeps_the_first_format_of_snapshots() {
 fn live(seed: u64) -> [usize; 4] {
     let (mut random, mut programs) = (
         Random::new(seed),
-        [Program {
+        [Binary {
             panics: true,
             ..version(0)
         }; 3],
@@ -107,27 +108,27 @@ fn live(seed: u64) -> [usize; 4] {
         let id = 1 + random.below(3);
         let program = &mut programs[id as usize - 1];
         if random.chance(50) {
-            fleet.running.remove(&id);
-        } else if let Some(node) = fleet.running.get_mut(&id) {
+            fleet.crash(id);
+        } else if fleet.running(id).is_some() {
             let kind = if random.chance(40) {
                 POISON
             } else {
                 random.below(u64::from(program.version) + 1) as u8
             };
             writes.extend(
-                node.engine
-                    .write(vec![kind, number], fleet.now_ms)
-                    .map(|it| (it, kind, number)),
+                fleet
+                    .begin(id, kind, number)
+                    .map(|it| ((id, it), kind, number)),
             );
         } else if random.chance(400) {
             program.version = u32::from(number / 60).saturating_sub(random.chance(200).into());
             program.panics &= random.chance(750);
-            fleet.start(id, *program);
+            fleet.deploy(id, *program);
         }
-        fleet.wire.retain(|_| random.chance(800));
+        fleet.network.packets.retain(|_| random.chance(800));
         fleet.pass(10 + random.below(300));
     }
-    (1..=3).for_each(|id| fleet.start(id, version(5)));
+    (1..=3).for_each(|id| fleet.deploy(id, version(5)));
     fleet.pass(5_000);
     let (notes, mut counts) = (fleet.settle(), [0, 0, 0, fleet.adoptions]);
     assert!(fleet.stops.is_empty() && notes.is_sorted_by_key(|it| it[1]));
@@ -173,10 +174,9 @@ fn the_time_goes_on_from_a_snapshot_that_no_command_follows() {
     fleet.write(1, 0, 0).unwrap();
     let mut times = Vec::new();
     for _ in 0..2 {
-        fleet.now_ms = 0;
-        (1..=3).for_each(|id| fleet.start(id, version(1)));
+        (1..=3).for_each(|id| fleet.deploy(id, version(1)));
         fleet.settle();
-        times.push(fleet.node(1).engine.time_ms(5_000));
+        times.push(fleet.engine(1).time_ms(5_000));
     }
     assert!(times.iter().all(|it| *it > 24_000), "{times:?}");
 }

@@ -3,11 +3,6 @@
 //! `cargo test -p raftbare-sim --features service --test incidents -- --nocapture` prints the table of causes and hits.
 #![cfg(feature = "service")]
 
-extern crate alloc;
-
 mod causes;
 mod cluster;
-#[expect(dead_code, reason = "no snapshot is taken here")]
-#[path = "../../src/service/disk.rs"]
-mod disk;
 mod troubles;

@@ -2,8 +2,9 @@
 
 use raftbare::NodeId;
 use raftbare::replica::{Problem, Trouble};
+use raftbare_sim::service::cluster::Thread;
 
-use crate::cluster::{Cluster, Thread};
+use crate::cluster::{Cluster, servers, work};
 
 fn troubled(trouble: Trouble) -> Problem {
     let node = NodeId::new(3);
@@ -17,20 +18,19 @@ fn assert_reported_until_repaired(cluster: &mut Cluster, problem: Problem) {
         let problems = cluster.problems(id);
         assert!(problems.contains(&problem), "node {id}: {problems:?}");
     }
-    cluster.cut.clear();
-    cluster.narrow.clear();
-    cluster.machine(3).disk_ms = 5;
-    cluster.pass(7_000);
+    cluster.network.cuts.clear();
+    cluster.host(3).config.disk_ms = 5;
+    work(cluster, 7_000);
     assert_eq!([1, 2, 3].map(|id| cluster.problems(id)), [[], [], []]);
-    assert_eq!(cluster.leader(), Some((1, 1)));
+    assert_eq!(cluster.leadership(), Some((1, 1)));
 }
 
 #[test]
 fn a_slow_or_stalled_disk() {
     for (disk_ms, trouble) in [(700, Trouble::SLOW_DISK), (60_000, Trouble::STALLED_DISK)] {
-        let mut cluster = Cluster::new(1, 3);
-        cluster.machine(3).disk_ms = disk_ms;
-        cluster.pass(4_000);
+        let mut cluster = servers(1, 3);
+        cluster.host(3).config.disk_ms = disk_ms;
+        work(&mut cluster, 4_000);
         assert_eq!(cluster.problems(2), []);
         assert_reported_until_repaired(&mut cluster, troubled(trouble));
     }
@@ -43,11 +43,11 @@ fn a_standstill_is_not_blamed_on_the_disk_or_a_link() {
         (Thread::Queued(0), Trouble::STARVED),
         (Thread::Busy, Trouble::BUSY),
     ] {
-        let mut cluster = Cluster::new(2, 3);
-        cluster.machine(3).disk_ms = 200;
+        let mut cluster = servers(2, 3);
+        cluster.host(3).config.disk_ms = 200;
         for (thread, ms) in [(Thread::Runs, 500), (thread, 8_000), (Thread::Runs, 500)] {
             cluster.process(3).thread = thread;
-            cluster.pass(ms);
+            work(&mut cluster, ms);
         }
         assert_eq!(cluster.problems(3), [troubled(trouble)]);
         assert_reported_until_repaired(&mut cluster, troubled(trouble));
@@ -57,9 +57,9 @@ fn a_standstill_is_not_blamed_on_the_disk_or_a_link() {
 #[test]
 fn a_link_that_is_lost_in_one_direction() {
     for (from, to) in [(1, 3), (3, 1), (2, 3), (3, 2)] {
-        let mut cluster = Cluster::new(3, 3);
-        cluster.cut.insert((from, to));
-        cluster.pass(5_000);
+        let mut cluster = servers(3, 3);
+        cluster.network.cuts.insert((from, to));
+        work(&mut cluster, 5_000);
         let (from, to) = (NodeId::new(from), NodeId::new(to));
         assert_eq!(cluster.problems(3), [Problem::LinkLost { from, to }]);
         assert_reported_until_repaired(&mut cluster, Problem::LinkLost { from, to });
@@ -68,21 +68,21 @@ fn a_link_that_is_lost_in_one_direction() {
 
 #[test]
 fn a_lag_that_grows() {
-    let mut cluster = Cluster::new(4, 3);
-    cluster.narrow.insert((1, 3), (300, 0));
-    cluster.pass(12_000);
+    let mut cluster = servers(4, 3);
+    cluster.network.link(1, 3).packet_ms = 300;
+    work(&mut cluster, 12_000);
     assert_eq!(cluster.problems(1), [troubled(Trouble::LAGGING)]);
 }
 
 #[test]
 fn a_follower_that_is_down_or_restarts_causes_no_false_alarm() {
-    let mut cluster = Cluster::new(5, 3);
-    cluster.machine(3).process = None;
+    let mut cluster = servers(5, 3);
+    cluster.crash(3);
     for step in 0..150 {
         if step == 80 {
             cluster.start(3);
         }
-        cluster.pass(100);
+        work(&mut cluster, 100);
         assert_eq!([1, 2].map(|id| cluster.problems(id)), [[], []]);
         assert!(step < 80 || cluster.problems(3).is_empty());
     }

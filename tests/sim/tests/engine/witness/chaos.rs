@@ -3,8 +3,8 @@
 use std::panic::catch_unwind;
 
 use raftbare::NodeId;
+use raftbare_sim::service::cluster::WITNESS;
 
-use super::board::WITNESS;
 use super::site::Site;
 
 const IDS: [u64; 4] = [1, 2, 3, WITNESS];
@@ -38,16 +38,19 @@ fn disturb(site: &mut Site, changes_members: bool) {
         }
         5..8 => site.start(one),
         8..10 => IDS.into_iter().for_each(|id| site.start(id)),
-        10 => site.cuts.extend([(one, other)]),
+        10 => site.network.cuts.extend([(one, other)]),
         11 => {
             // A leader that keeps running must answer no read from its old state.
             let links = IDS.into_iter().flat_map(|id| [(one, id), (id, one)]);
-            site.cuts.extend(links);
+            site.network.cuts.extend(links);
         }
-        12..14 => site.cuts.clear(),
-        14 => site.loss_per_mille = *site.random.pick(&[0, 0, 20, 200]).expect("there are some"),
+        12..14 => site.network.cuts.clear(),
+        14 => {
+            site.network.loss_per_mille =
+                *site.random.pick(&[0, 0, 20, 200]).expect("there are some");
+        }
         15 if one == WITNESS => site.board.flash_ms = slow_ms,
-        15 => site.server(one).disk_ms = slow_ms,
+        15 => site.host(one).config.disk_ms = slow_ms,
         16 => {
             if let Some(leader) = site.leader() {
                 let replica = site.engine(leader).replica_mut();
@@ -62,8 +65,8 @@ fn disturb(site: &mut Site, changes_members: bool) {
 /// Returns the numbers of writes, reads, leaders, records of the witness, loaded snapshots, and changes of the voters.
 fn run(seed: u64) -> [u64; 6] {
     let mut site = Site::new(seed, &[1, 2, WITNESS], |it| {
-        it.options.snapshot_after = it.random.between(10, 200);
-        it.options.keep_bytes = 2_000;
+        it.options().snapshot_after = it.random.between(10, 200);
+        it.options().keep_bytes = 2_000;
         it.clients.every_ms = it.random.between(20, 80);
         it.clients.reads_per_mille = 400;
     });
@@ -79,7 +82,7 @@ fn run(seed: u64) -> [u64; 6] {
         }
     }
     heal(&mut site);
-    let loads = site.servers.values().map(|it| it.loaded_snapshots).sum();
+    let loads = site.loaded_snapshots;
     let (leaders, clients) = (site.leaders.len() as u64, &site.clients);
     let records = site.board.writes;
     [
@@ -94,17 +97,17 @@ fn run(seed: u64) -> [u64; 6] {
 
 /// Ends all faults. Then the witness must fall silent, and the cluster must survive the loss of its leader.
 fn heal(site: &mut Site) {
-    site.cuts.clear();
-    (site.loss_per_mille, site.board.flash_ms) = (0, 2);
+    site.network.cuts.clear();
+    (site.network.loss_per_mille, site.board.flash_ms) = (0, 2);
     site.clients.reads_per_mille = 0;
     IDS.into_iter().for_each(|id| site.start(id));
-    site.servers.values_mut().for_each(|it| it.disk_ms = 2);
+    site.hosts.values_mut().for_each(|it| it.config.disk_ms = 2);
     site.pass(4_000);
     let writes = site.board.writes;
     assert!(site.pass(500) <= 100, "writes do not resume");
     assert_eq!(site.board.writes, writes, "the witness is not silent");
     let leader = site.leader().expect("somebody leads");
-    assert_eq!(site.problems(leader), []);
+    assert_eq!(site.replica_problems(leader), []);
     site.stop(leader);
     // A node that has had a slow disk is still patient with others.
     let pause_ms = site.pass(3_000);

@@ -1,12 +1,61 @@
 //! [`Clients`]: writes and reads at all servers, each of which must be linearizable.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
-use raftbare_service::RawMachine;
-use raftbare_service::engine::{Engine, RequestId};
-use raftbare_sim::random::Random;
+use raftbare_service::engine::RequestId;
+use raftbare_service::{Context, FormatError, RawMachine};
+use raftbare_sim::random::mix;
+use raftbare_sim::service::cluster::{Binary, Cluster};
 
-use super::server::Tally;
+/// Counts its commands, and keeps a digest of them. Both are the answer.
+#[derive(Debug)]
+pub(super) struct Tally {
+    pub(super) count: u64,
+    digest: u64,
+    version: u32,
+}
+
+impl Default for Tally {
+    fn default() -> Self {
+        let (count, digest, version) = (0, 0, Binary::current().version);
+        Self {
+            count,
+            digest,
+            version,
+        }
+    }
+}
+
+impl RawMachine for Tally {
+    fn apply_raw(
+        &mut self,
+        command: &[u8],
+        _: &Context,
+        answer: &mut Vec<u8>,
+    ) -> Result<(), FormatError> {
+        let name = u64::from_le_bytes(*command.first_chunk().ok_or(FormatError)?);
+        (self.count, self.digest) = (self.count + 1, mix(self.digest ^ name));
+        self.save(answer)
+    }
+
+    fn save(&self, bytes: &mut Vec<u8>) -> Result<(), FormatError> {
+        bytes.extend([self.count, self.digest].map(u64::to_le_bytes).concat());
+        Ok(())
+    }
+
+    fn load(&mut self, bytes: &[u8]) -> Result<(), FormatError> {
+        let (&[count, digest], []) = bytes.as_chunks() else {
+            return Err(FormatError);
+        };
+        (self.count, self.digest) = (u64::from_le_bytes(count), u64::from_le_bytes(digest));
+        Ok(())
+    }
+
+    fn versions_raw(&self) -> RangeInclusive<u32> {
+        0..=self.version
+    }
+}
 
 struct Request {
     is_read: bool,
@@ -37,17 +86,12 @@ pub(super) struct Clients {
 impl Clients {
     pub(super) const COMMAND_LEN: usize = 200;
 
-    /// Begins a request at this server if one is due. Returns whether it has.
-    pub(super) fn ask(
-        &mut self,
-        engine: &mut Engine<Tally, Vec<u8>>,
-        random: &mut Random,
-        now_ms: u64,
-    ) -> bool {
-        let open = self.open.entry(engine.replica().node().id().get());
-        let open = open.or_default();
+    /// Begins a request at this server if one is due.
+    pub(super) fn ask(&mut self, cluster: &mut Cluster<Tally>, server: u64) {
+        let (random, now_ms) = (&mut cluster.random, cluster.now_ms);
+        let open = self.open.entry(server).or_default();
         if now_ms.checked_rem(self.every_ms) != Some(0) || open.len() >= 64 {
-            return false;
+            return;
         }
         let request = Request {
             is_read: random.chance(self.reads_per_mille),
@@ -56,12 +100,11 @@ impl Clients {
         };
         let mut command = random.next_u64().to_le_bytes().to_vec();
         command.resize(Self::COMMAND_LEN, 0);
-        let id = match request.is_read {
+        let id = cluster.call(server, |engine, now_ms| match request.is_read {
             true => engine.read(now_ms),
             false => engine.write(command, now_ms),
-        };
+        });
         open.insert(id.expect("there is room"), request);
-        true
     }
 
     /// The requests at a server that has stopped get no answer.

@@ -2,8 +2,8 @@
 
 use raftbare::NodeId;
 use raftbare_service::engine::{Change, Member};
+use raftbare_sim::service::cluster::{SEAT, WITNESS};
 
-use super::board::{SEAT, WITNESS};
 use super::site::Site;
 
 fn add(id: u64) -> Change {
@@ -17,8 +17,7 @@ fn add(id: u64) -> Change {
 /// Asks node 2 for a change. Checks that it succeeds within a second, while writes go on.
 #[track_caller]
 fn change(site: &mut Site, change: Change, voters: &[u64]) {
-    let now_ms = site.now_ms;
-    let request = site.engine(2).change_members(change, now_ms);
+    let request = site.call(2, |it, now_ms| it.change_members(change, now_ms));
     let pause_ms = site.pass(1_000);
     assert!(pause_ms <= 700, "{pause_ms} ms");
     assert_eq!(site.ends.get(&(2, request.expect("room"))), Some(&true));
@@ -40,7 +39,8 @@ fn lose_each(site: &mut Site, ids: [u64; 3]) {
 #[test]
 fn three_servers_become_two_and_a_witness_and_three_again() {
     let mut site = Site::new(1, &[1, 2, 3], |it| {
-        (it.options.snapshot_after, it.options.keep_bytes) = (30, 0);
+        it.options().snapshot_after = 30;
+        it.options().keep_bytes = 0;
     });
     assert!(site.engine(1).replica().snapshot().is_some());
     change(&mut site, add(WITNESS), &[1, 2, 3, WITNESS]);
@@ -88,7 +88,7 @@ fn the_servers_agree_on_a_version_without_the_witness() {
     let mut site = Site::pair(5);
     for (id, agreed) in [(1, 0), (2, 1)] {
         site.stop(id);
-        site.server(id).version = 1;
+        site.host(id).config.binary.version = 1;
         site.start(id);
         site.pass(4_000);
         assert_eq!(site.engine(id).replicated().version(), agreed);

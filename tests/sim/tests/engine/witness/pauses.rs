@@ -2,10 +2,9 @@
 
 use raftbare::NodeId;
 use raftbare::replica::Problem;
+use raftbare_sim::service::cluster::WITNESS;
 
-use super::board::WITNESS;
 use super::clients::Clients;
-use super::line::Line;
 use super::site::Site;
 
 const IN_USE: Problem = Problem::WitnessInUse {
@@ -26,11 +25,11 @@ fn writes_resume_within_a_second_and_a_half_after_the_loss_of_either_server() {
         };
         site.stop(lost);
         pauses.push(site.pass(1_600));
-        assert!(site.problems(3 - lost).contains(&IN_USE));
+        assert!(site.replica_problems(3 - lost).contains(&IN_USE));
         site.start(lost);
         let rest_ms = site.random.between(400, 700);
         of_return.push(site.pass(rest_ms));
-        assert_eq!(site.problems(3 - lost), []);
+        assert_eq!(site.replica_problems(3 - lost), []);
     }
     for (event, mut pauses, most) in [
         ("loss of the leader", of_leader, 1_500),
@@ -49,7 +48,7 @@ fn writes_resume_within_a_second_and_a_half_after_the_loss_of_either_server() {
 #[test]
 fn with_both_servers_up_the_witness_stores_nothing_but_elections() {
     let mut site = Site::pair(2);
-    site.server(2).disk_ms = 30;
+    site.host(2).config.disk_ms = 30;
     site.clients.reads_per_mille = 300;
     for elections in 1..=5 {
         assert!(site.pass(3_000) < 300);
@@ -85,21 +84,21 @@ fn the_loss_of_the_witness_causes_no_pause() {
     site.stop(WITNESS);
     assert!(site.pass(4_000) <= 20);
     let silent = Problem::MemberSilent(NodeId::new(WITNESS));
-    assert_eq!(site.problems(1), [silent]);
+    assert_eq!(site.replica_problems(1), [silent]);
 }
 
 #[test]
 fn a_server_that_answers_heartbeats_and_takes_no_entries_does_not_block() {
     let mut site = Site::pair(5);
-    site.max_packet = Clients::COMMAND_LEN;
+    site.network.drops = |it| it.bytes.len() > Clients::COMMAND_LEN;
     assert!(site.pass(4_000) <= 700);
-    assert_eq!(site.problems(1), [IN_USE], "it is not silent");
+    assert_eq!(site.replica_problems(1), [IN_USE], "it is not silent");
 }
 
 #[test]
 fn a_server_whose_disk_hangs_does_not_block() {
     let mut site = Site::pair(6);
-    site.server(2).disk_ms = 1_000_000;
+    site.host(2).config.disk_ms = 1_000_000;
     assert!(site.pass(4_000) <= 700);
 }
 
@@ -109,14 +108,14 @@ fn a_server_that_is_far_behind_catches_up_before_the_witness_falls_silent() {
     site.clients.every_ms = 10;
     site.stop(2);
     site.pass(12_000);
-    site.lines.insert((1, 2), Line::new(150_000));
+    site.network.link(1, 2).bytes_per_second = Some(150_000);
     site.start(2);
     assert!(site.pass(1_000) <= 50);
     let behind = site.clients.count - site.engine(2).machine().count;
     assert!(behind > 300, "{behind}");
-    assert!(site.problems(1).contains(&IN_USE));
+    assert!(site.replica_problems(1).contains(&IN_USE));
     assert!(site.pass(6_000) <= 600);
-    assert_eq!(site.problems(1), []);
+    assert_eq!(site.replica_problems(1), []);
     let writes = site.board.writes;
     site.pass(1_000);
     assert_eq!(site.board.writes, writes);
@@ -145,7 +144,7 @@ fn a_lone_server_that_lacks_writes_is_not_elected() {
 #[test]
 fn a_leader_with_a_slow_disk_is_elected_again_after_a_power_failure() {
     let mut site = Site::pair(9);
-    site.server(1).disk_ms = 30;
+    site.host(1).config.disk_ms = 30;
     site.clients.every_ms = 7;
     site.stop(2);
     for _ in 0..10 {
@@ -161,20 +160,20 @@ fn a_cut_between_the_servers_causes_no_change_of_the_leader() {
     // Without writes, only the heartbeats keep the witness from voting for the other server.
     for (seed, every_ms) in (0..).zip([20, 0, 0, 0, 0, 0, 0, 0]) {
         let mut site = Site::new(seed, &[1, 2, WITNESS], |it| it.clients.every_ms = every_ms);
-        site.cuts.extend([(1, 2), (2, 1)]);
+        site.network.cuts.extend([(1, 2), (2, 1)]);
         let pause_ms = site.pass(3_000);
         assert!(every_ms == 0 || pause_ms <= 700, "{pause_ms}");
-        site.cuts.clear();
+        site.network.cuts.clear();
         site.pass(1_000);
         assert_eq!((site.leaders.len(), site.leader()), (1, Some(1)));
-        assert_eq!(site.problems(1), []);
+        assert_eq!(site.replica_problems(1), []);
     }
 }
 
 #[test]
 fn a_disk_that_is_faster_than_the_serial_link_builds_no_queue() {
     let mut site = Site::pair(14);
-    site.server(1).disk_ms = 0;
+    site.host(1).config.disk_ms = 0;
     site.clients.every_ms = 1;
     site.stop(2);
     site.pass(2_000);
@@ -225,7 +224,7 @@ fn a_server_that_has_not_caught_up_with_a_lone_leader_is_not_elected() {
     site.clients.every_ms = 10;
     site.stop(2);
     site.pass(12_000);
-    site.lines.insert((1, 2), Line::new(150_000));
+    site.network.link(1, 2).bytes_per_second = Some(150_000);
     site.start(2);
     site.pass(1_000);
     site.stop(1);

@@ -2,7 +2,8 @@
 
 use std::panic::catch_unwind;
 
-use super::board::WITNESS;
+use raftbare_sim::service::cluster::WITNESS;
+
 use super::site::Site;
 
 /// Returns whether the old leader held a grant when the witness left.
@@ -11,15 +12,15 @@ fn run(seed: u64) -> bool {
         it.clients.every_ms = it.random.between(2, 40);
         it.clients.reads_per_mille = it.random.between(0, 400);
     });
-    site.server(1).disk_ms = site.random.between(0, 30);
+    site.host(1).config.disk_ms = site.random.between(0, 30);
     site.board.flash_ms = site.random.between(0, 30);
-    site.loss_per_mille = *site.random.pick(&[0, 20, 200]).expect("there are some");
-    site.cuts.extend([(1, 2), (2, 1)]);
+    site.network.loss_per_mille = *site.random.pick(&[0, 20, 200]).expect("there are some");
+    site.network.cuts.extend([(1, 2), (2, 1)]);
     let ms = site.random.between(1, 3_000);
     site.pass(ms);
     // A leader that is cut off from the witness, too, cannot even see that it has left.
     if site.random.chance(300) {
-        site.cuts.extend([(1, WITNESS), (WITNESS, 1)]);
+        site.network.cuts.extend([(1, WITNESS), (WITNESS, 1)]);
     }
     assert!(site.recover(2));
     for _ in 0..4 {
@@ -27,7 +28,9 @@ fn run(seed: u64) -> bool {
         let id = *site.random.pick(&[1, WITNESS]).expect("there are some");
         site.stop(id);
         site.start(id);
-        site.cuts.retain(|it| it.0 != WITNESS && it.1 != WITNESS);
+        site.network
+            .cuts
+            .retain(|it| it.0 != WITNESS && it.1 != WITNESS);
     }
     let (_, clients) = site.recovered.as_ref().expect("it was recovered");
     assert!(clients.written_ms > site.now_ms - 100, "no writes go on");

@@ -3,8 +3,8 @@
 use raftbare::codec::{Limits, decode_message, encode_message};
 use raftbare::{LogEntries, LogPosition, Message, MessageHeader, MessageSeqNo, NodeId, Term};
 use raftbare_service::witness::{Card, Engine, Frame, Record, Seat, Step};
+use raftbare_sim::service::cluster::SEAT;
 
-use super::board::SEAT;
 use super::frames::read;
 
 const OTHER: Seat = Seat {

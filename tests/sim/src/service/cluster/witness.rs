@@ -1,27 +1,32 @@
 //! [`Board`]: the real engine of a witness, with a flash that takes time.
 
-use std::collections::{BTreeMap, VecDeque};
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::vec::Vec;
 
-use raftbare_service::witness::{Engine, Reader, Record, Sealed, Seat, Step};
+use raftbare::codec::{Limits, decode_message};
+use raftbare::{LogPosition, Message};
+use raftbare_service::witness::{Engine, Frame, Reader, Record, Sealed, Seat, Step};
 
-pub(super) const WITNESS: u64 = 9;
-pub(super) const SEAT: Seat = Seat {
+/// The node ID of the witness.
+pub const WITNESS: u64 = 9;
+pub const SEAT: Seat = Seat {
     cluster: 0x1111_2222_3333_4444,
     id: WITNESS,
     store: 0x5555_6666_7777_8888,
 };
 
-pub(super) struct Board {
+#[derive(Debug)]
+pub struct Board {
     /// `None` without power.
     engine: Option<Engine>,
     started_ms: u64,
     flash: Vec<u8>,
     /// The time for both copies of a record.
-    pub(super) flash_ms: u64,
+    pub flash_ms: u64,
     /// Number of records that it has stored.
-    pub(super) writes: u64,
+    pub writes: u64,
     /// Whether it has stored that it left the cluster.
-    pub(super) has_left: bool,
+    pub has_left: bool,
     readers: BTreeMap<u64, Reader>,
     /// The frames that wait for the flash, with their senders.
     waiting: VecDeque<(u64, Sealed)>,
@@ -45,7 +50,7 @@ impl Board {
         }
     }
 
-    pub(super) fn record(&self) -> Record {
+    pub fn record(&self) -> Record {
         Record::decode(&self.flash).expect("it was stored whole")
     }
 
@@ -73,7 +78,7 @@ impl Board {
         }
     }
 
-    /// Returns the next reply that is ready, and the server on whose line it leaves.
+    /// Returns the next reply that is ready, and the server on whose link it leaves.
     pub(super) fn next_reply(&mut self, now_ms: u64) -> Option<(u64, Vec<u8>)> {
         if self.writing.is_none() {
             let (server, frame) = self.waiting.pop_front()?;
@@ -93,4 +98,16 @@ impl Board {
             self.has_left = record.has_left;
         }
     }
+}
+
+/// Frames a message from a server to the witness.
+///
+/// Checks that the witness gets only plain messages without entries, and only positions that their sender has stored.
+pub(super) fn frame(server: u64, message: Vec<u8>, stored_end: LogPosition) -> Vec<u8> {
+    let call = decode_message(&message, &Limits::default()).expect("a plain message");
+    if let Message::AppendEntriesCall { entries, .. } = &call {
+        assert!(entries.is_empty(), "{call}");
+        assert!(entries.prev_position() <= stored_end, "{call} {stored_end}");
+    }
+    Frame::Call(message).encode(SEAT.store, server)
 }

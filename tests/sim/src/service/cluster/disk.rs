@@ -8,10 +8,12 @@ use raftbare::replica::{Batch, Change, Stored};
 
 /// The data that survives a crash.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Disk {
+pub struct Disk {
     rows: BTreeMap<u64, Vec<u8>>,
     /// The bytes of the stored snapshot.
-    pub(super) snapshot: Vec<u8>,
+    pub snapshot: Vec<u8>,
+    /// The last entry that a batch has written.
+    pub(super) last_position: Option<LogPosition>,
     incoming: Vec<u8>,
     /// The bytes of an own snapshot that no batch has marked yet.
     own: Option<(LogPosition, Vec<u8>)>,
@@ -19,7 +21,7 @@ pub(super) struct Disk {
 
 impl Disk {
     /// Stores a batch.
-    pub(super) fn store(&mut self, batch: &Batch<Vec<u8>>) {
+    pub fn store(&mut self, batch: &Batch<Vec<u8>>) {
         if let Some(chunk) = batch.chunk() {
             self.incoming.truncate(chunk.offset() as usize);
             self.incoming.extend_from_slice(chunk.bytes());
@@ -30,6 +32,9 @@ impl Disk {
                 Some((_, bytes)) => bytes,
                 None => core::mem::take(&mut self.incoming),
             };
+        }
+        if let Some(record) = batch.records().last() {
+            self.last_position = Some(record.position());
         }
         for change in batch.changes() {
             match change {
@@ -49,7 +54,8 @@ impl Disk {
     }
 
     /// Returns what a restart needs.
-    pub(super) fn stored(&self) -> Stored<Vec<u8>> {
+    #[must_use]
+    pub fn stored(&self) -> Stored<Vec<u8>> {
         let mut stored = Stored::default();
         for (&key, row) in &self.rows {
             stored.load(key, row).expect("rows are stored whole");

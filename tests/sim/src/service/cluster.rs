@@ -1,0 +1,257 @@
+//! [`Cluster`]: engines with their disks, a network and a witness, in simulated time.
+//!
+//! [`simulate`](super::simulate) and all of this project's simulated tests of `Engine` run on it. It injects no faults and
+//! sends no requests by itself. This interface can change between versions.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use raftbare::replica::Problem;
+use raftbare::{LogPosition, NodeId};
+use raftbare_service::RawMachine;
+use raftbare_service::engine::{Engine, Error, LeaderChange, RequestId, Stop};
+
+use crate::random::Random;
+
+mod config;
+mod copy;
+mod disk;
+mod network;
+mod process;
+mod witness;
+
+use config::BINARY;
+pub use config::{Binary, Config};
+pub(super) use copy::digest;
+pub use copy::{SecondCopy, bytes_of};
+pub use disk::Disk;
+pub use network::{Link, Network, Packet};
+pub(super) use process::panic_message;
+pub use process::{Process, Thread};
+pub use witness::{Board, SEAT, WITNESS};
+
+/// The machine of a server: everything that outlives a process.
+#[derive(Debug)]
+pub struct Host<M> {
+    pub config: Config,
+    pub disk: Disk,
+    /// `None` while the node is down.
+    pub process: Option<Process<M>>,
+    /// What the diagnostics of its processes have logged.
+    pub leader_changes: Vec<LeaderChange>,
+}
+
+#[derive(Debug)]
+pub struct Cluster<M> {
+    pub now_ms: u64,
+    pub random: Random,
+    /// The settings of hosts that do not exist yet.
+    pub config: Config,
+    /// By node ID.
+    pub hosts: BTreeMap<u64, Host<M>>,
+    pub network: Network,
+    /// The node [`WITNESS`]. It is idle unless it is a member.
+    pub board: Board,
+    /// The responses to requests, by node.
+    pub answers: BTreeMap<(u64, RequestId), Result<Vec<u8>, Error>>,
+    /// The nodes whose engines have stopped, which ends their processes.
+    pub stops: BTreeMap<u64, Stop>,
+    pub loaded_snapshots: u64,
+    /// How often a node has taken the state of another node to get past a poison command.
+    pub adoptions: usize,
+}
+
+impl<M: RawMachine + Default> Cluster<M> {
+    /// Returns a cluster without hosts. The same seed and the same calls give the same run.
+    #[must_use]
+    pub fn new(seed: u64, config: Config) -> Self {
+        Self {
+            now_ms: 0,
+            random: Random::new(seed),
+            config,
+            hosts: BTreeMap::new(),
+            network: Network::default(),
+            board: Board::new(),
+            answers: BTreeMap::new(),
+            stops: BTreeMap::new(),
+            loaded_snapshots: 0,
+            adoptions: 0,
+        }
+    }
+
+    /// Starts these voters. The first one creates the cluster, and will lead it.
+    pub fn bootstrap(&mut self, voters: &[u64]) {
+        voters.iter().for_each(|&id| self.start(id));
+        let ids: Vec<_> = voters.iter().copied().map(NodeId::new).collect();
+        assert!(self.engine(voters[0]).found(&ids));
+    }
+
+    /// Returns a host. The first call adds it, with an empty disk.
+    pub fn host(&mut self, id: u64) -> &mut Host<M> {
+        self.hosts.entry(id).or_insert_with(|| Host {
+            config: self.config.clone(),
+            disk: Disk::default(),
+            process: None,
+            leader_changes: Vec::new(),
+        })
+    }
+
+    /// Returns a running process. The caller may give it an input, so it gets a turn.
+    pub fn process(&mut self, id: u64) -> &mut Process<M> {
+        let process = self.host(id).process.as_mut().expect("the node runs");
+        process.has_input = true;
+        process
+    }
+
+    /// Returns the engine of a running [process](Self::process).
+    pub fn engine(&mut self, id: u64) -> &mut Engine<M, Vec<u8>> {
+        &mut self.process(id).engine
+    }
+
+    /// Calls the engine of a running node with the time on its clock.
+    pub fn call<T>(&mut self, id: u64, call: impl FnOnce(&mut Engine<M, Vec<u8>>, u64) -> T) -> T {
+        let process = self.process(id);
+        call(&mut process.engine, process.now_ms)
+    }
+
+    /// Returns the process of a node, unless the node is down.
+    pub fn running(&self, id: u64) -> Option<&Process<M>> {
+        self.hosts.get(&id)?.process.as_ref()
+    }
+
+    /// Returns all running processes, with their node IDs.
+    pub fn processes(&self) -> impl Iterator<Item = (u64, &Process<M>)> {
+        (self.hosts.iter()).filter_map(|(&id, host)| Some((id, host.process.as_ref()?)))
+    }
+
+    /// Returns the newest term that has a running leader, and that leader.
+    pub fn leadership(&self) -> Option<(u64, u64)> {
+        let nodes = self.processes().map(|it| it.1.engine.replica().node());
+        let leaders = nodes.filter(|it| it.role().is_leader());
+        (leaders.map(|it| (it.current_term().get(), it.id().get()))).max()
+    }
+
+    /// Returns the running leader of the newest term.
+    pub fn leader(&self) -> Option<u64> {
+        self.leadership().map(|it| it.1)
+    }
+
+    /// See [`Process::problems`].
+    pub fn problems(&self, id: u64) -> Vec<Problem> {
+        self.running(id).expect("the node runs").problems()
+    }
+
+    /// Starts a server or the witness from what it has stored, unless it runs.
+    pub fn start(&mut self, id: u64) {
+        if id == WITNESS {
+            self.board.start(self.now_ms);
+        } else if self.running(id).is_none() {
+            let (seed, now_ms) = (self.random.next_u64(), self.now_ms);
+            let host = self.host(id);
+            BINARY.set(host.config.binary);
+            host.process = Some(Process::start(id, &host.config, &host.disk, seed, now_ms));
+        }
+    }
+
+    /// Cuts the power of a server or the witness. A write that is in progress completes, or not.
+    pub fn crash(&mut self, id: u64) {
+        if id == WITNESS {
+            self.board.stop(self.random.chance(500));
+        } else if let Some(host) = self.hosts.get_mut(&id)
+            && let Some(process) = host.process.take()
+        {
+            process.crash(&mut host.disk, &mut self.random);
+        }
+    }
+
+    /// Starts a node, after a crash if it runs.
+    pub fn restart(&mut self, id: u64) {
+        self.crash(id);
+        self.start(id);
+    }
+
+    /// Puts bytes on the network.
+    pub fn send(&mut self, from: u64, to: u64, bytes: Vec<u8>) {
+        let packet = Packet {
+            from,
+            to,
+            bytes,
+            arrives_ms: 0,
+        };
+        self.network.send(packet, self.now_ms, &mut self.random);
+    }
+
+    /// Lets time pass. In each millisecond, each node does all that is due.
+    pub fn pass(&mut self, ms: u64) {
+        for _ in 0..ms {
+            for id in self.tick() {
+                while self.turn(id) {}
+            }
+        }
+    }
+
+    /// Begins the next millisecond: clocks advance, packets arrive, and the witness replies. Returns the running servers.
+    pub fn tick(&mut self) -> Vec<u64> {
+        self.now_ms += 1;
+        for (from, to, bytes) in self.network.arrivals(self.now_ms) {
+            if to == WITNESS {
+                self.board.receive(from, &bytes);
+            } else if let Some(process) = self.hosts.get_mut(&to).and_then(|it| it.process.as_mut())
+            {
+                process.inbox.push((from, bytes));
+            }
+        }
+        while let Some((to, reply)) = self.board.next_reply(self.now_ms) {
+            self.send(WITNESS, to, reply);
+        }
+        let running = self.hosts.iter_mut().filter_map(|(&id, host)| {
+            (host.process.as_mut()?).tick(&host.config, self.now_ms, &mut self.random);
+            Some(id)
+        });
+        running.collect()
+    }
+
+    /// Gives a server one turn, if one is due. Returns whether it was.
+    pub fn turn(&mut self, id: u64) -> bool {
+        let host = &self.hosts[&id];
+        let Some(process) = (host.process.as_ref()).filter(|it| it.is_due(&host.config)) else {
+            return false;
+        };
+        let donated = self.donated_state(process);
+        let host = self.hosts.get_mut(&id).expect("it exists");
+        let process = host.process.as_mut().expect("it runs");
+        BINARY.set(host.config.binary);
+        if let Some((index, snapshot)) = donated {
+            self.adoptions += usize::from(process.adopt(index, &snapshot));
+        }
+        let turn = process.turn(&host.config, &mut host.disk, &mut self.random);
+        host.leader_changes.extend(turn.leader_change);
+        if turn.has_shut_down || turn.stop.is_some() {
+            host.process = None;
+        }
+        self.stops.extend(turn.stop.map(|stop| (id, stop)));
+        self.loaded_snapshots += turn.loaded_snapshots;
+        let answers = turn.answers.into_iter();
+        self.answers.extend(answers.map(|it| ((id, it.0), it.1)));
+        let stored_end = host.disk.last_position.unwrap_or(LogPosition::ZERO);
+        for (to, bytes) in turn.packets {
+            match to.get() {
+                WITNESS => self.send(id, WITNESS, witness::frame(id, bytes, stored_end)),
+                to => self.send(id, to, bytes),
+            }
+        }
+        true
+    }
+
+    /// Returns the index and the snapshot of a state that would take this process past a poison command. The transfer
+    /// takes no time.
+    fn donated_state(&self, process: &Process<M>) -> Option<(u64, Vec<u8>)> {
+        let engine = &process.engine;
+        let donor = &engine
+            .donors()
+            .find_map(|it| self.running(it.get()))?
+            .engine;
+        let fits = donor.is_current() && engine.can_adopt(donor.applied());
+        fits.then(|| (donor.applied(), bytes_of(donor.replicated())))
+    }
+}

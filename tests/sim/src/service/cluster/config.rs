@@ -1,0 +1,77 @@
+//! [`Config`]: the hardware and the software of a simulated host.
+
+use core::cell::Cell;
+
+use raftbare::StableLeadership;
+use raftbare_service::engine::Options;
+
+/// The settings of a host. Changes to `disk_ms` and `binary` apply at once, the others from the next start on.
+#[derive(Debug, Clone)]
+pub struct Config {
+    /// The seed is replaced at each start.
+    pub options: Options,
+    pub binary: Binary,
+    /// How many milliseconds pass on the host's clock in a simulated second.
+    pub clock_rate: u64,
+    /// The time to store a batch. Other jobs take no time.
+    pub disk_ms: u64,
+    /// Every job takes a random time up to `disk_ms` instead, so jobs overtake each other.
+    pub has_disk_jitter: bool,
+    /// The node catches panics, runs `Maintenance`, and takes the state of another node if it must.
+    pub has_maintenance: bool,
+    /// The node computes checksums for the consistency check. This needs maintenance and a second copy of the state.
+    pub has_checksums: bool,
+    /// The node runs `Explaining`.
+    pub has_diagnostics: bool,
+    /// The node treats [`WITNESS`](super::WITNESS) as a witness.
+    pub has_witness: bool,
+}
+
+impl Default for Config {
+    fn default() -> Self {
+        Self {
+            options: Options::new(0),
+            binary: Binary::default(),
+            clock_rate: 1_000,
+            disk_ms: 0,
+            has_disk_jitter: false,
+            has_maintenance: false,
+            has_checksums: false,
+            has_diagnostics: false,
+            has_witness: false,
+        }
+    }
+}
+
+impl Config {
+    /// As on servers, a leader waits for slow disks.
+    #[must_use]
+    pub fn with_stable_leadership() -> Self {
+        let (mut this, silent_timeouts) = (Self::default(), 60);
+        let node = &mut this.options.driver.replica.node;
+        node.stable_leadership = Some(StableLeadership { silent_timeouts });
+        this
+    }
+}
+
+/// The build of the state machine that a host runs.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Binary {
+    pub version: u32,
+    pub oldest: u32,
+    /// Whether it has a bug that makes some commands panic.
+    pub panics: bool,
+}
+
+std::thread_local! {
+    pub(super) static BINARY: Cell<Binary> = Cell::default();
+}
+
+impl Binary {
+    /// Returns the binary of the host whose code is running. The engine creates states with `Default`, so that is where
+    /// a state machine with several builds calls this.
+    #[must_use]
+    pub fn current() -> Self {
+        BINARY.get()
+    }
+}

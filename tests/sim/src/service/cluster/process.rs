@@ -1,0 +1,314 @@
+//! [`Process`]: a running node, with the event loop of a server.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::any::Any;
+use core::cell::Cell;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use raftbare::NodeId;
+use raftbare::replica::Problem;
+use raftbare_service::RawMachine;
+use raftbare_service::driver::{Leaving, ReplicatedState as _};
+use raftbare_service::engine::{
+    Done, Engine, Error, Explaining, Healing, Job, LeaderChange, Maintenance, Output, Replicated,
+    RequestId, Stop, Times,
+};
+use raftbare_service::witness::{Frame, Reader};
+
+use super::config::Config;
+use super::copy::{SecondCopy, bytes_of};
+use super::disk::Disk;
+use super::witness::{SEAT, WITNESS};
+use crate::random::Random;
+
+/// The state of the thread of a node, as the operating system sees it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Thread {
+    Runs,
+    /// The whole process is stopped.
+    Stopped,
+    /// It gets a processor in this number of milliseconds of a thousand.
+    Queued(u64),
+    /// It is in a long call.
+    Busy,
+}
+
+/// The results of a turn.
+#[derive(Default)]
+pub(super) struct Turn {
+    pub(super) packets: Vec<(NodeId, Vec<u8>)>,
+    pub(super) answers: Vec<(RequestId, Result<Vec<u8>, Error>)>,
+    pub(super) leader_change: Option<LeaderChange>,
+    pub(super) loaded_snapshots: u64,
+    pub(super) stop: Option<Stop>,
+    pub(super) has_shut_down: bool,
+}
+
+#[derive(Debug)]
+pub struct Process<M> {
+    pub engine: Engine<M, Vec<u8>>,
+    pub maintenance: Option<Maintenance>,
+    pub explaining: Option<Explaining>,
+    pub copy: Option<SecondCopy<M>>,
+    pub thread: Thread,
+    /// The clock of the process, which starts at 0, and how far it has jumped ahead.
+    pub now_ms: u64,
+    pub skew_ms: u64,
+    /// Without an input, the engine gets a turn only at its deadline.
+    pub has_input: bool,
+    /// The index and the message of the last command that has panicked.
+    pub panic: Option<(u64, String)>,
+    /// The index and the bytes of the last snapshot that was made from the second copy.
+    pub copied_snapshot: Option<(u64, Vec<u8>)>,
+    pub(super) inbox: Vec<(u64, Vec<u8>)>,
+    started_ms: u64,
+    /// Set after each turn, as on a server. Asked later, the engine would postpone a wake-up that is due.
+    deadline_ms: u64,
+    is_scheduled: bool,
+    times: Times,
+    /// Each job with its start, and its duration unless that is the current `Config::disk_ms`.
+    jobs: Vec<(u64, Option<u64>, Job<Vec<u8>>)>,
+    leaving: Option<Leaving>,
+    witness_reader: Reader,
+}
+
+impl<M: RawMachine + Default> Process<M> {
+    pub(super) fn start(id: u64, config: &Config, disk: &Disk, seed: u64, now_ms: u64) -> Self {
+        let mut options = config.options.clone();
+        options.driver.seed = seed;
+        if config.has_maintenance {
+            options.driver.guard = Some(guard);
+        }
+        let copy = options.driver.has_copy.then(SecondCopy::default);
+        let engine = Engine::restart(NodeId::new(id), M::default(), options, disk.stored(), 0);
+        let mut engine = engine.expect("what was stored fits together");
+        if config.has_witness {
+            engine.replica_mut().set_witnesses([NodeId::new(WITNESS)]);
+        }
+        let healing = (config.has_maintenance).then(|| Healing::new(&mut engine, &[]));
+        Self {
+            maintenance: healing.map(Maintenance::new),
+            explaining: (config.has_diagnostics)
+                .then(|| Explaining::new(engine.replica().node(), 0)),
+            engine,
+            copy,
+            thread: Thread::Runs,
+            now_ms: 0,
+            skew_ms: 0,
+            has_input: true,
+            panic: None,
+            copied_snapshot: None,
+            inbox: Vec::new(),
+            started_ms: now_ms,
+            deadline_ms: 0,
+            is_scheduled: true,
+            times: Times::default(),
+            jobs: Vec::new(),
+            leaving: None,
+            witness_reader: Reader::default(),
+        }
+    }
+
+    /// The power fails. A batch that is being written is stored, or not.
+    pub(super) fn crash(self, disk: &mut Disk, random: &mut Random) {
+        for (.., job) in self.jobs {
+            if let Job::Store(batch) = job
+                && random.chance(500)
+            {
+                disk.store(&batch);
+            }
+        }
+    }
+
+    /// Begins a graceful shutdown. A leader hands over first.
+    pub fn shut_down(&mut self) {
+        self.leaving = Some(Leaving::new(self.now_ms, 1_000));
+        (self.explaining.iter_mut()).for_each(Explaining::note_shutdown);
+    }
+
+    /// Returns the problems that the engine, the consistency check and the diagnostics report.
+    pub fn problems(&self) -> Vec<Problem> {
+        let divergence = (self.maintenance.iter()).flat_map(|it| it.comparing.problems());
+        let diagnosed = self.explaining.iter().flat_map(Explaining::problems);
+        (self.engine.problems().chain(divergence).chain(diagnosed)).collect()
+    }
+
+    /// Advances the clocks by a millisecond, and decides whether the thread gets a processor in it.
+    pub(super) fn tick(&mut self, config: &Config, now_ms: u64, random: &mut Random) {
+        let (runs, others_run) = match self.thread {
+            Thread::Runs => (true, true),
+            Thread::Stopped => (false, false),
+            Thread::Queued(per_mille) => (random.chance(per_mille), random.chance(per_mille)),
+            Thread::Busy => (false, true),
+        };
+        self.is_scheduled = runs;
+        self.has_input |= self.leaving.is_some();
+        self.now_ms = (now_ms - self.started_ms) * config.clock_rate / 1_000 + self.skew_ms;
+        self.times.process_ms += u64::from(others_run);
+        self.times.queued_ms += u64::from(matches!(self.thread, Thread::Queued(_)) && !runs);
+    }
+
+    /// Returns whether an input or a deadline calls for a turn.
+    pub(super) fn is_due(&self, config: &Config) -> bool {
+        let now_ms = self.now_ms;
+        self.is_scheduled
+            && (self.has_input
+                || !self.inbox.is_empty()
+                || self.jobs.iter().any(|it| has_ended(it, config, now_ms))
+                || self.deadline_ms <= now_ms)
+    }
+
+    /// Continues with the state of another node, if this binary can read it. Returns whether it can.
+    pub(super) fn adopt(&mut self, index: u64, snapshot: &[u8]) -> bool {
+        let mut state = Replicated::default();
+        let is_read = state.load(snapshot).is_ok()
+            && self.copy.as_mut().is_none_or(|it| it.load(index, snapshot));
+        if is_read {
+            self.engine.adopt(index, state);
+        }
+        is_read
+    }
+
+    /// Takes the inputs, runs the maintenance steps and the engine, and begins jobs, in the order of a server.
+    pub(super) fn turn(&mut self, config: &Config, disk: &mut Disk, random: &mut Random) -> Turn {
+        let (mut turn, now_ms) = (Turn::default(), self.now_ms);
+        self.has_input = false;
+        self.end_jobs(config, disk, &mut turn);
+        for (from, bytes) in core::mem::take(&mut self.inbox) {
+            self.receive(from, &bytes);
+        }
+        let engine = &mut self.engine;
+        if (self.leaving.as_mut()).is_some_and(|it| it.hand_over(engine.replica_mut(), now_ms)) {
+            turn.has_shut_down = true;
+            return turn;
+        }
+        if let Some(explaining) = &mut self.explaining {
+            turn.leader_change = explaining.step(engine, now_ms, self.times);
+        }
+        if let Some(maintenance) = &mut self.maintenance {
+            maintenance.step(engine, now_ms);
+        }
+        let result = engine.outputs(now_ms, |output| match output {
+            Output::Send(to, packet) => {
+                let mut bytes = Vec::new();
+                packet.encode(&mut bytes).expect("a vector has room");
+                turn.packets.push((to, bytes));
+            }
+            Output::Answer(request, answer) => turn.answers.push((request, answer)),
+        });
+        turn.stop = result.err();
+        self.panic = PANIC.take().or(self.panic.take());
+        if let Some(copy) = &mut self.copy {
+            for checksum in copy.follow(engine, config.has_checksums) {
+                let maintenance = self.maintenance.as_mut().expect("checksums need it");
+                maintenance.comparing.note(engine, checksum);
+                self.has_input = true;
+            }
+        }
+        self.begin_jobs(config, random);
+        let deadlines = self.explaining.iter().map(Explaining::deadline);
+        self.deadline_ms = deadlines.fold(self.engine.deadline(now_ms), u64::min);
+        turn
+    }
+
+    fn receive(&mut self, from: u64, bytes: &[u8]) {
+        let (engine, sender) = (&mut self.engine, NodeId::new(from));
+        if from == WITNESS {
+            let id = engine.replica().node().id().get();
+            for sealed in bytes.iter().filter_map(|&it| self.witness_reader.push(it)) {
+                if let Some(Frame::Reply(reply)) = sealed.open(SEAT.store, id) {
+                    engine.receive(sender, &reply, self.now_ms);
+                }
+            }
+            return;
+        }
+        (self.explaining.iter_mut()).for_each(|it| it.hear(sender, bytes));
+        match bytes {
+            [] => engine.replica_mut().handle_partial_envelope(sender),
+            _ => engine.receive(sender, bytes, self.now_ms),
+        }
+    }
+
+    fn begin_jobs(&mut self, config: &Config, random: &mut Random) {
+        while let Some(job) = self.engine.next_job() {
+            let job = match job {
+                Job::SaveCopy(new) => {
+                    let copy = self.copy.as_ref().expect("the node has a copy");
+                    assert_eq!(copy.index, new.position().index.get());
+                    let bytes = bytes_of(&copy.state);
+                    self.copied_snapshot = Some((copy.index, bytes.clone()));
+                    Job::Save(new, bytes)
+                }
+                job => job,
+            };
+            let duration_ms = match job {
+                _ if config.has_disk_jitter => Some(random.between(0, config.disk_ms)),
+                Job::Store(_) => None,
+                _ => Some(0),
+            };
+            self.jobs.push((self.now_ms, duration_ms, job));
+        }
+    }
+
+    fn end_jobs(&mut self, config: &Config, disk: &mut Disk, turn: &mut Turn) {
+        for (.., job) in (self.jobs).extract_if(.., |it| has_ended(it, config, self.now_ms)) {
+            self.engine.finish(match job {
+                Job::Store(batch) => {
+                    disk.store(&batch);
+                    Done::Stored(batch)
+                }
+                Job::SendChunk(to, chunk) => {
+                    let (start, mut packet) = (chunk.offset() as usize, Vec::new());
+                    // A job that overtakes this one can replace the snapshot. The receiver finds out.
+                    match disk.snapshot.get(start..start + chunk.len()) {
+                        Some(part) => {
+                            chunk.encode(part, &mut packet).expect("a vector has room");
+                            turn.packets.push((to, packet));
+                        }
+                        None => assert!(config.has_disk_jitter, "the snapshot lacks a chunk"),
+                    }
+                    continue;
+                }
+                Job::SaveCopy(new) => Done::NotSaved(new),
+                Job::Save(mut new, bytes) => {
+                    new.write(&bytes);
+                    disk.save(new.position(), bytes);
+                    Done::Saved(new)
+                }
+                Job::Load(snapshot) => {
+                    let index = snapshot.position().index.get();
+                    // If the snapshot cannot be read, the engine stops or stalls.
+                    if let Some(copy) = self.copy.as_mut().filter(|it| it.index < index)
+                        && disk.stored().snapshot.as_ref() == Some(&snapshot)
+                    {
+                        copy.load(index, &disk.snapshot);
+                    }
+                    turn.loaded_snapshots += 1;
+                    Done::Loaded(snapshot, disk.snapshot.clone())
+                }
+            });
+        }
+    }
+}
+
+fn has_ended<J>(job: &(u64, Option<u64>, J), config: &Config, now_ms: u64) -> bool {
+    job.0 + job.1.unwrap_or(config.disk_ms) <= now_ms
+}
+
+std::thread_local! {
+    /// A guard is a function pointer, so it has no other way to report.
+    static PANIC: Cell<Option<(u64, String)>> = const { Cell::new(None) };
+}
+
+fn guard(index: u64, apply: &mut dyn FnMut()) {
+    if let Err(panic) = catch_unwind(AssertUnwindSafe(apply)) {
+        PANIC.set(Some((index, panic_message(&*panic).into())));
+    }
+}
+
+pub(crate) fn panic_message(panic: &(dyn Any + Send)) -> &str {
+    let text = panic.downcast_ref::<String>().map(String::as_str);
+    let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
+    text.unwrap_or("no message")
+}
