@@ -1,6 +1,6 @@
 //! Incidents in simulated clusters: the nodes must name the cause of each change of the leader, and each lasting trouble.
 //!
-//! `cargo test -p raftbare-sim --features service --test incidents -- --nocapture` prints the table of causes and hits.
+//! `cargo test -p raftbare-sim --test incidents -- --nocapture` prints the table of causes and hits.
 #![cfg(feature = "service")]
 
 mod causes;
