@@ -78,7 +78,7 @@ impl Block {
 ///
 /// The probe binds but does not listen. A child process that another thread is starting holds a copy of each socket for
 /// a moment, and a listening copy would block the port.
-pub(crate) fn is_free(port: u16) -> bool {
+pub fn is_free(port: u16) -> bool {
     let probe = || {
         let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
         // On Windows, the option would allow taking the port from a listener.
