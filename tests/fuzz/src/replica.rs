@@ -28,7 +28,7 @@ type Callers = BTreeSet<(Term, NodeId)>;
 ///
 /// # Panics
 ///
-/// If the replica panics, or breaks one of its promises: see [`Bench`].
+/// If the replica panics, or breaks one of its promises: see `Bench`.
 pub fn run(bytes: &[u8], tell: Tell<'_>) {
     let mut bytes = Bytes::new(bytes);
     let mut bench = Bench::new(&mut bytes);
