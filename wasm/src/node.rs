@@ -121,7 +121,7 @@ impl RawNode {
         })
     }
 
-    /// [`Node::set_options`] with [`node_options`].
+    /// [`Node::set_options`] with `node_options`.
     #[wasm_bindgen(js_name = setOptions)]
     pub fn set_options(&mut self, silent_timeouts: u8, switches: u8, transfer_timeouts: u8) {
         let options = node_options(silent_timeouts, switches, transfer_timeouts);

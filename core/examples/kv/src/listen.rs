@@ -1,4 +1,4 @@
-//! The sockets of a node: see [`listen`](raftbare_server::internal::listen).
+//! The sockets of a node: see [`listen`].
 
 use raftbare_server::internal::listen::{self, Settings};
 use tokio::net::TcpListener;

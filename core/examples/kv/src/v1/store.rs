@@ -1,6 +1,6 @@
 //! The store of a node: an append-only log, or a redb file as in version 0.1.0.
 //!
-//! The file `node-ID.redb` says which it is. With a log, its only content is [`MARKER`]: version 0.1.0 refuses that. If the
+//! The file `node-ID.redb` says which it is. With a log, its only content is `MARKER`: version 0.1.0 refuses that. If the
 //! file was missing, that version would take the node for a new one, which has never voted.
 
 mod error;
