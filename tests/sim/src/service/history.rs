@@ -174,10 +174,11 @@ impl<'a, M: StateMachine> History<'a, M> {
                 );
             }
         }
-        let what = other
-            .load(bytes)
-            .ok()
-            .and_then(|()| contrast("state", one.machine(), other.machine()));
+        // Each load gives a `HashMap` a random order, and with few keys that order is often the same as in `one`.
+        let what = (0..64).find_map(|_| {
+            other.load(bytes).ok()?;
+            contrast("state", one.machine(), other.machine())
+        });
         sentence(last.0, last.1, what)
     }
 
