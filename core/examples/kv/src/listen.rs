@@ -1,4 +1,4 @@
-//! The sockets of a node: see [`listen`].
+//! The sockets of a node: see `raftbare_server::internal::listen`.
 
 use raftbare_server::internal::listen::{self, Settings};
 use tokio::net::TcpListener;
