@@ -96,7 +96,7 @@ pub(crate) struct Timed {
     pub(crate) history: Option<History>,
     options: ReplicaOptions,
     random: Random,
-    /// Envelopes by the time when they arrive, each with its number, so that none overtakes another: sender, receiver, bytes.
+    /// Envelopes by arrival time and sequence number, so that none overtakes another: sender, receiver, bytes.
     wire: BTreeMap<(u64, u64), (u64, u64, Vec<u8>)>,
     sent: u64,
     pub(crate) now_us: u64,

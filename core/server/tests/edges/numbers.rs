@@ -22,7 +22,7 @@ impl StateMachine for Numbers {
 
     fn apply(&mut self, (number, text): (u64, String), _context: &Context) -> usize {
         self.0.push(number);
-        // The names of a node's threads end with its number.
+        // The names of a node's threads end with its node ID.
         let is_here = |nodes: &str| {
             std::thread::current()
                 .name()

@@ -73,7 +73,7 @@ export function stopError(why: StopReason, version: number, versions: Versions):
       return new ServiceError(
         "stopped",
         "the cluster knows another store of this node. If a second program runs as this " +
-          "node, close one of them. If the data of this node was deleted, its number cannot be used again, because it has " +
+          "node, close one of them. If the data of this node was deleted, its node ID cannot be used again, because it has " +
           "forgotten its votes",
       );
     case "newer":
