@@ -18,8 +18,8 @@ pub(super) const HOST: &[Step] = &[
     step("package", "applications that use the packaged crates", package::run, &[Cross]),
     step("limits", "limits for instruction counts", bench::check_limits, &[Valgrind]),
     step("compat", "the test suite of raftbare 0.2.2", compat::run, &[]),
-    step("compare", "the same scenarios on other Raft crates", host::compare, &[Clippy]),
-    step("windows", "the servers compile for Windows", windows::check, &[Cross]),
+    step("compare", "the same scenarios on other Raft crates", host::compare, &[Clippy]).long_only(),
+    step("windows", "the servers compile for Windows", windows::check, &[Cross]).long_only(),
     step("bench-lint", "lints of the benchmarks against other servers", lint::benchmarks, &[Clippy]).long_only(),
 ];
 
@@ -45,7 +45,7 @@ pub(super) const REAL_TIME: &[Step] = &[
     step("kv-board", "two servers with a witness in QEMU", failover::test, &[Cross, Qemu]),
     step("released", "released Rust programs, and clusters of mixed versions", released::run, &[History, Sqlite]),
     step("released-npm", "released JavaScript programs", released::npm, &[History, Cross, Node, Browser, Namespaces]),
-    step("released-boards", "released firmware", released::boards, &[History, Cross, Qemu, Node]),
+    step("released-boards", "released firmware", released::boards, &[History, Cross, Qemu, Node]).long_only(),
     step("incidents", "the reported causes of 100 provoked elections", host::incidents, &[]).long_only(),
 ];
 
