@@ -5,9 +5,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
-use crate::format::{self, FormatError};
+use crate::codec::format::{self, FormatError};
+use crate::codec::outline::{contrast, describe};
 use crate::machine::{Context, StateMachine};
-use crate::outline::{contrast, describe};
 use crate::random::Random;
 use crate::raw::RawMachine;
 

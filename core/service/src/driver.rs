@@ -12,28 +12,29 @@ use raftbare::{NodeId, Role};
 
 use crate::random::Random;
 
+mod apply;
+mod database;
 mod event;
-mod external;
+mod fault;
+mod halt;
 mod job;
-mod leaving;
 mod options;
-mod pace;
-mod saving;
-mod stalling;
-mod state;
+mod shutdown;
+mod snapshots;
 mod stop;
+mod store_latency;
 
-pub use crate::fault::{Fault, Stall};
 pub use event::{Event, ReplicatedState};
+pub use fault::{Fault, Stall};
 pub use job::{Done, Job};
-pub use leaving::Leaving;
 pub use options::{Guard, Options};
+pub use shutdown::Leaving;
 pub use stop::Stop;
 
-use pace::Pace;
-use saving::Saving;
-use state::State;
-pub(crate) use state::command_at;
+use apply::State;
+pub(crate) use apply::command_at;
+use snapshots::Saving;
+use store_latency::Pace;
 
 /// A replica with its timer, its store and its state.
 #[derive(Debug)]

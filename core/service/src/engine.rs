@@ -10,61 +10,55 @@ use alloc::vec::Vec;
 use raftbare::replica::{Payload, Replica, Stored, StoredError};
 use raftbare::{NodeId, Term};
 
-use crate::clock::Clock;
-use crate::driver::Driver;
-use crate::entry::{ENTRY_OVERHEAD, Entry};
-use crate::format::{self, FormatError};
+use crate::codec::format::{self, FormatError};
+use crate::driver::{Driver, command_at};
 use crate::machine::{Queries, StateMachine};
 use crate::random::Random;
 use crate::raw::RawMachine;
+use crate::state::clock::Clock;
+use crate::state::entry::{ENTRY_OVERHEAD, Entry};
 
-mod comparing;
+mod admission;
+mod database;
 mod error;
-mod explaining;
-mod external;
 mod frame;
-mod healing;
-mod leading;
-mod maintenance;
+mod leader;
 mod members;
 mod migrations;
 mod options;
-mod recovery;
 mod replay;
-mod reports;
+pub(crate) mod reports;
 mod requests;
 mod retry;
-mod tidying;
-mod trial;
 mod turn;
 mod versions;
 
 pub use crate::check::ADVICE;
+pub use crate::codec::outline::{contrast, describe};
 pub use crate::driver::{Done, Fault, Job, Stall, Stop};
-pub use crate::ledger::{LedgerRows, SessionRow, Written};
 pub use crate::machine::External;
-pub use crate::outline::{contrast, describe};
+pub use crate::maintenance::Maintenance;
+pub use crate::maintenance::consistency_check::Comparing;
+pub use crate::maintenance::diagnostics::{Cause, Explaining, History, LeaderChange, Times};
+pub use crate::maintenance::poison_recovery::Healing;
+pub use crate::maintenance::session_expiry::Tidying;
 pub use crate::predecessor::{LastWrite, Predecessor};
-pub use crate::replicated::{Replicated, marker};
-pub use crate::roster::{Member, Roster, Standing};
-pub use comparing::Comparing;
+pub use crate::state::membership::{Member, Roster, Standing};
+pub use crate::state::replicated::{Replicated, marker};
+pub use crate::state::sessions::{LedgerRows, SessionRow, Written};
+pub use crate::state::stored_membership::{entry_of, roster_in_log};
+pub use admission::{Judge, Trial, Veto};
 pub use error::{Error, Refused, RequestId};
-pub use explaining::{Cause, Explaining, History, LeaderChange, Times};
 pub use frame::Packet;
-pub use healing::Healing;
-pub use maintenance::Maintenance;
 pub use members::{About, Change};
 pub use migrations::{Finalization, Mismatch, StepHash};
 pub use options::Options;
-pub use recovery::{entry_of, roster_in_log};
 pub use replay::Replay;
 pub use reports::Checksum;
 pub use requests::ClientWrite;
-pub use tidying::Tidying;
-pub use trial::{Judge, Trial, Veto};
 
 use error::End;
-use leading::Leading;
+use leader::Leading;
 use members::{Changes, Steps};
 use migrations::Migrations;
 use reports::Reports;
@@ -82,17 +76,17 @@ pub enum Output<'a, P> {
 /// A node with a state machine.
 #[derive(Debug)]
 pub struct Engine<M, P> {
-    driver: Driver<Replicated<M>, P>,
+    pub(crate) driver: Driver<Replicated<M>, P>,
     /// Most bytes of a command.
     max_command: usize,
-    timeout_ms: u64,
+    pub(crate) timeout_ms: u64,
     about: Option<About>,
     retires_numbers: bool,
     requests: Requests,
     leading: Leading,
     changes: Changes,
     steps: Steps,
-    reports: Reports,
+    pub(crate) reports: Reports,
     /// The last version that this node has proposed as the leader.
     proposed: (Term, u32),
     /// Only for a database.
@@ -100,7 +94,7 @@ pub struct Engine<M, P> {
     clock: Clock,
     random: Random,
     /// Frames that leave in the next turn.
-    frames: Vec<(NodeId, Vec<u8>)>,
+    pub(crate) frames: Vec<(NodeId, Vec<u8>)>,
     ends: Vec<End>,
 }
 
@@ -311,7 +305,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         (self.is_leader() && self.takes_commands()).then(|| self.machine().wakes_at_raw())?
     }
 
-    fn is_leader(&self) -> bool {
+    pub(crate) fn entry_at(&self, index: u64) -> Option<Entry<'_>> {
+        Entry::decode(command_at(self.replica(), index)?.1.as_ref()).ok()
+    }
+
+    pub(crate) fn is_leader(&self) -> bool {
         self.replica().node().role().is_leader()
     }
 }

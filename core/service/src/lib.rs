@@ -31,27 +31,21 @@
 extern crate alloc;
 
 mod check;
-mod clock;
-mod depth;
+mod codec;
 #[doc(hidden)]
 pub mod driver;
 #[doc(hidden)]
 pub mod engine;
-mod entry;
-mod fault;
-mod format;
-mod ledger;
 mod machine;
-mod outline;
+mod maintenance;
 mod predecessor;
 mod random;
 mod raw;
-mod replicated;
-mod roster;
+mod state;
 #[doc(hidden)]
 pub mod witness;
 
 pub use check::{Difference, check};
-pub use format::{FormatError, decode};
+pub use codec::format::{FormatError, decode};
 pub use machine::{Context, Queries, StateMachine};
 pub use raw::RawMachine;

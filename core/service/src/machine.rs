@@ -7,7 +7,7 @@ use core::any::Any;
 
 use serde::{Serialize, de::DeserializeOwned};
 
-use crate::format::{self, FormatError};
+use crate::codec::format::{self, FormatError};
 use crate::predecessor::Predecessor;
 
 /// The circumstances of a command. They are the same on every node.

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use crate::format::FormatError;
+use crate::codec::format::FormatError;
 
 /// The formats of an earlier program, which wrote the log without an engine.
 ///

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
-use crate::format::{self, FormatError};
+use crate::codec::format::{self, FormatError};
 use crate::machine::{Context, StateMachine};
 use crate::predecessor::Predecessor;
 

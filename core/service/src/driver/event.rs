@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 use raftbare::replica::{Envelope, ReadTicket, Ticket};
 use raftbare::{ClusterConfig, LogPosition, NodeId};
 
-use crate::fault::Fault;
-use crate::format::FormatError;
+use super::fault::Fault;
+use crate::codec::format::FormatError;
 
 /// A state that follows from the commands in the log, in bytes.
 pub trait ReplicatedState {

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use raftbare::NodeId;
 use raftbare::replica::{Batch, ChunkToSend, NewSnapshot, Snapshot};
 
-use crate::fault::Fault;
+use super::fault::Fault;
 
 /// Something that can take time.
 #[derive(Debug)]

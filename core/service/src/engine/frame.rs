@@ -6,11 +6,11 @@ use raftbare::codec::{NoRoom, Output};
 use raftbare::replica::{Envelope, Payload};
 use serde::{Deserialize, Serialize};
 
+use super::admission::Veto;
 use super::error::RequestId;
 use super::members::{Change, Progress};
 use super::reports::Report;
-use super::trial::Veto;
-use crate::format::{self, FormatError};
+use crate::codec::format::{self, FormatError};
 
 /// The first byte of a frame. No envelope of a replica begins with it.
 const TAG: u8 = 0x27;

@@ -8,8 +8,8 @@ use raftbare::{ClusterConfig, LogPosition, NodeId};
 use serde::{Deserialize, Serialize};
 
 use super::error::{End, Error, Refused, RequestId};
-use crate::entry::Entry;
-use crate::roster::{Member, Roster, Standing};
+use crate::state::entry::Entry;
+use crate::state::membership::{Member, Roster, Standing};
 
 /// The address and the store of this node, which the others learn.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -14,9 +14,9 @@ use raftbare::replica::Payload;
 use super::Engine;
 use super::frame::Frame;
 use super::reports::Report;
-use crate::entry::Entry;
-use crate::fault::Fault;
+use crate::driver::Fault;
 use crate::raw::RawMachine;
+use crate::state::entry::Entry;
 
 /// The hash of one step of a schema.
 pub type StepHash = [u8; 4];

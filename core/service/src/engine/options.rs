@@ -2,7 +2,7 @@
 
 use super::members::About;
 use crate::driver;
-use crate::entry::ENTRY_OVERHEAD;
+use crate::state::entry::ENTRY_OVERHEAD;
 
 /// The settings of an engine.
 #[derive(Debug, Clone)]

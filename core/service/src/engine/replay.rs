@@ -5,10 +5,10 @@ use alloc::vec::Vec;
 use raftbare::replica::Payload;
 
 use super::Engine;
+use crate::driver::Stall;
 use crate::driver::{ReplicatedState as _, command_at};
-use crate::fault::Stall;
 use crate::raw::RawMachine;
-use crate::replicated::Replicated;
+use crate::state::replicated::Replicated;
 
 /// Commands that an engine has applied, for a copy of its state on another thread.
 #[derive(Debug)]

@@ -8,23 +8,23 @@ use alloc::vec::Vec;
 use raftbare::{Node, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::fault::Stall;
+use crate::driver::Stall;
 
 /// The program and the state of a node.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub(super) struct Report {
+pub(crate) struct Report {
     /// The version of its program, and the agreed one in its state.
-    pub(super) version: u32,
-    pub(super) agreed: u32,
-    pub(super) applied: u64,
-    pub(super) stall: Option<Stall>,
+    pub(crate) version: u32,
+    pub(crate) agreed: u32,
+    pub(crate) applied: u64,
+    pub(crate) stall: Option<Stall>,
     /// The index of a command that an operator wants skipped, or 0.
-    pub(super) order: u64,
-    pub(super) checksum: Checksum,
+    pub(crate) order: u64,
+    pub(crate) checksum: Checksum,
     /// The index of a command at which the node has panicked and which it has never applied, or 0. It has a frame of its
     /// own, because version 0.1.4 drops a report with more bytes.
     #[serde(skip)]
-    pub(super) never_applied: u64,
+    pub(crate) never_applied: u64,
 }
 
 /// The checksum of the state at an index. Before the first one, the index is 0.
@@ -36,18 +36,18 @@ pub struct Checksum {
 
 /// The recent reports of the other members.
 #[derive(Debug, Default)]
-pub(super) struct Reports {
+pub(crate) struct Reports {
     /// Each with the time at which it expires.
     heard: Vec<(NodeId, u64, Report)>,
     /// How often this node has asked in a row, and when it may do so again.
     rounds: u8,
     ask_ms: u64,
     /// This node needs reports for another reason than its version or its stall.
-    pub(super) is_wanted: bool,
+    pub(crate) is_wanted: bool,
     /// Parts of its own report.
-    pub(super) order: u64,
-    pub(super) checksum: Checksum,
-    pub(super) never_applied: u64,
+    pub(crate) order: u64,
+    pub(crate) checksum: Checksum,
+    pub(crate) never_applied: u64,
 }
 
 impl Reports {
@@ -55,7 +55,7 @@ impl Reports {
     /// A member that has not answered this many questions counts as silent.
     const ROUNDS: u8 = 4;
 
-    pub(super) fn note(&mut self, from: NodeId, report: Report, now_ms: u64) {
+    pub(crate) fn note(&mut self, from: NodeId, report: Report, now_ms: u64) {
         let end_ms = now_ms.saturating_add(Self::ASK_MS * Self::ROUNDS as u64);
         match self.heard.iter_mut().find(|it| it.0 == from) {
             Some(row) => *row = (from, end_ms, report),
@@ -64,14 +64,14 @@ impl Reports {
     }
 
     /// Completes the last report of a member.
-    pub(super) fn set_never_applied(&mut self, from: NodeId, index: u64) {
+    pub(crate) fn set_never_applied(&mut self, from: NodeId, index: u64) {
         if let Some(row) = self.heard.iter_mut().find(|it| it.0 == from) {
             row.2.never_applied = index;
         }
     }
 
     /// Drops old reports. Returns whether to ask for new ones now.
-    pub(super) fn must_ask(&mut self, node: &Node, is_needed: bool, now_ms: u64) -> bool {
+    pub(crate) fn must_ask(&mut self, node: &Node, is_needed: bool, now_ms: u64) -> bool {
         self.heard
             .retain(|it| now_ms < it.1 && node.config().contains(it.0));
         if !(is_needed || self.is_wanted) {
@@ -87,20 +87,20 @@ impl Reports {
     }
 
     /// Returns whether each member had the time to answer.
-    pub(super) fn has_waited(&self) -> bool {
+    pub(crate) fn has_waited(&self) -> bool {
         self.rounds > Self::ROUNDS
     }
 
-    pub(super) fn of(&self, id: NodeId) -> Option<&Report> {
+    pub(crate) fn of(&self, id: NodeId) -> Option<&Report> {
         self.iter().find(|it| it.0 == id).map(|it| it.1)
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = (NodeId, &Report)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (NodeId, &Report)> {
         self.heard.iter().map(|it| (it.0, &it.2))
     }
 
     /// Returns the members whose states are past this index.
-    pub(super) fn past(&self, index: u64) -> impl Iterator<Item = (NodeId, &Report)> {
+    pub(crate) fn past(&self, index: u64) -> impl Iterator<Item = (NodeId, &Report)> {
         self.iter()
             .filter(move |it| it.1.applied >= index && it.1.stall.is_none())
     }

@@ -8,8 +8,8 @@ use raftbare::{NodeId, Term};
 use super::Options;
 use super::error::{End, Error, RequestId};
 use super::retry::{FEW_BYTES, Probe, Retry, retry_at};
-use crate::ledger::{FIRST_NUMBER, SESSION_MS};
 use crate::random::Random;
+use crate::state::sessions::{FIRST_NUMBER, SESSION_MS};
 
 /// Requests without an answer.
 #[derive(Debug)]

@@ -5,16 +5,17 @@ use alloc::vec::Vec;
 use raftbare::NodeId;
 use raftbare::replica::Payload;
 
+use super::admission::{self, Judge, Vetoed};
 use super::error::{Error, RequestId};
 use super::frame::{Frame, Packet};
 use super::members::{About, Change, Progress, half_removed};
 use super::requests::Ask;
 use super::retry::Probe;
-use super::trial::{self, Judge, Vetoed};
 use super::{Engine, Output, Stop};
 use crate::driver::Event;
-use crate::ledger::{RECEIPT, Written};
 use crate::raw::RawMachine;
+use crate::state::entry::Entry;
+use crate::state::sessions::{RECEIPT, Written};
 
 impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Takes a packet that has arrived from a node. Other bytes are dropped.
@@ -125,7 +126,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             session,
             number,
             veto,
-        }) = trial::hold(judge, (replica, state), &ask, time_ms)
+        }) = admission::hold(judge, (replica, state), &ask, time_ms)
         {
             return self.send(
                 from,
@@ -138,6 +139,40 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
         // If this node does not lead, or has no room, the other one asks again.
         let _ = self.leading.lead(replica, ask, Some(from), time_ms);
+    }
+
+    /// Lets the cluster drop the answers to the writes of a session below this number. The request can get lost.
+    pub fn drop_answers(&mut self, session: u64, open_from: u64, now_ms: u64) {
+        let (number, command, time_ms) = (RECEIPT, &[][..], self.time_ms(now_ms));
+        match self
+            .replica()
+            .node()
+            .leader_id()
+            .filter(|_| open_from > number)
+        {
+            Some(leader) if !self.is_leader() => {
+                self.send(
+                    leader,
+                    &Frame::Write {
+                        session,
+                        number,
+                        open_from,
+                        command,
+                    },
+                );
+            }
+            Some(_) if self.takes_commands() => {
+                Entry::Write {
+                    session,
+                    number,
+                    open_from,
+                    time_ms,
+                    command,
+                }
+                .propose(self.replica_mut());
+            }
+            _ => {}
+        }
     }
 
     /// Ends a write that the leader has refused.
@@ -224,7 +259,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.requests.ask(term, leader == id, known, now_ms, |ask| {
             if leader == id {
                 let may = takes_commands || matches!(ask, Ask::Read { .. });
-                if may && let Some(write) = trial::hold(judge, (replica, state), &ask, time_ms) {
+                if may && let Some(write) = admission::hold(judge, (replica, state), &ask, time_ms)
+                {
                     vetoed.push(write);
                     return true;
                 }

@@ -9,9 +9,9 @@ use super::frame::Frame;
 use super::migrations::Finalization;
 use super::reports::Report;
 use super::{Engine, Error};
-use crate::entry::Entry;
-use crate::fault::{Fault, Stall};
+use crate::driver::{Fault, Stall};
 use crate::raw::RawMachine;
+use crate::state::entry::Entry;
 
 impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Returns the entry before which the state waits.
@@ -36,7 +36,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         own.into_iter().chain(stalled).chain(old)
     }
 
-    pub(super) fn own_version(&self) -> u32 {
+    pub(crate) fn own_version(&self) -> u32 {
         *self.machine().versions_raw().end()
     }
 
@@ -74,7 +74,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Returns whether this leader takes commands. It waits for an agreement that is under way, so that a new cluster
     /// begins in the version of its programs.
-    pub(super) fn takes_commands(&self) -> bool {
+    pub(crate) fn takes_commands(&self) -> bool {
         let (version, versions) = (self.version_in_log(), self.machine().versions_raw());
         let is_final = || version >= *versions.end() || self.is_version_blocked();
         let is_draining = self.finalization() == Finalization::Draining;
@@ -158,12 +158,12 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Returns whether each other member with a state has reported lately.
-    pub(super) fn has_all_reports(&self) -> bool {
+    pub(crate) fn has_all_reports(&self) -> bool {
         let mut servers = self.replica().servers();
         servers.all(|id| self.reports.of(id).is_some())
     }
 
-    pub(super) fn report_to_all(&mut self, asks: bool) {
+    pub(crate) fn report_to_all(&mut self, asks: bool) {
         let peers: Vec<_> = self.replica().servers().collect();
         peers.into_iter().for_each(|id| self.report_to(id, asks));
     }
@@ -176,7 +176,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
     }
 
-    pub(super) fn report(&self) -> Report {
+    pub(crate) fn report(&self) -> Report {
         Report {
             version: self.own_version(),
             agreed: self.replicated().version(),

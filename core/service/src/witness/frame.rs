@@ -13,7 +13,7 @@ use crc::{CRC_32_ISO_HDLC, Crc, NoTable};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::record::{Record, Seat};
-use crate::format;
+use crate::codec::format;
 
 const CRC: Crc<u32, NoTable> = Crc::<u32, NoTable>::new(&CRC_32_ISO_HDLC);
 

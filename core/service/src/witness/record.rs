@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use raftbare::{LogIndex, LogPosition, NodeId, Term, witness};
 use serde::{Deserialize, Serialize};
 
-use crate::format::{self, FormatError};
+use crate::codec::format::{self, FormatError};
 
 /// The place of a witness in a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

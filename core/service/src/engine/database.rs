@@ -3,9 +3,9 @@
 use raftbare::replica::Payload;
 
 use super::Engine;
-use crate::fault::Fault;
+use crate::driver::Fault;
 use crate::raw::RawMachine;
-use crate::replicated::Replicated;
+use crate::state::replicated::Replicated;
 
 impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Continues with a state that has all entries up to this index, which can be ahead of the log. Returns the old state.

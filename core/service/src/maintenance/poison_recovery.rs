@@ -10,13 +10,13 @@ use alloc::vec::Vec;
 use raftbare::replica::Payload;
 use raftbare::{LogEntry, LogIndex, LogPosition, NodeId, Term};
 
-use super::Engine;
 use crate::driver::command_at;
-use crate::entry::Entry;
-use crate::fault::{Fault, Stall};
-use crate::ledger::{FIRST_NUMBER, RECEIPT};
+use crate::driver::{Fault, Stall};
+use crate::engine::Engine;
 use crate::raw::RawMachine;
-use crate::replicated::Replicated;
+use crate::state::entry::Entry;
+use crate::state::replicated::Replicated;
+use crate::state::sessions::{FIRST_NUMBER, RECEIPT};
 
 /// For runtimes that catch panics with a [guard](crate::driver::Options::guard).
 #[derive(Debug)]
@@ -207,10 +207,6 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         };
         self.driver.suspect(index);
         index
-    }
-
-    pub(super) fn entry_at(&self, index: u64) -> Option<Entry<'_>> {
-        Entry::decode(command_at(self.replica(), index)?.1.as_ref()).ok()
     }
 
     /// Returns the stall, if its entry is a user's command. No other entry is ever skipped.

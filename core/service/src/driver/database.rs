@@ -2,8 +2,8 @@
 
 use raftbare::replica::Payload;
 
+use super::fault::{Fault, Stall};
 use super::{Driver, ReplicatedState};
-use crate::fault::{Fault, Stall};
 
 impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     /// Continues with a state that has all entries up to this index, or stalls there with a fault. Returns the old state.

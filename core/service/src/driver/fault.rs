@@ -4,7 +4,7 @@ use core::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::format::FormatError;
+use crate::codec::format::FormatError;
 
 /// The reason why an entry was not applied, or a snapshot not loaded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,7 +6,7 @@ use core::fmt;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize, Serializer};
 
-use crate::depth::Nested;
+use super::depth::Nested;
 
 /// A command, an answer or a state that cannot be read from its bytes, or not be written as bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

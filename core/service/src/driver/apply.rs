@@ -6,9 +6,9 @@ use alloc::vec::Vec;
 use raftbare::replica::{Payload, Replica, Snapshot, Ticket};
 use raftbare::{LogIndex, LogPosition};
 
+use super::fault::{Fault, Stall};
 use super::options::Guard;
 use super::{Event, ReplicatedState};
-use crate::fault::{Fault, Stall};
 
 /// The state of this node.
 #[derive(Debug)]

@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 
 use raftbare::{Node, NodeId};
 
-use super::diary::Spell;
-use super::pulse::Pulse;
+use super::health_report::Pulse;
+use super::stall_log::Spell;
 
 #[derive(Debug, Default)]
 pub(super) struct Contacts(BTreeMap<NodeId, Contact>);

@@ -2,7 +2,7 @@
 //!
 //! Its clock stands still with the process. So a node that was paused does not blame its disk or its links.
 
-use super::change::Cause;
+use super::leader_change::Cause;
 
 /// Totals that a runtime measures since the start of the process. They must be at most 50 ms old.
 #[derive(Debug, Clone, Copy, Default)]

@@ -5,8 +5,8 @@ use alloc::collections::{BTreeMap, VecDeque};
 use raftbare::NodeId;
 use raftbare::replica::{Payload, Problem};
 
-use super::Engine;
-use super::reports::Checksum;
+use crate::engine::Engine;
+use crate::engine::reports::Checksum;
 use crate::raw::RawMachine;
 
 /// Compares checksums that nodes with the same version have computed at the same index.

@@ -2,11 +2,9 @@
 
 use raftbare::replica::Payload;
 
-use super::Engine;
-use super::frame::Frame;
-use crate::entry::Entry;
-use crate::ledger::RECEIPT;
+use crate::engine::Engine;
 use crate::raw::RawMachine;
+use crate::state::entry::Entry;
 
 /// The limits, which the leader enforces through the log. So nodes can have different ones.
 #[derive(Debug)]
@@ -59,42 +57,6 @@ impl Tidying {
         }
         if engine.reports.is_wanted && engine.has_all_reports() {
             Entry::Expire { time_ms, before_ms }.propose(engine.replica_mut());
-        }
-    }
-}
-
-impl<M: RawMachine, P: Payload> Engine<M, P> {
-    /// Lets the cluster drop the answers to the writes of a session below this number. The request can get lost.
-    pub fn drop_answers(&mut self, session: u64, open_from: u64, now_ms: u64) {
-        let (number, command, time_ms) = (RECEIPT, &[][..], self.time_ms(now_ms));
-        match self
-            .replica()
-            .node()
-            .leader_id()
-            .filter(|_| open_from > number)
-        {
-            Some(leader) if !self.is_leader() => {
-                self.send(
-                    leader,
-                    &Frame::Write {
-                        session,
-                        number,
-                        open_from,
-                        command,
-                    },
-                );
-            }
-            Some(_) if self.takes_commands() => {
-                Entry::Write {
-                    session,
-                    number,
-                    open_from,
-                    time_ms,
-                    command,
-                }
-                .propose(self.replica_mut());
-            }
-            _ => {}
         }
     }
 }

@@ -3,8 +3,8 @@
 use alloc::vec::Vec;
 
 use super::{Ledger, Session};
-use crate::format::{self, FormatError};
-use crate::roster::Roster;
+use crate::codec::format::{self, FormatError};
+use crate::state::membership::Roster;
 
 /// A ledger in parts.
 #[derive(Debug)]

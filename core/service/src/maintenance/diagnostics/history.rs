@@ -2,7 +2,7 @@
 
 use alloc::collections::{BTreeMap, VecDeque};
 
-use super::change::{Account, Cause, LeaderChange};
+use super::leader_change::{Account, Cause, LeaderChange};
 
 /// The recent changes of the leader. Nodes merge their histories.
 #[derive(Debug, Default)]

@@ -4,8 +4,8 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::change::{Account, LeaderChange};
-use crate::format::{self, FormatError};
+use super::leader_change::{Account, LeaderChange};
+use crate::codec::format::{self, FormatError};
 
 /// The tag of frames, and a kind that an engine does not know. So every engine, of any version, drops a pulse.
 const HEAD: [u8; 2] = [0x27, 0x40];

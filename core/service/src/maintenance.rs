@@ -2,12 +2,18 @@
 
 use raftbare::replica::Payload;
 
-use super::Engine;
-use super::comparing::Comparing;
-use super::healing::Healing;
-use super::tidying::Tidying;
+use crate::engine::Engine;
 use crate::raw::RawMachine;
-use crate::replicated::Replicated;
+use crate::state::replicated::Replicated;
+
+pub(crate) mod consistency_check;
+pub(crate) mod diagnostics;
+pub(crate) mod poison_recovery;
+pub(crate) mod session_expiry;
+
+use consistency_check::Comparing;
+use poison_recovery::Healing;
+use session_expiry::Tidying;
 
 /// Recovery from poison commands, session expiry, and the consistency check.
 #[derive(Debug)]

@@ -12,15 +12,15 @@ use postcard::de_flavors::Flavor;
 use postcard::ser_flavors::Size;
 use serde::Deserialize;
 
+use crate::codec::format::{self, FormatError};
+use crate::driver::Fault;
 use crate::driver::ReplicatedState;
-use crate::entry::Entry;
-use crate::fault::Fault;
-use crate::format::{self, FormatError};
-use crate::ledger::{Agreed, Ledger, LedgerRows, Written};
 use crate::machine::StateMachine;
 use crate::predecessor::Predecessor;
 use crate::raw::RawMachine;
-use crate::roster::Roster;
+use crate::state::entry::Entry;
+use crate::state::membership::Roster;
+use crate::state::sessions::{Agreed, Ledger, LedgerRows, Written};
 
 const PLAIN: [u8; 2] = [0, 1];
 const VERSIONED: [u8; 2] = [0, 2];

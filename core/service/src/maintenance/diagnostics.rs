@@ -7,25 +7,25 @@
 use raftbare::replica::{Payload, Problem};
 use raftbare::{Node, NodeId};
 
-use super::Engine;
+use crate::engine::Engine;
 use crate::raw::RawMachine;
 
-mod change;
-mod contacts;
-mod diary;
 mod health;
+mod health_report;
 mod history;
-mod pulse;
+mod leader_change;
+mod peers;
+mod stall_log;
 
-pub use change::{Cause, LeaderChange};
-pub use diary::Times;
 pub use history::History;
+pub use leader_change::{Cause, LeaderChange};
+pub use stall_log::Times;
 
-use change::{Account, STEP_DOWN_MS};
-use contacts::Contacts;
-use diary::Diary;
 use health::Health;
-use pulse::Pulse;
+use health_report::Pulse;
+use leader_change::{Account, STEP_DOWN_MS};
+use peers::Contacts;
+use stall_log::Diary;
 
 /// An event explains a change of the leader if it has ended at most this long before.
 const RECENT_MS: u64 = 1_000;

@@ -6,10 +6,10 @@ use alloc::vec::Vec;
 use raftbare::replica::{Payload, Problem, Replica, Trouble};
 use raftbare::{LogIndex, NodeId};
 
-use super::change::Cause;
-use super::contacts::Contacts;
-use super::diary::Diary;
-use super::pulse::Pulse;
+use super::health_report::Pulse;
+use super::leader_change::Cause;
+use super::peers::Contacts;
+use super::stall_log::Diary;
 
 /// The troubles that a node finds itself, in the order of their bits in a pulse.
 const TROUBLES: [Trouble; 5] = [

@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 use super::error::Error;
 use super::requests::Ask;
 use crate::driver::command_at;
-use crate::entry::Entry;
-use crate::replicated::Replicated;
+use crate::state::entry::Entry;
+use crate::state::replicated::Replicated;
 
 /// The reason why a command has failed its trial.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 use raftbare::replica::{Payload, Replica, Ticket};
 use serde::{Deserialize, Serialize};
 
-use crate::format::{self, FormatError};
-use crate::roster::Member;
+use crate::codec::format::{self, FormatError};
+use crate::state::membership::Member;
 
 /// Most bytes of an entry beside the command.
 pub(crate) const ENTRY_OVERHEAD: usize = 64;

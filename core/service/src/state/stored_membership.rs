@@ -4,10 +4,10 @@ use alloc::vec::Vec;
 
 use raftbare::replica::{Payload, Replica};
 
-use crate::entry::Entry;
-use crate::format::FormatError;
-use crate::replicated;
-use crate::roster::{Member, Roster};
+use crate::codec::format::FormatError;
+use crate::state::entry::Entry;
+use crate::state::membership::{Member, Roster};
+use crate::state::replicated;
 
 /// Returns who is who, also from entries in the log that may not be committed: a node that has just started must recognise
 /// the others before it knows what is committed. `snapshot` is the beginning of the stored snapshot.

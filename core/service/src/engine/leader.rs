@@ -8,7 +8,7 @@ use raftbare::{NodeId, Term};
 
 use super::requests::Ask;
 use super::retry::FEW_BYTES;
-use crate::entry::Entry;
+use crate::state::entry::Entry;
 
 /// The requests that this node has taken into its log.
 #[derive(Debug)]

@@ -5,8 +5,8 @@ use core::mem;
 use raftbare::LogPosition;
 use raftbare::replica::{Payload, Snapshot};
 
+use super::fault::{Fault, Stall};
 use super::{Driver, ReplicatedState, Stop};
-use crate::fault::{Fault, Stall};
 
 impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     /// Returns the entry before which the state waits.

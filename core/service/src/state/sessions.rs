@@ -4,13 +4,13 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use crate::entry::Entry;
-use crate::fault::Fault;
-use crate::format::FormatError;
+use crate::codec::format::FormatError;
+use crate::driver::Fault;
 use crate::machine::Context;
 use crate::predecessor::LastWrite;
 use crate::raw::RawMachine;
-use crate::roster::Roster;
+use crate::state::entry::Entry;
+use crate::state::membership::Roster;
 
 mod rows;
 
