@@ -28,8 +28,12 @@ pub use event::{Event, ReplicatedState};
 pub use fault::{Fault, Stall};
 pub use job::{Done, Job};
 pub use options::{Guard, Options};
-pub use shutdown::Leaving;
+pub use shutdown::GracefulShutdown;
 pub use stop::Stop;
+
+#[expect(deprecated, reason = "released names")]
+#[doc(hidden)]
+pub use crate::compat::Leaving;
 
 use apply::State;
 pub(crate) use apply::command_at;

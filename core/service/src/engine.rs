@@ -38,24 +38,31 @@ pub use crate::codec::outline::{contrast, describe};
 pub use crate::driver::{Done, Fault, Job, Stall, Stop};
 pub use crate::machine::External;
 pub use crate::maintenance::Maintenance;
-pub use crate::maintenance::consistency_check::Comparing;
-pub use crate::maintenance::diagnostics::{Cause, Explaining, History, LeaderChange, Times};
-pub use crate::maintenance::poison_recovery::Healing;
-pub use crate::maintenance::session_expiry::Tidying;
+pub use crate::maintenance::consistency_check::ConsistencyCheck;
+pub use crate::maintenance::diagnostics::{Cause, Diagnostics, History, LeaderChange, Times};
+pub use crate::maintenance::poison_recovery::PoisonRecovery;
+pub use crate::maintenance::session_expiry::SessionExpiry;
 pub use crate::predecessor::{LastWrite, Predecessor};
-pub use crate::state::membership::{Member, Roster, Standing};
+pub use crate::state::membership::{Member, MemberState, Membership};
 pub use crate::state::replicated::{Replicated, marker};
-pub use crate::state::sessions::{LedgerRows, SessionRow, Written};
-pub use crate::state::stored_membership::{entry_of, roster_in_log};
-pub use admission::{Judge, Trial, Veto};
+pub use crate::state::sessions::{MetadataRows, SessionRow, Written};
+pub use crate::state::stored_membership::{member_entry, membership_in_log};
+pub use admission::{Admission, Proposal, Rejection};
 pub use error::{Error, Refused, RequestId};
 pub use frame::Packet;
-pub use members::{About, Change};
+pub use members::{Change, NodeInfo};
 pub use migrations::{Finalization, Mismatch, StepHash};
 pub use options::Options;
 pub use replay::Replay;
 pub use reports::Checksum;
 pub use requests::ClientWrite;
+
+#[expect(deprecated, reason = "released names")]
+#[doc(hidden)]
+pub use crate::compat::{
+    About, Comparing, Explaining, Healing, Judge, LedgerRows, Roster, Standing, Tidying, Trial,
+    Veto, entry_of, roster_in_log,
+};
 
 use error::End;
 use leader::Leading;
@@ -80,7 +87,7 @@ pub struct Engine<M, P> {
     /// Most bytes of a command.
     max_command: usize,
     pub(crate) timeout_ms: u64,
-    about: Option<About>,
+    about: Option<NodeInfo>,
     retires_numbers: bool,
     requests: Requests,
     leading: Leading,
@@ -147,7 +154,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Replaces [`Options::about`].
-    pub fn set_about(&mut self, about: About) {
+    pub fn set_node_info(&mut self, about: NodeInfo) {
         self.about = Some(about);
     }
 
@@ -157,7 +164,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Founds a cluster of these voters. Returns whether it did: not if there is one.
-    pub fn found(&mut self, voters: &[NodeId]) -> bool {
+    pub fn bootstrap(&mut self, voters: &[NodeId]) -> bool {
         self.driver.replica_mut().create_cluster(voters)
     }
 
@@ -214,7 +221,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Keeps a command out of the log that no node could apply.
     fn check_command(&self, command: &[u8]) -> Result<(), Error> {
-        self.check_program()?;
+        self.check_version()?;
         if command.len() > self.max_command {
             return Err(Error::TooLong(self.max_command));
         }
@@ -224,7 +231,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Begins a linearizable read. [`Output::Answer`] follows when [`machine`](Self::machine) is fresh.
     pub fn read(&mut self, now_ms: u64) -> Result<RequestId, Error> {
-        self.check_program()?;
+        self.check_version()?;
         self.requests.read(now_ms)
     }
 
@@ -237,7 +244,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Proposes the row of a node for the roster, once. Returns whether it is in the log: not if another node leads.
-    pub fn list(&mut self, member: Member, now_ms: u64) -> bool {
+    pub fn propose_member(&mut self, member: Member, now_ms: u64) -> bool {
         let time_ms = self.time_ms(now_ms);
         members::tell(self.replica_mut(), member, time_ms)
     }
@@ -248,13 +255,13 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Ends the oldest request for this change, because its sender is gone. Steps that the leader has begun go on.
-    pub fn withdraw(&mut self, change: &Change) {
-        self.changes.withdraw(change);
+    pub fn cancel_change(&mut self, change: &Change) {
+        self.changes.cancel_change(change);
     }
 
     /// Returns how the log names a write that has no answer yet: by session and number.
-    pub fn name_in_log(&self, id: RequestId) -> Option<(u64, u64)> {
-        self.requests.name_in_log(id)
+    pub fn session_and_seq(&self, id: RequestId) -> Option<(u64, u64)> {
+        self.requests.session_and_seq(id)
     }
 
     /// See [`Driver::finish`].

@@ -32,6 +32,7 @@ extern crate alloc;
 
 mod check;
 mod codec;
+mod compat;
 #[doc(hidden)]
 pub mod driver;
 #[doc(hidden)]

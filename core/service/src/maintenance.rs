@@ -11,27 +11,56 @@ pub(crate) mod diagnostics;
 pub(crate) mod poison_recovery;
 pub(crate) mod session_expiry;
 
-use consistency_check::Comparing;
-use poison_recovery::Healing;
-use session_expiry::Tidying;
+use consistency_check::ConsistencyCheck;
+use poison_recovery::PoisonRecovery;
+use session_expiry::SessionExpiry;
 
 /// Recovery from poison commands, session expiry, and the consistency check.
 #[derive(Debug)]
 pub struct Maintenance {
-    pub healing: Healing,
-    pub tidying: Tidying,
-    pub comparing: Comparing,
+    #[deprecated = "use `poison_recovery()`"]
+    #[doc(hidden)]
+    pub healing: PoisonRecovery,
+    #[deprecated = "use `session_expiry_mut()`"]
+    #[doc(hidden)]
+    pub tidying: SessionExpiry,
+    #[deprecated = "use `consistency_check()` or `consistency_check_mut()`"]
+    #[doc(hidden)]
+    pub comparing: ConsistencyCheck,
 }
 
+#[expect(deprecated, reason = "the fields are deprecated only for other crates")]
 impl Maintenance {
     /// Uses the default limits for sessions.
     #[must_use]
-    pub fn new(healing: Healing) -> Self {
+    pub fn new(healing: PoisonRecovery) -> Self {
         Self {
             healing,
-            tidying: Tidying::default(),
-            comparing: Comparing::default(),
+            tidying: SessionExpiry::default(),
+            comparing: ConsistencyCheck::default(),
         }
+    }
+
+    /// Returns the recovery from poison commands.
+    #[must_use]
+    pub fn poison_recovery(&self) -> &PoisonRecovery {
+        &self.healing
+    }
+
+    /// Returns the session limits, so that you can change them.
+    pub fn session_expiry_mut(&mut self) -> &mut SessionExpiry {
+        &mut self.tidying
+    }
+
+    /// Returns the consistency check, for its findings.
+    #[must_use]
+    pub fn consistency_check(&self) -> &ConsistencyCheck {
+        &self.comparing
+    }
+
+    /// Returns the consistency check, so that you can [record](ConsistencyCheck::record) a checksum.
+    pub fn consistency_check_mut(&mut self) -> &mut ConsistencyCheck {
+        &mut self.comparing
     }
 
     /// Call this before each turn. Returns a state that is no longer needed.

@@ -7,7 +7,7 @@ use crate::codec::format::FormatError;
 /// The formats of an earlier program, which wrote the log without an engine.
 ///
 /// Its nodes can be in one cluster with engines, which add no entries of their own until one of them
-/// [lists](crate::engine::Engine::list) a member. From that entry on, the predecessor's entries have no effect.
+/// [lists](crate::engine::Engine::propose_member) a member. From that entry on, the predecessor's entries have no effect.
 #[derive(Debug)]
 pub struct Predecessor<M> {
     /// Returns whether an entry has its format.

@@ -85,13 +85,13 @@ impl<S: ReplicatedState> State<S> {
         }
     }
 
-    pub(super) fn is_spoiled(&self) -> bool {
+    pub(super) fn is_poisoned(&self) -> bool {
         matches!(self.loading, Loading::Spoiled)
     }
 
     /// Returns whether the state lacks commands that it had before.
     pub(super) fn is_rebuilding(&self) -> bool {
-        self.is_spoiled() || self.last < self.reported
+        self.is_poisoned() || self.last < self.reported
     }
 
     /// Returns whether this process has applied the command at this index, or a later one.

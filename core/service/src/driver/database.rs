@@ -14,8 +14,8 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         old
     }
 
-    pub(crate) fn is_spoiled(&self) -> bool {
-        self.state.is_spoiled()
+    pub(crate) fn is_poisoned(&self) -> bool {
+        self.state.is_poisoned()
     }
 
     pub(crate) fn set_paused(&mut self, is_paused: bool) {

@@ -84,7 +84,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
 
     /// Begins to rebuild a spoiled state from the snapshot and the log. Returns the spoiled one.
     pub(crate) fn rebuild(&mut self, blank: impl FnOnce(&S) -> S) -> Option<S> {
-        if !(self.state.is_spoiled() && self.is_settled()) {
+        if !(self.state.is_poisoned() && self.is_settled()) {
             return None;
         }
         let spoiled = self.adopt(0, blank(self.state()));

@@ -25,7 +25,7 @@ pub struct Options {
     pub snapshot_bytes: Option<u64>,
     /// Whether a node that cannot read a command goes on voting and storing. If not, or if it is alone, it stops.
     pub keeps_vote: bool,
-    /// A runtime whose guard catches panics must also run [`Healing`](crate::engine::Healing).
+    /// A runtime whose guard catches panics must also run [`PoisonRecovery`](crate::engine::PoisonRecovery).
     pub guard: Option<Guard>,
 }
 

@@ -1,4 +1,4 @@
-//! [`Leaving`]: a node that shuts down hands over its leadership first.
+//! [`GracefulShutdown`]: a node that shuts down hands over its leadership first.
 
 use alloc::vec::Vec;
 
@@ -7,7 +7,7 @@ use raftbare::replica::{Payload, Replica};
 
 /// A shutdown that has begun.
 #[derive(Debug)]
-pub struct Leaving {
+pub struct GracefulShutdown {
     /// The nodes that were asked to take over.
     asked: Vec<NodeId>,
     /// Until then, the node waits for the next leader, so that this one can have its vote.
@@ -15,7 +15,7 @@ pub struct Leaving {
     election_ms: u64,
 }
 
-impl Leaving {
+impl GracefulShutdown {
     /// Begins a shutdown. An election takes less time than `election_ms` if a majority is up.
     #[must_use]
     pub fn new(now_ms: u64, election_ms: u64) -> Self {

@@ -1,4 +1,4 @@
-//! [`Trial`]: lets a leader try a command on a copy of the state, before the command enters the log.
+//! [`Proposal`]: lets a leader try a command on a copy of the state, before the command enters the log.
 //!
 //! If the command is ever committed, exactly the entries of this log precede it, so the trial has the same result. Only the
 //! leader decides, so its limits need not be those of other nodes.
@@ -16,34 +16,34 @@ use crate::state::replicated::Replicated;
 
 /// The reason why a command has failed its trial.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Veto {
+pub enum Rejection {
     /// It would make the state too large.
     Full,
     Panics,
 }
 
 /// Decides which commands enter the log.
-pub trait Judge<M, P> {
-    fn judge(&mut self, trial: &Trial<'_, M, P>) -> Result<(), Veto>;
+pub trait Admission<M, P> {
+    fn judge(&mut self, trial: &Proposal<'_, M, P>) -> Result<(), Rejection>;
 }
 
 /// Admits all commands.
-impl<M, P> Judge<M, P> for () {
-    fn judge(&mut self, _: &Trial<'_, M, P>) -> Result<(), Veto> {
+impl<M, P> Admission<M, P> for () {
+    fn judge(&mut self, _: &Proposal<'_, M, P>) -> Result<(), Rejection> {
         Ok(())
     }
 }
 
 /// A command that is about to enter the log.
 #[derive(Debug)]
-pub struct Trial<'a, M, P> {
+pub struct Proposal<'a, M, P> {
     pub state: &'a Replicated<M>,
     pub replica: &'a Replica<P>,
     pub command: &'a [u8],
     entry: Entry<'a>,
 }
 
-impl<M, P: Payload> Trial<'_, M, P> {
+impl<M, P: Payload> Proposal<'_, M, P> {
     /// Returns the entries between the state and the command, each with its index.
     pub fn pending(&self) -> impl Iterator<Item = (u64, &[u8])> {
         let indexes = (self.replica.applied().get()..self.index()).skip(1);
@@ -66,21 +66,21 @@ impl<M, P: Payload> Trial<'_, M, P> {
 pub(super) struct Vetoed {
     pub(super) session: u64,
     pub(super) number: u64,
-    pub(super) veto: Veto,
+    pub(super) veto: Rejection,
 }
 
-impl From<Veto> for Error {
-    fn from(veto: Veto) -> Self {
+impl From<Rejection> for Error {
+    fn from(veto: Rejection) -> Self {
         match veto {
-            Veto::Full => Self::Full,
-            Veto::Panics => Self::Panics,
+            Rejection::Full => Self::Full,
+            Rejection::Panics => Self::Panics,
         }
     }
 }
 
 /// Tries a request, if it is a write. Precondition: the state is current.
 pub(super) fn hold<M, P>(
-    judge: &mut impl Judge<M, P>,
+    judge: &mut impl Admission<M, P>,
     (replica, state): (&Replica<P>, &Replicated<M>),
     ask: &Ask<'_>,
     time_ms: u64,
@@ -102,7 +102,7 @@ pub(super) fn hold<M, P>(
         command,
     };
     let veto = judge
-        .judge(&Trial {
+        .judge(&Proposal {
             state,
             replica,
             command,

@@ -16,8 +16,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Returns whether a command has failed halfway. Then the state needs [`continue_at`](Self::continue_at).
-    pub fn is_spoiled(&self) -> bool {
-        self.driver.is_spoiled()
+    pub fn is_poisoned(&self) -> bool {
+        self.driver.is_poisoned()
     }
 
     /// Returns whether the other members had the time to report, and no state has reached this index.

@@ -6,7 +6,7 @@ use raftbare::codec::{NoRoom, Output};
 use raftbare::replica::{Envelope, Payload};
 use serde::{Deserialize, Serialize};
 
-use super::admission::Veto;
+use super::admission::Rejection;
 use super::error::RequestId;
 use super::members::{Change, Progress};
 use super::reports::Report;
@@ -85,7 +85,7 @@ pub(super) enum Frame<'a> {
     Vetoed {
         session: u64,
         number: u64,
-        veto: Veto,
+        veto: Rejection,
     },
     /// Follows a report: no process of the sender has ever applied the command at which its state has panicked. Versions
     /// before 0.1.5 drop this frame.

@@ -9,11 +9,11 @@ use serde::{Deserialize, Serialize};
 
 use super::error::{End, Error, Refused, RequestId};
 use crate::state::entry::Entry;
-use crate::state::membership::{Member, Roster, Standing};
+use crate::state::membership::{Member, MemberState, Membership};
 
 /// The address and the store of this node, which the others learn.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct About {
+pub struct NodeInfo {
     /// The address for the other nodes.
     pub address: String,
     /// The identity of its store: drawn by chance when the store was made, and not 0.
@@ -68,7 +68,7 @@ impl Changes {
     }
 
     /// Lets the oldest request for this change time out now.
-    pub(super) fn withdraw(&mut self, change: &Change) {
+    pub(super) fn cancel_change(&mut self, change: &Change) {
         let mut open = self.waiting.iter_mut().filter(|it| it.end_ms > 0);
         if let Some(waiting) = open.find(|it| it.change == *change) {
             (waiting.ask_ms, waiting.end_ms) = (u64::MAX, 0);
@@ -79,8 +79,8 @@ impl Changes {
     pub(super) fn must_introduce(
         &mut self,
         id: u64,
-        about: &About,
-        roster: &Roster,
+        about: &NodeInfo,
+        roster: &Membership,
         now_ms: u64,
     ) -> bool {
         let is_due = now_ms >= self.introduce_ms && !is_known(id, about, roster);
@@ -144,10 +144,10 @@ impl Changes {
 }
 
 /// Returns whether the roster says the same of this voter as it does itself, or has another node under its number.
-fn is_known(id: u64, about: &About, roster: &Roster) -> bool {
+fn is_known(id: u64, about: &NodeInfo, roster: &Membership) -> bool {
     roster.get(id).is_some_and(|it| {
-        let is_same = it.address == about.address && it.standing == Standing::Member;
-        is_same || it.store != about.store || it.standing == Standing::Removed
+        let is_same = it.address == about.address && it.standing == MemberState::Member;
+        is_same || it.store != about.store || it.standing == MemberState::Removed
     })
 }
 
@@ -173,7 +173,7 @@ impl Steps {
     pub(super) fn take<P: Payload>(
         &mut self,
         replica: &mut Replica<P>,
-        roster: &Roster,
+        roster: &Membership,
         change: &Change,
         time_ms: u64,
     ) -> Option<Progress> {
@@ -186,7 +186,7 @@ impl Steps {
                     id: *id,
                     address: address.clone(),
                     store: *store,
-                    standing: Standing::Joining,
+                    standing: MemberState::Joining,
                 };
                 self.add(replica, roster, new, time_ms)
             }
@@ -198,13 +198,13 @@ impl Steps {
     fn add<P: Payload>(
         &mut self,
         replica: &mut Replica<P>,
-        roster: &Roster,
+        roster: &Membership,
         mut new: Member,
         time_ms: u64,
     ) -> Progress {
         let id = NodeId::new(new.id);
         let old = roster.get(new.id);
-        if old.is_some_and(|it| it.store != new.store || it.standing == Standing::Removed) {
+        if old.is_some_and(|it| it.store != new.store || it.standing == MemberState::Removed) {
             return Err(Refused::NumberUsed);
         }
         let is_leaving = |(id, until_ms)| id == new.id && time_ms < until_ms;
@@ -218,9 +218,9 @@ impl Steps {
         let is_voter = config.voters.contains(&id) && !config.is_joint_consensus();
         let has_address = old.is_some_and(|it| it.address == new.address);
         if is_voter {
-            let is_done = has_address && old.is_some_and(|it| it.standing == Standing::Member);
+            let is_done = has_address && old.is_some_and(|it| it.standing == MemberState::Member);
             if !is_done {
-                new.standing = Standing::Member;
+                new.standing = MemberState::Member;
                 tell(replica, new, time_ms);
             }
             return Ok(is_done);
@@ -240,7 +240,7 @@ impl Steps {
     fn remove<P: Payload>(
         &mut self,
         replica: &mut Replica<P>,
-        roster: &Roster,
+        roster: &Membership,
         id: u64,
         time_ms: u64,
     ) -> Progress {
@@ -258,12 +258,12 @@ impl Steps {
             return Ok(false);
         }
         let old = roster.get(id);
-        let is_done = old.is_some_and(|it| it.standing == Standing::Removed);
+        let is_done = old.is_some_and(|it| it.standing == MemberState::Removed);
         let member = Member {
             id,
             address: String::new(),
             store: old.map_or(0, |it| it.store),
-            standing: Standing::Removed,
+            standing: MemberState::Removed,
         };
         if !is_done && !self.is_removing(replica, id) && tell(replica, member, time_ms) {
             self.removed = Some((id, replica.node().log().last_position()));
@@ -292,11 +292,11 @@ impl Steps {
 
 /// Returns a node that has lost its vote, and is still a member in the roster. If it has asked for its own removal, it
 /// no longer knows a leader to ask for the rest.
-pub(super) fn half_removed(roster: &Roster, config: &ClusterConfig) -> Option<u64> {
+pub(super) fn half_removed(roster: &Membership, config: &ClusterConfig) -> Option<u64> {
     let members = roster
         .members()
         .iter()
-        .filter(|it| it.standing == Standing::Member);
+        .filter(|it| it.standing == MemberState::Member);
     let gone = members
         .map(|it| it.id)
         .find(|id| !config.contains(NodeId::new(*id)));

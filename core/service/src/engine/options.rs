@@ -1,6 +1,6 @@
 //! [`Options`]: the settings of an engine.
 
-use super::members::About;
+use super::members::NodeInfo;
 use crate::driver;
 use crate::state::entry::ENTRY_OVERHEAD;
 
@@ -18,7 +18,7 @@ pub struct Options {
     /// day. **This must be the same on all nodes**, as it is a part of the state.
     pub max_sessions: Option<usize>,
     /// If this is set, the other nodes learn the address of this one from the log.
-    pub about: Option<About>,
+    pub about: Option<NodeInfo>,
     /// Whether a node that was removed through the replica counts as removed for good. If not, it can come back with its store.
     pub retires_numbers: bool,
 }

@@ -365,7 +365,7 @@ impl Requests {
         first_reads.chain(write).min().unwrap_or(u64::MAX)
     }
 
-    pub(super) fn name_in_log(&self, id: RequestId) -> Option<(u64, u64)> {
+    pub(super) fn session_and_seq(&self, id: RequestId) -> Option<(u64, u64)> {
         let write = self.writes.iter().find(|it| it.id == id)?;
         Some((write.session, write.number))
     }

@@ -5,10 +5,10 @@ use alloc::vec::Vec;
 use raftbare::NodeId;
 use raftbare::replica::Payload;
 
-use super::admission::{self, Judge, Vetoed};
+use super::admission::{self, Admission, Vetoed};
 use super::error::{Error, RequestId};
 use super::frame::{Frame, Packet};
-use super::members::{About, Change, Progress, half_removed};
+use super::members::{Change, NodeInfo, Progress, half_removed};
 use super::requests::Ask;
 use super::retry::Probe;
 use super::{Engine, Output, Stop};
@@ -26,7 +26,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// As [`receive`](Self::receive), with a judge for new commands.
     pub fn receive_with(
         &mut self,
-        judge: &mut impl Judge<M, P>,
+        judge: &mut impl Admission<M, P>,
         from: NodeId,
         bytes: &[u8],
         now_ms: u64,
@@ -49,7 +49,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 open_from,
                 command: [],
             } => {
-                return self.drop_answers(session, open_from, now_ms);
+                return self.acknowledge(session, open_from, now_ms);
             }
             Frame::StepHashes(bytes) => return self.note_step_hashes(from, bytes),
             Frame::Report { report, asks } => {
@@ -142,7 +142,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Lets the cluster drop the answers to the writes of a session below this number. The request can get lost.
-    pub fn drop_answers(&mut self, session: u64, open_from: u64, now_ms: u64) {
+    pub fn acknowledge(&mut self, session: u64, open_from: u64, now_ms: u64) {
         let (number, command, time_ms) = (RECEIPT, &[][..], self.time_ms(now_ms));
         match self
             .replica()
@@ -193,7 +193,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             return None;
         }
         let (replica, state) = self.driver.parts();
-        self.steps.take(replica, state.roster(), change, time_ms)
+        self.steps
+            .take(replica, state.membership(), change, time_ms)
     }
 
     fn note_progress(&mut self, id: RequestId, progress: Progress, now_ms: u64) {
@@ -213,7 +214,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// As [`outputs`](Self::outputs), with a judge for new commands.
     pub fn outputs_with(
         &mut self,
-        judge: &mut impl Judge<M, P>,
+        judge: &mut impl Admission<M, P>,
         now_ms: u64,
         mut run: impl FnMut(Output<'_, P>),
     ) -> Result<(), Stop> {
@@ -243,7 +244,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Sends the requests of this node to the leader.
-    fn ask_leader(&mut self, judge: &mut impl Judge<M, P>, now_ms: u64) {
+    fn ask_leader(&mut self, judge: &mut impl Admission<M, P>, now_ms: u64) {
         let node = self.replica().node();
         let (id, term) = (node.id(), node.current_term());
         let Some(leader) = node.leader_id() else {
@@ -295,14 +296,14 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let Some(leader) = node.leader_id() else {
             return;
         };
-        let roster = self.driver.state().roster();
+        let roster = self.driver.state().membership();
         let mut asked = self.changes.ask(now_ms);
         if let Some(about) = &self.about
             && self.driver.is_current()
             && node.config().voters.contains(&id)
             && self.changes.must_introduce(id.get(), about, roster, now_ms)
         {
-            let About { address, store } = about.clone();
+            let NodeInfo { address, store } = about.clone();
             let id = id.get();
             asked.push((None, Change::Add { id, address, store }));
         }

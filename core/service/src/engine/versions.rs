@@ -65,7 +65,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Refuses requests at a node that needs a newer program.
-    pub fn check_program(&self) -> Result<(), Error> {
+    pub fn check_version(&self) -> Result<(), Error> {
         match self.stall().map(|it| it.fault) {
             Some(Fault::Newer(_) | Fault::Unreadable) => Err(Error::Outdated),
             _ => Ok(()),

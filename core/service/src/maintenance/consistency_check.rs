@@ -1,4 +1,4 @@
-//! [`Comparing`]: finds members whose state differs from that of this node.
+//! [`ConsistencyCheck`]: finds members whose state differs from that of this node.
 
 use alloc::collections::{BTreeMap, VecDeque};
 
@@ -11,7 +11,7 @@ use crate::raw::RawMachine;
 
 /// Compares checksums that nodes with the same version have computed at the same index.
 #[derive(Debug, Default)]
-pub struct Comparing {
+pub struct ConsistencyCheck {
     own: Recent,
     members: BTreeMap<NodeId, Compared>,
 }
@@ -58,9 +58,9 @@ impl Compared {
     }
 }
 
-impl Comparing {
+impl ConsistencyCheck {
     /// Takes a checksum of this node's state, and sends it to the other members.
-    pub fn note<M: RawMachine, P: Payload>(
+    pub fn record<M: RawMachine, P: Payload>(
         &mut self,
         engine: &mut Engine<M, P>,
         checksum: Checksum,

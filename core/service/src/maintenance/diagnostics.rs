@@ -1,4 +1,4 @@
-//! [`Explaining`]: finds out why the leader has changed, and what keeps a member from being healthy.
+//! [`Diagnostics`]: finds out why the leader has changed, and what keeps a member from being healthy.
 //!
 //! Each node keeps a diary of its own troubles, and sends pulses to the other servers. A new leader says how long it heard
 //! nothing from the former one. The former one gives its account as soon as it can be heard again, and any node joins the two.
@@ -38,7 +38,7 @@ const HISTORY_MS: u64 = 1_000;
 
 /// Explains changes of the leader, and finds the problems that show only in times.
 #[derive(Debug)]
-pub struct Explaining {
+pub struct Diagnostics {
     diary: Diary,
     contacts: Contacts,
     health: Health,
@@ -58,7 +58,7 @@ pub struct Explaining {
     history_ms: u64,
 }
 
-impl Explaining {
+impl Diagnostics {
     /// Begins with a node that has just started.
     #[must_use]
     pub fn new(node: &Node, now_ms: u64) -> Self {
@@ -87,18 +87,18 @@ impl Explaining {
     }
 
     /// Call this with each packet from another node, and with no bytes when a part of one arrives.
-    pub fn hear(&mut self, from: NodeId, bytes: &[u8]) {
+    pub fn on_packet(&mut self, from: NodeId, bytes: &[u8]) {
         let (mut pulse, now_ms) = (Pulse::decode(bytes), self.diary.now_ms);
         if let Some(pulse) = &mut pulse {
             for change in core::mem::take(&mut pulse.changes) {
                 self.history.merge(change, now_ms);
             }
         }
-        self.contacts.hear(from, pulse, now_ms);
+        self.contacts.on_packet(from, pulse, now_ms);
     }
 
     /// Call this when a shutdown begins.
-    pub fn note_shutdown(&mut self) {
+    pub fn on_shutdown(&mut self) {
         self.is_shutting_down = true;
     }
 
@@ -254,7 +254,7 @@ impl Explaining {
         self.contacts.tidy(replica.node(), now_ms);
         let mut pulse = self.health.examine(replica, &self.diary, &self.contacts);
         // A predecessor can still be a member, and would log each pulse as an error.
-        if M::predecessor_raw().is_some() && engine.replicated().roster().cluster().is_none() {
+        if M::predecessor_raw().is_some() && engine.replicated().membership().cluster().is_none() {
             return self.health.forget_links();
         }
         pulse.account = self.account;

@@ -1,4 +1,4 @@
-//! [`Healing`]: takes a cluster past a command that panics.
+//! [`PoisonRecovery`]: takes a cluster past a command that panics.
 //!
 //! A node that panics rebuilds the state before the command, and waits there. If another member has applied the command,
 //! its answer may have been given, so the node takes that member's state. If all servers report that they have
@@ -20,7 +20,7 @@ use crate::state::sessions::{FIRST_NUMBER, RECEIPT};
 
 /// For runtimes that catch panics with a [guard](crate::driver::Options::guard).
 #[derive(Debug)]
-pub struct Healing {
+pub struct PoisonRecovery {
     /// The end of the log at the last step.
     seen: LogPosition,
     /// The last index in the log when this process started. A node applies only entries that it has stored, so no earlier
@@ -43,7 +43,7 @@ struct Case {
     proposed: Option<Term>,
 }
 
-impl Healing {
+impl PoisonRecovery {
     /// Begins with an engine that has just started. `panicked` are commands that have ended earlier runs of this program.
     pub fn new<M: RawMachine, P: Payload>(engine: &mut Engine<M, P>, panicked: &[u64]) -> Self {
         engine.driver.allow_rebuilds();
@@ -87,7 +87,7 @@ impl Healing {
     }
 
     /// Returns a node that prevents an automatic skip, because it cannot rule out that the command was acknowledged.
-    pub fn doubter<M: RawMachine, P: Payload>(&self, engine: &Engine<M, P>) -> Option<NodeId> {
+    pub fn skip_blocker<M: RawMachine, P: Payload>(&self, engine: &Engine<M, P>) -> Option<NodeId> {
         let stall = engine
             .skippable()
             .filter(|it| it.fault == Fault::Panicked)?;
@@ -192,10 +192,10 @@ impl Case {
 
 impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Lets the state stall before it reaches this index, by a command or by the stored snapshot. Call this at the start,
-    /// in a runtime without [`Healing`] whose last run has ended there. A later snapshot of the leader ends the stall.
+    /// in a runtime without [`PoisonRecovery`] whose last run has ended there. A later snapshot of the leader ends the stall.
     ///
     /// Returns the index of that command or snapshot.
-    pub fn avoid(&mut self, index: u64) -> u64 {
+    pub fn halt_before(&mut self, index: u64) -> u64 {
         let start = self.replica().node().log().snapshot_position().index.get();
         // Other entries do not change the state.
         let command = (start..=index).rfind(|it| command_at(self.replica(), *it).is_some());
@@ -253,7 +253,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Asks the leader to skip the command at this index. Returns whether this node waits before such a command.
-    pub fn order_skip(&mut self, index: u64) -> bool {
+    pub fn request_skip(&mut self, index: u64) -> bool {
         let waits = self.skippable().is_some_and(|it| it.index == index);
         if waits {
             self.reports.order = index;

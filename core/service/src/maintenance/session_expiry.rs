@@ -1,4 +1,4 @@
-//! [`Tidying`]: limits what clients leave behind in the ledger.
+//! [`SessionExpiry`]: limits what clients leave behind in the ledger.
 
 use raftbare::replica::Payload;
 
@@ -8,7 +8,7 @@ use crate::state::entry::Entry;
 
 /// The limits, which the leader enforces through the log. So nodes can have different ones.
 #[derive(Debug)]
-pub struct Tidying {
+pub struct SessionExpiry {
     /// Most bytes of the answers for clients that have stopped asking.
     pub max_answer_bytes: usize,
     /// With more sessions than this, they expire after `idle_ms` instead of a day.
@@ -18,7 +18,7 @@ pub struct Tidying {
     next_ms: u64,
 }
 
-impl Default for Tidying {
+impl Default for SessionExpiry {
     fn default() -> Self {
         Self {
             max_answer_bytes: 4 << 20,
@@ -29,7 +29,7 @@ impl Default for Tidying {
     }
 }
 
-impl Tidying {
+impl SessionExpiry {
     const PAUSE_MS: u64 = 1_000;
     /// Most entries at once, so that commands find room.
     const RECEIPTS: usize = 256;
@@ -53,7 +53,7 @@ impl Tidying {
         let before_ms = time_ms.saturating_sub(self.idle_ms);
         engine.reports.is_wanted = ledger.has_excess_sessions(before_ms, self.max_sessions);
         for (session, open_from) in excess.into_iter().take(Self::RECEIPTS) {
-            engine.drop_answers(session, open_from, now_ms);
+            engine.acknowledge(session, open_from, now_ms);
         }
         if engine.reports.is_wanted && engine.has_all_reports() {
             Entry::Expire { time_ms, before_ms }.propose(engine.replica_mut());

@@ -1,4 +1,4 @@
-//! [`Roster`]: who is who in the cluster. It is part of the replicated state.
+//! [`Membership`]: who is who in the cluster. It is part of the replicated state.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// The nodes that are or were members. Equal on all nodes at an index.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Roster {
+pub struct Membership {
     cluster: u64,
     /// Numbers rising.
     members: Vec<Member>,
@@ -21,7 +21,7 @@ pub struct Member {
     pub address: String,
     /// The identity of its store. A node with another store is another node: it knows nothing of the votes of this one.
     pub store: u64,
-    pub standing: Standing,
+    pub standing: MemberState,
 }
 
 impl Member {
@@ -37,7 +37,7 @@ impl Member {
 
 /// How far a node is in its life as a member. It never goes back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Standing {
+pub enum MemberState {
     /// It gets the log, and has no vote yet.
     Joining,
     Member,
@@ -45,7 +45,7 @@ pub enum Standing {
     Removed,
 }
 
-impl Roster {
+impl Membership {
     /// Returns the identity of the cluster, if a node is listed: that of the first store.
     #[must_use]
     pub fn cluster(&self) -> Option<u64> {

@@ -19,8 +19,8 @@ use crate::machine::StateMachine;
 use crate::predecessor::Predecessor;
 use crate::raw::RawMachine;
 use crate::state::entry::Entry;
-use crate::state::membership::Roster;
-use crate::state::sessions::{Agreed, Ledger, LedgerRows, Written};
+use crate::state::membership::Membership;
+use crate::state::sessions::{Agreed, Ledger, MetadataRows, Written};
 
 const PLAIN: [u8; 2] = [0, 1];
 const VERSIONED: [u8; 2] = [0, 2];
@@ -30,7 +30,7 @@ const MARKER: [u8; 2] = [0, 3];
 const SKIPPED: usize = 256;
 
 /// Returns the roster in a snapshot, of which the beginning is enough.
-pub(crate) fn roster_in(snapshot: &[u8]) -> Option<Roster> {
+pub(crate) fn roster_in(snapshot: &[u8]) -> Option<Membership> {
     let ((format, roster), _) = postcard::take_from_bytes(snapshot).ok()?;
     [PLAIN, VERSIONED, MARKER]
         .contains(&format)
@@ -38,7 +38,7 @@ pub(crate) fn roster_in(snapshot: &[u8]) -> Option<Roster> {
 }
 
 /// Returns the snapshot of a state that is in a database.
-pub fn marker(roster: &Roster) -> Result<Vec<u8>, FormatError> {
+pub fn marker(roster: &Membership) -> Result<Vec<u8>, FormatError> {
     let mut bytes = MARKER.to_vec();
     format::write(roster, &mut bytes).map(|()| bytes)
 }
@@ -70,7 +70,7 @@ impl<M: RawMachine> Replicated<M> {
     }
 
     /// Takes a state machine with the ledger that was stored beside it.
-    pub fn from_rows(machine: M, rows: LedgerRows) -> Result<Self, FormatError> {
+    pub fn from_rows(machine: M, rows: MetadataRows) -> Result<Self, FormatError> {
         Ok(Self {
             ledger: Ledger::from_rows(rows)?,
             ..Self::new(machine)
@@ -78,7 +78,7 @@ impl<M: RawMachine> Replicated<M> {
     }
 
     /// Returns the ledger, with only the sessions that were used at this cluster time or later.
-    pub fn rows(&self, since_ms: u64) -> Result<LedgerRows, FormatError> {
+    pub fn rows(&self, since_ms: u64) -> Result<MetadataRows, FormatError> {
         self.ledger.rows(since_ms)
     }
 
@@ -143,11 +143,11 @@ impl<M: RawMachine> Replicated<M> {
         let (agreed, version) = (&self.ledger.agreed, *self.machine.versions_raw().end());
         let is_plain = version == 0 && *agreed == Agreed::default();
         bytes.extend_from_slice(if is_plain { &PLAIN } else { &VERSIONED });
-        let nobody = Roster::default();
+        let nobody = Membership::default();
         let roster = if is_for_new_cluster {
             &nobody
         } else {
-            self.roster()
+            self.membership()
         };
         format::write(&self.ledger.with_roster(roster), bytes)?;
         match is_plain {
@@ -177,8 +177,8 @@ impl<M: RawMachine> Replicated<M> {
     }
 
     /// Returns who is who in the cluster.
-    pub fn roster(&self) -> &Roster {
-        self.ledger.roster()
+    pub fn membership(&self) -> &Membership {
+        self.ledger.membership()
     }
 
     /// Returns whether the sender of a write has moved on to later ones. Such a write gets no answer.

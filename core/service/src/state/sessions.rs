@@ -10,17 +10,17 @@ use crate::machine::Context;
 use crate::predecessor::LastWrite;
 use crate::raw::RawMachine;
 use crate::state::entry::Entry;
-use crate::state::membership::Roster;
+use crate::state::membership::Membership;
 
 mod rows;
 
-pub use rows::{LedgerRows, SessionRow};
+pub use rows::{MetadataRows, SessionRow};
 
 /// The cluster time, and the writes that were applied. Equal on all nodes at an index, and part of each snapshot.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 pub(crate) struct Ledger {
     /// At the beginning, so that it can be read without the rest.
-    roster: Roster,
+    roster: Membership,
     time_ms: u64,
     /// Identifiers rising.
     sessions: Vec<Session>,
@@ -67,12 +67,12 @@ impl Ledger {
         self.time_ms
     }
 
-    pub(crate) fn roster(&self) -> &Roster {
+    pub(crate) fn membership(&self) -> &Membership {
         &self.roster
     }
 
     /// Returns a value with the bytes of this ledger, but for its roster.
-    pub(crate) fn with_roster(&self, roster: &Roster) -> impl Serialize {
+    pub(crate) fn with_roster(&self, roster: &Membership) -> impl Serialize {
         (roster, self.time_ms, &self.sessions)
     }
 

@@ -6,12 +6,12 @@ use raftbare::replica::{Payload, Replica};
 
 use crate::codec::format::FormatError;
 use crate::state::entry::Entry;
-use crate::state::membership::{Member, Roster};
+use crate::state::membership::{Member, Membership};
 use crate::state::replicated;
 
 /// Returns who is who, also from entries in the log that may not be committed: a node that has just started must recognise
 /// the others before it knows what is committed. `snapshot` is the beginning of the stored snapshot.
-pub fn roster_in_log<P: Payload>(replica: &Replica<P>, snapshot: &[u8]) -> Roster {
+pub fn membership_in_log<P: Payload>(replica: &Replica<P>, snapshot: &[u8]) -> Membership {
     let mut roster = replicated::roster_in(snapshot).unwrap_or_default();
     let cluster = roster.cluster();
     let entries = replica.node().log().entries().iter_with_positions();
@@ -26,7 +26,7 @@ pub fn roster_in_log<P: Payload>(replica: &Replica<P>, snapshot: &[u8]) -> Roste
 }
 
 /// Returns the payload with which the log says this of a node.
-pub fn entry_of(member: Member) -> Result<Vec<u8>, FormatError> {
+pub fn member_entry(member: Member) -> Result<Vec<u8>, FormatError> {
     let time_ms = 0; // The time of the cluster never goes back.
     Entry::Member { time_ms, member }.encode()
 }

@@ -27,7 +27,7 @@ impl Contacts {
     const FRESH_MS: u64 = 1_500;
 
     /// Notes that bytes have arrived from a node, which can be a pulse.
-    pub(super) fn hear(&mut self, from: NodeId, pulse: Option<Pulse>, now_ms: u64) {
+    pub(super) fn on_packet(&mut self, from: NodeId, pulse: Option<Pulse>, now_ms: u64) {
         let contact = self.0.entry(from).or_insert(Contact {
             heard_ms: now_ms,
             silence: Spell::default(),

@@ -1,15 +1,15 @@
-//! [`LedgerRows`]: the ledger for a database, in which a transaction writes only the sessions that have changed.
+//! [`MetadataRows`]: the ledger for a database, in which a transaction writes only the sessions that have changed.
 
 use alloc::vec::Vec;
 
 use super::{Ledger, Session};
 use crate::codec::format::{self, FormatError};
-use crate::state::membership::Roster;
+use crate::state::membership::Membership;
 
 /// A ledger in parts.
 #[derive(Debug)]
-pub struct LedgerRows {
-    pub roster: Roster,
+pub struct MetadataRows {
+    pub roster: Membership,
     /// The cluster time, the agreed version and the skipped writes.
     pub decisions: Vec<u8>,
     pub sessions: Vec<SessionRow>,
@@ -26,7 +26,7 @@ pub struct SessionRow {
 }
 
 impl Ledger {
-    pub(crate) fn rows(&self, since_ms: u64) -> Result<LedgerRows, FormatError> {
+    pub(crate) fn rows(&self, since_ms: u64) -> Result<MetadataRows, FormatError> {
         let mut decisions = Vec::new();
         format::write(&(self.time_ms, &self.agreed), &mut decisions)?;
         let row = |it: &Session| {
@@ -40,7 +40,7 @@ impl Ledger {
         };
         let changed = self.sessions.iter().filter(|it| it.used_ms >= since_ms);
         let used = self.sessions.iter().map(|it| it.used_ms);
-        Ok(LedgerRows {
+        Ok(MetadataRows {
             roster: self.roster.clone(),
             decisions,
             sessions: changed.map(row).collect::<Result<_, _>>()?,
@@ -48,7 +48,7 @@ impl Ledger {
         })
     }
 
-    pub(crate) fn from_rows(mut rows: LedgerRows) -> Result<Self, FormatError> {
+    pub(crate) fn from_rows(mut rows: MetadataRows) -> Result<Self, FormatError> {
         let (time_ms, agreed) = format::read(&rows.decisions)?;
         let session = |row: &SessionRow| {
             let (open_from, answers) = format::read(&row.answers)?;
