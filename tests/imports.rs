@@ -15,7 +15,7 @@ type Imports = BTreeMap<String, BTreeSet<String>>;
 
 /// The source folders of crates.
 const RUST: &[&str] = &[
-    "core/examples/kv/src",
+    "core/kv/src",
     "core/rules/src",
     "core/server/src",
     "core/service/src",

@@ -12,13 +12,14 @@ use crate::{
 use anyhow::{Context, Result};
 use std::path::{Path, PathBuf};
 
-/// The key-value server, and the release that it must form a cluster with.
+/// The directory of the key-value server in releases up to 0.1.4, and the release that it must form a cluster with.
 const KV: &str = "core/examples/kv";
 const KV_RELEASE: Release = RELEASES[0];
 
 /// Programs that the tests run in several versions: the name in their environment variables, and the source.
 type Program = (&'static str, &'static str);
 const KV_MAIN: Program = ("KV", "core/examples/kv/src/main.rs");
+const KV_MAIN_TODAY: Program = ("KV", "core/kv/src/main.rs");
 const SUM: Program = ("SUM", "tests/released/examples/sum.rs");
 const SUM_SQLITE: Program = ("SUM_SQLITE", "tests/released/examples/sum_sqlite.rs");
 const WITNESS: Program = ("WITNESS", "core/witness/src/main.rs");
@@ -45,7 +46,7 @@ const THREADS: &str = "--test-threads=4";
 
 pub(super) fn test(today: &Compiler) -> Result<()> {
     let mut programs = Vec::new();
-    for (name, source) in [KV_MAIN, SUM, SUM_SQLITE, WITNESS] {
+    for (name, source) in [KV_MAIN_TODAY, SUM, SUM_SQLITE, WITNESS] {
         let built = today.libraries.program(&root().join(source));
         let built = built.with_context(|| format!("cargo has not built {source}"))?;
         programs.push((variable(name, "today"), built.clone()));

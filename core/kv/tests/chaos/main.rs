@@ -8,11 +8,11 @@ mod kv;
 mod nodes;
 mod pairs;
 mod program;
-#[path = "../../../../server/examples/jobs/queue.rs"]
+#[path = "../../../server/examples/jobs/queue.rs"]
 mod queue;
 mod service;
 mod sightings;
-#[path = "../../../../server/examples/jobs/tables.rs"]
+#[path = "../../../server/examples/jobs/tables.rs"]
 mod tables;
 mod witness;
 

@@ -28,7 +28,7 @@ fn file() -> Result<PathBuf, Failure> {
 }
 
 async fn build(file: &Path) -> Result<(), Failure> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3);
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2);
     let Some(root) = root.filter(|it| it.join("xtask").is_dir()) else {
         let message = format!(
             "the visualizer is not there: build it in the sources with `cargo {}`, and copy raft.html to {}",
