@@ -1,255 +1,252 @@
-//! The command line.
+//! The command line: parses the arguments, runs a subcommand, and turns its result into an exit code.
+//!
+//! May import every other module.
+
+mod args;
+pub mod lists;
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
-use std::time::Duration;
+use std::io::Write as _;
+use std::process::ExitCode;
 
-use clap::{Args, Parser, Subcommand};
-use raftbare_kv::client::Client;
-use raftbare_kv::failure::Failure;
-use raftbare_kv::lists::{self, List, Peer};
-use raftbare_kv::store::Form;
-use tracing::level_filters::LevelFilter;
+use clap::Parser as _;
 
-const EXIT_CODES: &str = "Exit codes: 0 success, 1 the command failed, 2 wrong usage, \
-                          3 the store cannot be used";
+use self::args::{Cli, Command, Peers};
+use crate::client::survey;
+use crate::lab::{bench, check, cluster, growth, watched};
+use crate::pairs::{Outcome, Write};
+use crate::server::{self, recovery, witness};
+use crate::util::failure::Failure;
+use crate::util::output::print_line;
 
-const CHECK_EXIT_CODES: &str =
-    "Exit codes: 0 no rule is broken, 1 a rule is broken, 2 wrong usage or nothing to check";
-
-#[derive(Debug, Parser)]
-#[command(name = "raftbare-kv", version, about = "A durable replicated key-value server", after_help = EXIT_CODES)]
-pub(crate) struct Cli {
-    #[command(subcommand)]
-    pub(crate) command: Command,
-    /// The level of the log on standard error
-    #[arg(
-        long,
-        global = true,
-        default_value = "info",
-        value_name = "off|error|warn|info|debug"
-    )]
-    pub(crate) log: LevelFilter,
+/// Runs the subcommand in the arguments of this process.
+#[must_use]
+pub fn main() -> ExitCode {
+    let cli = Cli::parse_from(lists::join_cut(std::env::args_os()));
+    tracing_subscriber::fmt()
+        // It would panic when nobody reads standard error any longer.
+        .log_internal_errors(false)
+        .with_max_level(cli.log)
+        .with_writer(std::io::stderr)
+        .with_ansi(std::io::IsTerminal::is_terminal(&std::io::stderr()))
+        .init();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build();
+    let result = match runtime {
+        Ok(runtime) => {
+            let result = runtime.block_on(run(cli.command));
+            // Threads that still wait for a disk or a name server must not delay the end.
+            runtime.shutdown_background();
+            result
+        }
+        Err(error) => Err(Failure::failed(format!("cannot start: {error}"))),
+    };
+    match result {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(failure) => {
+            if failure.code != Failure::UNREAD {
+                // Standard error may be closed, too.
+                let _ = writeln!(std::io::stderr(), "error: {failure}");
+            }
+            ExitCode::from(failure.code)
+        }
+    }
 }
 
-#[derive(Debug, Subcommand)]
-pub(crate) enum Command {
-    /// Start three nodes on this machine and show a table of them
-    Cluster {
-        /// The folder for their stores and logs [default: raftbare-kv, or raftbare-kv-witness, in the system's temporary folder]
-        #[arg(long)]
-        dir: Option<PathBuf>,
-        /// The port of node 1; the other nodes take the next ones. 0: any free ports
-        #[arg(long, default_value_t = 7001)]
-        port: u16,
-        /// Stop after this number of seconds instead of at Ctrl-C
-        #[arg(long)]
-        seconds: Option<u64>,
-        /// Kill the leader at this interval
-        #[arg(long, value_name = "SECONDS")]
-        kill_every: Option<u64>,
-        /// Record each node to node-ID.jsonl in that folder, for `check`. For the visualizer, join the files with `cat`
-        #[arg(long)]
-        record: bool,
-        /// Show the nodes in the browser, too. There you can kill them and cut them off. The first time, this builds the
-        /// visualizer, which needs Node.js and some minutes
-        #[arg(long, conflicts_with = "record")]
-        watch: bool,
-        /// Make node 3 a witness: it votes, and stores no commands
-        #[arg(long, conflicts_with = "record")]
-        witness: bool,
-    },
-    /// Run one node
-    Serve {
-        /// The number of this node
-        #[arg(long)]
-        id: u64,
-        #[command(flatten)]
-        peers: Peers,
-        /// The folder for the store
-        #[arg(long, default_value = "raftbare-kv-data")]
-        dir: PathBuf,
-        /// Create a new cluster with these nodes. Use it on one node only; ignored if the store is not empty
-        #[arg(long, alias = "found", value_parser = lists::ids, value_name = "ID,ID,...")]
-        create_cluster: Vec<List<u64>>,
-        /// A third voter for two servers: the serial device of a board, or the HOST:PORT of `witness`. Name it at both
-        /// servers, and not in `--create-cluster`
-        #[arg(long, value_parser = lists::witness, value_name = "ID=PLACE")]
-        witness: Option<Peer>,
-        /// Listen at this address, whatever the one in `--peers` is
-        #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
-        listen: Option<String>,
-        /// Take a snapshot and cut the log after this number of commands, even if the log is still shorter than the state
-        #[arg(long, default_value_t = 1_000_000, value_name = "COMMANDS")]
-        snapshot_after: u64,
-        /// The form of the store. An existing store is converted
-        #[arg(long, default_value = "log")]
-        store: Form,
-        /// Keep the cluster readable for versions up to 0.1.3, so that you can go back after all nodes are updated
-        #[arg(long)]
-        keep_old_format: bool,
-        /// Do not fsync (benchmarks only): a power failure can lose all data
-        #[arg(long)]
-        no_sync: bool,
-        /// Exit when standard input closes, so that the node stops with its parent process
-        #[arg(long)]
-        stop_with_stdin: bool,
-        /// Record this node to node-ID.jsonl in that folder, for `check` and the visualizer
-        #[arg(long)]
-        record: bool,
-        /// Write the recording to standard output
-        #[arg(long, hide = true, conflicts_with = "record")]
-        show: bool,
-    },
-    /// Run a witness: the third voter of two servers, which stores no commands
-    Witness {
-        /// The address at which the servers reach this witness
-        #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
-        address: String,
-        /// The folder for its record. Never use an older copy of it
-        #[arg(long, default_value = "raftbare-witness-data")]
-        dir: PathBuf,
-        /// Ask this server to add the witness. The servers then need no `--witness`
-        #[arg(long, value_parser = lists::address, value_name = "HOST:PORT", requires = "id")]
-        join: Option<String>,
-        /// The number under which it joins. No node of the cluster must ever have had it
-        #[arg(long, requires = "join")]
-        id: Option<u64>,
-        /// Listen at this address, whatever `--address` is
-        #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
-        listen: Option<String>,
-        /// Exit when standard input closes, so that the witness stops with its parent process
-        #[arg(long)]
-        stop_with_stdin: bool,
-    },
-    /// Start your own service as a cluster on this machine, and show it in the browser
-    Watch {
-        /// The number of nodes
-        #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=9))]
-        nodes: u64,
-        /// A program on raftbare-server, and its arguments. `{id}` stands for the number of each node, from 1 on
-        #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]
-        program: Vec<String>,
-    },
-    /// Read a key (linearizable)
-    Get {
-        key: String,
-        #[command(flatten)]
-        peers: Peers,
-    },
-    /// Set a key to a value
-    Put {
-        key: String,
-        value: String,
-        #[command(flatten)]
-        peers: Peers,
-    },
-    /// Remove a key
-    Delete {
-        key: String,
-        #[command(flatten)]
-        peers: Peers,
-    },
-    /// Set a key if it has the expected value
-    Cas {
-        key: String,
-        /// The new value
-        value: String,
-        /// The expected value. Without it, the key must not exist
-        #[arg(long)]
-        expect: Option<String>,
-        #[command(flatten)]
-        peers: Peers,
-    },
-    /// Make a node a voter. Start it first, with `serve` and without `--create-cluster`
-    AddNode {
-        #[arg(value_parser = lists::peer, value_name = "ID=HOST:PORT")]
-        node: (u64, String),
-        #[command(flatten)]
-        peers: Peers,
-    },
-    /// Take a node out of the cluster
-    RemoveNode {
-        id: u64,
-        #[command(flatten)]
-        peers: Peers,
-    },
-    /// Make a node the leader, for example before you shut down the machine of the present one
-    Transfer {
-        id: u64,
-        #[command(flatten)]
-        peers: Peers,
-    },
-    /// Go on with one stopped server as the only member. Writes that only the other servers had are lost
-    Recover {
-        /// The number of this server
-        #[arg(long)]
-        id: u64,
-        /// The folder with its store
-        #[arg(long, default_value = "raftbare-kv-data")]
-        dir: PathBuf,
-        /// All other members, including a witness. They can never come back
-        #[arg(long, required = true, value_parser = lists::ids, value_name = "ID,ID,...")]
-        others: Vec<List<u64>>,
-        /// As for `serve`. The witness must answer, so that no other server can go on with it
-        #[arg(long, value_parser = lists::witness, value_name = "ID=PLACE")]
-        witness: Option<Peer>,
-        /// The witness is lost, too. Make sure that it and the other servers stay off
-        #[arg(long, conflicts_with = "witness")]
-        without_witness: bool,
-    },
-    /// Show the role and the progress of each node
-    Status {
-        #[command(flatten)]
-        peers: Peers,
-    },
-    /// Check recordings against the rules of the Raft paper, and name the step that breaks one
-    #[command(after_help = CHECK_EXIT_CODES)]
-    Check {
-        /// The recordings of all nodes of one cluster, separate or joined; a folder with them; or `-` for standard input
-        #[arg(required = true)]
-        files: Vec<PathBuf>,
-    },
-    /// Measure commits per second and latency of three nodes on this machine
-    Bench {
-        /// A folder on the disk to measure; the stores are removed afterwards [default: the system's temporary folder]
-        #[arg(long)]
-        dir: Option<PathBuf>,
-        /// The length of each measurement
-        #[arg(long, default_value_t = 5)]
-        seconds: u64,
-        /// Measure instead how time and memory grow while this number of keys is written, and what follows from it: entries
-        /// that a node has missed, long values, restarts, many clients. 1000000 takes 3 to 10 minutes, and 18 GB of memory
-        #[arg(long, conflicts_with = "seconds")]
-        keys: Option<u64>,
-    },
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct Peers {
-    /// All nodes of the cluster
-    #[arg(
-        long,
-        value_parser = lists::peers,
-        value_name = "ID=HOST:PORT,...",
-        default_value = "1=127.0.0.1:7001,2=127.0.0.1:7002,3=127.0.0.1:7003"
-    )]
-    peers: Vec<List<Peer>>,
-}
-
-impl Peers {
-    pub(crate) fn by_id(&self) -> Result<BTreeMap<u64, String>, Failure> {
-        let mut peers = BTreeMap::new();
-        for (id, address) in self.peers.iter().flat_map(|list| &list.0) {
-            let address = lists::with_brackets(address.clone());
-            if peers.insert(*id, address).is_some() {
-                return Err(Failure::usage(format!("--peers names node {id} twice")));
+async fn run(command: Command) -> Result<(), Failure> {
+    match command {
+        Command::Cluster {
+            dir,
+            port,
+            seconds,
+            kill_every,
+            record,
+            watch,
+            witness,
+        } => {
+            let name = if witness {
+                "raftbare-kv-witness"
+            } else {
+                "raftbare-kv"
+            };
+            let dir = dir.unwrap_or_else(|| std::env::temp_dir().join(name));
+            let options = cluster::Options {
+                dir,
+                port,
+                seconds,
+                kill_every,
+                records: record,
+                watches: watch,
+                has_witness: witness,
+            };
+            cluster::run(options).await
+        }
+        Command::Serve {
+            id,
+            peers,
+            dir,
+            create_cluster,
+            witness,
+            listen,
+            snapshot_after,
+            store,
+            keep_old_format,
+            no_sync,
+            stop_with_stdin,
+            record,
+            show,
+        } => {
+            let options = server::Options {
+                id,
+                peers: peers.by_id()?,
+                dir,
+                found: create_cluster.into_iter().flat_map(|list| list.0).collect(),
+                witness: witness.map(|(id, place)| (id, lists::with_brackets(place))),
+                snapshot_after,
+                form: store,
+                syncs: !no_sync,
+                records: record,
+                shows: show,
+                stops_with_stdin: stop_with_stdin,
+            };
+            server::serve_with(options, listen.as_deref(), keep_old_format).await
+        }
+        Command::Witness {
+            address,
+            dir,
+            join,
+            id,
+            listen,
+            stop_with_stdin,
+        } => {
+            let options = witness::Options {
+                address: lists::with_brackets(address),
+                dir,
+                join: id.zip(join.map(lists::with_brackets)),
+                listen,
+                stops_with_stdin: stop_with_stdin,
+            };
+            witness::serve(options).await
+        }
+        Command::Watch { nodes, program } => watched::run(nodes, program).await,
+        Command::Get { key, peers } => match peers.client()?.get(&key).await? {
+            Some(value) => print_line(value),
+            None => Err(Failure::failed(format!("there is no key {key:?}"))),
+        },
+        Command::Put { key, value, peers } => do_write(&peers, Write::Put { key, value }).await,
+        Command::Delete { key, peers } => do_write(&peers, Write::Delete { key }).await,
+        Command::Cas {
+            key,
+            value,
+            expect,
+            peers,
+        } => {
+            let expected = expect;
+            let write = Write::Cas {
+                key,
+                expected,
+                value,
+            };
+            do_write(&peers, write).await
+        }
+        Command::AddNode { node, peers } => {
+            let (id, address) = node;
+            let address = lists::with_brackets(address);
+            peers.client()?.add_node(id, &address).await?;
+            print_line(format_args!("node {id} is a voter"))
+        }
+        Command::RemoveNode { id, peers } => {
+            let mut client = peers.client()?;
+            let was_member = client.is_member(id).await?;
+            client.remove_node(id).await?;
+            match was_member {
+                true => print_line(format_args!("node {id} is out of the cluster")),
+                // No failure, so that a script can retry a removal.
+                false => print_line(format_args!(
+                    "node {id} is not a member, so nothing was removed: `status` lists the members"
+                )),
             }
         }
-        Ok(peers)
+        Command::Transfer { id, peers } => {
+            peers.client()?.transfer_leadership(id).await?;
+            print_line(format_args!("node {id} leads"))
+        }
+        Command::Recover {
+            id,
+            dir,
+            others,
+            witness,
+            without_witness,
+        } => {
+            let options = recovery::Options {
+                id,
+                dir,
+                others: others.into_iter().flat_map(|list| list.0).collect(),
+                witness: witness.map(|(id, place)| (id, lists::with_brackets(place))),
+                is_witness_lost: without_witness,
+            };
+            recovery::run(options).await?;
+            print_line(format_args!(
+                "node {id} is the only member: start it without --witness, then add nodes with new numbers"
+            ))
+        }
+        Command::Status { peers } => show_status(&peers.by_id()?).await,
+        Command::Check { files } => check::run(&files),
+        Command::Bench { dir, seconds, keys } => {
+            let dir = dir.unwrap_or_else(std::env::temp_dir);
+            match keys {
+                Some(keys) => growth::run(&dir, keys).await,
+                None => bench::run(&dir, seconds).await,
+            }
+        }
     }
+}
 
-    pub(crate) fn client(&self) -> Result<Client, Failure> {
-        Ok(Client::new(self.by_id()?, Duration::from_secs(10)))
+async fn do_write(peers: &Peers, write: Write) -> Result<(), Failure> {
+    match peers.client()?.write(write).await? {
+        Outcome::NotAsExpected(Some(value)) => {
+            Err(Failure::failed(format!("the value is {value:?}")))
+        }
+        Outcome::NotAsExpected(None) => Err(Failure::failed("there is no such key")),
+        _ => Ok(()),
+    }
+}
+
+async fn show_status(peers: &BTreeMap<u64, String>) -> Result<(), Failure> {
+    let (mut answers, mut nobody) = (0, "no node answers");
+    let mut clusters = BTreeMap::<u64, Vec<u64>>::new();
+    for (id, address) in peers {
+        match survey(address).await {
+            Err(error) if witness::has_answered(&error) => {
+                nobody = "no server answers";
+                let state = witness::describe(address).await;
+                print_line(format_args!("node {id} at {address}: {state}"))?;
+            }
+            Err(error) => print_line(format_args!(
+                "node {id} at {address} does not answer: {error}"
+            ))?,
+            Ok((status, cluster, findings)) => {
+                if let Some(cluster) = cluster {
+                    clusters.entry(cluster).or_default().push(*id);
+                }
+                answers += 1;
+                print_line(format_args!("node {id} at {address}: {status}{findings}"))?;
+            }
+        }
+    }
+    if clusters.len() > 1 {
+        let mut groups: Vec<_> = clusters.into_values().collect();
+        groups.sort();
+        let groups: Vec<_> = groups.iter().map(|it| format!("{it:?}")).collect();
+        print_line(format_args!(
+            "these addresses lead to different clusters, of the nodes {}: check --peers, and whether a node has started \
+             without its volume. Until you know which cluster has your data, delete no data directory",
+            groups.join(" and ")
+        ))?;
+    }
+    match answers {
+        0 => Err(Failure::failed(nobody)),
+        _ => Ok(()),
     }
 }

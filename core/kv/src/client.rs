@@ -1,5 +1,7 @@
 //! The client: it finds the leader, and writes exactly once.
 
+pub(crate) mod witness;
+
 use std::collections::BTreeMap;
 use std::io;
 use std::time::{Duration, Instant};
@@ -9,13 +11,12 @@ use raftbare_server::internal::stream::Stream;
 use tokio::io::BufReader;
 use tokio::time::{sleep, timeout};
 
-use crate::failure::Failure;
-use crate::findings::Findings;
 use crate::pairs::{Outcome, Write};
+use crate::protocol::findings::Findings;
+use crate::protocol::transport::{connect, read_frame, write_value};
+use crate::protocol::witnesses::Witnesses;
 use crate::protocol::{About, Answer, Hello, Request, Status};
-use crate::transport::{connect, read_frame, write_value};
-use crate::witness;
-use crate::witnesses::Witnesses;
+use crate::util::failure::Failure;
 
 /// Time for one answer, before another node is asked.
 const ANSWER: Duration = Duration::from_secs(2);

@@ -3,6 +3,10 @@
 //! The first frame is a [`Hello`], answered by a [`Welcome`]. On the connection of a client, requests and answers then take
 //! turns. That of a node belongs to the [service](raftbare_server::Service).
 
+pub mod findings;
+pub mod transport;
+pub mod witnesses;
+
 use std::fmt;
 
 use serde::{Deserialize, Serialize};

@@ -1,5 +1,11 @@
 //! The process of a node: its settings, its service, its signals.
 
+mod bootstrap;
+mod frontend;
+pub mod listen;
+pub mod recovery;
+pub mod witness;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -15,14 +21,14 @@ use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use tracing::{info, warn};
 
-use crate::failure::Failure;
-use crate::founding::{Founders, list_members};
-use crate::front::{Caller, Front};
 use crate::record::Recorder;
-use crate::signals::StopSignals;
+use crate::server::bootstrap::{Founders, list_members};
+use crate::server::frontend::{Caller, Front};
+use crate::util::failure::Failure;
+use crate::util::signals::StopSignals;
 use crate::v1::Machine;
 use crate::v1::store::{self, Form};
-use crate::{folder, listen, v1};
+use crate::{folder, v1};
 
 /// A client turns to another node after this time, so a request need not wait much longer.
 const TIMEOUT: Duration = Duration::from_secs(2);

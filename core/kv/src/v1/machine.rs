@@ -6,9 +6,9 @@ use raftbare_service::engine::{LastWrite, Predecessor};
 use serde::{Deserialize, Serialize};
 
 use super::state::{MANY_SESSIONS, State};
+use crate::handlers::number_in_log;
 use crate::pairs::{Outcome, Pairs, Write};
 use crate::protocol::encode;
-use crate::requests::number_in_log;
 
 /// [`Pairs`], in a cluster that can still have the old format. Both have the same bytes.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

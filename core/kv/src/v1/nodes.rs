@@ -9,7 +9,7 @@ use tokio::time::sleep;
 use super::machine::Machine;
 use super::state::Command;
 use crate::protocol::Welcome;
-use crate::transport::{refuse, write_value};
+use crate::protocol::transport::{refuse, write_value};
 
 /// Serves a node of an old version, unless the cluster has the new format.
 pub(crate) async fn serve_node(

@@ -7,11 +7,11 @@ use raftbare_server::custom::{Access, Inside};
 
 use super::machine::Machine;
 use super::state::{Command, State};
-use crate::leading::{self, is_settled, refused, repeat};
-use crate::members::{Candidate, lacks};
+use crate::handlers;
+use crate::handlers::leader::{self, is_settled, refused, repeat};
+use crate::handlers::membership::{Candidate, lacks};
 use crate::pairs::Outcome;
 use crate::protocol::{Answer, MAX_COMMAND, Request, encode};
-use crate::requests;
 
 /// Answers a request at the leader.
 pub(crate) async fn answer(node: &Access<Machine>, request: Request) -> Answer {
@@ -38,7 +38,7 @@ pub(crate) async fn answer(node: &Access<Machine>, request: Request) -> Answer {
             let mut status = node.status().clone();
             // The service would pass a read on to the next leader, which may not understand it.
             tokio::select! {
-                answer = requests::answer(node, request) => Ok(answer),
+                answer = handlers::answer(node, request) => Ok(answer),
                 _ = status.wait_for(|it| it.role != Role::Leader) => Err(Answer::Unknown),
             }
         }
@@ -47,7 +47,7 @@ pub(crate) async fn answer(node: &Access<Machine>, request: Request) -> Answer {
 }
 
 async fn open(node: &Access<Machine>) -> Result<Answer, Answer> {
-    let position = leading::visit(node, |mut it| propose(&mut it, &Command::Open)).await?;
+    let position = leader::visit(node, |mut it| propose(&mut it, &Command::Open)).await?;
     outcome(node, position, move |_| {
         Some(Outcome::Opened(position.index.get()))
     })
@@ -59,7 +59,7 @@ async fn write(
     (session, number): (u64, u64),
     command: Command,
 ) -> Result<Answer, Answer> {
-    let begun = leading::visit(node, move |mut it| {
+    let begun = leader::visit(node, move |mut it| {
         let old = &it.engine.machine().old;
         Ok((
             old.sessions.contains_key(&session),
@@ -88,7 +88,7 @@ async fn outcome(
         })
         .await
         .is_ok();
-    let outcome = leading::visit(node, move |Inside { engine, .. }| {
+    let outcome = leader::visit(node, move |Inside { engine, .. }| {
         // In another term, another entry can have this index.
         let is_applied =
             engine.applied() >= index && engine.replica().node().current_term() == position.term;
@@ -111,7 +111,7 @@ async fn add(node: &Access<Machine>, id: u64, address: String) -> Result<Answer,
         id,
         address: address.clone(),
     };
-    let prepared = leading::visit(node, move |mut it| {
+    let prepared = leader::visit(node, move |mut it| {
         check_format(&it)?;
         stranger.map_or(Ok(()), Err)?;
         // Nobody waits for it: the configuration comes after it in the log.
@@ -121,7 +121,7 @@ async fn add(node: &Access<Machine>, id: u64, address: String) -> Result<Answer,
     node.set_address(id, address);
     let added = repeat(node, move |inside| {
         let (replica, id) = (inside.engine.replica_mut(), NodeId::new(id));
-        if leading::committed(replica).is_some_and(|it| it.voters.contains(&id)) {
+        if leader::committed(replica).is_some_and(|it| it.voters.contains(&id)) {
             return Answer::Changed;
         }
         replica
@@ -146,6 +146,6 @@ fn propose(inside: &mut Inside<'_, Machine>, command: &Command) -> Result<LogPos
 fn check_format(inside: &Inside<'_, Machine>) -> Result<(), Answer> {
     match is_settled(inside) && inside.engine.replicated().is_inherited() {
         true => Ok(()),
-        false => Err(leading::not_ready()),
+        false => Err(leader::not_ready()),
     }
 }

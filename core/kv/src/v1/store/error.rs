@@ -5,7 +5,7 @@ use std::io;
 
 use raftbare_server::internal::store::{self, Cause};
 
-use crate::failure::Failure;
+use crate::util::failure::Failure;
 
 /// A store has failed. The node must not promise anything after this.
 #[derive(Debug)]

@@ -11,11 +11,11 @@ use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
 use crate::client::status;
-use crate::failure::Failure;
 use crate::folder;
+use crate::lab::watch::Feed;
+use crate::lab::wires::Wires;
 use crate::protocol::Status;
-use crate::watch::Feed;
-use crate::wires::Wires;
+use crate::util::failure::Failure;
 use raftbare_server::custom::WATCH_PORT;
 use raftbare_server::internal::disk::SNAPSHOT_LOADED;
 

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use tokio::process::Command;
 
-use crate::failure::Failure;
-use crate::output::print_line;
+use crate::util::failure::Failure;
+use crate::util::output::print_line;
 
 const BUILD: [&str; 3] = ["xtask", "visualizer", "--no-serve"];
 

@@ -10,12 +10,12 @@ use raftbare_server::internal::accept::raise_file_limit;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::bench::leader;
 use crate::client::Client;
-use crate::failure::Failure;
-use crate::output::print_line;
+use crate::lab::bench::leader;
+use crate::lab::processes::Processes;
 use crate::pairs::Write;
-use crate::processes::Processes;
+use crate::util::failure::Failure;
+use crate::util::output::print_line;
 
 /// A client that waits longer than that for one answer has failed.
 const PATIENCE: Duration = Duration::from_secs(60);

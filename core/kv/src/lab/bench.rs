@@ -7,13 +7,13 @@ use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
 use crate::client::Client;
-use crate::failure::Failure;
 use crate::folder;
-use crate::output::print_line;
+use crate::lab::processes::Processes;
 use crate::pairs::Write;
-use crate::processes::Processes;
 use crate::protocol::{Meter, Status};
-use crate::signals::StopSignals;
+use crate::util::failure::Failure;
+use crate::util::output::print_line;
+use crate::util::signals::StopSignals;
 
 /// Measures each row of a table for this number of seconds, with stores in a new folder in `dir`, and prints it.
 pub async fn run(dir: &Path, seconds: u64) -> Result<(), Failure> {

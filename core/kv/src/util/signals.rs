@@ -4,7 +4,7 @@ use std::{io, thread};
 
 use tokio::sync::oneshot;
 
-use crate::failure::Failure;
+use crate::util::failure::Failure;
 
 /// Receives Ctrl-C and the signal that `kill` and service managers send, from the moment it is made. Until then they
 /// end the process at once, afterwards they never do: keep receiving, so that a second Ctrl-C has an effect.

@@ -5,8 +5,8 @@ use std::fmt;
 use raftbare_server::Status;
 use serde::{Deserialize, Serialize};
 
-use crate::failure::explain;
-use crate::witnesses::Witnesses;
+use crate::protocol::witnesses::Witnesses;
+use crate::util::failure::explain;
 
 /// Ends the frame of a status. Versions up to 0.1.3 neither send nor read it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

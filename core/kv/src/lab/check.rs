@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use raftbare_rules::recording;
 
-use crate::failure::Failure;
-use crate::output::print;
+use crate::util::failure::Failure;
+use crate::util::output::print;
 
 /// Checks the recordings of one cluster, and prints the report. A folder stands for its `.jsonl` files, `-` for standard input.
 pub fn run(paths: &[PathBuf]) -> Result<(), Failure> {

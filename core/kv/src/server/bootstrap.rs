@@ -11,7 +11,7 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 use crate::client::inspect;
-use crate::leading::is_settled;
+use crate::handlers::leader::is_settled;
 use crate::protocol::{About, Status};
 
 /// The first voters of this node's cluster, if it knows them. They tell clusters apart that have no identity yet.

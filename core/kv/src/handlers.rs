@@ -1,5 +1,8 @@
 //! Turns the requests of clients into calls of the service.
 
+pub(crate) mod leader;
+pub(crate) mod membership;
+
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
@@ -10,8 +13,7 @@ use raftbare_server::StateMachine;
 use raftbare_server::custom::{Access, Inside};
 use raftbare_service::engine::{ClientWrite, Error};
 
-use crate::leading::refused;
-use crate::members;
+use crate::handlers::leader::refused;
 use crate::pairs::{Outcome, Pairs, Write};
 use crate::protocol::{Answer, MAX_COMMAND, Meter, Request, Status, encode};
 
@@ -37,11 +39,11 @@ pub(crate) async fn answer<M: StateMachine + Send + AsRef<Pairs>>(
             Some(Ok(value)) => Answer::Value(value),
             _ => Answer::Unknown,
         },
-        Request::AddNode { id, address } => Box::pin(members::add(node, id, address))
+        Request::AddNode { id, address } => Box::pin(membership::add(node, id, address))
             .await
             .unwrap_or_else(|early| early),
-        Request::RemoveNode { id } => members::remove(node, NodeId::new(id)).await,
-        Request::TransferLeadership { to } => members::transfer(node, NodeId::new(to)).await,
+        Request::RemoveNode { id } => membership::remove(node, NodeId::new(id)).await,
+        Request::TransferLeadership { to } => membership::transfer(node, NodeId::new(to)).await,
         Request::Status => node
             .visit(|it| Answer::Status(status(&it).into()))
             .await

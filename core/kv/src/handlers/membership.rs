@@ -8,9 +8,9 @@ use raftbare_service::engine::{Change, Error, Refused};
 use tokio::time::sleep;
 
 use crate::client::inspect;
-use crate::leading::{CHANGE, committed, is_settled, not_ready, refused, repeat, visit};
+use crate::client::witness;
+use crate::handlers::leader::{CHANGE, committed, is_settled, not_ready, refused, repeat, visit};
 use crate::protocol::{About, Answer, Status};
-use crate::witness;
 
 /// A running node that the operator wants to add.
 #[derive(Debug)]

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use crate::client::findings;
-use crate::processes::Processes;
+use crate::client::witness::{self, Stored};
+use crate::lab::processes::Processes;
 use crate::protocol::Status;
-use crate::witness::{self, Stored};
-use crate::witnesses::State;
+use crate::protocol::witnesses::State;
 
 #[derive(Debug, Default)]
 pub(crate) struct Table {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tokio::net::TcpListener;
 use tokio::sync::mpsc::{Receiver, channel};
 
-use crate::failure::Failure;
+use crate::util::failure::Failure;
 
 mod feed;
 mod http;

@@ -3,7 +3,7 @@
 use std::fmt::Display;
 use std::io::{ErrorKind, Write as _, stdout};
 
-use crate::failure::Failure;
+use crate::util::failure::Failure;
 
 /// Writes a line to standard output.
 pub fn print_line(line: impl Display) -> Result<(), Failure> {

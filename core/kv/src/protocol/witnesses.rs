@@ -5,7 +5,7 @@ use std::fmt;
 use raftbare_server::{Member, Problem, Role, Status};
 use serde::{Deserialize, Serialize};
 
-use crate::failure::explain;
+use crate::util::failure::explain;
 
 pub(crate) const NEEDS_NEW_FORMAT: &str = "a witness needs the format of version 0.1.4: start all servers with that version or \
                                            a later one, and without --keep-old-format and --store redb";

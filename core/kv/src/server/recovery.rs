@@ -4,9 +4,9 @@ use std::path::PathBuf;
 
 use raftbare_server::custom::{self, Witnesses};
 
-use crate::failure::Failure;
 use crate::server::open;
 use crate::store::Form;
+use crate::util::failure::Failure;
 
 #[derive(Debug, Clone)]
 pub struct Options {

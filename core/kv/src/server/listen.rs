@@ -3,7 +3,7 @@
 use raftbare_server::internal::listen::{self, Settings};
 use tokio::net::TcpListener;
 
-use crate::failure::Failure;
+use crate::util::failure::Failure;
 
 const SETTINGS: Settings = Settings {
     id: "`--id`",

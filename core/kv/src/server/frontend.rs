@@ -9,14 +9,15 @@ use raftbare_server::custom::{Access, Dialect, Incoming};
 use raftbare_server::{Problem, Role};
 use tokio::time::timeout;
 
-use crate::findings::Findings;
-use crate::founding::Founders;
-use crate::leading::not_leader;
+use crate::handlers::leader::not_leader;
+use crate::protocol::findings::Findings;
+use crate::protocol::transport::{self, VERSION, read_hello, read_value, refuse, write_value};
+use crate::protocol::witnesses::{NEEDS_NEW_FORMAT, Witnesses};
 use crate::protocol::{About, Answer, Hello, Request, Welcome, encode};
-use crate::transport::{self, VERSION, read_hello, read_value, refuse, write_value};
+use crate::server::bootstrap::Founders;
+use crate::util::failure;
 use crate::v1::Machine;
-use crate::witnesses::{NEEDS_NEW_FORMAT, Witnesses};
-use crate::{failure, requests, v1};
+use crate::{handlers, v1};
 
 /// A connection without a request for this time is closed. A client that is still there connects again.
 const IDLE: Duration = Duration::from_secs(60);
@@ -187,7 +188,7 @@ impl Front {
             return not_leader(leader);
         }
         match is_status || self.has_new_format().await {
-            true => requests::answer(&self.node, request).await,
+            true => handlers::answer(&self.node, request).await,
             false => Box::pin(v1::answer(&self.node, request)).await,
         }
     }

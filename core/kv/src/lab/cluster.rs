@@ -10,16 +10,16 @@ use tokio::sync::mpsc::Receiver;
 use tokio::time::{interval, sleep};
 
 use crate::client::Client;
-use crate::failure::Failure;
 use crate::folder;
-use crate::output::{print, print_line};
+use crate::lab::processes::Processes;
+use crate::lab::table::Table;
+use crate::lab::watch::{self, Act, Feed, Verb};
+use crate::lab::wires::{Wire, Wires};
 use crate::pairs::Write;
-use crate::processes::Processes;
 use crate::protocol::Status;
-use crate::signals::StopSignals;
-use crate::table::Table;
-use crate::watch::{self, Act, Feed, Verb};
-use crate::wires::{Wire, Wires};
+use crate::util::failure::Failure;
+use crate::util::output::{print, print_line};
+use crate::util::signals::StopSignals;
 
 #[derive(Debug, Clone)]
 pub struct Options {

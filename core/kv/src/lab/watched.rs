@@ -15,10 +15,10 @@ use tokio::sync::watch as state;
 use tokio::time::{sleep, timeout};
 use tracing::warn;
 
-use crate::failure::Failure;
-use crate::output::print_line;
-use crate::signals::StopSignals;
-use crate::watch::{self, Act, Feed, Verb};
+use crate::lab::watch::{self, Act, Feed, Verb};
+use crate::util::failure::Failure;
+use crate::util::output::print_line;
+use crate::util::signals::StopSignals;
 
 /// Starts a program once for each node, and shows the nodes until a signal comes.
 pub async fn run(count: u64, program: Vec<String>) -> Result<(), Failure> {

@@ -1,0 +1,22 @@
+//! Tools that run a cluster on one machine, to watch, break, check and measure it. No production node needs them.
+//!
+//! | Module | Purpose |
+//! |---|---|
+//! | `processes`, `wires` | the nodes as child processes, and proxies that can partition them |
+//! | `cluster`, `table` | `cluster`: three nodes and a live status table |
+//! | `watch` | the web server behind `cluster --watch` |
+//! | `watched` | `watch`: the same page for any other service |
+//! | `check` | `check`: verifies recordings against the rules of the Raft paper |
+//! | `bench`, `growth` | `bench`: throughput and latency, and how they change as the data grow |
+//!
+//! May import `client`, `protocol`, `pairs` and `util`. It starts servers as processes, and never imports `server`.
+
+pub mod bench;
+pub mod check;
+pub mod cluster;
+pub mod growth;
+pub mod processes;
+mod table;
+pub mod watch;
+pub mod watched;
+pub mod wires;

@@ -1,0 +1,7 @@
+//! What every command needs from its process: exit codes, standard output and signals.
+//!
+//! Imports nothing from this crate.
+
+pub mod failure;
+pub mod output;
+pub mod signals;
