@@ -4,9 +4,9 @@ mod prepare;
 mod runner;
 mod steps;
 
-use crate::{
+use crate::util::{
+    console::{self, Look, paint},
     process,
-    say::{self, Look, paint},
 };
 use anyhow::{Result, bail};
 use clap::{
@@ -68,7 +68,7 @@ pub(crate) fn help() -> String {
 pub(crate) fn run(options: &Options) -> Result<()> {
     for (alias, step) in steps::ALIASES {
         if options.skip.iter().any(|name| name == alias) {
-            say::note(&format!(
+            console::note(&format!(
                 "`{alias}` is part of `{step}`: all of that step is skipped"
             ));
         }

@@ -1,15 +1,18 @@
 //! `cargo xtask firmware`: builds and flashes the firmware, and runs a cluster of emulated microcontrollers.
+//!
+//! May import `npm`, `setup` and `util`.
 
 mod applications;
 mod boards;
 mod build;
 mod checks;
+mod dist;
 mod elf;
+mod emulate;
 mod emulator;
 mod hex;
-mod picos;
-mod published;
-mod scripts;
+mod linker_scripts;
+pub(crate) mod pico;
 mod sizes;
 mod uf2;
 
@@ -17,7 +20,7 @@ use anyhow::{Context, Result, ensure};
 pub(crate) use applications::images as applications;
 pub(crate) use build::{board_build, cargo_like_boards, convert, fmt, image, images};
 use clap::{Args, Subcommand, builder::PossibleValuesParser};
-pub(crate) use picos::emulator as pico_emulator;
+pub(crate) use emulate::emulator as pico_emulator;
 use std::{
     fs::{self, File},
     io,
@@ -25,9 +28,10 @@ use std::{
     process::Command,
 };
 
-use crate::{
+use crate::util::{
+    console,
     process::{cargo, program, root, run as run_command, target_dir},
-    recordings, say, workspace,
+    recordings, workspace,
 };
 
 #[derive(Debug, Args)]
@@ -68,7 +72,7 @@ enum Task {
     /// Check hashes and memory of the core on an emulated microcontroller
     Check,
     /// Run a program on emulated Picos, with buttons, power failures and checks from a script
-    Emulate(picos::Options),
+    Emulate(emulate::Options),
     /// Build the firmware of a board, and write it to the one at the probe
     Flash {
         /// Board to flash
@@ -96,7 +100,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         },
         Some(Task::Convert { board, program }) => convert(board, program).map(drop),
         Some(Task::Check) => checks::all(),
-        Some(Task::Emulate(options)) => picos::run(options),
+        Some(Task::Emulate(options)) => emulate::run(options),
         Some(Task::Flash { board }) => build::flash(board),
         Some(Task::Witness { dir }) => {
             let folder = dir.clone().unwrap_or_else(|| target_dir().join("witness"));
@@ -132,7 +136,7 @@ fn decode(wires: &Path, recording: &Path) -> Result<()> {
             .stdin(wires)
             .stdout(output),
     )?;
-    say::note(&format!("{shown}: open it in the visualizer"));
+    console::note(&format!("{shown}: open it in the visualizer"));
     Ok(())
 }
 
@@ -153,7 +157,7 @@ pub(crate) fn clippy_commands() -> Result<Vec<Command>> {
 
 /// Checks the core on an emulated one, and runs every script.
 pub(crate) fn tests() -> Result<()> {
-    scripts::check()?;
+    linker_scripts::check()?;
     checks::all()?;
     let folder = root().join("embedded-example/scripts");
     let files = fs::read_dir(&folder)?.collect::<io::Result<Vec<_>>>()?;

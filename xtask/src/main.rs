@@ -1,48 +1,40 @@
-//! The tasks of this workspace: `cargo xtask --help`. Each task has a file. `test` runs its steps, which are tasks, too.
+//! The tasks of this workspace: `cargo xtask --help`.
 //!
 //! Exit codes: 0 success, 1 a step failed, 2 wrong usage.
+//!
+//! Each module imports only from the rows above it:
+//!
+//! | Module | Purpose |
+//! |---|---|
+//! | `util`, `help` | child processes, console output, builds of the workspace; the help text |
+//! | `setup` | finds and installs toolchains and external tools |
+//! | `npm` | builds and tests the npm package |
+//! | `firmware` | builds, flashes and emulates the firmware |
+//! | `visualizer` | builds, serves and tests the visualizer |
+//! | `release` | the files that users install, and the packaged crates |
+//! | `measure` | benchmarks, code size, coverage, mutation testing |
+//! | `checks` | lints, cargo tests, examples, fuzzing, chaos tests |
+//! | `compat` | tests against released versions |
+//! | `ci` | `test`, whose steps are tasks of the other modules |
 
-mod bench;
-mod bundlers;
-mod callgrind;
-mod chaos;
-mod checksums;
+mod checks;
 mod ci;
 mod compat;
-mod coverage;
-mod debian;
-mod examples;
-mod failover;
-mod faults;
 mod firmware;
-mod fuzz;
 mod help;
-mod host;
-mod javascript;
-mod lint;
-mod long;
-mod mutants;
+mod measure;
 mod npm;
-mod package;
-mod panics;
-mod paper;
-mod pico;
-mod process;
-mod readme;
-mod recordings;
 mod release;
-mod released;
-mod say;
-mod search;
-mod shop;
-mod sqlite_bench;
-mod targets;
-mod toolchain;
-mod tools;
+mod setup;
+mod util;
 mod visualizer;
-mod windows;
-mod workspace;
 
+use crate::{
+    checks::{chaos, faults, fuzz, host, paper, search, targets, windows},
+    measure::{bench, coverage, failover, mutants},
+    npm::bundlers,
+    util::console,
+};
 use anyhow::Result;
 use clap::{
     Command, CommandFactory, FromArgMatches, Parser, Subcommand, builder::PossibleValuesParser,
@@ -133,7 +125,7 @@ fn main() -> ExitCode {
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            say::error(&error);
+            console::error(&error);
             ExitCode::FAILURE
         }
     }

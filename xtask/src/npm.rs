@@ -2,15 +2,23 @@
 //!
 //! `wasm/js/package-lock.json` lists everything that is installed from the npm registry. The result is
 //! `target/npm/raftbare.tgz`.
+//!
+//! May import `setup` and `util`.
+
+pub(crate) mod bundlers;
 
 use crate::{
-    javascript::{NO_NAMESPACES, browser, has_network_namespaces, require_node},
-    long::share_of,
-    process::{npm, program, root, run, run_and_read, target_dir},
-    say,
-    toolchain::{Toolchain, remapped_paths},
-    tools::Tool,
-    workspace,
+    setup::{
+        javascript::{NO_NAMESPACES, browser, has_network_namespaces, require_node},
+        toolchain::{Toolchain, remapped_paths},
+        tools::Tool,
+    },
+    util::{
+        console,
+        long::share_of,
+        process::{npm, program, root, run, run_and_read, target_dir},
+        workspace,
+    },
 };
 use anyhow::{Context, Result};
 use clap::Args;
@@ -105,7 +113,7 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
         return test();
     }
     let packed = pack_all()?;
-    say::note(&format!(
+    console::note(&format!(
         "install the package with `npm install {}`",
         packed.display()
     ));
@@ -134,7 +142,7 @@ fn test_alone(packed: &Path) -> Result<()> {
         fs::remove_file(consumer.join(file))?;
     }
     if !has_network_namespaces() {
-        say::note(NO_NAMESPACES);
+        console::note(NO_NAMESPACES);
         fs::remove_file(consumer.join("ways-web-rtc.test.mjs"))?;
     }
     let mut trace = program(workspace::example("traces")?);

@@ -1,11 +1,20 @@
 //! `cargo xtask release`: the files that users install, in one folder, with their checksums.
+//!
+//! May import `firmware`, `npm`, `setup` and `util`.
+
+pub(crate) mod crates;
 
 use crate::{
-    checksums::{self, SUMS, sha256},
-    firmware, javascript, npm,
-    process::{ask, program, run as run_command, target_dir},
-    say::{self, Look, paint},
-    toolchain::{Toolchain, host, remapped_paths},
+    firmware, npm,
+    setup::{
+        javascript,
+        toolchain::{Toolchain, host, remapped_paths},
+    },
+    util::{
+        checksums::{self, SUMS, sha256},
+        console::{self, Look, paint},
+        process::{ask, program, run as run_command, target_dir},
+    },
 };
 use anyhow::{Context, Result, ensure};
 use std::{
@@ -39,12 +48,12 @@ const PROGRAMS: [&str; 2] = ["raftbare-kv", "raftbare-witness"];
 
 pub(crate) fn run() -> Result<()> {
     javascript::require_node()?;
-    say::note(
+    console::note(
         "on two cores this takes about 15 minutes when nothing is built yet, else one or two",
     );
     let mut files = Vec::new();
     for (index, (name, what, build)) in PARTS.into_iter().enumerate() {
-        let title = say::title(index + 1, PARTS.len(), name, what);
+        let title = console::title(index + 1, PARTS.len(), name, what);
         eprintln!("\n{}", paint(Look::Bold, &title));
         files.extend(build()?);
     }

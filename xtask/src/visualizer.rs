@@ -1,11 +1,16 @@
 //! `cargo xtask visualizer`: the page that shows Raft, made of nothing but the packed npm package; and its tests.
 //!
 //! The page is one file, `target/visualizer/raft.html`, which opens without a server, too.
+//!
+//! May import `firmware`, `npm` and `util`.
 
 use crate::{
     firmware, npm,
-    process::{program, root, run as run_command, target_dir},
-    recordings, say, workspace,
+    util::{
+        console,
+        process::{program, root, run as run_command, target_dir},
+        recordings, workspace,
+    },
 };
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
@@ -61,15 +66,15 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     }
     if let Some(folder) = &options.site {
         write_site(&page, folder, options.url.as_deref().unwrap_or_default())?;
-        say::note(&format!("the site is in {}", folder.display()));
+        console::note(&format!("the site is in {}", folder.display()));
         return Ok(());
     }
-    say::note(&format!("the page is {}", page.display()));
+    console::note(&format!("the page is {}", page.display()));
     if options.no_serve {
         return Ok(());
     }
     let port = options.port.to_string();
-    say::note(&format!("open http://127.0.0.1:{port}/ ; Ctrl-C ends it"));
+    console::note(&format!("open http://127.0.0.1:{port}/ ; Ctrl-C ends it"));
     run_command(
         tool(&build, "vite")
             .args(["preview", "--host", "127.0.0.1", "--strictPort"])

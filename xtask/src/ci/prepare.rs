@@ -2,10 +2,14 @@
 
 use super::{runner::logs, steps::Step};
 use crate::{
-    debian::{Found, install},
-    process::{ask, cargo, program, root, run, target_dir},
-    say,
-    tools::Tool,
+    setup::{
+        debian::{Found, install},
+        tools::Tool,
+    },
+    util::{
+        console,
+        process::{ask, cargo, program, root, run, target_dir},
+    },
 };
 use anyhow::{Context, Result, bail, ensure};
 use std::fs;
@@ -32,7 +36,7 @@ pub(crate) fn prepare(steps: &[&Step]) -> Result<()> {
         match tool.find() {
             Found::Ready => {}
             Found::Debian(more) => packages.extend(more.into_iter().map(|package| (package, tool))),
-            Found::Missing(remedy) if tool.is_optional() => say::note(&remedy),
+            Found::Missing(remedy) if tool.is_optional() => console::note(&remedy),
             Found::Missing(remedy) => missing.push((remedy, tool)),
         }
     }

@@ -1,10 +1,10 @@
 //! Runs the steps. Each step is a child process whose output goes to a log file, so that two steps can run at once.
 
 use super::steps::{CROSS, HOST, REAL_TIME, Step};
-use crate::{
+use crate::util::{
+    console::{self, Look, paint},
     long::LONG,
     process::target_dir,
-    say::{self, Look, paint},
 };
 use anyhow::{Context, Result};
 use std::{
@@ -98,7 +98,7 @@ impl Runner<'_> {
         let is_success = child.wait()?.success();
         if !is_success {
             eprintln!("{}", last_lines(&log, SHOWN_LINES)?);
-            say::note(&format!("the whole output is in {}", log.display()));
+            console::note(&format!("the whole output is in {}", log.display()));
         }
         Ok(Outcome {
             step,

@@ -1,10 +1,14 @@
 //! The steps of `cargo xtask test`. Each is also a subcommand.
 
 use crate::{
-    bench, compat, examples, failover, firmware, host, lint, npm, package, panics, pico, released,
-    targets,
-    tools::Tool::{self, *},
-    visualizer, windows,
+    checks::{examples, host, lint, targets, windows},
+    compat::{released, upstream},
+    firmware::{self, pico},
+    measure::{bench, failover, panics},
+    npm,
+    release::crates,
+    setup::tools::Tool::{self, *},
+    visualizer,
 };
 use anyhow::Result;
 
@@ -15,9 +19,9 @@ pub(super) const HOST: &[Step] = &[
     step("clippy", "lints of the workspace, with and without features", lint::workspace, &[Clippy]),
     step("rust", "plain `cargo test`", host::test, &[]),
     step("docs", "`cargo doc`, without warnings", host::docs, &[]),
-    step("package", "applications that use the packaged crates", package::run, &[Cross]),
+    step("package", "applications that use the packaged crates", crates::run, &[Cross]),
     step("limits", "limits for instruction counts", bench::check_limits, &[Valgrind]),
-    step("compat", "the test suite of raftbare 0.2.2", compat::run, &[]),
+    step("compat", "the test suite of raftbare 0.2.2", upstream::run, &[]),
     step("compare", "the same scenarios on other Raft crates", host::compare, &[Clippy]).long_only(),
     step("windows", "the servers compile for Windows", windows::check, &[Cross]).long_only(),
     step("bench-lint", "lints of the benchmarks against other servers", lint::benchmarks, &[Clippy]).long_only(),

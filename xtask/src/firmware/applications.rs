@@ -1,7 +1,7 @@
 //! Applications in packages of their own, outside of this repository: made and built as the README says.
 
 use super::{boards::find, build};
-use crate::{
+use crate::util::{
     process::{root, run},
     readme::blocks,
 };

@@ -1,13 +1,15 @@
 //! Building the firmware of a board.
 
 use super::boards::{self, Board, Form, find};
+use super::dist;
 use super::elf;
-use super::published;
 use super::sizes::Sizes;
 use crate::{
-    process::{cargo, is_installed, program, root, run, target_dir},
-    say,
-    toolchain::{Toolchain, remapped_paths},
+    setup::toolchain::{Toolchain, remapped_paths},
+    util::{
+        console,
+        process::{cargo, is_installed, program, root, run, target_dir},
+    },
 };
 use anyhow::{Context, Result, bail, ensure};
 use std::{
@@ -96,7 +98,7 @@ pub(crate) fn convert(name: &str, program: &Path) -> Result<PathBuf> {
     let file = form.file(program);
     fs::write(&file, form.bytes(&elf).context(shown.to_string())?)
         .with_context(|| format!("cannot write {}", file.display()))?;
-    say::note(&format!("{}: {}", file.display(), form.usage()));
+    console::note(&format!("{}: {}", file.display(), form.usage()));
     Ok(file)
 }
 
@@ -234,7 +236,7 @@ fn finish(board: &Board, programs: &Path, image_name: &str) -> Result<Files> {
     if let Some(form) = board.form {
         let file = form.file(&firmware);
         fs::write(&file, form.bytes(&fs::read(&firmware)?)?)?;
-        image = Some(published::add(image_name, &file)?);
+        image = Some(dist::add(image_name, &file)?);
     }
     check_sizes(board, &firmware)?;
     Ok(Files {
@@ -247,7 +249,7 @@ fn finish(board: &Board, programs: &Path, image_name: &str) -> Result<Files> {
 pub(crate) fn check_sizes(board: &Board, firmware: &Path) -> Result<()> {
     let elf = fs::read(firmware)?;
     let sizes = Sizes::of(&elf::segments(&elf).context("the firmware is no ELF file")?);
-    say::note(&format!(
+    console::note(&format!(
         "{}: {} bytes of flash, {} of static memory, in {}",
         board.name,
         sizes.flash,

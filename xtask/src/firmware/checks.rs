@@ -7,8 +7,11 @@ use std::{
 };
 
 use super::build;
-use crate::process::{program, run_and_read};
-use crate::{long::share_of, say, tools::Tool, workspace};
+use crate::util::process::{program, run_and_read};
+use crate::{
+    setup::tools::Tool,
+    util::{console, long::share_of, workspace},
+};
 
 /// Steps and seeds of the worlds that run on the host and on the emulated machine.
 const STEPS: u64 = 100_000;
@@ -48,7 +51,7 @@ fn compare_traces(program: &Path) -> Result<()> {
         "the host and the emulated machine do not agree"
     );
     ensure!(first == second?, "the second run is another one");
-    say::note(&format!(
+    console::note(&format!(
         "{} worlds of {steps} steps: the same hashes as on the host, twice, in {time}",
         traces.lines().count()
     ));

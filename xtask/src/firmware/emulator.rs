@@ -7,7 +7,10 @@ use std::{
 };
 
 use super::build;
-use crate::{process::program, tools::Tool, workspace};
+use crate::{
+    setup::tools::Tool,
+    util::{process::program, workspace},
+};
 
 /// The program that runs a cluster, with its firmware: `embedded-example/emulator`.
 pub(crate) fn cluster() -> Result<Command> {

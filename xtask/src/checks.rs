@@ -1,0 +1,15 @@
+//! Lints and test suites that need little more than a cargo command, and runs of the examples.
+//!
+//! May import `measure`, `firmware`, `npm`, `setup` and `util`.
+
+pub(crate) mod chaos;
+pub(crate) mod examples;
+pub(crate) mod faults;
+pub(crate) mod fuzz;
+pub(crate) mod host;
+pub(crate) mod lint;
+pub(crate) mod paper;
+pub(crate) mod search;
+pub(crate) mod shop;
+pub(crate) mod targets;
+pub(crate) mod windows;

@@ -1,0 +1,31 @@
+//! `cargo xtask chaos`: the processes of a service and of the key-value server, broken on purpose for as long as one likes.
+
+use crate::util::process::{cargo, run as run_command};
+use anyhow::Result;
+use clap::Args;
+use std::hash::{BuildHasher as _, RandomState};
+
+#[derive(Debug, Args)]
+pub(crate) struct Options {
+    /// Run for this number of minutes
+    #[arg(long, default_value_t = 1)]
+    minutes: u64,
+    /// Choose the faults by this number [default: a random one]
+    #[arg(long)]
+    seed: Option<u64>,
+}
+
+/// The test `chaos` of the server, for longer than `kv` runs it.
+pub(crate) fn run(options: &Options) -> Result<()> {
+    let seconds = options.minutes.saturating_mul(60);
+    let seed = options
+        .seed
+        .unwrap_or_else(|| RandomState::new().hash_one(()) % 1_000_000);
+    run_command(
+        cargo()
+            .env("RAFTBARE_CHAOS_SECONDS", seconds.to_string())
+            .env("RAFTBARE_CHAOS_SEED", seed.to_string())
+            .args(["test", "--locked", "-p", "raftbare-kv", "--test", "chaos"])
+            .args(["survives", "--", "--nocapture"]),
+    )
+}

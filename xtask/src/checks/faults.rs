@@ -1,0 +1,35 @@
+//! `cargo xtask faults`: a service through restores, recoveries, new addresses, interrupted joins and narrow links.
+
+use crate::util::process::{cargo, run as run_command};
+use anyhow::Result;
+use clap::Args;
+
+#[derive(Debug, Args)]
+pub(crate) struct Options {
+    /// Run for this number of minutes
+    #[arg(long, default_value_t = 10)]
+    minutes: u64,
+    /// Choose the faults by this number
+    #[arg(long, default_value_t = 1)]
+    seed: u64,
+}
+
+pub(crate) fn run(options: &Options) -> Result<()> {
+    run_command(
+        cargo()
+            .env(
+                "RAFTBARE_FAULTS_SECONDS",
+                options.minutes.saturating_mul(60).to_string(),
+            )
+            .env("RAFTBARE_FAULTS_SEED", options.seed.to_string())
+            .args([
+                "test",
+                "--locked",
+                "-p",
+                "raftbare-server",
+                "--test",
+                "edges",
+            ])
+            .args(["random_faults", "--", "--nocapture"]),
+    )
+}

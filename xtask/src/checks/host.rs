@@ -1,0 +1,46 @@
+//! The tasks that are plain cargo commands for this machine.
+
+use crate::util::process::{cargo, run, target_dir};
+use anyhow::Result;
+
+/// The workspace that compares the core with other Raft crates.
+pub(crate) const BENCH: [&str; 2] = ["--manifest-path", "tests/bench/Cargo.toml"];
+
+/// Runs all tests that need only Rust and a C compiler.
+pub(crate) fn test() -> Result<()> {
+    run(cargo().args(["test", "--locked", "--no-fail-fast"]))
+}
+
+/// Runs the ignored test of the server that provokes elections.
+pub(crate) fn incidents() -> Result<()> {
+    run(cargo().args(["test", "--locked", "--test=incidents", "--", "--ignored"]))
+}
+
+/// Builds the documentation with its private items, which also finds public links to private items.
+pub(crate) fn docs() -> Result<()> {
+    run(cargo()
+        .env("RUSTDOCFLAGS", "-D warnings")
+        .args(["doc", "--locked", "--no-deps", "--all-features"])
+        .arg("--document-private-items"))
+}
+
+/// Runs the same scenarios on this crate and on other crates with a similar API.
+pub(crate) fn compare() -> Result<()> {
+    let bench = |task: &str| {
+        let mut command = cargo();
+        command
+            .args([task, "--locked", "--all-targets"])
+            .args(BENCH);
+        command.arg("--target-dir").arg(target_dir().join("bench"));
+        command
+    };
+    run(bench("clippy").args(["--", "-D", "warnings"]))?;
+    run(&mut bench("test"))
+}
+
+/// Runs the tests of exact counts, and shows the counts.
+pub(crate) fn counts() -> Result<()> {
+    run(cargo()
+        .args(["test", "--locked", "-p", "raftbare-tests"])
+        .args(["--test", "counts", "--", "--nocapture"]))
+}

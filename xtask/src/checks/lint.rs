@@ -1,0 +1,97 @@
+//! Formatters and linters, for all code of the repository. Warnings are errors.
+
+use crate::{
+    checks::host::BENCH,
+    firmware,
+    measure::sqlite_bench,
+    npm,
+    setup::toolchain::Toolchain,
+    util::process::{self, cargo, program, root, run, target_dir},
+};
+use anyhow::Result;
+use std::process::Command;
+
+/// Sources that belong to no package of the repository: other steps make packages for them.
+const LOOSE_SOURCES: [&str; 5] = [
+    "tests/pico/firmware/faulty.rs",
+    "tests/pico/firmware/handler.rs",
+    "xtask/consumer/std/src/main.rs",
+    "xtask/consumer/no_std/src/lib.rs",
+    "xtask/consumer/no_std/src/main.rs",
+];
+
+/// The benchmarks against other servers. Each is a workspace, because it has many dependencies of its own.
+const BENCHMARKS: [[&str; 2]; 3] = [
+    ["--manifest-path", "tests/bench/servers/Cargo.toml"],
+    sqlite_bench::OURS,
+    sqlite_bench::HIQLITE,
+];
+
+/// The workspace of the binaries that `measure/panics.rs` measures.
+const FOOTPRINT: [&str; 2] = ["--manifest-path", "xtask/footprint/Cargo.toml"];
+
+/// Packages with features that are off by default.
+const WITH_FEATURES: [&str; 6] = [
+    "raftbare",
+    "raftbare-embedded",
+    "raftbare-rules",
+    "raftbare-server",
+    "raftbare-sim",
+    "raftbare-witness",
+];
+
+/// Checks the formatting of all Rust code.
+pub(crate) fn format() -> Result<()> {
+    run(cargo().args(["fmt", "--all", "--check"]))?;
+    firmware::fmt()?;
+    for workspace in [BENCH, FOOTPRINT].into_iter().chain(BENCHMARKS) {
+        run(cargo().arg("fmt").args(workspace).arg("--check"))?;
+    }
+    run(program("rustfmt")
+        .args(["--edition", "2024", "--check"])
+        .args(LOOSE_SOURCES))
+}
+
+/// Lints the main workspace with all features, and then without any.
+pub(crate) fn workspace() -> Result<()> {
+    deny_warnings(clippy().args(["--workspace", "--all-targets", "--all-features"]))?;
+    deny_warnings(clippy().args(WITH_FEATURES.iter().flat_map(|name| ["-p", name])))
+}
+
+/// Lints the code that only compiles for WebAssembly or a microcontroller.
+pub(crate) fn cross() -> Result<()> {
+    let mut commands = npm::clippy_commands()?;
+    commands.extend(firmware::clippy_commands()?);
+    let mut footprint = Toolchain::for_target("thumbv7m-none-eabi")?.cargo("clippy");
+    footprint.args(["--locked", "--release"]).args(FOOTPRINT);
+    footprint
+        .arg("--target-dir")
+        .arg(target_dir().join("cross"));
+    commands.push(footprint);
+    commands.iter_mut().try_for_each(deny_warnings)
+}
+
+pub(crate) fn benchmarks() -> Result<()> {
+    for workspace in BENCHMARKS {
+        let mut clippy = clippy();
+        deny_warnings(clippy.args(workspace).arg("--target-dir").arg(target_dir()))?;
+    }
+    Ok(())
+}
+
+/// Runs Biome on all TypeScript and JavaScript.
+pub(crate) fn javascript() -> Result<()> {
+    let package = root().join("xtask/lint");
+    npm::install_packages(&package)?;
+    run(process::npm().current_dir(package).args(["run", "check"]))
+}
+
+fn clippy() -> Command {
+    let mut command = cargo();
+    command.args(["clippy", "--locked"]);
+    command
+}
+
+fn deny_warnings(clippy: &mut Command) -> Result<()> {
+    run(clippy.args(["--", "-D", "warnings"]))
+}

@@ -1,0 +1,78 @@
+//! `cargo xtask windows`: checks that the servers compile for Windows, or runs the tests of `raftbare-server` under Wine.
+
+use crate::{
+    setup::{
+        toolchain::{Toolchain, WINDOWS},
+        tools::Tool,
+    },
+    util::process::{program, run, target_dir},
+};
+use anyhow::Result;
+use clap::Args;
+use std::{fs, path::Path};
+
+#[derive(Debug, Args)]
+pub(crate) struct Options {
+    /// Build the tests of `raftbare-server` with MinGW, and run them under Wine
+    #[arg(long)]
+    wine: bool,
+}
+
+pub(crate) fn run_with(options: &Options) -> Result<()> {
+    if options.wine { wine() } else { check() }
+}
+
+/// The feature `tls` is left to [`wine`], because it needs a C compiler for Windows.
+pub(crate) fn check() -> Result<()> {
+    run(Toolchain::for_target(WINDOWS)?
+        .cargo("check")
+        .args([
+            "--locked",
+            "-p",
+            "raftbare-server",
+            "-p",
+            "raftbare-kv",
+            "-p",
+            "raftbare-witness",
+            "--target-dir",
+        ])
+        .arg(target_dir()))
+}
+
+fn wine() -> Result<()> {
+    Tool::MinGw.require()?;
+    Tool::Wine.require()?;
+    let folder = target_dir().join("windows");
+    add_random_numbers(&folder)?;
+    run(Toolchain::for_target("x86_64-pc-windows-gnu")?
+        .cargo("test")
+        .args([
+            "--locked",
+            "-p",
+            "raftbare-server",
+            "--all-features",
+            "--tests",
+            "--no-fail-fast",
+        ])
+        .args(["--profile", "dev", "--target-dir"])
+        .arg(&folder)
+        .env("CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER", "wine")
+        .env("WINEPATH", &folder)
+        .env("WINEPREFIX", folder.join("wine"))
+        // Without these libraries, Wine does not offer to download .NET and a browser.
+        .env("WINEDLLOVERRIDES", "mscoree,mshtml=")
+        .env("WINEDEBUG", "-all"))
+}
+
+/// Wine 8.0 lacks the library from which Rust takes random numbers. This one forwards the call to its predecessor.
+fn add_random_numbers(folder: &Path) -> Result<()> {
+    let exports = folder.join("bcryptprimitives.def");
+    fs::create_dir_all(folder)?;
+    fs::write(
+        &exports,
+        "EXPORTS\nProcessPrng=advapi32.SystemFunction036\n",
+    )?;
+    run(program("x86_64-w64-mingw32-gcc")
+        .args(["-shared", "-o"])
+        .args([&exports.with_extension("dll"), &exports]))
+}

@@ -1,0 +1,28 @@
+//! The programs of all released versions, on today's libraries: on this machine, on boards and in JavaScript.
+//!
+//! Their sources come from git history. `tests/released/README.md` lists what is compiled and what runs.
+
+mod compiler;
+mod firmware;
+mod libraries;
+mod package;
+mod programs;
+mod servers;
+mod sources;
+mod versions;
+
+use crate::util::workspace::cargo_build;
+use anyhow::Result;
+use compiler::Compiler;
+pub(crate) use firmware::test as boards;
+use libraries::Libraries;
+pub(crate) use package::test as npm;
+
+/// Runs the released programs for this machine, and clusters of released and current servers.
+pub(crate) fn run() -> Result<()> {
+    let mut build = cargo_build();
+    build.args(["--bin=raftbare-kv", "--bin=raftbare-witness", "--examples"]);
+    let compiler = Compiler::for_host(Libraries::of(&mut build, None)?);
+    programs::test(&compiler)?;
+    servers::test(&compiler)
+}

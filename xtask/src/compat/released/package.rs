@@ -1,0 +1,180 @@
+//! The released JavaScript programs, on today's packed npm file. The tests of their release run them.
+
+use super::{
+    sources::{change, emptied, read},
+    versions::{RELEASES, Release},
+};
+use crate::{
+    npm::{copy, find_browser, install_packed, node_tests, pack_all},
+    setup::javascript::{NO_NAMESPACES, has_network_namespaces},
+    util::{
+        console,
+        process::{root, run},
+        workspace,
+    },
+};
+use anyhow::{Context, Result};
+use std::{
+    collections::{BTreeSet, HashSet},
+    fs,
+    path::{Path, PathBuf},
+};
+
+const JS: &str = "wasm/js";
+
+/// This test runs the short examples, and checks that each program of the pages is part of an example.
+const README_TEST: &str = "readme.test.mjs";
+
+/// This test runs a process with the released lock of a data directory beside today's.
+const LOCK_TEST: &str = "tests/released/javascript/lock.test.mjs";
+
+/// The tests for the examples that need servers or a browser, and the files of these examples.
+#[rustfmt::skip]
+const EXAMPLES: [(&str, &[&str]); 10] = [
+    ("client.test.mjs", &["poll.html"]),
+    ("members-example.test.mjs", &["members.mjs"]),
+    ("recipes.test.mjs", &["server.mjs"]),
+    ("recipes-browser.test.mjs", &["tabs.html", "tabs.js"]),
+    ("ring-browser.test.mjs", &["ring/Ring.jsx", "ring/Ring.svelte", "ring/Ring.vue", "ring/places.js", "ring/ring.css"]),
+    ("service-browser.test.mjs", &["list.html"]),
+    ("service-browser.test.mjs", &["shared-list.html"]),
+    ("service-node.test.mjs", &["relay.mjs"]),
+    ("ways-servers.test.mjs", &["client.mjs", "servers.mjs"]),
+    (WEB_RTC_TEST, &["direct.html", "invite.html", "signal.mjs"]),
+];
+
+/// This test needs a network namespace.
+const WEB_RTC_TEST: &str = "ways-web-rtc.test.mjs";
+
+/// A released check of the files that Vite makes of a program.
+const FILES_OF_VITE: &str =
+    "assert.ok(modules.some((name) => name.startsWith(\"raftbare_bg\")), `${modules}`);";
+
+/// Errors that a released test compares word by word, and their new wording.
+const TEXTS: [(&str, &str); 2] = [
+    (
+        "there are bytes behind the value",
+        "trailing bytes after the value",
+    ),
+    (
+        "a number or list is not in its one form",
+        "non-canonical encoding of a number or list",
+    ),
+];
+
+/// Long tests of version 0.1.0 that today's suite also has: the file, and the beginning of the name.
+const LONG: [(&str, &str); 3] = [
+    ("errors.test.mjs", "what is too large"),
+    ("simulator.test.mjs", "10^7 steps"),
+    ("simulator.test.mjs", "mistakes that are made on purpose"),
+];
+
+pub(crate) fn test() -> Result<()> {
+    let browser = find_browser()?;
+    let packed = pack_all()?;
+    let poll = workspace::example("poll")?;
+    // `cargo xtask npm` runs today's examples.
+    let mut seen = HashSet::new();
+    tests_of_new_examples(&root(), &mut seen);
+    for release in RELEASES.into_iter().rev() {
+        let sources = release.sources()?;
+        let folder = install(release, &packed)?;
+        let mut node = node_tests(&folder, &packed, &browser);
+        if sources.join(JS).join("examples").exists() {
+            node.arg(README_TEST);
+            let mut tests = tests_of_new_examples(&sources, &mut seen);
+            if !has_network_namespaces() && tests.remove(WEB_RTC_TEST) {
+                console::note(NO_NAMESPACES);
+            }
+            node.args(tests);
+        } else {
+            adapt_first_tests(&folder)?;
+        }
+        if sources.join(JS).join("src/service/lock.ts").exists() {
+            let test = "released-lock.test.mjs";
+            fs::copy(root().join(LOCK_TEST), folder.join(test))?;
+            node.arg(test);
+        }
+        node.env("RAFTBARE_JS", sources.join(JS))
+            .env("RAFTBARE_POLL", &poll)
+            .env("RAFTBARE_ROOT", &sources)
+            .env("RAFTBARE_TOOLS", root().join(JS));
+        run(&mut node)
+            .with_context(|| format!("a program of version {} fails", release.version))?;
+    }
+    Ok(())
+}
+
+/// Adds the examples of a tree to `seen`. Returns the tests for the examples that were not in it.
+fn tests_of_new_examples(tree: &Path, seen: &mut HashSet<Vec<Vec<u8>>>) -> BTreeSet<&'static str> {
+    let read = |name: &&str| fs::read(tree.join(JS).join("examples").join(name)).ok();
+    let if_new = |(test, files): (_, &[&str])| {
+        let contents = files.iter().map(read).collect::<Option<_>>()?;
+        seen.insert(contents).then_some(test)
+    };
+    EXAMPLES.into_iter().filter_map(if_new).collect()
+}
+
+/// Returns a folder with the released tests and today's package, whose pages and examples are the released ones.
+fn install(release: Release, packed: &Path) -> Result<PathBuf> {
+    let js = release.sources()?.join(JS);
+    let folder = emptied(release.folder().join("npm"))?;
+    copy(&js.join("test"), &folder)?;
+    // Only today's tree has the development dependencies.
+    change(&folder.join("tools.mjs"), "RAFTBARE_JS", "RAFTBARE_TOOLS")?;
+    let service = folder.join("service-node.test.mjs");
+    if service.exists() {
+        // This test runs no example, and compares an error that was reworded.
+        remove_test(&service, "one process at a time")?;
+    }
+    install_packed(packed, &folder)?;
+    let installed = folder.join("node_modules/raftbare");
+    fs::copy(js.join("README.md"), installed.join("README.md"))?;
+    if js.join("examples").exists() {
+        for page in ["MEMBERS.md", "NETWORK.md", "STORAGE.md"] {
+            if js.join(page).exists() {
+                fs::copy(js.join(page), installed.join(page))?;
+            }
+        }
+        copy(&js.join("examples"), &emptied(installed.join("examples"))?)?;
+    }
+    Ok(folder)
+}
+
+/// Version 0.1.0 has no examples, so its test suite runs. This removes long tests, and checks of details that can change.
+fn adapt_first_tests(tests: &Path) -> Result<()> {
+    // It looks at the files in the package, and at their sizes.
+    fs::remove_file(tests.join("package.test.mjs"))?;
+    change(&tests.join("browser.test.mjs"), FILES_OF_VITE, "")?;
+    for (old, new) in TEXTS {
+        change(&tests.join("codec.test.mjs"), old, new)?;
+    }
+    for (file, name) in LONG {
+        remove_test(&tests.join(file), name)?;
+    }
+    Ok(())
+}
+
+fn remove_test(file: &Path, name: &str) -> Result<()> {
+    let rest = without_test(&read(file)?, name).with_context(|| format!("no test `{name}`"))?;
+    fs::write(file, rest).context("cannot write the changed file")
+}
+
+fn without_test(text: &str, name: &str) -> Option<String> {
+    let (before, test) = text.split_once(&format!("test(\"{name}"))?;
+    let (before, indent) = before.rsplit_once('\n')?;
+    let (_, after) = test.split_once(&format!("\n{indent}}});"))?;
+    Some([before, after].concat())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::without_test;
+
+    #[test]
+    fn only_the_named_test_is_removed() {
+        let text = "a\n  test(\"b c\", () => {\n    });\n  });\n  d\n});\n";
+        assert_eq!(without_test(text, "b").unwrap(), "a\n  d\n});\n");
+        assert_eq!(without_test(text, "d"), None);
+    }
+}

@@ -1,0 +1,233 @@
+//! The released examples and README programs for this machine, on today's crates.
+
+use super::{
+    compiler::{Compiler, Output},
+    sources::{code, emptied, read},
+    versions::{RELEASES, Release},
+};
+use crate::{
+    checks::{examples, shop},
+    util::{
+        process::{program, root, run, run_and_read},
+        readme::{self, Node},
+    },
+};
+use anyhow::{Context, Result, ensure};
+use std::{
+    collections::HashSet,
+    fs::{self, File},
+    io::{BufRead, BufReader},
+    path::Path,
+    process::{Command, Stdio},
+};
+
+/// Runs a program, whose command has an empty working folder, and checks the result.
+type Check = fn(&mut Command) -> Result<()>;
+
+/// The examples of all releases: name, source and check.
+#[rustfmt::skip]
+const EXAMPLES: [(&str, &str, Check); 19] = [
+    ("counter", "core/examples/counter.rs", examples::counter),
+    ("three_nodes", "core/examples/three_nodes.rs", examples::three_nodes),
+    ("grow", "core/server/examples/grow.rs", |it| run(it.args(["1", "8"]))),
+    ("jobs", "core/server/examples/jobs/main.rs", jobs),
+    ("poll", "core/server/examples/poll.rs", readme::start_poll),
+    ("shop", "core/server/examples/shop/main.rs", |it| shop::test(it.get_program().as_ref(), working_folder(it)?)),
+    ("witness", "core/witness/src/main.rs", witness),
+    ("decode", "embedded-example/examples/decode.rs", decode),
+    ("junction", "embedded-example/examples/junction/main.rs", run),
+    ("locks", "embedded-example/examples/locks/main.rs", run),
+    ("minimal", "embedded-example/examples/minimal.rs", run),
+    ("power_cuts", "embedded-example/examples/power_cuts.rs", |it| run(it.arg("40"))),
+    ("play", "tests/sim/examples/play.rs", |it| run(it.arg(root().join(SCENARIO)))),
+    ("simulate", "tests/sim/examples/simulate.rs", |it| run(it.args(["--seeds=0..2", "--steps=1000"]))),
+    ("trace", "tests/sim/examples/trace.rs", |it| run(it.args(["1000", "1"]))),
+    ("your_integration", "tests/sim/examples/your_integration/main.rs", run),
+    ("wasm_trace", "wasm/examples/trace.rs", |it| run(it.args(["basic", "1000", "1"]))),
+    ("wasm_traces", "wasm/examples/traces.rs", |it| run(it.args(["basic", "1000", "1"]))),
+    ("consumer_std", "xtask/consumer/std/src/main.rs", run),
+];
+
+const SCENARIO: &str = "tests/released/0.1.0/scenarios/page.txt";
+
+/// The READMEs with programs. The example `locks` of the server is the program in the first README.
+const READMES: [(&str, &str); 4] = [
+    ("readme", "README.md"),
+    ("core_readme", "core/README.md"),
+    ("service_readme", "core/service/README.md"),
+    ("sim_readme", "tests/sim/README.md"),
+];
+
+pub(super) fn test(compiler: &Compiler) -> Result<()> {
+    let mut compiler = compiler.clone();
+    compiler.enable(&["sqlite", "tls"]);
+    let mut seen = HashSet::new();
+    for release in RELEASES {
+        let mut programs = Programs {
+            compiler: &compiler,
+            release,
+            seen: &mut seen,
+        };
+        let sources = release.sources()?;
+        programs.examples(&sources)?;
+        programs.without_std(&sources)?;
+        programs.readmes(&sources)?;
+        programs.manual(&sources)?;
+    }
+    Ok(())
+}
+
+/// The programs of one release.
+struct Programs<'a> {
+    compiler: &'a Compiler,
+    release: Release,
+    /// The code of all programs that have run.
+    seen: &'a mut HashSet<String>,
+}
+
+impl Programs<'_> {
+    fn examples(&mut self, sources: &Path) -> Result<()> {
+        for (name, path, check) in EXAMPLES {
+            let (source, today) = (sources.join(path), root().join(path));
+            if !source.exists() {
+                continue;
+            }
+            let released = code(&source)?;
+            match self.compiler.libraries.program(&today) {
+                Some(built) if released == code(&today)? => {
+                    if self.seen.insert(released) {
+                        self.run(name, built, check)?;
+                    }
+                }
+                _ => self.test(name, &source, Output::Program, check)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// The sample `no_std` library, and the program that calls it.
+    fn without_std(&mut self, sources: &Path) -> Result<()> {
+        let (name, package) = ("consumer_no_std", "xtask/consumer/no_std");
+        let [lib, main] = ["src/lib.rs", "src/main.rs"].map(|it| sources.join(package).join(it));
+        if !self.seen.insert(code(&lib)? + &code(&main)?) {
+            return Ok(());
+        }
+        let mut compiler = self.compiler.clone();
+        compiler.add(self.release, "consumer", package)?;
+        let built = compiler.build(self.release, name, &main, Output::Program)?;
+        self.run(name, &built, run)
+    }
+
+    fn readmes(&mut self, sources: &Path) -> Result<()> {
+        // Tests in the READMEs use the state machine of the program with three servers.
+        let mut server = String::new();
+        for (name, path) in READMES {
+            if !sources.join(path).exists() {
+                continue;
+            }
+            let page = read(&sources.join(path))?;
+            for (number, block) in (1..).zip(readme::blocks(&page, "rust")) {
+                let (text, output, check): (_, _, Check) = if block.contains("#[tokio::main]") {
+                    server = readme::with_any_ports(block)?;
+                    (server.clone(), Output::Program, three_servers)
+                } else if block.starts_with("#[test]") {
+                    (format!("{server}{block}"), Output::Tests, one_seed)
+                } else if block.contains("fn main(") {
+                    (block.to_owned(), Output::Program, run)
+                } else {
+                    (format!("fn main() {{\n{block}}}\n"), Output::Program, run)
+                };
+                let name = format!("{name}_{number}");
+                self.test(&name, &self.release.write(&name, &text)?, output, check)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The first program of the SQLite manual names other hosts, so it is only type-checked.
+    fn manual(&self, sources: &Path) -> Result<()> {
+        let page = sources.join("core/server/SQLITE.md");
+        if !page.exists() {
+            return Ok(());
+        }
+        let page = read(&page)?;
+        let text = readme::blocks(&page, "rust").next();
+        let source = self.release.write("sqlite", text.context("no program")?)?;
+        let checked = self
+            .compiler
+            .build(self.release, "sqlite", &source, Output::Check);
+        checked.map(drop)
+    }
+
+    /// Compiles and runs a program, unless an earlier release has the same code.
+    fn test(&mut self, name: &str, source: &Path, output: Output, check: Check) -> Result<()> {
+        if !self.seen.insert(code(source)?) {
+            return Ok(());
+        }
+        let built = self.compiler.build(self.release, name, source, output)?;
+        self.run(name, &built, check)
+    }
+
+    fn run(&self, name: &str, built: &Path, check: Check) -> Result<()> {
+        let folder = emptied(self.release.folder().join("run"))?;
+        check(program(built).current_dir(&folder).env("TMPDIR", &folder))
+            .with_context(|| format!("`{name}` of version {} fails", self.release.version))
+    }
+}
+
+fn working_folder(command: &Command) -> Result<&Path> {
+    command.get_current_dir().context("no working folder")
+}
+
+fn three_servers(command: &mut Command) -> Result<()> {
+    readme::run(command.get_program().as_ref(), working_folder(command)?)
+}
+
+/// Simulations are slow without optimisation.
+fn one_seed(command: &mut Command) -> Result<()> {
+    run(command.env("RAFTBARE_SEED", "1"))
+}
+
+fn decode(command: &mut Command) -> Result<()> {
+    let wires = working_folder(command)?.join("wires.txt");
+    fs::write(&wires, "10 power 1 on\n20 wire 1 2 00\n30 power 1 off\n")?;
+    let events = run_and_read(command.stdin(File::open(wires)?))?;
+    ensure!(!events.is_empty(), "no event was decoded");
+    Ok(())
+}
+
+/// Another command for the same program, in the same working folder.
+fn again(command: &Command, arguments: &[&str]) -> Result<Command> {
+    let mut again = program(command.get_program());
+    again.args(arguments).current_dir(working_folder(command)?);
+    Ok(again)
+}
+
+/// Three nodes with SQLite take a job, and a worker gets it. The example has fixed ports, which no other test uses.
+fn jobs(command: &mut Command) -> Result<()> {
+    let start = |id| Node::start(&mut again(command, &["node", id, "--sqlite"])?);
+    let _nodes = [start("1")?, start("2")?, start("3")?];
+    run(&mut again(command, &["add", "sweep"])?)?;
+    let done = run_and_read(&mut again(command, &["work"])?)?;
+    ensure!(done.trim().ends_with(": sweep"), "the worker says {done:?}");
+    Ok(())
+}
+
+/// The witness listens, and locks its data directory. The test `upgrade` runs it with servers.
+fn witness(command: &mut Command) -> Result<()> {
+    let address = raftbare_ports::address();
+    let arguments = ["--address", &address, "--dir", "data"];
+    let mut first = Node::start(again(command, &arguments)?.stderr(Stdio::piped()))?;
+    let log = first.process.stderr.take().context("no log")?;
+    let mut lines = BufReader::new(log).lines().map_while(Result::ok);
+    ensure!(
+        lines.any(|line| line.contains(&address)),
+        "the witness does not listen"
+    );
+    let status = again(command, &arguments)?.output()?.status;
+    ensure!(
+        status.code() == Some(3),
+        "a second witness ends with {status}"
+    );
+    Ok(())
+}

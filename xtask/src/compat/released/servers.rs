@@ -1,0 +1,146 @@
+//! Builds servers as they were released. `tests/released/tests/upgrade` forms clusters of these and today's.
+
+use super::{
+    compiler::{Compiler, Output},
+    sources::{change, read},
+    versions::{RELEASES, Release},
+};
+use crate::{
+    npm::copy,
+    util::process::{cargo, program, root, run},
+};
+use anyhow::{Context, Result};
+use std::path::{Path, PathBuf};
+
+/// The directory of the key-value server in releases up to 0.1.4, and the release that it must form a cluster with.
+const KV: &str = "core/examples/kv";
+const KV_RELEASE: Release = RELEASES[0];
+
+/// Programs that the tests run in several versions: the name in their environment variables, and the source.
+type Program = (&'static str, &'static str);
+const KV_MAIN: Program = ("KV", "core/examples/kv/src/main.rs");
+const KV_MAIN_TODAY: Program = ("KV", "core/kv/src/main.rs");
+const SUM: Program = ("SUM", "tests/released/examples/sum.rs");
+const SUM_SQLITE: Program = ("SUM_SQLITE", "tests/released/examples/sum_sqlite.rs");
+const WITNESS: Program = ("WITNESS", "core/witness/src/main.rs");
+
+/// Errors of the core that the released tests of the server compare word by word. They may be reworded.
+const TEXTS: [&str; 2] = [
+    "\"error: the command is longer than 32768 bytes\"",
+    "\"error: node 3 cannot take over: it is no other voter, or one is on the way\"",
+];
+
+/// Released tests that wait ten seconds for nodes which are not there. The test `upgrade` adds and removes nodes that are.
+const SLOW: [&str; 2] = [
+    "a_cluster_that_is_not_there_is_told",
+    "nodes_join_and_leave",
+];
+
+const NO_SITE: &str = "mod site {
+    pub struct Site<F, A> { pub html: String, pub port: u16, pub token: String, pub feed: F, pub acts: A }
+    impl<F, A> Site<F, A> { pub async fn serve<L>(self, _: L) {} }
+}";
+
+/// The tests spend most of their time waiting for elections.
+const THREADS: &str = "--test-threads=4";
+
+pub(super) fn test(today: &Compiler) -> Result<()> {
+    let mut programs = Vec::new();
+    for (name, source) in [KV_MAIN_TODAY, SUM, SUM_SQLITE, WITNESS] {
+        let built = today.libraries.program(&root().join(source));
+        let built = built.with_context(|| format!("cargo has not built {source}"))?;
+        programs.push((variable(name, "today"), built.clone()));
+    }
+    let first = kv(&mut with_released_core(today, KV_RELEASE)?)?;
+    programs.push((variable(KV_MAIN.0, KV_RELEASE.version), first));
+    for &release in &RELEASES[3..] {
+        programs.extend(later_servers(today, release)?);
+    }
+    let mut compiler = today.clone();
+    let adapted = kv(&mut compiler)?;
+    kv_tests(&compiler, &adapted)?;
+    programs.push((variable(KV_MAIN.0, "adapted"), adapted));
+    run(cargo()
+        .args([
+            "test",
+            "--locked",
+            "--test=upgrade",
+            "--",
+            "--ignored",
+            THREADS,
+        ])
+        .envs(programs))
+}
+
+/// The environment variable with the path of a program, such as `RAFTBARE_KV_0_1_3`.
+fn variable(name: &str, version: &str) -> String {
+    let version = version.replace('.', "_").to_uppercase();
+    format!("RAFTBARE_{name}_{version}")
+}
+
+/// A compiler with the core of a release, and no other library of this workspace.
+fn with_released_core(today: &Compiler, release: Release) -> Result<Compiler> {
+    let mut compiler = today.clone();
+    compiler.variant = "as-released";
+    let files = &mut compiler.libraries.files;
+    files.retain(|name, _| !name.starts_with("raftbare"));
+    compiler.add(release, "raftbare", "core")?;
+    Ok(compiler)
+}
+
+/// Builds the programs that a release supports on its own libraries. Returns each with its environment variable.
+fn later_servers(today: &Compiler, release: Release) -> Result<Vec<(String, PathBuf)>> {
+    let sources = release.sources()?;
+    let mut compiler = with_released_core(today, release)?;
+    compiler.enable(&["recording", "sqlite"]);
+    compiler.add(release, "raftbare_service", "core/service")?;
+    compiler.add(release, "raftbare_server", "core/server")?;
+    let mut programs = vec![(KV_MAIN, sources.clone()), (SUM, root())];
+    if release.version == "0.1.3" {
+        let source = kv_without_site(release)?.join("lib.rs");
+        let library = compiler.build(release, "raftbare_kv", &source, Output::Library)?;
+        compiler.libraries.add("raftbare_kv", library);
+    } else {
+        compiler.add(release, "raftbare_rules", "core/rules")?;
+        compiler.add(release, "raftbare_kv", KV)?;
+        programs.extend([(SUM_SQLITE, root()), (WITNESS, sources)]);
+    }
+    let build = |((name, source), tree): (Program, PathBuf)| {
+        let file = name.to_lowercase();
+        let built = compiler.build(release, &file, &tree.join(source), Output::Program)?;
+        Ok((variable(name, release.version), built))
+    };
+    programs.into_iter().map(build).collect()
+}
+
+/// Copies the sources of the key-value server without the page of `--watch`. It needed a web framework, and no test opens it.
+fn kv_without_site(release: Release) -> Result<PathBuf> {
+    let sources = release.folder().join("kv");
+    copy(&release.sources()?.join(KV).join("src"), &sources)?;
+    change(&sources.join("watch.rs"), "mod site;", NO_SITE)?;
+    Ok(sources)
+}
+
+/// Builds the released key-value server on the compiler's core.
+fn kv(compiler: &mut Compiler) -> Result<PathBuf> {
+    compiler.add(KV_RELEASE, "raftbare_kv", KV)?;
+    let main = KV_RELEASE.sources()?.join(KV).join("src/main.rs");
+    compiler.build(KV_RELEASE, "raftbare-kv", &main, Output::Program)
+}
+
+/// Runs the quick tests of the released key-value server.
+fn kv_tests(compiler: &Compiler, server: &Path) -> Result<()> {
+    let tests = KV_RELEASE.sources()?.join(KV).join("tests");
+    let process = KV_RELEASE.write("process", &read(&tests.join("process.rs"))?)?;
+    for text in TEXTS {
+        change(&process, text, "&error[..]")?;
+    }
+    let server = format!("{server:?}");
+    change(&process, "env!(\"CARGO_BIN_EXE_raftbare-kv\")", &server)?;
+    for (name, source) in [("process", process), ("failing", tests.join("failing.rs"))] {
+        let built = compiler.build(KV_RELEASE, name, &source, Output::Tests)?;
+        let slow = SLOW.map(|name| format!("--skip={name}"));
+        run(program(built).arg(THREADS).args(slow))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,77 @@
+//! The released versions.
+
+/// A released version, and the commit with its sources.
+#[derive(Clone, Copy)]
+pub(super) struct Release {
+    pub(super) version: &'static str,
+    pub(super) commit: &'static str,
+}
+
+/// All releases, the oldest first. `tests/released/README.md` says how to add one.
+pub(super) const RELEASES: [Release; 5] = [
+    Release {
+        version: "0.1.0",
+        commit: "36566ea4ad9119fb12def48aedf057e0d9c82bd4",
+    },
+    Release {
+        version: "0.1.1",
+        commit: "1706e5e2ec1f6ca5132420cb505174ba8d5df56d",
+    },
+    Release {
+        version: "0.1.2",
+        commit: "38525ba4cd99262478375f77d9a4b58f9867ed9c",
+    },
+    Release {
+        version: "0.1.3",
+        commit: "1f1b4bbdddcd7c785c7fb7497bd7b642d8c63307",
+    },
+    Release {
+        version: "0.1.4",
+        commit: "626cd8a6fac90315786a36201d2ddc377ed4244b",
+    },
+];
+
+#[cfg(test)]
+mod tests {
+    use super::RELEASES;
+    use crate::util::process::root;
+    use std::fs;
+
+    /// The version of this tree: that of its packages and firmware images.
+    const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+    fn read(path: &str) -> String {
+        fs::read_to_string(root().join(path)).unwrap()
+    }
+
+    #[test]
+    fn the_changelog_has_a_section_for_this_version_and_each_release() {
+        let changelog = read("core/CHANGELOG.md");
+        let sections = changelog
+            .lines()
+            .filter_map(|line| line.strip_prefix("## "));
+        let sections: Vec<_> = sections
+            .map(|section| section.split(" - ").next().unwrap())
+            .collect();
+        let releases = RELEASES.iter().rev().map(|release| release.version);
+        let expected: Vec<_> = [VERSION].into_iter().chain(releases).collect();
+        assert_eq!(sections, expected);
+    }
+
+    #[test]
+    fn all_packages_have_this_version() {
+        let npm = format!("\"version\": \"{VERSION}\"");
+        for (file, count) in [("package.json", 1), ("package-lock.json", 2)] {
+            let text = read(&format!("wasm/js/{file}"));
+            let start = text.lines().take(10).filter(|line| line.contains(&npm));
+            assert_eq!(start.count(), count, "wasm/js/{file} lacks {npm}");
+        }
+        let manifest = read("Cargo.toml");
+        let crates = manifest
+            .lines()
+            .filter(|line| line.starts_with("raftbare") && line.contains("version = "));
+        for line in crates {
+            assert!(line.contains(&format!("version = \"{VERSION}\"")), "{line}");
+        }
+    }
+}

@@ -1,0 +1,60 @@
+//! The images for users: `target/firmware/images` has them with their names, versions and checksums.
+
+use crate::util::{
+    checksums::{self, SUMS},
+    process::target_dir,
+};
+use anyhow::{Context, Result};
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+/// Copies the image of a board, in place of its earlier ones; returns the copy.
+pub(crate) fn add(board: &str, image: &Path) -> Result<PathBuf> {
+    let folder = target_dir().join("firmware/images");
+    fs::create_dir_all(&folder)?;
+    for name in names(&folder)? {
+        if is_image_of(board, &name) {
+            fs::remove_file(folder.join(name))?;
+        }
+    }
+    let form = image.extension().context("an image has a form")?;
+    let version = env!("CARGO_PKG_VERSION");
+    let name = format!("raftbare-{board}-{version}.{}", form.display());
+    let copy = folder.join(name);
+    fs::copy(image, &copy).with_context(|| format!("cannot copy {}", image.display()))?;
+    checksums::write(&folder, names(&folder)?)?;
+    Ok(copy)
+}
+
+/// The images in the folder, by name.
+fn names(folder: &Path) -> Result<Vec<String>> {
+    let entries = fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()?;
+    let names = entries.iter().map(fs::DirEntry::file_name);
+    let mut names: Vec<String> = names.map(|it| it.to_string_lossy().into_owned()).collect();
+    names.retain(|name| name != SUMS);
+    names.sort_unstable();
+    Ok(names)
+}
+
+/// Whether this is the name of an image for this board, of any version.
+fn is_image_of(board: &str, name: &str) -> bool {
+    let rest = name
+        .strip_prefix("raftbare-")
+        .and_then(|it| it.strip_prefix(board));
+    let version = rest.and_then(|rest| rest.strip_prefix('-'));
+    version.is_some_and(|it| it.starts_with(|first: char| first.is_ascii_digit()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_image_of;
+
+    #[test]
+    fn images_of_other_boards_stay() {
+        assert!(is_image_of("pico", "raftbare-pico-0.1.0.uf2"));
+        assert!(!is_image_of("pico", "raftbare-pico-pump-0.1.0.uf2"));
+        assert!(!is_image_of("pico", "raftbare-pico2-0.1.0.uf2"));
+    }
+}

@@ -1,0 +1,122 @@
+//! `cargo xtask firmware emulate`: runs a user's program in the emulator of `tests/pico`.
+
+use super::{boards, build::image};
+use crate::{
+    npm::{copy, install_packages},
+    setup::javascript::require_node,
+    util::{
+        console,
+        process::{program, root, run as run_command, target_dir},
+    },
+};
+use anyhow::{Context, Result, anyhow};
+use clap::{Args, value_parser};
+use std::{
+    env, fs,
+    path::{Path, PathBuf},
+    process,
+};
+
+/// The exit code for a wrong argument, as in clap and in the emulator.
+const BAD_INPUT: i32 = 2;
+
+/// The folders with the tests. Everything else beside them belongs to npm.
+const SOURCES: [&str; 3] = ["scripts", "src", "test"];
+const MANIFESTS: [&str; 4] = [
+    ".npmrc",
+    "package.json",
+    "package-lock.json",
+    "tsconfig.json",
+];
+
+const HELP: &str = "\
+A script has one command on each line; embedded-example/EMULATOR.md lists them all:
+  wait 2 s
+  press 1 GP14
+  expect all GP15 high within 1 s
+  cycle all
+  wait 1 min
+  expect flash lasts 10 years
+
+Exit code: 0 for success, 1 if the run fails, 2 if an argument, the program or the script is invalid.";
+
+#[derive(Debug, Args)]
+#[command(after_help = HELP)]
+pub(crate) struct Options {
+    /// A .uf2 or ELF file for the RP2040, or the name of a firmware such as pico-pump
+    program: PathBuf,
+    /// Run the commands in this file; without it, the boards run for 10 seconds
+    #[arg(long, value_name = "FILE")]
+    script: Option<PathBuf>,
+    /// Number of boards in the ring, 1 to 8
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = value_parser!(u8).range(1..=8))]
+    boards: u8,
+    /// The same seed gives the same run
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    seed: u32,
+}
+
+/// Runs the emulator, and exits with its code: it explains its failures itself.
+pub(crate) fn run(options: &Options) -> Result<()> {
+    let file = file(&options.program)?;
+    let status = program("node")
+        .current_dir(env::current_dir()?)
+        .arg(emulator()?.join("dist/src/emulate/main.js"))
+        .arg(file)
+        .args([options.boards.to_string(), options.seed.to_string()])
+        .args(&options.script)
+        .status()
+        .context("cannot start node")?;
+    let code = status.code();
+    process::exit(code.with_context(|| format!("the emulator was ended ({status})"))?)
+}
+
+/// The file of a program. Builds it if the program is a firmware of this repository.
+fn file(program: &Path) -> Result<PathBuf> {
+    if program.is_file() {
+        return Ok(program.to_owned());
+    }
+    let picos = boards::groups()
+        .flatten()
+        .filter(|board| board.chip == Some("RP2040"));
+    let names: Vec<_> = picos.map(|board| board.name).collect();
+    if let Some(name) = program.to_str().filter(|name| names.contains(name)) {
+        return image(name);
+    }
+    let (shown, names) = (program.display(), names.join(", "));
+    console::error(&anyhow!(
+        "{shown} is not a file: name a .uf2 or ELF file for the RP2040, or one of {names}"
+    ));
+    process::exit(BAD_INPUT)
+}
+
+/// Builds the emulator. Returns its folder.
+pub(crate) fn emulator() -> Result<PathBuf> {
+    require_node()?;
+    let folder = target_dir().join("pico");
+    bring(&folder)?;
+    run_command(
+        program("node")
+            .current_dir(&folder)
+            .arg("node_modules/typescript/bin/tsc"),
+    )?;
+    Ok(folder)
+}
+
+/// Brings the sources to a folder outside of the tree, with the packages that the lock file names.
+fn bring(folder: &Path) -> Result<()> {
+    let from = root().join("tests/pico");
+    for stale in SOURCES.into_iter().chain(["dist"]) {
+        if folder.join(stale).exists() {
+            fs::remove_dir_all(folder.join(stale))?;
+        }
+    }
+    for name in SOURCES {
+        copy(&from.join(name), &folder.join(name))?;
+    }
+    for name in MANIFESTS {
+        fs::copy(from.join(name), folder.join(name))
+            .with_context(|| format!("cannot copy {name}"))?;
+    }
+    install_packages(folder)
+}

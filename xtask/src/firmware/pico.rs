@@ -1,0 +1,45 @@
+//! `cargo xtask pico`: runs the very file that is dropped on a Raspberry Pi Pico on emulated chips, in node.
+
+use crate::{
+    firmware,
+    util::process::{program, run},
+};
+use anyhow::{Result, ensure};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    thread::available_parallelism,
+};
+
+pub(crate) fn tests() -> Result<()> {
+    let image = firmware::image("pico")?;
+    let applications = firmware::applications()?.into_iter();
+    let folder = firmware::pico_emulator()?;
+    run(program("node")
+        .current_dir(&folder)
+        .args(["--test", "--test-reporter=spec"])
+        .arg(format!("--test-concurrency={}", available_parallelism()?))
+        .args(compiled(&folder)?)
+        .env("RAFTBARE_UF2", image)
+        .env("RAFTBARE_WITNESS_UF2", firmware::image("pico-witness")?)
+        .envs(applications.map(variable)))
+}
+
+/// The variable by which the tests find the image of an application.
+fn variable((name, image): (&str, PathBuf)) -> (String, PathBuf) {
+    (format!("RAFTBARE_{}_UF2", name.to_uppercase()), image)
+}
+
+/// The compiled tests by name. Node.js would find them automatically, but not in every version.
+fn compiled(folder: &Path) -> Result<Vec<String>> {
+    let mut tests = Vec::new();
+    for entry in fs::read_dir(folder.join("dist/test"))? {
+        let name = entry?.file_name().to_string_lossy().into_owned();
+        if name.ends_with(".test.js") {
+            tests.push(format!("dist/test/{name}"));
+        }
+    }
+    tests.sort_unstable();
+    ensure!(!tests.is_empty(), "the compiler has made no tests");
+    Ok(tests)
+}

@@ -1,0 +1,35 @@
+//! `cargo xtask bench --sqlite` and `--sizes`: the programs that measure replicated SQLite.
+
+use crate::util::process::{cargo, program, run, target_dir};
+use anyhow::{Result, ensure};
+use std::{ffi::OsString, path::PathBuf};
+
+/// The workspace with the measurements and the nodes of raftbare.
+pub(crate) const OURS: [&str; 2] = ["--manifest-path", "tests/bench/sqlite/Cargo.toml"];
+
+/// The workspace with a node of hiqlite.
+pub(crate) const HIQLITE: [&str; 2] = ["--manifest-path", "tests/bench/hiqlite/Cargo.toml"];
+
+pub(crate) fn compare(arguments: &[OsString]) -> Result<()> {
+    let hiqlite = built(HIQLITE, "hiqlite")?;
+    run(program(built(OURS, "sqlite")?)
+        .args(["compare", "--hiqlite"])
+        .arg(hiqlite)
+        .args(arguments))
+}
+
+pub(crate) fn sizes(arguments: &[OsString]) -> Result<()> {
+    run(program(built(OURS, "sqlite")?).arg("sizes").args(arguments))
+}
+
+/// Builds the program of a workspace, and returns it.
+fn built(workspace: [&str; 2], name: &str) -> Result<PathBuf> {
+    ensure!(cfg!(target_os = "linux"), "this benchmark needs Linux");
+    let folder = target_dir().join(format!("bench-{name}"));
+    run(cargo()
+        .args(["build", "--locked", "--release"])
+        .args(workspace)
+        .arg("--target-dir")
+        .arg(&folder))?;
+    Ok(folder.join(format!("release/raftbare-bench-{name}")))
+}

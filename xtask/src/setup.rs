@@ -1,0 +1,8 @@
+//! Finds the toolchains and external tools that tasks need, and installs the missing ones.
+//!
+//! May import only `util`.
+
+pub(crate) mod debian;
+pub(crate) mod javascript;
+pub(crate) mod toolchain;
+pub(crate) mod tools;

@@ -1,0 +1,119 @@
+//! The programs that steps need: which are missing, and how to get them.
+
+use crate::{
+    setup::{
+        debian::{Found, has_package, install, is_debian_root},
+        javascript, toolchain,
+    },
+    util::process::{ask, cargo, is_installed, program},
+};
+use anyhow::{Result, bail};
+
+/// Something that not every machine has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Tool {
+    /// A browser for the pages.
+    Browser,
+    Clippy,
+    /// The standard library for microcontrollers and WebAssembly.
+    Cross,
+    /// The git history, with the released versions.
+    History,
+    /// The linker and C compiler for Windows.
+    MinGw,
+    /// Network namespaces, in which WebRTC is tested.
+    Namespaces,
+    Node,
+    /// The emulator of the boards.
+    Qemu,
+    Rustfmt,
+    /// The program `sqlite3`.
+    Sqlite,
+    Valgrind,
+    Wine,
+}
+
+impl Tool {
+    pub(crate) fn find(self) -> Found {
+        let by_package = |is_there: bool, package, remedy: &str| match is_there {
+            true => Found::Ready,
+            false if is_debian_root() => Found::Debian(vec![package]),
+            false => Found::Missing(remedy.to_owned()),
+        };
+        let component = |subcommand, name| match ask(cargo().args([subcommand, "--version"])) {
+            Some(_) => Found::Ready,
+            None => Found::Missing(format!(
+                "{name} is missing: install it (with rustup: `rustup component add {name}`)"
+            )),
+        };
+        match self {
+            Self::Clippy => component("clippy", "clippy"),
+            Self::Rustfmt => component("fmt", "rustfmt"),
+            Self::Namespaces if javascript::has_network_namespaces() => Found::Ready,
+            Self::Namespaces if is_debian_root() && !has_package("iproute2") => {
+                Found::Debian(vec!["iproute2"])
+            }
+            Self::Namespaces => Found::Missing(javascript::NO_NAMESPACES.to_owned()),
+            Self::Browser => by_package(
+                javascript::browser().is_some(),
+                "chromium-headless-shell",
+                "Chromium is missing: install it, or say where it is with the environment variable CHROMIUM",
+            ),
+            Self::Cross => toolchain::find(),
+            Self::History => {
+                let shallow = ask(program("git").args(["rev-parse", "--is-shallow-repository"]));
+                match shallow.as_deref() {
+                    Some("false") => Found::Ready,
+                    Some(_) => Found::Missing(
+                        "this clone lacks the released versions: run `git fetch --unshallow`"
+                            .to_owned(),
+                    ),
+                    None => Found::Missing("this is no clone of the git repository".to_owned()),
+                }
+            }
+            Self::MinGw => by_package(
+                is_installed("x86_64-w64-mingw32-gcc"),
+                "gcc-mingw-w64-x86-64-win32",
+                "x86_64-w64-mingw32-gcc is missing: install MinGW-w64",
+            ),
+            Self::Wine => by_package(
+                is_installed("wine"),
+                "wine",
+                "wine is missing: install Wine",
+            ),
+            Self::Node => match javascript::require_node() {
+                Ok(()) => Found::Ready,
+                Err(error) => Found::Missing(error.to_string()),
+            },
+            Self::Qemu => by_package(
+                is_installed("qemu-system-arm"),
+                "qemu-system-arm",
+                "qemu-system-arm is missing: install QEMU for Arm (Debian: qemu-system-arm, Homebrew: qemu)",
+            ),
+            Self::Sqlite => by_package(
+                is_installed("sqlite3"),
+                "sqlite3",
+                "sqlite3 is missing: install it (on Debian: `apt-get install sqlite3`)",
+            ),
+            Self::Valgrind => by_package(
+                is_installed("valgrind"),
+                "valgrind",
+                "valgrind is missing: install it (on Debian: `apt-get install valgrind`)",
+            ),
+        }
+    }
+
+    /// Whether steps run without the tool, and leave out the tests that need it.
+    pub(crate) fn is_optional(self) -> bool {
+        self == Self::Namespaces
+    }
+
+    /// Installs the tool, or says what to do.
+    pub(crate) fn require(self) -> Result<()> {
+        match self.find() {
+            Found::Ready => Ok(()),
+            Found::Debian(packages) => install(&packages),
+            Found::Missing(remedy) => bail!(remedy),
+        }
+    }
+}
