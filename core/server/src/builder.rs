@@ -8,15 +8,17 @@ use std::time::Duration;
 
 use raftbare_service::{Queries, StateMachine};
 
-use crate::format::{Find, find, find_nothing};
-use crate::internal::store::LogStore;
-use crate::internal::tls::Tls;
-use crate::opening::{STORE, later, open};
-use crate::recovery::Recovery;
-use crate::start::start;
+use crate::admin::recover::Recovery;
+use crate::cluster::bootstrap;
+use crate::net::tls::Tls;
+use crate::node::start::start;
+use crate::protocol::format::{Find, find, find_nothing};
 #[cfg(feature = "web")]
-use crate::web::Web;
-use crate::{Service, Stop, bootstrap, naming};
+use crate::rpc::web::Web;
+use crate::storage::log::LogStore;
+use crate::storage::markers;
+use crate::storage::open::{STORE, later, open};
+use crate::{Service, Stop};
 
 mod plan;
 
@@ -273,8 +275,8 @@ impl<M: StateMachine + Send> Builder<M> {
             }
             let (opened, store) = (open(id, &folder)?, folder.join(STORE));
             let is_empty = opened.1.last_position().index.get() == 0;
-            naming::check_kind(&store, M::EXTERNAL.is_some(), is_empty)?;
-            naming::claim(&store, M::SERVICE_NAME).map(|()| opened)
+            markers::check_kind(&store, M::EXTERNAL.is_some(), is_empty)?;
+            markers::claim(&store, M::SERVICE_NAME).map(|()| opened)
         };
         start(self.plan(later(open))?).await
     }

@@ -12,10 +12,10 @@ use tokio::time::Instant;
 use tracing::warn;
 
 use crate::Error;
-use crate::internal::checksum::checksum;
-use crate::internal::tls::Tls;
-use crate::lock::lock;
+use crate::net::tls::Tls;
 use crate::protocol::{MAX_CONTENT, Question, Reply};
+use crate::util::checksum::checksum;
+use crate::util::lock::lock;
 
 mod connection;
 mod nodes;

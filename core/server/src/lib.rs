@@ -47,78 +47,79 @@
 #[doc = include_str!("../README.md")]
 struct Readme;
 
-mod arriving;
-mod backup;
-mod bootstrap;
-mod builder;
-mod client;
-mod connection;
-mod copy;
-#[doc(hidden)]
-pub mod custom;
-#[cfg(feature = "sqlite")]
-mod database;
-mod deadline;
-mod directory;
-mod encoding;
+// The modules, from the bottom up. Each one imports only from those before it.
+
+// The error types of the public API.
 mod error;
-mod failed;
-mod format;
-mod gauges;
-mod greeting;
-mod identity;
-mod input;
-#[doc(hidden)]
-pub mod internal;
-mod joining;
-mod keeper;
-mod line;
-mod lines;
-mod lock;
-mod memory;
-mod metrics;
-mod naming;
-mod network;
-mod node;
-mod opening;
-mod panics;
-mod peers;
-mod problems;
+
+// Helpers that know nothing about Raft.
+mod util;
+
+// Connections, framing, TLS, and the handshake that accepts or refuses a peer.
+mod net;
+
+// The data directory: log, snapshots, database files, and the disk thread.
+mod storage;
+
+// The requests and responses of clients.
 mod protocol;
-mod readers;
-mod reading;
-mod recovery;
-mod refusals;
-mod restoring;
-mod scout;
-mod service;
-mod serving;
-#[cfg(feature = "sqlite")]
-pub mod sqlite;
-mod start;
-mod status;
-#[cfg(test)]
-mod tests;
-mod transfer;
-mod upkeep;
-mod watching;
-#[cfg(feature = "web")]
-mod web;
+
+// The client library.
+mod client;
+
+// Bootstrap, joining, peer discovery, witness links, and status.
+mod cluster;
+
+// Offline recovery and restore.
+mod admin;
+
+// The messages to the node thread.
+mod inbox;
+
+// Metrics and recordings.
+mod telemetry;
+
+// A voter that stores no log.
 mod witness;
 
+// Where the state lives: in memory or in SQLite.
+mod backend;
+
+// Serves incoming connections.
+mod rpc;
+
+// The application's handle to a node.
+mod service;
+
+// The threads of a node, and its event loop.
+mod node;
+
+// Configuration and start.
+mod builder;
+
+// Hidden interfaces for the key-value server.
+mod compat;
+
+#[cfg(test)]
+mod tests;
+
+pub use admin::recover::{last_entry, recover, recover_without_witness};
+pub use admin::restore::restore;
+#[cfg(feature = "sqlite")]
+pub use admin::restore::restore_unsealed;
+#[cfg(feature = "sqlite")]
+pub use backend::sqlite;
 pub use builder::Builder;
 pub use client::{Client, Watch, WatchQuery};
+pub use cluster::status::{Member, Status};
+#[doc(hidden)]
+pub use compat::{custom, internal};
 pub use error::{Error, Stop};
 #[cfg(feature = "tls")]
-pub use internal::tls::Tls;
+pub use net::tls::Tls;
 pub use raftbare::Role;
 pub use raftbare::replica::{Problem, Trouble};
 pub use raftbare_service::engine::{Cause, LeaderChange};
 pub use raftbare_service::{Context, Difference, Queries, StateMachine, check, decode};
-pub use recovery::{last_entry, recover, recover_without_witness};
-pub use restoring::restore;
-#[cfg(feature = "sqlite")]
-pub use restoring::restore_unsealed;
 pub use service::{Changes, Service};
-pub use status::{Member, Status};
 pub use witness::{Witness, WitnessBuilder};

@@ -1,5 +1,11 @@
 //! [`Node`]: the thread that owns the engine, and with it the state.
 
+mod maintenance;
+pub(crate) mod network;
+mod panic_guard;
+pub(crate) mod start;
+mod witness_task;
+
 use std::collections::HashMap;
 use std::fmt;
 use std::sync::mpsc::Receiver;
@@ -12,22 +18,24 @@ use raftbare_service::engine::{Change, Engine, Explaining, Output, RequestId};
 use tokio::sync::watch;
 use tracing::info;
 
-use crate::bootstrap::Bootstrap;
-use crate::directory::Directory;
-use crate::gauges::Gauges;
-use crate::greeting::Card;
-use crate::input::{Export, Input, Inside, LastStep, Then};
-use crate::internal::disk::{Disk, Payload};
-use crate::internal::frames::Frame;
-use crate::internal::record::Did;
-use crate::keeper::Keeper;
-use crate::lines::Lines;
-use crate::metrics::{Kind, Requests, Work, metrics_of};
-use crate::network::Network;
-use crate::opening::failure;
-use crate::upkeep::{Upkeep, discard};
-use crate::watching::Watching;
-use crate::{Problem, Status, Stop, problems};
+use crate::backend::Keeper;
+use crate::cluster::address_book::Directory;
+use crate::cluster::bootstrap::Bootstrap;
+use crate::cluster::problems;
+use crate::cluster::witness_links::Lines;
+use crate::inbox::{Export, Input, Inside, LastStep, Then};
+use crate::net::frames::Frame;
+use crate::net::handshake::Card;
+use crate::node::maintenance::Upkeep;
+use crate::node::network::Network;
+use crate::storage::disk::{Disk, Payload};
+use crate::storage::open::failure;
+use crate::telemetry::gauges::Gauges;
+use crate::telemetry::metrics::{Kind, Requests, Work, metrics_of};
+use crate::telemetry::recorder::Did;
+use crate::telemetry::watch_feed::Watching;
+use crate::util::tasks::discard;
+use crate::{Problem, Status, Stop};
 
 mod calls;
 mod jobs;

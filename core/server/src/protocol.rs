@@ -1,5 +1,9 @@
 //! The questions of clients, and the answers. Both are frames, and take turns.
 
+pub(crate) mod encoding;
+pub(crate) mod failed_command;
+pub(crate) mod format;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,7 +44,7 @@ pub(crate) enum Question {
     },
     /// The client ends, and no longer needs the answers to commands below this number.
     End { session: u64, open_from: u64 },
-    /// See [`transfer`](crate::transfer).
+    /// See [`transfer`](crate::backend::state_transfer).
     Transfer,
 }
 

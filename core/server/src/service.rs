@@ -10,10 +10,12 @@ use raftbare_service::engine::{self, encode_command, read_answer};
 use tokio::sync::{oneshot, watch};
 use tokio::time::timeout;
 
-use crate::input::{Call, End, Input};
-use crate::internal::room::Room;
-use crate::problems::exclusion;
-use crate::{Error, Problem, Status, Stop, deadline, failed};
+use crate::cluster::problems::exclusion;
+use crate::inbox::{Call, End, Input};
+use crate::protocol::failed_command;
+use crate::util::deadline;
+use crate::util::queue_limit::Room;
+use crate::{Error, Problem, Status, Stop};
 
 mod operations;
 mod queries;
@@ -81,7 +83,7 @@ impl<M: StateMachine + Send> Service<M> {
         drop(command);
         let len = bytes.len();
         let answer = self.call(Call::Write(bytes), len, |end| end.answer);
-        let answer = failed::open::<M>(answer.await?).map_err(Error::Invalid)?;
+        let answer = failed_command::open::<M>(answer.await?).map_err(Error::Invalid)?;
         read_answer::<M>(&answer).map_err(Error::unreadable_answer)
     }
 

@@ -11,12 +11,12 @@ use raftbare_kit::ports;
 use raftbare_kit::wait::TIMEOUT;
 use serde::{Deserialize, Serialize};
 
-use crate::input::Input;
-use crate::internal::store::{DiskFolder, Folder, LogStore, Sizes, StoreFile};
+use crate::inbox::Input;
 use crate::node::INPUT_TIME;
-use crate::opening::later;
-use crate::opening::{open, owner};
-use crate::start::start;
+use crate::node::start::start;
+use crate::storage::log::{DiskFolder, Folder, LogStore, Sizes, StoreFile};
+use crate::storage::open::later;
+use crate::storage::open::{open, owner};
 use crate::{Context, Error, Service, StateMachine, Stop};
 
 /// All numbers that were written.

@@ -10,16 +10,16 @@ use tokio::task::JoinSet;
 use tracing::info;
 
 use crate::Stop;
-use crate::greeting::check_address;
-use crate::internal::accept::accept;
-use crate::internal::listen::{Settings, listen};
-use crate::internal::tls::Tls;
+use crate::net::accept::accept;
+use crate::net::handshake::check_address;
+use crate::net::listen::{Settings, listen};
+use crate::net::tls::Tls;
 
 mod files;
-mod joining;
+mod join;
 mod voter;
 
-use joining::Joining;
+use join::Joining;
 use voter::Voter;
 
 /// A running witness: a voter that stores no commands, for a cluster of two servers. It fits every service.

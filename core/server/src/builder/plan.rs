@@ -10,15 +10,15 @@ use raftbare_service::engine::Options;
 
 use super::Builder;
 use crate::Stop;
-use crate::greeting::check_address;
-use crate::internal::room::Room;
-use crate::lines::Place;
-use crate::network::Addresses;
-use crate::opening::{Open, STORE};
+use crate::cluster::witness_links::Place;
+use crate::net::handshake::check_address;
+use crate::node::network::Addresses;
+use crate::node::start::Plan;
 use crate::protocol::MAX_FRAME;
-use crate::readers::Readers;
-use crate::start::Plan;
-use crate::watching::Watching;
+use crate::rpc::read_sharing::Readers;
+use crate::storage::open::{Open, STORE};
+use crate::telemetry::watch_feed::Watching;
+use crate::util::queue_limit::Room;
 
 impl<M: StateMachine + Send> Builder<M> {
     /// Checks the settings. The node gets its store from `open`.

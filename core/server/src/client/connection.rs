@@ -10,11 +10,11 @@ use tokio::io::{AsyncBufRead as _, AsyncRead, BufReader, ReadBuf};
 use tokio::task::unconstrained;
 use tokio::time::{Instant, Sleep, sleep, timeout};
 
-use crate::greeting::{Details, Hello, Refusal, decode, greet};
-use crate::internal::frames::{buffered, read_frame, write_value};
-use crate::internal::links::MAX_GREETING;
-use crate::internal::stream::Stream;
-use crate::internal::tls::Tls;
+use crate::net::frames::{buffered, read_frame, write_value};
+use crate::net::handshake::{Details, Hello, Refusal, decode, greet};
+use crate::net::links::MAX_GREETING;
+use crate::net::stream::Stream;
+use crate::net::tls::Tls;
 use crate::protocol::{MAX_FRAME, Members, Question, Reply};
 
 /// The time that each byte of a command may take on its way: that of 1 Mbit/s.

@@ -10,9 +10,9 @@ use tracing::warn;
 
 use super::connection::Connection;
 use crate::Error;
-use crate::internal::tls::Tls;
-use crate::lock::lock;
+use crate::net::tls::Tls;
 use crate::protocol::{Members, Question, Reply, WATCH};
+use crate::util::lock::lock;
 
 /// How long a node may be silent before another one is asked. Each silence in a call adds as much.
 const PATIENCE: Duration = Duration::from_secs(2);

@@ -7,7 +7,7 @@ use raftbare_service::{Queries, decode};
 
 use super::Client;
 use crate::Error;
-use crate::format::Format;
+use crate::protocol::format::Format;
 use crate::protocol::{Question, Reply, When};
 
 /// The bytes of a query.

@@ -5,8 +5,8 @@ use std::hash::{BuildHasher, RandomState};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
-use crate::lock::lock;
 use crate::protocol::Question;
+use crate::util::lock::lock;
 
 /// The cluster forgets a session after a day without a write. It surely remembers one for this time.
 const REMEMBERED: Duration = Duration::from_secs(3_600);

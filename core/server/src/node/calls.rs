@@ -4,9 +4,9 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{Error, RequestId};
 
 use super::Node;
-use crate::input::{Call, End, Then};
-use crate::internal::tasks::task;
-use crate::metrics::Kind;
+use crate::inbox::{Call, End, Then};
+use crate::telemetry::metrics::Kind;
+use crate::util::tasks::task;
 
 impl<M: StateMachine + Send> Node<M> {
     pub(super) fn begin(&mut self, call: Call, then: Then<M>, now_ms: u64) {

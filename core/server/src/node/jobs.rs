@@ -8,9 +8,9 @@ use raftbare_service::engine::{self, Job};
 
 use super::Node;
 use crate::Stop;
-use crate::internal::disk::Task;
-use crate::internal::spool::Spool;
-use crate::opening::failure;
+use crate::storage::disk::Task;
+use crate::storage::open::failure;
+use crate::storage::spool::Spool;
 
 impl<M: StateMachine + Send> Node<M> {
     pub(super) fn begin_jobs(&mut self) {

@@ -11,11 +11,13 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::Service;
-use crate::greeting::Refusal;
-use crate::input::{Call, Exported, Input, Inside, export, visit};
-use crate::internal::tasks::job;
-use crate::metrics::metrics_of_none;
-use crate::{Error, Status, Stop, backup, bootstrap};
+use crate::cluster::bootstrap;
+use crate::inbox::{Call, Exported, Input, Inside, export, visit};
+use crate::net::handshake::Refusal;
+use crate::storage::backup;
+use crate::telemetry::metrics::metrics_of_none;
+use crate::util::tasks::job;
+use crate::{Error, Status, Stop};
 
 impl<M: StateMachine + Send> Service<M> {
     /// Removes a node from the cluster, whether it is running or not. This works at every node.

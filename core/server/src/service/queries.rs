@@ -8,8 +8,8 @@ use tokio::time::sleep;
 
 use super::Service;
 use crate::Error;
-use crate::input::Call;
-use crate::problems::exclusion;
+use crate::cluster::problems::exclusion;
+use crate::inbox::Call;
 use crate::protocol::WATCH_PAUSE;
 
 impl<M: Queries<Query: Send, Found: Send> + Send> Service<M> {

@@ -9,8 +9,8 @@ use std::path::Path;
 
 use raftbare_service::witness::Record;
 
-use crate::internal::checksum::checksum;
-use crate::internal::folder;
+use crate::storage::data_dir;
+use crate::util::checksum::checksum;
 
 const NAMES: [&str; 2] = ["witness-1", "witness-2"];
 /// The bytes before the checksum. The length of a file never changes, so a sync writes one sector.
@@ -22,9 +22,9 @@ pub(super) struct Files([File; 2]);
 impl Files {
     /// Opens the files in this folder, or makes them. The record is in both when this returns.
     pub(super) fn open(path: &Path) -> io::Result<(Self, Option<Record>)> {
-        folder::make(path)?;
+        data_dir::make(path)?;
         let open = |name| {
-            folder::private_file()
+            data_dir::private_file()
                 .read(true)
                 .create(true)
                 .open(path.join(name))
@@ -34,7 +34,7 @@ impl Files {
             TryLockError::WouldBlock => io::Error::other("another process has it open"),
             TryLockError::Error(error) => error,
         })?;
-        folder::sync(path)?;
+        data_dir::sync(path)?;
         let mut found = None;
         for (place, file) in files.iter_mut().enumerate().rev() {
             found = read(file)?.map(|it| (place, it)).or(found);

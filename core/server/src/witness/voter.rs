@@ -14,15 +14,15 @@ use tracing::{info, warn};
 
 use super::files::Files;
 use crate::Stop;
-use crate::greeting::{Details, Hello, Refusal, Welcome, decode, read_greeting};
-use crate::internal::accept::{Clients, Place};
-use crate::internal::frames::write_value;
-use crate::internal::links::MAX_GREETING;
-use crate::internal::tls::Tls;
-use crate::lines::Wire;
-use crate::lock::lock;
-use crate::refusals::Refusals;
-use crate::watching::Watching;
+use crate::cluster::witness_links::Wire;
+use crate::net::accept::{Clients, Place};
+use crate::net::frames::write_value;
+use crate::net::handshake::refusal_log::Refusals;
+use crate::net::handshake::{Details, Hello, Refusal, Welcome, decode, read_greeting};
+use crate::net::links::MAX_GREETING;
+use crate::net::tls::Tls;
+use crate::telemetry::watch_feed::Watching;
+use crate::util::lock::lock;
 
 /// A server sends a ping twice a second.
 const IDLE: Duration = Duration::from_secs(10);

@@ -9,7 +9,7 @@ export interface ClientSocket {
 
 export type SocketClass = new (url: string) => ClientSocket;
 
-/** A question, as `core/server/src/web.rs` reads it. */
+/** A question, as `core/server/src/rpc/web.rs` reads it. */
 export type Question =
   | {
       readonly write: {

@@ -24,7 +24,7 @@ const PART = 1 << 14;
 /** A connection ends after this time without a question. A client that watches asks more often. */
 const IDLE_MS = 120_000;
 
-/** Answers the questions of a client, in the form of `core/server/src/web.rs`. `answer` must not reject. */
+/** Answers the questions of a client, in the form of `core/server/src/rpc/web.rs`. `answer` must not reject. */
 export function answerQuestions(socket: TextSocket, answer: (question: Question) => Promise<Reply>): void {
   const queue: string[] = [];
   let [running, queued] = [0, 0];

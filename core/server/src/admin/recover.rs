@@ -1,0 +1,253 @@
+//! [`recover`]: goes on with one node of a cluster that has lost its majority.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::Path;
+
+use raftbare::NodeId;
+use raftbare::replica::{Replica, ReplicaOptions, Snapshot, Stored};
+use raftbare_service::engine::{Member, Roster, Standing, entry_of, roster_in_log};
+
+use crate::Stop;
+use crate::cluster::witness_links::{Place, is_of_cluster};
+use crate::net::handshake::{Details, Hello, greet};
+use crate::net::tls::Tls;
+use crate::storage::log::Payload;
+use crate::storage::log::{LogStore, Store, StoreError};
+use crate::storage::open::{MAX_ROSTER, STORE, open};
+
+/// Makes node `id` the only member of its cluster, because a majority of the nodes is lost forever.
+///
+/// **Writes that only the lost nodes had are gone**, even if they were acknowledged. So do this only if the lost nodes
+/// cannot be repaired:
+///
+/// 1. Stop all nodes that are left.
+/// 2. If several are left, take the one with the highest [`last_entry`].
+/// 3. Call this for that node. `others` are the numbers of all other members: the lost ones, and those that you have
+///    stopped. If one is missing or too many, nothing changes, and the error names it.
+/// 4. Start the node, and add new ones with [`Builder::join`](crate::Builder::join).
+///
+/// The other members can never come back: when one of them reaches the cluster, it is refused, and stops. For a cluster with
+/// a witness, use [`Builder::recover`](crate::Builder::recover).
+///
+/// ```no_run
+/// # use raftbare_server::{Context, Service, StateMachine, Stop, recover};
+/// # #[derive(Default, serde::Serialize, serde::Deserialize)]
+/// # struct Counter(i64);
+/// # impl StateMachine for Counter {
+/// #     type Command = i64;
+/// #     type Answer = i64;
+/// #     fn apply(&mut self, add: i64, _: &Context) -> i64 { self.0 += add; self.0 }
+/// # }
+/// # async fn run() -> Result<(), Stop> {
+/// recover(1, "counter-data", &[2, 3])?;
+/// let counter = Service::<Counter>::builder(1, "counter-data")
+///     .address("alpha:7100")
+///     .start()
+///     .await?;
+/// # Ok(())
+/// # }
+/// ```
+pub fn recover(id: u64, folder: impl AsRef<Path>, others: &[u64]) -> Result<(), Stop> {
+    let recovery = Recovery::prepare(id, folder.as_ref(), others)?;
+    match recovery.witnesses.first() {
+        None => recovery.finish(),
+        Some(witness) => Err(Stop::usage(format!(
+            "another server could go on with witness {}: call `Builder::recover`, which makes the witness leave first",
+            witness.id
+        ))),
+    }
+}
+
+/// As [`recover`], for a cluster whose witness is lost, too.
+///
+/// **Make sure that the other servers and the witness stay off.** If they are only cut off from this node, they go on, and
+/// there are two clusters. If the witness answers, use [`Builder::recover`](crate::Builder::recover).
+pub fn recover_without_witness(
+    id: u64,
+    folder: impl AsRef<Path>,
+    others: &[u64],
+) -> Result<(), Stop> {
+    Recovery::prepare(id, folder.as_ref(), others)?.finish()
+}
+
+/// A recovery that is checked, and has changed nothing yet.
+pub(crate) struct Recovery {
+    store: Box<dyn Store>,
+    replica: Replica<Payload>,
+    removed: Vec<Member>,
+    witnesses: Vec<Member>,
+    roster: Roster,
+    pub(crate) has_roster: bool,
+}
+
+impl Recovery {
+    pub(crate) fn prepare(id: u64, folder: &Path, others: &[u64]) -> Result<Self, Stop> {
+        let (store, stored) = open_existing(id, folder)?;
+        #[cfg(feature = "sqlite")]
+        if crate::storage::markers::has_database(&folder.join(STORE)) {
+            crate::storage::database::check_recovery(folder, &stored)
+                .map_err(|it| cannot(id, &it))?;
+        }
+        Self::of(id, (Box::new(store), stored), others)
+    }
+
+    pub(crate) fn of(
+        id: u64,
+        (store, stored): (Box<dyn Store>, Stored<Payload>),
+        others: &[u64],
+    ) -> Result<Self, Stop> {
+        let len = stored.snapshot.as_ref().map_or(0, Snapshot::len);
+        let len = usize::try_from(len).unwrap_or(usize::MAX).min(MAX_ROSTER);
+        let snapshot = store.snapshot().and_then(|mut it| it.read(0, len));
+        let snapshot = snapshot.map_err(|it| cannot(id, &it))?;
+        let numbers: Vec<_> = others.iter().copied().map(NodeId::new).collect();
+        let replica = Replica::recover(NodeId::new(id), options(), stored, &numbers);
+        let replica = replica.map_err(|error| cannot(id, &error))?;
+        let roster = roster_in_log(&replica, &snapshot);
+        // A server that was down can lack the configuration with a witness that it has in its roster.
+        let witnesses = roster
+            .members()
+            .iter()
+            .filter(|it| it.witness_address().is_some());
+        let witnesses: Vec<_> = witnesses.cloned().collect();
+        let ids = others
+            .iter()
+            .copied()
+            .chain(witnesses.iter().map(|it| it.id));
+        let removed = BTreeSet::from_iter(ids).into_iter().map(|id| Member {
+            id,
+            address: String::new(),
+            store: roster.get(id).map_or(0, |it| it.store),
+            standing: Standing::Removed,
+        });
+        Ok(Self {
+            removed: removed.collect(),
+            has_roster: !roster.members().is_empty(),
+            roster,
+            store,
+            replica,
+            witnesses,
+        })
+    }
+
+    /// Refuses a node that a running server no longer lists. The witness cannot tell, because it has no membership.
+    pub(crate) async fn check_membership(&self, tls: Option<&Tls>) -> Result<(), Stop> {
+        let own = self.replica.node().id().get();
+        let members = self.roster.members().iter();
+        for server in members.filter(|it| it.id != own && it.witness_address().is_none()) {
+            let greeted = greet(&server.address, &Hello::Witness, &Details::default(), tls).await;
+            if let Ok((_, Ok(card), Some(details))) = greeted
+                && card.store == server.store
+                && details.nodes.contains_key(&card.id)
+                && !details.nodes.contains_key(&own)
+            {
+                let id = card.id;
+                return Err(Stop::failed(format!(
+                    "node {own} cannot be recovered: node {id} is running and does not list it as a member. It was removed, \
+                     or its cluster was already recovered on node {id}. Continue with node {id}, and keep the data \
+                     directory of this node. If node {id} is the one that is out of date, stop it and repeat this"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes each witness store that this node has dismissed it. `places` override the addresses in the membership.
+    pub(crate) async fn dismiss_witnesses(
+        &self,
+        places: &BTreeMap<u64, Place>,
+        tls: Option<&Tls>,
+        remedy: &str,
+    ) -> Result<(), Stop> {
+        let own = self.replica.node().id().get();
+        for witness in &self.witnesses {
+            let id = witness.id;
+            let listed = Place::of_roster(witness.witness_address().unwrap_or_default());
+            let place = places.get(&id).unwrap_or(&listed);
+            let has_not_left = |reason: &dyn std::fmt::Display| {
+                Stop::failed(format!(
+                    "witness {id} has not left the cluster, so nothing is recovered: {reason}. If the witness and the \
+                     other servers stay off forever, {remedy}"
+                ))
+            };
+            let record = place.dismiss((witness.store, own), tls).await;
+            let reason = match record.map_err(|error| has_not_left(&error))? {
+                Some(record) if record.seat.store == witness.store => match record.dismissed_by() {
+                    Some(other) if other != own => format!(
+                        "its cluster was already recovered on node {other}, which has dismissed witness {id}. Continue \
+                         with node {other}, and keep the data directory of this node"
+                    ),
+                    _ => continue,
+                },
+                Some(record) if is_of_cluster(record.seat, &self.roster) => format!(
+                    "witness {} of the same cluster answers in place of witness {id}. Either the device or address is \
+                     wrong, or another server has replaced the witness or was already recovered. Check the other \
+                     servers, and keep the data directory of this node",
+                    record.seat.id
+                ),
+                _ => return Err(has_not_left(&"another witness answers, or it was erased")),
+            };
+            return Err(Stop::failed(format!(
+                "node {own} cannot be recovered: {reason}"
+            )));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn finish(mut self) -> Result<(), Stop> {
+        let id = self.replica.node().id().get();
+        lead_alone(self.replica, self.removed, &mut *self.store).map_err(|error| cannot(id, &error))
+    }
+}
+
+fn cannot(id: u64, error: &dyn std::fmt::Display) -> Stop {
+    Stop::store(format!("node {id} cannot be recovered: {error}"))
+}
+
+/// Returns the term and the index of the last entry in the log of a stopped node.
+///
+/// The node with the highest term has the newest log, and among several the one with the highest index. See [`recover`].
+pub fn last_entry(id: u64, folder: impl AsRef<Path>) -> Result<(u64, u64), Stop> {
+    let (_, stored) = open_existing(id, folder.as_ref())?;
+    let last = stored.last_position();
+    Ok((last.term.get(), last.index.get()))
+}
+
+fn open_existing(id: u64, folder: &Path) -> Result<(LogStore, Stored<Payload>), Stop> {
+    let path = folder.join(STORE);
+    if fs::symlink_metadata(&path).is_err() {
+        let path = path.display();
+        let text = format!("there is no store {path}: choose the folder of node {id}");
+        return Err(Stop::usage(text));
+    }
+    open(id, folder)
+}
+
+/// Options for a replica that has no limits, because it works through its own log only.
+pub(crate) fn options() -> ReplicaOptions {
+    let mut options = ReplicaOptions::default();
+    options.max_uncommitted = u64::MAX;
+    options
+}
+
+/// Lets a replica that is the only member say this of nodes in its log, and stores all of its batches.
+pub(crate) fn lead_alone(
+    mut replica: Replica<Payload>,
+    members: impl IntoIterator<Item = Member>,
+    store: &mut dyn Store,
+) -> Result<(), StoreError> {
+    for member in members {
+        let entry = entry_of(member).map_err(|error| StoreError::other(error.to_string()))?;
+        let refused = replica.propose(entry.into()).err();
+        if let Some(refused) = refused {
+            return Err(StoreError::other(refused.reason.to_string()));
+        }
+    }
+    // The first batch has all of it: after a crash, nothing or everything has changed.
+    while let Some(batch) = replica.next_batch() {
+        store.save(&batch)?;
+        replica.persisted(batch).for_each(drop);
+    }
+    Ok(())
+}

@@ -1,0 +1,134 @@
+//! [`restore`]: begins a new cluster with a backup.
+
+use std::fmt::Display;
+use std::fs;
+use std::path::Path;
+
+use raftbare::replica::{Replica, Snapshot, Stored};
+use raftbare::{LogPosition, NodeId};
+use raftbare_service::engine::{Member, Standing};
+
+use crate::Stop;
+use crate::admin::recover::{lead_alone, options};
+use crate::storage::backup::read;
+use crate::storage::data_dir;
+#[cfg(feature = "sqlite")]
+use crate::storage::database;
+use crate::storage::log::Payload;
+use crate::storage::log::{LogStore, Store as _, StoreError};
+use crate::storage::markers;
+use crate::storage::open::{STORE, owner};
+
+/// Makes the store of node `id` from a [backup](crate::Service::backup), as the only node of a new cluster.
+///
+/// The folder must not have a store yet. Then start the node, and add others with [`Builder::join`](crate::Builder::join).
+/// The nodes of the old cluster are refused, whatever their numbers. A node with another
+/// [`SERVICE_NAME`](crate::StateMachine::SERVICE_NAME) than that in the backup does not start.
+///
+/// ```no_run
+/// # use raftbare_server::{Context, Service, StateMachine, Stop, restore};
+/// # #[derive(Default, serde::Serialize, serde::Deserialize)]
+/// # struct Counter(i64);
+/// # impl StateMachine for Counter {
+/// #     type Command = i64;
+/// #     type Answer = i64;
+/// #     fn apply(&mut self, add: i64, _: &Context) -> i64 { self.0 += add; self.0 }
+/// # }
+/// # async fn run() -> Result<(), Stop> {
+/// restore("counter.backup", 1, "counter-data")?;
+/// let counter = Service::<Counter>::builder(1, "counter-data")
+///     .first_nodes([(1, "alpha:7100")])
+///     .start()
+///     .await?;
+/// # Ok(())
+/// # }
+/// ```
+///
+/// With the feature `sqlite`, `file` can also be the `state.sqlite` of a node that was shut down. The file of a running or
+/// crashed node is refused, because it may lack acknowledged writes.
+pub fn restore(file: impl AsRef<Path>, id: u64, folder: impl AsRef<Path>) -> Result<(), Stop> {
+    let file = file.as_ref();
+    #[cfg(feature = "sqlite")]
+    if database::files::is_unsealed(file).map_err(|error| cannot(file, &error))? {
+        return Err(cannot(file, &UNSEALED));
+    }
+    restore_any(file, id, folder.as_ref())
+}
+
+#[cfg(feature = "sqlite")]
+const UNSEALED: &str = "it is the database of a node that is running or was not shut down, so it may lack acknowledged writes \
+     that are only in that node's log or WAL. To keep them, start that node in its own data directory (after `recover`, if \
+     the other members are lost), and take a backup. To accept their loss, call `restore_unsealed`";
+
+/// As [`restore`], but also accepts the `state.sqlite` of a node that has crashed. Needs the feature `sqlite`.
+///
+/// **Acknowledged writes that were only in the log of that node are lost**, and so are those in `state.sqlite-wal` unless
+/// that file is beside the database. If you still have the node's data directory, [`recover`](crate::recover) keeps them.
+#[cfg(feature = "sqlite")]
+pub fn restore_unsealed(
+    file: impl AsRef<Path>,
+    id: u64,
+    folder: impl AsRef<Path>,
+) -> Result<(), Stop> {
+    restore_any(file.as_ref(), id, folder.as_ref())
+}
+
+fn cannot(file: &Path, reason: &dyn Display) -> Stop {
+    let file = file.display();
+    Stop::store(format!("cannot restore the backup {file}: {reason}"))
+}
+
+fn restore_any(file: &Path, id: u64, folder: &Path) -> Result<(), Stop> {
+    let cannot = |reason: &dyn Display| cannot(file, reason);
+    let path = folder.join(STORE);
+    if fs::symlink_metadata(&path).is_ok() {
+        let path = path.display();
+        let reason = format!("there is a store already, {path}: choose an empty folder");
+        return Err(cannot(&reason));
+    }
+    let unfinished = LogStore::unfinished(&path);
+    #[cfg(feature = "sqlite")]
+    if database::is_one(file) {
+        data_dir::make(folder).map_err(|error| cannot(&error))?;
+        let made = LogStore::make(&path, owner(id), |store| {
+            let restored = database::restore(file, folder)?;
+            markers::note_database(&unfinished)?;
+            markers::write(&unfinished, &restored.service)?;
+            fill(store, id, restored.position, &restored.marker)
+        });
+        return made.map_err(|error| cannot(&error));
+    }
+    let bytes = fs::read(file).map_err(|error| cannot(&error))?;
+    let (position, state, service) = read(&bytes).map_err(|reason| cannot(&reason))?;
+    data_dir::make(folder).map_err(|error| cannot(&error))?;
+    let made = LogStore::make(&path, owner(id), |store| {
+        markers::write(&unfinished, service)?;
+        fill(store, id, position, state)
+    });
+    made.map_err(|error| cannot(&error))
+}
+
+/// Lets the log of a new store begin with this state.
+fn fill(
+    store: &mut LogStore,
+    id: u64,
+    position: LogPosition,
+    state: &[u8],
+) -> Result<(), StoreError> {
+    let node = NodeId::new(id);
+    let snapshot = Snapshot::for_new_cluster(position, node, state);
+    store.save_own_snapshot(0, state)?;
+    store.copy([], Some(&snapshot))?;
+    let mut stored = Stored::<Payload>::default();
+    stored.current_term = position.term;
+    stored.snapshot = Some(snapshot);
+    let replica = Replica::recover(node, options(), stored, &[]);
+    // The identity of the cluster is that of its first store.
+    let own = Member {
+        id,
+        address: String::new(),
+        store: store.identity(),
+        standing: Standing::Member,
+    };
+    lead_alone(replica.map_err(StoreError::damaged)?, [own], store)
+}

@@ -1,0 +1,75 @@
+//! [`Checks`]: computes checksums of the state at the same indexes as the other nodes, without asking them.
+//!
+//! A checksum follows the first entry in each period of the cluster time. Periods are powers of two, so nodes of different
+//! speeds have the checksums of the slowest one in common.
+
+use std::time::{Duration, Instant};
+
+use raftbare_service::StateMachine;
+use raftbare_service::engine::{Checksum, Replicated};
+
+use crate::protocol::encoding::{Sink, write_snapshot};
+use crate::util::checksum::Hasher;
+
+#[derive(Debug)]
+pub(super) struct Checks {
+    period_ms: u64,
+    /// The cluster time of the last entry.
+    time_ms: u64,
+    /// In an old log, periods pass quickly.
+    not_before: Instant,
+}
+
+impl Checks {
+    pub(super) fn new() -> Self {
+        Self {
+            period_ms: period_ms(Duration::ZERO),
+            time_ms: 0,
+            not_before: Instant::now(),
+        }
+    }
+
+    /// Call this after each entry. Returns a checksum if one is due, and how long it took.
+    pub(super) fn after<M: StateMachine>(
+        &mut self,
+        state: &Replicated<M>,
+        index: u64,
+    ) -> Option<(Checksum, Duration)> {
+        let before_ms = std::mem::replace(&mut self.time_ms, state.time_ms());
+        if before_ms / self.period_ms == self.time_ms / self.period_ms
+            || Instant::now() < self.not_before
+        {
+            return None;
+        }
+        let (begun, mut hasher) = (Instant::now(), Hasher::new());
+        let add = |bytes: &[u8]| {
+            hasher.update(bytes);
+            Ok(())
+        };
+        write_snapshot(state, false, &mut Sink(add)).ok()?;
+        let (value, time) = (hasher.finalize(), begun.elapsed());
+        self.period_ms = period_ms(time);
+        self.not_before = begun + Duration::from_millis(self.period_ms / 4);
+        Some((Checksum { index, value }, time))
+    }
+}
+
+/// Checksums take at most 1 % of the time, or up to 10 % if there would be none for half a minute.
+fn period_ms(time: Duration) -> u64 {
+    let ms = u64::from(u32::try_from(time.as_millis()).unwrap_or(u32::MAX));
+    (100 * ms)
+        .clamp(1 << 10, 1 << 15)
+        .max(10 * ms)
+        .next_power_of_two()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn slow_checksums_are_rare() {
+        let periods = [0, 50, 3_000, 5_000].map(|ms| period_ms(Duration::from_millis(ms)));
+        assert_eq!(periods, [1_024, 8_192, 32_768, 65_536]);
+    }
+}

@@ -1,0 +1,124 @@
+//! [`Checkpoints`]: the thread that does all syncs of a database, and keeps its WAL short.
+//!
+//! A WAL is reused only if a transaction begins when all its pages are in the database. So the thread copies most of them
+//! while commands go on, and asks the node to pause its commands for the rest.
+
+use std::io;
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+use crate::storage::database::error::{DatabaseError, Result};
+use crate::storage::database::wal::Journal;
+
+/// A WAL with this number of bytes is emptied.
+const FULL: u64 = 32 << 20;
+/// Commands wait only if no more than this number of bytes are left.
+const REST: u64 = 4 << 20;
+/// A writer can be faster than the disk, and a long read holds pages back.
+const ATTEMPTS: usize = 3;
+const PAUSE: Duration = Duration::from_millis(100);
+/// Commands wait at most once in this time.
+const BETWEEN: Duration = Duration::from_millis(500);
+
+/// From the thread to the node.
+#[derive(Debug)]
+pub(super) enum News {
+    /// Commit, stop applying commands, and call [`Checkpoints::restart`].
+    WantsPause,
+    PauseOver,
+    Failed(DatabaseError),
+}
+
+enum Order {
+    Sync(Box<dyn FnOnce() + Send>),
+    Restart,
+}
+
+/// When this is dropped, the thread ends its present work.
+#[derive(Debug)]
+pub(super) struct Checkpoints {
+    /// `None` at the end.
+    orders: Option<Sender<Order>>,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl Checkpoints {
+    pub(super) fn start(
+        journal: Arc<Journal>,
+        tell: impl Fn(News) + Send + 'static,
+    ) -> io::Result<Self> {
+        let (orders, inbox) = channel();
+        let run =
+            move || run(&journal, &inbox, &tell).unwrap_or_else(|error| tell(News::Failed(error)));
+        let thread = thread::Builder::new()
+            .name("raft-checkpoint".into())
+            .spawn(run)?;
+        Ok(Self {
+            orders: Some(orders),
+            thread: Some(thread),
+        })
+    }
+
+    /// Calls `then` when the transactions so far are durable.
+    pub(super) fn sync(&self, then: impl FnOnce() + Send + 'static) {
+        self.order(Order::Sync(Box::new(then)));
+    }
+
+    pub(super) fn restart(&self) {
+        self.order(Order::Restart);
+    }
+
+    fn order(&self, order: Order) {
+        // If the thread has failed, the report of that is on its way.
+        let _ = self.orders.as_ref().map(|it| it.send(order));
+    }
+}
+
+impl Drop for Checkpoints {
+    fn drop(&mut self) {
+        drop(self.orders.take());
+        let _ = self.thread.take().map(JoinHandle::join);
+    }
+}
+
+fn run(journal: &Journal, orders: &Receiver<Order>, tell: &impl Fn(News)) -> Result<()> {
+    // `None`: the node was asked for a pause.
+    let mut next = Some(Instant::now());
+    loop {
+        match orders.recv_timeout(PAUSE) {
+            Ok(Order::Sync(then)) => journal.sync().map(|()| then())?,
+            Ok(Order::Restart) => {
+                journal.restart()?;
+                tell(News::PauseOver);
+                next = Some(Instant::now() + BETWEEN);
+            }
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => return Ok(()),
+        }
+        journal.check_linked()?;
+        if next.is_some_and(|it| it <= Instant::now()) && copy_most(journal)? {
+            tell(News::WantsPause);
+            next = None;
+        }
+    }
+}
+
+/// Returns whether the WAL is full, and a pause would let it be reused.
+fn copy_most(journal: &Journal) -> Result<bool> {
+    let fill = journal.fill()?;
+    if fill.len < FULL || fill.pending == 0 {
+        return Ok(false);
+    }
+    for _ in 0..ATTEMPTS {
+        // Short reads hold back the last transactions, and long ones all since their beginning.
+        if journal.checkpoint()?.is_none_or(|it| it.pending > FULL / 2) {
+            return Ok(false);
+        }
+        if journal.fill()?.pending <= REST {
+            break;
+        }
+    }
+    Ok(true)
+}

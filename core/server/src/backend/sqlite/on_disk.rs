@@ -1,0 +1,282 @@
+//! [`OnDisk`]: the keeper of a state in a SQLite file.
+//!
+//! A snapshot is only a marker, so a node must have a database up to its index before it accepts one. It fetches that first.
+
+use std::io::Write as _;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::mpsc::Sender;
+
+use raftbare::replica::{NewSnapshot, Snapshot};
+use raftbare::{LogPosition, NodeId};
+use raftbare_service::engine::{Done, Finalization, marker};
+
+use super::database::Database;
+use super::fetch_snapshot::Fetching;
+use super::finalizer::Finalizer;
+use super::hash::hash;
+use super::open::{self, Host, Open};
+use super::retention::Retention;
+use super::schema;
+use super::state::Sqlite;
+use crate::backend::{Keeper, Surroundings};
+use crate::inbox::{Export, Exported, Input, Then};
+use crate::storage::database::Outgoing;
+use crate::storage::database::error::{DatabaseError, Result};
+use crate::storage::database::files::Files;
+use crate::storage::database::wal::check_library;
+use crate::storage::disk::Disk;
+use crate::storage::markers;
+use crate::storage::spool::Spool;
+use crate::{Problem, Stop, Trouble};
+
+/// A transaction collects commands for this time, unless somebody reads.
+const COMMIT_MS: u64 = 50;
+/// A member that has got a copy takes no entries until it has synced it, which can take this time.
+const SETTLE_MS: u64 = 60_000;
+
+const NO_DONOR: Trouble = Trouble::new(
+    "finds no member whose database is new enough to replace its own: start the members that are down, or put back the \
+     files `state.sqlite*` where they were moved aside. Keep all such files. If they are lost, restore a backup",
+);
+const DAMAGED: Trouble = Trouble::new(
+    "has sent a damaged database, so this node keeps its own file and tries the other members: check that member's disk, \
+     and repair its database. Keep all files `state.sqlite*`, because this node may have the last healthy copy",
+);
+
+pub(super) struct OnDisk<D> {
+    id: NodeId,
+    files: Files,
+    store: Arc<Path>,
+    inbox: Sender<Input<Sqlite<D>>>,
+    /// `None`: the node stops.
+    open: Option<Open<D>>,
+    committed_ms: u64,
+    retention: Retention,
+    /// When this node last gave out a copy, if that was lately.
+    gave_ms: Option<u64>,
+    finalizer: Finalizer,
+    fetching: Fetching,
+    /// This node needs a newer database, and no member reports one.
+    lacks_donor: bool,
+    /// The last snapshot that was held back: its sender, its index, and the frame.
+    offer: Option<(NodeId, u64, Vec<u8>)>,
+    /// The reads that wait for tables.
+    waiting: Vec<Then<Sqlite<D>>>,
+}
+
+impl<D: Database> OnDisk<D> {
+    pub(super) fn start(
+        around: Surroundings<Sqlite<D>>,
+        engine: &mut Host<D>,
+    ) -> Result<Box<dyn Keeper<Sqlite<D>>>, Stop> {
+        check_library(rusqlite::version_number()).map_err(|it| Stop::failed(it.to_string()))?;
+        let finalizer = Finalizer::new(NodeId::new(around.id), schema::rehearse(D::SCHEMA)?);
+        engine.set_step_hashes(D::SCHEMA.iter().map(|it| hash(it)).collect());
+        let files = Files::of(around.folder.parent().unwrap_or(Path::new("")));
+        claim(&around.folder, &files).map_err(stop)?;
+        let open = Open::start(&files, engine, around.inbox.clone()).map_err(stop)?;
+        Ok(Box::new(Self {
+            id: NodeId::new(around.id),
+            finalizer,
+            lacks_donor: false,
+            fetching: Fetching::new(around.peers, files.staged()),
+            files,
+            store: around.folder,
+            inbox: around.inbox,
+            open: Some(open),
+            committed_ms: 0,
+            retention: Retention::default(),
+            gave_ms: None,
+            offer: None,
+            waiting: Vec::new(),
+        }))
+    }
+
+    fn step(&mut self, engine: &mut Host<D>, now_ms: u64) -> Result<()> {
+        let Some(open) = &mut self.open else {
+            return Ok(());
+        };
+        if engine.is_spoiled() {
+            open.go_back(&self.files, engine)?;
+        }
+        open.read_news(engine)?;
+        let lately = self.gave_ms.filter(|it| now_ms < it + SETTLE_MS);
+        self.gave_ms = open.journal.has_copy().then_some(now_ms).or(lately);
+        let first = engine
+            .replica()
+            .node()
+            .log()
+            .snapshot_position()
+            .index
+            .get();
+        if self
+            .fetching
+            .has_newer(engine.applied().max(first.saturating_sub(1)), now_ms)?
+        {
+            self.replace(engine)?;
+        }
+        if let Some((from, _, frame)) = self.offer.take_if(|it| it.1 <= engine.applied()) {
+            engine.receive(from, &frame, now_ms);
+        }
+        let mut donors: Vec<_> = self
+            .offer
+            .iter()
+            .map(|it| it.0)
+            .chain(engine.donors())
+            .collect();
+        if engine.applied() < first {
+            donors.extend(engine.replica().servers());
+            if donors.is_empty() {
+                return Err(DatabaseError::new(
+                    "the database is missing or older than the log, and no other member has a copy: put the files \
+                     `state.sqlite*` back, or restore a backup into a new data directory",
+                ));
+            }
+        }
+        if self.offer.is_some() && !self.fetching.damaged().is_empty() {
+            // Only the leader offers a snapshot, but the database of a follower can reach its index, too.
+            let others = engine.replica().servers().filter(|it| !donors.contains(it));
+            donors.extend(others.collect::<Vec<_>>());
+        }
+        self.fetching.begin(&donors, now_ms);
+        let needed = self.offer.as_ref().map_or(first, |it| it.1.max(first));
+        let needs_copy = engine.applied() < needed;
+        self.lacks_donor = needs_copy && engine.lacks_donor(needed);
+        let finalization = self.finalizer.step(engine, now_ms);
+        engine.set_finalization(
+            finalization,
+            needs_copy || finalization == Finalization::Blocked,
+        );
+        Ok(())
+    }
+
+    /// Continues with the staged database.
+    fn replace(&mut self, engine: &mut Host<D>) -> Result<()> {
+        open::take_writer(engine);
+        self.waiting
+            .extend(self.open.take().into_iter().flat_map(Open::close));
+        self.files.replace()?;
+        self.open = Some(Open::start(&self.files, engine, self.inbox.clone())?);
+        engine.set_paused(false);
+        Ok(())
+    }
+
+    /// Returns the database with all commands committed, unless it has failed.
+    fn committed(&mut self, engine: &Host<D>) -> Option<&mut Open<D>> {
+        let open = self.open.as_mut()?;
+        open.commit(engine).map(|()| open)
+    }
+}
+
+impl<D: Database> Keeper<Sqlite<D>> for OnDisk<D> {
+    fn admits(&mut self, engine: &Host<D>, frame: &[u8]) -> bool {
+        let Some((from, snapshot)) = engine.replica().snapshot_in(frame) else {
+            return true;
+        };
+        let index = snapshot.position().index.get();
+        // Entries that were applied since the last sync are in the log, and then the replica needs no snapshot.
+        let has_it = index <= engine.applied();
+        if !has_it {
+            self.offer = Some((from, index, frame.to_vec()));
+        }
+        has_it
+    }
+
+    fn before_turn(&mut self, engine: &mut Host<D>, now_ms: u64) -> Result<(), Stop> {
+        self.step(engine, now_ms).map_err(stop)
+    }
+
+    fn after_turn(&mut self, engine: &Host<D>, now_ms: u64) -> Result<(), Stop> {
+        if now_ms >= self.committed_ms + COMMIT_MS {
+            self.committed_ms = now_ms;
+            self.committed(engine);
+        }
+        for then in std::mem::take(&mut self.waiting) {
+            self.show(engine, then);
+        }
+        let writer = &engine.machine().writer;
+        if let Some(checksum) = writer.checksum.take() {
+            let _ = self
+                .inbox
+                .send(Input::Checked(checksum, Default::default()));
+        }
+        writer.failure().cloned().map_or(Ok(()), |it| Err(stop(it)))
+    }
+
+    fn show(&mut self, engine: &Host<D>, then: Then<Sqlite<D>>) {
+        let has_tables = engine.replicated().version() > 0 && !engine.is_rebuilding();
+        match self.committed(engine).filter(|_| has_tables) {
+            Some(open) => open.readers.show(then),
+            None => self.waiting.push(then),
+        }
+    }
+
+    fn save(&mut self, engine: &mut Host<D>, new: NewSnapshot) {
+        let holds = |it: &Open<D>| self.retention.holds(engine.replica(), &it.journal);
+        let (holds, inbox) = (self.open.as_ref().is_none_or(holds), self.inbox.clone());
+        let mut spool = Spool::new(self.store.clone());
+        let bytes = marker(engine.replicated().roster()).unwrap_or_default();
+        let spool = spool.write_all(&bytes).map(|()| spool);
+        match self.committed(engine).filter(|_| !holds) {
+            Some(open) => open
+                .checkpoints
+                .sync(move || drop(inbox.send(Input::Spooled(Box::new((new, spool)))))),
+            None => drop(engine.finish(Done::NotSaved(new))),
+        }
+    }
+
+    /// The database is older than the snapshot, which [`step`](Self::step) finds out, too.
+    fn load(&mut self, _: &Host<D>, _: Snapshot, _: &Disk) {}
+
+    fn export(&mut self, engine: &Host<D>, _: LogPosition, export: Export) {
+        if let Some(open) = self.committed(engine) {
+            let _ = export
+                .sender
+                .send(Ok(Exported::Database(Outgoing::new(open.journal.clone()))));
+        }
+    }
+
+    fn add_problems(&self, problems: &mut Vec<Problem>) {
+        problems.extend(self.finalizer.problems());
+        let (damaged, trouble) = (self.fetching.damaged().iter(), DAMAGED);
+        problems.extend(damaged.map(|&node| Problem::Troubled { node, trouble }));
+        if self.lacks_donor {
+            let (node, trouble) = (self.id, NO_DONOR);
+            problems.push(Problem::Troubled { node, trouble });
+        } else if let Some(node) = self.fetching.donor() {
+            problems.retain(|it| *it != Problem::NotJoined);
+            problems.push(Problem::FetchingDatabase { node });
+        }
+        if self.gave_ms.is_some() {
+            problems.retain(|it| !matches!(it, Problem::MemberTakesNothing(_)));
+        }
+    }
+
+    fn close(&mut self, engine: &mut Host<D>) {
+        self.fetching.cancel();
+        if let Some(open) = self.open.take() {
+            open::seal(open, &self.files, engine);
+        }
+    }
+}
+
+/// Notes in a new store that it has a database. An older database would let it skip the commands up to its index.
+fn claim(store: &Path, files: &Files) -> Result<()> {
+    if markers::has_database(store) {
+        return Ok(());
+    }
+    let path = files.database();
+    match path.try_exists()? {
+        true => Err(DatabaseError::new(format!(
+            "the database {} has no log: call `restore` with it and a new data directory",
+            path.display()
+        ))),
+        false => Ok(markers::note_database(store)?),
+    }
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
+fn stop(error: DatabaseError) -> Stop {
+    Stop::store(error.to_string())
+}

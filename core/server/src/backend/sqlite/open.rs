@@ -1,0 +1,166 @@
+//! [`Open`]: the database of a running node, with its threads.
+
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, Sender};
+
+use raftbare_service::engine::{Engine, Replicated};
+use raftbare_service::{FormatError, decode};
+use rusqlite::Connection;
+use tracing::warn;
+
+use super::checkpoints::{Checkpoints, News};
+use super::database::Database;
+use super::read_pool::Readers;
+use super::schema;
+use super::scrub::Sweep;
+use super::state::Sqlite;
+use super::writer::Writer;
+use crate::backend::Mail;
+use crate::inbox::{Input, Then};
+use crate::storage::database::error::{DatabaseError, Result};
+use crate::storage::database::files::{self, Files};
+use crate::storage::database::metadata::{self, Bookmark};
+use crate::storage::database::wal::Journal;
+use crate::storage::log::Payload;
+
+/// The engine owns the connection that writes.
+pub(super) type Host<D> = Engine<Sqlite<D>, Payload>;
+
+pub(super) struct Open<D> {
+    pub(super) readers: Readers<D>,
+    pub(super) checkpoints: Checkpoints,
+    pub(super) journal: Arc<Journal>,
+    news: Receiver<News>,
+    /// Of the last commit.
+    bookmark: Bookmark,
+}
+
+impl<D: Database> Open<D> {
+    /// Opens the database, and lets the engine continue with it.
+    pub(super) fn start(
+        files: &Files,
+        engine: &mut Host<D>,
+        inbox: Sender<Input<Sqlite<D>>>,
+    ) -> Result<Self> {
+        let (connection, path) = (files.open()?, files.database());
+        metadata::begin(
+            &connection,
+            D::SERVICE_NAME,
+            &Replicated::<Sqlite<D>>::default(),
+        )?;
+        check::<D>(&connection)?;
+        let (journal, (mail, news)) = (Arc::new(Journal::open(&path)?), Mail::new(inbox));
+        Ok(Self {
+            readers: Readers::new(&path),
+            checkpoints: Checkpoints::start(journal.clone(), move |it| mail.send(it))?,
+            journal,
+            news,
+            bookmark: resume(connection, engine)?,
+        })
+    }
+
+    /// Goes back to the last commit, after a command has failed halfway.
+    pub(super) fn go_back(&mut self, files: &Files, engine: &mut Host<D>) -> Result<()> {
+        take_writer(engine);
+        self.bookmark = resume(files::connect(&files.database())?, engine)?;
+        Ok(())
+    }
+
+    /// Commits the commands so far, with their index and the ledger. `None`: the database has failed.
+    pub(super) fn commit(&mut self, engine: &Host<D>) -> Option<()> {
+        let (applied, writer) = (engine.applied(), &engine.machine().writer);
+        // A spoiled state has the index 0.
+        if applied <= self.bookmark.applied {
+            return writer.failure().is_none().then_some(());
+        }
+        writer.begin()?;
+        writer.attempt(|it| {
+            self.bookmark
+                .write(it, applied, engine.replicated(), &writer.sweep)
+        })?;
+        writer.commit()
+    }
+
+    /// Does what the thread of the checkpoints asks for.
+    pub(super) fn read_news(&mut self, engine: &mut Host<D>) -> Result<()> {
+        while let Ok(news) = self.news.try_recv() {
+            match news {
+                News::WantsPause => {
+                    self.commit(engine);
+                    engine.set_paused(true);
+                    self.checkpoints.restart();
+                }
+                News::PauseOver => engine.set_paused(false),
+                News::Failed(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    /// Closes all connections but that of the engine. Returns the reads that have not begun.
+    pub(super) fn close(self) -> impl IntoIterator<Item = Then<Sqlite<D>>> {
+        self.journal.close();
+        self.readers.close()
+    }
+}
+
+/// Takes the connection out of the engine. Dropping it rolls back its transaction.
+pub(super) fn take_writer<D: Database>(engine: &mut Host<D>) {
+    drop(engine.continue_at(0, Replicated::default()));
+}
+
+/// Closes the database of a node that stops.
+pub(super) fn seal<D: Database>(mut open: Open<D>, files: &Files, engine: &mut Host<D>) {
+    let (is_whole, journal) = (open.commit(engine).is_some(), open.journal.clone());
+    take_writer(engine);
+    drop(open.close());
+    // The next connection would not find the commits in an unlinked WAL.
+    if let Err(error) = journal.rescue_unlinked() {
+        return warn!(%error, "the database lacks the commits of its deleted WAL");
+    }
+    drop(journal);
+    let connection = files::connect(&files.database()).map_err(DatabaseError::from);
+    if is_whole && let Err(error) = connection.and_then(|it| files.seal(it)) {
+        warn!(%error, "the database keeps its WAL, which belongs to it");
+    }
+}
+
+fn check<D: Database>(connection: &Connection) -> Result<()> {
+    let (found, own) = (metadata::service(connection)?, D::SERVICE_NAME);
+    if !found.is_empty() && found != own {
+        return Err(DatabaseError::new(format!(
+            "the database has the data of the service {found:?}, but the `SERVICE_NAME` of this program is {own:?}: choose \
+             the folder of this service"
+        )));
+    }
+    if found != own {
+        metadata::set_service(connection, own)?;
+    }
+    match schema::first_changed(connection, D::SCHEMA)? {
+        None => Ok(()),
+        Some((number, text)) => Err(DatabaseError::new(format!(
+            "step {number} of SCHEMA has changed since it has run: put back {text:?}, and add a new step at the end. If \
+             `raftbare_schema` of another member shows that it has run the text in this binary, move the files \
+             `state.sqlite*` aside instead: this node then copies a member's database"
+        ))),
+    }
+}
+
+fn resume<D: Database>(connection: Connection, engine: &mut Host<D>) -> Result<Bookmark> {
+    let (applied, (rows, sweep)) = (
+        metadata::applied(&connection)?,
+        metadata::read(&connection)?,
+    );
+    let sweep: Option<Sweep> = decode(&sweep).ok_or(FormatError)?;
+    let version = schema::version(&connection)?;
+    let mut machine = Sqlite::new(Writer::new(
+        connection,
+        version,
+        Some(sweep.unwrap_or_default()),
+    )?);
+    machine.look_ahead();
+    let state = Replicated::from_rows(machine, rows)?;
+    let bookmark = Bookmark::new(applied, state.time_ms());
+    engine.continue_at(applied, state);
+    Ok(bookmark)
+}

@@ -1,0 +1,150 @@
+//! [`Readers`]: the threads that read a database, each read in a transaction of its own.
+
+use std::collections::VecDeque;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, Condvar, Mutex, PoisonError};
+use std::thread::{self, JoinHandle};
+
+use raftbare_service::engine::Error;
+use rusqlite::Connection;
+use tracing::warn;
+
+use super::database::Database;
+use super::state::Sqlite;
+use super::writer::Writer;
+use crate::inbox::{End, Then};
+use crate::storage::database::{files, metadata};
+use crate::util::deadline;
+use crate::util::lock::lock;
+use crate::util::tasks::job;
+
+/// A thread is started when all others are busy, up to this number.
+const MAX_THREADS: usize = 16;
+/// A read looks at the clock after this number of instructions.
+const INSTRUCTIONS: i32 = 2_000;
+
+/// When this is dropped, the reads are interrupted, and their connections closed.
+pub(super) struct Readers<D> {
+    shared: Arc<Shared<D>>,
+    threads: Vec<JoinHandle<()>>,
+}
+
+struct Shared<D> {
+    path: PathBuf,
+    queue: Mutex<Queue<D>>,
+    has_news: Condvar,
+    is_closed: Arc<AtomicBool>,
+}
+
+struct Queue<D> {
+    reads: VecDeque<Then<Sqlite<D>>>,
+    /// Number of threads that wait, or are starting.
+    idle: usize,
+}
+
+impl<D: Database> Readers<D> {
+    pub(super) fn new(path: &Path) -> Self {
+        let shared = Shared {
+            path: path.to_owned(),
+            queue: Mutex::new(Queue {
+                reads: VecDeque::new(),
+                idle: 0,
+            }),
+            has_news: Condvar::new(),
+            is_closed: Arc::default(),
+        };
+        Self {
+            shared: Arc::new(shared),
+            threads: Vec::new(),
+        }
+    }
+
+    /// Ends a call with the last transaction that is committed when a thread gets to it.
+    pub(super) fn show(&mut self, then: Then<Sqlite<D>>) {
+        let mut queue = lock(&self.shared.queue);
+        queue.reads.push_back(then);
+        if queue.reads.len() > queue.idle && self.threads.len() < MAX_THREADS {
+            let shared = self.shared.clone();
+            // Without a thread, the read waits for another one, or times out.
+            let thread = thread::Builder::new()
+                .name("raft-read".into())
+                .spawn(job(move || shared.run()));
+            queue.idle += usize::from(thread.is_ok());
+            self.threads.extend(thread);
+        }
+        drop(queue);
+        self.shared.has_news.notify_one();
+    }
+
+    /// Returns the calls that have not begun.
+    pub(super) fn close(self) -> VecDeque<Then<Sqlite<D>>> {
+        std::mem::take(&mut lock(&self.shared.queue).reads)
+    }
+}
+
+impl<D> Drop for Readers<D> {
+    fn drop(&mut self) {
+        let queue = lock(&self.shared.queue);
+        self.shared.is_closed.store(true, Relaxed);
+        drop(queue);
+        self.shared.has_news.notify_all();
+        self.threads.drain(..).for_each(|it| drop(it.join()));
+    }
+}
+
+impl<D: Database> Shared<D> {
+    fn run(&self) {
+        let mut state = None;
+        while let Some(then) = self.next() {
+            let begun = self
+                .begin(&mut state)
+                .inspect_err(|error| warn!(%error, "cannot read the database"));
+            let end = begun.ok().zip(state.as_ref());
+            let end = end.map(|(applied, state)| End {
+                state,
+                applied,
+                answer: Vec::new(),
+            });
+            let last_step = then(end.ok_or(Error::Busy));
+            // A transaction that stays open would keep the WAL from being reused.
+            state.take_if(|it| run(it, "ROLLBACK").is_err());
+            lock(&self.queue).idle += 1;
+            last_step.into_iter().for_each(|step| step());
+        }
+    }
+
+    fn next(&self) -> Option<Then<Sqlite<D>>> {
+        let waits = |it: &mut Queue<D>| it.reads.is_empty() && !self.is_closed.load(Relaxed);
+        let queue = self.has_news.wait_while(lock(&self.queue), waits);
+        let mut queue = queue.unwrap_or_else(PoisonError::into_inner);
+        queue.idle -= 1;
+        queue
+            .reads
+            .pop_front()
+            .filter(|_| !self.is_closed.load(Relaxed))
+    }
+
+    /// Begins a transaction, and returns its index.
+    fn begin(&self, state: &mut Option<Sqlite<D>>) -> rusqlite::Result<u64> {
+        let state = match state {
+            Some(state) => state,
+            none => none.insert(Sqlite::new(Writer::of_reader(self.connect()?))),
+        };
+        run(state, "BEGIN")?;
+        metadata::applied(state)
+    }
+
+    fn connect(&self) -> rusqlite::Result<Connection> {
+        let (mut connection, is_closed) =
+            (files::connect_to_read(&self.path)?, self.is_closed.clone());
+        connection.execute_batch("PRAGMA cache_size = -1000")?;
+        let must_cut = move || is_closed.load(Relaxed) || deadline::must_cut();
+        connection.progress_handler(INSTRUCTIONS, Some(must_cut))?;
+        Ok(connection)
+    }
+}
+
+fn run(connection: &Connection, sql: &str) -> rusqlite::Result<usize> {
+    connection.prepare_cached(sql)?.execute([])
+}

@@ -1,0 +1,78 @@
+//! [`Sweep`]: a running checksum of a database that is too large to be read at once.
+//!
+//! It takes in every answer, and the next rows of the tables after the first command in each second of the cluster time. So
+//! all nodes read the same rows at the same index. Once two checksums differ, they stay different.
+
+use raftbare_service::Context;
+use raftbare_service::engine::Checksum;
+use rusqlite::{Connection, Result};
+use serde::{Deserialize, Serialize};
+
+use super::rows::{self, Table, Value};
+use crate::util::checksum::Hasher;
+
+const PERIOD_MS: u64 = 1_000;
+/// Number of bytes that are read in each period. A row counts as at least `ROW` of them, and a table as `TABLE`.
+const BYTES: usize = 256 << 10;
+const ROW: usize = 256;
+const TABLE: usize = 16 << 10;
+
+/// Part of the state: it is stored with each transaction.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Sweep {
+    value: u32,
+    period: u64,
+    /// The table in which it goes on, after this key.
+    table: String,
+    after: Vec<Value>,
+}
+
+impl Sweep {
+    /// Call this after each command. Returns a checksum if one is due.
+    pub(super) fn step(
+        &mut self,
+        connection: &Connection,
+        context: &Context,
+        answer: &[u8],
+    ) -> Result<Option<Checksum>> {
+        let mut hasher = Hasher::new_with_initial(self.value);
+        hasher.update(answer);
+        let period = context.time_ms / PERIOD_MS;
+        let is_due = std::mem::replace(&mut self.period, period) != period;
+        if is_due {
+            self.read(connection, &mut hasher)?;
+        }
+        self.value = hasher.finalize();
+        Ok(is_due.then_some(Checksum {
+            index: context.index,
+            value: self.value,
+        }))
+    }
+
+    fn read(&mut self, connection: &Connection, hasher: &mut Hasher) -> Result<()> {
+        let (first, mut after) = (
+            std::mem::take(&mut self.table),
+            std::mem::take(&mut self.after),
+        );
+        let mut left = BYTES;
+        for name in rows::names(connection)?
+            .into_iter()
+            .filter(|it| *it >= first)
+        {
+            hasher.update(name.as_bytes());
+            left = left.saturating_sub(TABLE);
+            let take = |row: &[Value]| {
+                let bytes = postcard::to_allocvec(row).unwrap_or_default();
+                hasher.update(&bytes);
+                left = left.saturating_sub(bytes.len().max(ROW));
+                left > 0
+            };
+            if let Some(key) = Table::find(connection, &name)?.scan(connection, &after, take)? {
+                (self.table, self.after) = (name, key);
+                break;
+            }
+            after.clear();
+        }
+        Ok(())
+    }
+}

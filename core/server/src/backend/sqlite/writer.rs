@@ -1,0 +1,207 @@
+//! [`Writer`]: the connection that applies commands. Many of them share a transaction, each with a savepoint.
+
+use std::cell::{Cell, OnceCell};
+
+use raftbare_service::Context;
+use raftbare_service::engine::Checksum;
+use rusqlite::Connection;
+
+use super::authorizer::{Mode, Rules};
+use super::functions;
+use super::scrub::Sweep;
+use crate::storage::database::error::{DatabaseError, Result, is_local};
+use crate::storage::database::metadata;
+
+/// A command never writes to the disk, so a full one cannot change its result, even if it ignores errors. `ON` and
+/// `OFF` would have no effect within a transaction, and a multiple of 256 counts as `OFF`.
+const FOR_COMMANDS: &str = "PRAGMA cache_spill = 2000000001; PRAGMA temp_store = MEMORY";
+/// An index can be larger than memory.
+const FOR_STEPS: &str = "PRAGMA cache_spill = 2001; PRAGMA temp_store = FILE";
+/// Of the cache, 8 MB are kept. The default for foreign keys depends on how SQLite was compiled.
+const SETTINGS: &str =
+    "PRAGMA synchronous = NORMAL; PRAGMA cache_size = -8000; PRAGMA journal_size_limit = 134217728;
+    PRAGMA foreign_keys = ON";
+
+pub(super) struct Writer {
+    pub(super) connection: Connection,
+    pub(super) rules: Rules,
+    /// Number of steps of the schema that have run.
+    pub(super) version: u32,
+    /// `None` in memory.
+    pub(super) sweep: Option<Sweep>,
+    /// The newest checksum, until the node takes it.
+    pub(super) checksum: Cell<Option<Checksum>>,
+    /// Whether the transaction has the settings for steps.
+    can_spill: Cell<bool>,
+    /// Changes when another connection commits.
+    data_version: i64,
+    /// After this, nothing is applied or committed.
+    failure: OnceCell<DatabaseError>,
+}
+
+impl Writer {
+    pub(super) fn in_memory() -> Result<Self> {
+        let connection = Connection::open_in_memory()?;
+        connection.execute_batch(metadata::TABLES)?;
+        Self::new(connection, 0, None)
+    }
+
+    pub(super) fn new(
+        mut connection: Connection,
+        version: u32,
+        sweep: Option<Sweep>,
+    ) -> Result<Self> {
+        connection.execute_batch(SETTINGS)?;
+        connection.execute_batch(FOR_COMMANDS)?;
+        functions::replace(&connection)?;
+        let rules = Rules::enforce(&mut connection)?;
+        let data_version = data_version(&connection)?;
+        Ok(Self {
+            version,
+            sweep,
+            data_version,
+            rules,
+            ..Self::of_reader(connection)
+        })
+    }
+
+    /// Takes a connection that never applies a command.
+    pub(super) fn of_reader(connection: Connection) -> Self {
+        connection.set_prepared_statement_cache_capacity(128);
+        Self {
+            connection,
+            rules: Rules::default(),
+            version: 0,
+            sweep: None,
+            checksum: Cell::new(None),
+            can_spill: Cell::new(false),
+            data_version: 0,
+            failure: OnceCell::new(),
+        }
+    }
+
+    pub(super) fn is_in_memory(&self) -> bool {
+        self.sweep.is_none()
+    }
+
+    pub(super) fn failure(&self) -> Option<&DatabaseError> {
+        self.failure.get()
+    }
+
+    /// Does work of the runtime. `None`: the database has failed, now or before.
+    pub(super) fn attempt<T, E: Into<DatabaseError>>(
+        &self,
+        work: impl FnOnce(&Connection) -> Result<T, E>,
+    ) -> Option<T> {
+        let result = self.failure().is_none().then(|| work(&self.connection))?;
+        result.map_err(|error| self.failure.set(error.into())).ok()
+    }
+
+    /// Opens the transaction, unless it is open.
+    pub(super) fn begin(&self) -> Option<()> {
+        self.attempt(|it| {
+            // After a step that has renamed something, SQLite refuses this within the transaction.
+            if it.is_autocommit() && self.can_spill.take() {
+                it.execute_batch(FOR_COMMANDS)?;
+            }
+            if self.is_in_memory() || !it.is_autocommit() {
+                return Ok(());
+            }
+            it.prepare_cached("BEGIN IMMEDIATE -- raftbare")?
+                .execute([])?;
+            match data_version(it)? == self.data_version {
+                true => Ok(()),
+                false => Err(DatabaseError::damaged("another program has changed it")),
+            }
+        })
+    }
+
+    pub(super) fn commit(&self) -> Option<()> {
+        self.execute("COMMIT -- raftbare")
+    }
+
+    fn execute(&self, sql: &str) -> Option<()> {
+        self.attempt(|it| it.prepare_cached(sql)?.execute([]).map(drop))
+    }
+
+    /// Runs code of the user, and undoes its changes if it fails. `None`: the database has failed.
+    pub(super) fn run<T>(
+        &self,
+        mode: Mode,
+        work: impl FnOnce(&Connection) -> rusqlite::Result<T>,
+    ) -> Option<rusqlite::Result<T>> {
+        self.begin()?;
+        if mode == Mode::Schema {
+            self.attempt(|it| it.execute_batch(FOR_STEPS))?;
+            self.can_spill.set(true);
+        }
+        self.forget_last_statement()?;
+        self.execute("SAVEPOINT raftbare")?;
+        let result = self.guard(mode, work)?;
+        // The commands before it are gone, too. After a panic, the node applies them again.
+        assert!(
+            !self.connection.is_autocommit(),
+            "a statement has rolled back the whole transaction: use ABORT in place of ROLLBACK, and pass errors on"
+        );
+        if result.is_err() {
+            self.execute("ROLLBACK TO raftbare")?;
+        }
+        self.execute("RELEASE raftbare")?;
+        Some(result)
+    }
+
+    /// Sets `last_insert_rowid()` and `changes()`, which would otherwise depend on restarts and commits.
+    fn forget_last_statement(&self) -> Option<()> {
+        match (
+            self.connection.last_insert_rowid(),
+            self.connection.changes(),
+        ) {
+            (0, 1) => Some(()),
+            _ => self.execute("REPLACE INTO raftbare_zero VALUES (0)"),
+        }
+    }
+
+    /// Runs code of the user under the rules of this mode. `None`: the database has failed.
+    pub(super) fn guard<T>(
+        &self,
+        mode: Mode,
+        work: impl FnOnce(&Connection) -> rusqlite::Result<T>,
+    ) -> Option<rusqlite::Result<T>> {
+        self.attempt(|it| match self.rules.during(mode, || work(it)) {
+            Err(error) if is_local(&error, self.can_spill.get()) => Err(error),
+            result => Ok(result),
+        })
+    }
+
+    /// Adds a command with this answer to the checksum.
+    pub(super) fn sweep(&mut self, context: &Context, answer: &[u8]) -> Option<()> {
+        let Some(sweep) = &mut self.sweep else {
+            return Some(());
+        };
+        let checksum = sweep.step(&self.connection, context, answer);
+        if let Some(checksum) = self.attempt(|_| checksum)? {
+            self.checksum.set(Some(checksum));
+        }
+        Some(())
+    }
+}
+
+fn data_version(connection: &Connection) -> rusqlite::Result<i64> {
+    connection
+        .prepare_cached("PRAGMA data_version")?
+        .query_one([], |row| row.get(0))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn foreign_keys_are_on_whatever_the_default_of_the_library_is() -> Result<()> {
+        let connection = Connection::open_in_memory()?;
+        connection.pragma_update(None, "foreign_keys", false)?;
+        let connection = Writer::new(connection, 0, None)?.connection;
+        assert!(connection.pragma_query_value(None, "foreign_keys", |it| it.get(0))?);
+        Ok(())
+    }
+}

@@ -1,0 +1,70 @@
+//! Sends a state to a member that cannot apply a command. Raft sends it no snapshot, because its log is complete.
+//!
+//! The answer to [`Question::Transfer`] is a frame with the index and the length, and then frames with the bytes. A
+//! database has an answer of its own.
+
+use std::io::{self, Write as _};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::io::BufReader;
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
+
+use crate::inbox::Exported;
+use crate::net::frames::{read_frame, read_value, write_frame, write_value};
+use crate::net::handshake::Hello;
+use crate::net::peers::Peers;
+use crate::net::stream::Stream;
+use crate::protocol::Question;
+use crate::storage::spool::Spool;
+
+/// For each frame. The first one waits until the state is written.
+const PATIENCE: Duration = Duration::from_secs(120);
+
+pub(crate) async fn send(to: &mut BufReader<Stream>, state: Exported) -> io::Result<()> {
+    match state {
+        Exported::Snapshot(end, spool) => send_snapshot(to, end.index.get(), spool).await,
+        #[cfg(feature = "sqlite")]
+        Exported::Database(copy) => copy.send(to).await,
+    }
+}
+
+async fn send_snapshot(to: &mut BufReader<Stream>, index: u64, spool: Spool) -> io::Result<()> {
+    write_value(to, &(index, spool.len()), Spool::PART).await?;
+    let (spool, mut offset) = (Arc::new(spool), 0);
+    while offset < spool.len() {
+        let spool = spool.clone();
+        let part = spawn_blocking(move || spool.part(offset)).await??;
+        timeout(PATIENCE, write_frame(to, &part, Spool::PART)).await??;
+        offset += part.len() as u64;
+    }
+    Ok(())
+}
+
+/// Asks this member for its state, which follows on the connection.
+pub(crate) async fn ask(peers: &Peers, id: u64) -> io::Result<Stream> {
+    let address = peers.links.address(id).unwrap_or_default();
+    let (mut stream, welcome, _) = peers.greet(&address, &Hello::Client).await?;
+    let card = welcome.and_then(|card| peers.identity.check(&card).map(|()| card));
+    if card
+        .map_err(|refusal| io::Error::other(refusal.to_string()))?
+        .id
+        != id
+    {
+        return Err(io::Error::other(format!("node {id} is not at {address}")));
+    }
+    write_value(&mut stream, &Question::Transfer, Spool::PART).await?;
+    Ok(stream)
+}
+
+/// Returns the state of this member, and its index.
+pub(crate) async fn fetch(peers: &Peers, id: u64, mut spool: Spool) -> io::Result<(u64, Spool)> {
+    let mut stream = ask(peers, id).await?;
+    let (index, len) = timeout(PATIENCE, read_value(&mut stream, Spool::PART)).await??;
+    while spool.len() < len {
+        let part = timeout(PATIENCE, read_frame(&mut stream, Spool::PART)).await??;
+        spool = spawn_blocking(move || spool.write_all(&part).map(|()| spool)).await??;
+    }
+    Ok((index, spool))
+}

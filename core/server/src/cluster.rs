@@ -1,0 +1,11 @@
+//! A node's view of its cluster: bootstrap, joining, peer discovery, witness links, and status.
+//!
+//! May import `client` and the modules before it in `lib.rs`.
+
+pub(crate) mod address_book;
+pub(crate) mod bootstrap;
+pub(crate) mod discovery;
+pub(crate) mod join;
+pub(crate) mod problems;
+pub(crate) mod status;
+pub(crate) mod witness_links;

@@ -1,0 +1,138 @@
+//! [`Bootstrap`]: keeps a node with an empty data directory from starting a second cluster unnoticed.
+//!
+//! A node that bootstraps alone asks nobody, so it cannot tell a new cluster from a volume that is not mounted. But the
+//! members of its real cluster keep connecting to its address under its node ID. Each such handshake is a *claim*.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use raftbare::replica::{Problem, Trouble};
+use raftbare::{Node, NodeId};
+use raftbare_service::engine::Roster;
+
+use crate::cluster::join;
+use crate::{Status, Stop};
+
+/// How long a claim stays a problem. A member repeats its handshake more often.
+const CLAIM: Duration = Duration::from_secs(10);
+
+const CLAIMED: Trouble = Trouble::new(
+    "is also listed by another cluster, at the same address. If its volume is missing, stop it, move its data directory \
+     aside, which can have the only copy of recent writes, and mount the volume. Otherwise, stop the other cluster or \
+     correct its addresses",
+);
+const NEVER_JOINED: Trouble = Trouble::new(
+    "has `join`, but is the only member of a cluster of its own, as after `restore`. Only one node of a cluster can be \
+     restored: start that node without `join`, and let the others join it with new data directories",
+);
+const NOT_A_MEMBER: Trouble = Trouble::new(
+    "is in `first_nodes`, but was never a member of this cluster, as after `restore`: start it with `join` and a new \
+     data directory, or take it out of `first_nodes`",
+);
+
+/// How this process came to its cluster.
+#[derive(Debug)]
+pub(crate) struct Bootstrap {
+    /// The initial cluster, if this process started without data and is one of its members.
+    initial_cluster: Option<BTreeMap<u64, String>>,
+    /// The node IDs in the setting `first_nodes`.
+    configured: Vec<u64>,
+    /// This process bootstraps alone or has done so, and its cluster has never had another member.
+    is_unconfirmed: bool,
+    /// The node has `join`, but has its data from elsewhere.
+    has_ignored_join: bool,
+    last_claim: Option<Instant>,
+}
+
+impl Bootstrap {
+    /// `nodes`: the configured nodes, including this one. `has_join`: the settings name a member to join through.
+    /// `may_bootstrap`: the node has no data, and nobody else decides which cluster it belongs to.
+    pub(crate) fn new(
+        nodes: BTreeMap<u64, String>,
+        has_join: bool,
+        store: &Path,
+        node: &Node,
+        may_bootstrap: bool,
+    ) -> Self {
+        Self {
+            configured: nodes.keys().copied().collect(),
+            is_unconfirmed: may_bootstrap && nodes.len() == 1,
+            initial_cluster: may_bootstrap.then_some(nodes),
+            has_ignored_join: has_join
+                && node.config().voters.contains(&node.id())
+                && !join::has_begun(store),
+            last_claim: None,
+        }
+    }
+
+    pub(crate) fn initial_cluster(&self) -> Option<&BTreeMap<u64, String>> {
+        self.initial_cluster.as_ref()
+    }
+
+    /// Takes the claim of a member of another cluster. Returns an error if this node must stop.
+    pub(crate) fn on_claim(&mut self, node: &Node, member: u64) -> Result<(), Stop> {
+        self.last_claim = Some(Instant::now());
+        if !self.is_unconfirmed {
+            return Ok(());
+        }
+        let id = node.id();
+        let writes = match node.config().voters.is_empty() {
+            true => "",
+            false => {
+                " Before that, move this data directory aside: it has the only copy of any writes since this start."
+            }
+        };
+        Err(Stop::store(format!(
+            "node {id} started with an empty data directory, but node {member} of an existing cluster lists it as a \
+             member, so its volume is probably missing. Mount the volume, and start the node again.{writes} If the volume \
+             is lost, remove node {id} from that cluster, and use `join` with a node ID that was never used. If this is \
+             meant to be a new cluster, stop the other one or correct its addresses"
+        )))
+    }
+
+    /// Follows the membership. Call this after each turn.
+    pub(crate) fn update(&mut self, node: &Node) {
+        if node.peers().next().is_some() {
+            (self.is_unconfirmed, self.has_ignored_join) = (false, false);
+        }
+    }
+
+    pub(crate) fn add_problems(&self, node: &Node, roster: &Roster, problems: &mut Vec<Problem>) {
+        let config = node.config();
+        if !config.voters.contains(&node.id()) {
+            return;
+        }
+        let troubled = |node, trouble| Problem::Troubled { node, trouble };
+        if self.last_claim.is_some_and(|it| it.elapsed() < CLAIM) {
+            problems.push(troubled(node.id(), CLAIMED));
+        }
+        if self.has_ignored_join {
+            problems.push(troubled(node.id(), NEVER_JOINED));
+        }
+        let unlisted = self
+            .configured
+            .iter()
+            .filter(|id| roster.get(**id).is_none());
+        let strangers = unlisted
+            .map(|id| NodeId::new(*id))
+            .filter(|id| !config.contains(*id));
+        problems.extend(strangers.map(|id| troubled(id, NOT_A_MEMBER)));
+    }
+}
+
+/// Returns whether this node is alone, and another cluster claims it.
+pub(crate) fn may_lack_volume(status: &Status) -> bool {
+    let is_claim =
+        |it: &Problem| matches!(it, Problem::Troubled { trouble, .. } if *trouble == CLAIMED);
+    status.members.len() == 1 && status.problems.iter().any(is_claim)
+}
+
+/// The error of a node that has no data and must not bootstrap.
+pub(crate) fn forbidden(id: u64, store: &Path) -> Stop {
+    Stop::store(format!(
+        "node {id} has no data in {}, and `allow_bootstrap` is off: mount its volume, or correct the path. A new node needs \
+         `join`. Allow bootstrapping only for the first start of a new cluster",
+        store.display()
+    ))
+}

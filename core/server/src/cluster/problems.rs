@@ -1,0 +1,87 @@
+//! The problems of a node: which it has, which keep it out of its cluster, and their lines in the log.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftbare::replica::{Payload, Problem, Replica};
+use tokio::sync::watch;
+use tokio::time::sleep;
+use tracing::{info, warn};
+
+use crate::Status;
+use crate::net::handshake::verify_peer::Identity;
+
+/// Returns the problems of the replica, of its membership, and those that the scout has found.
+pub(crate) fn of<P: Payload>(
+    replica: &Replica<P>,
+    is_initial_member: bool,
+    scouted: &[Problem],
+) -> Vec<Problem> {
+    let mut problems: Vec<_> = replica.problems().collect();
+    let node = replica.node();
+    if is_initial_member && node.config().voters.is_empty() {
+        // It is normal that the first nodes start some seconds apart.
+        if !(scouted.is_empty() || scouted.contains(&Problem::NotJoined)) {
+            problems.push(Problem::NotFounded);
+        }
+    } else if !node.config().voters.contains(&node.id()) {
+        problems.push(Problem::NotJoined);
+    }
+    problems.extend(scouted.iter().filter(|problem| match problem {
+        // A leader has better knowledge of its own.
+        Problem::Unreachable { .. } => !node.role().is_leader(),
+        Problem::NotJoined => node.config().voters.is_empty(),
+        _ => true,
+    }));
+    problems
+}
+
+/// Returns the problem that keeps this node out of its cluster, even if all other nodes are up.
+pub(crate) fn exclusion(status: &Status) -> Option<Problem> {
+    let problems = || status.problems.iter().copied();
+    let is_refusal = |it: &Problem| matches!(it, Problem::RefusedBy { .. });
+    let has_no_majority =
+        status.has_vote && 2 * problems().filter(is_refusal).count() >= status.members.len();
+    problems().find(|it| {
+        is_stall(it)
+            || matches!(it, Problem::LostData | Problem::NotJoined)
+            || (!status.has_vote && matches!(it, Problem::FetchingDatabase { .. }))
+            || (has_no_majority && is_refusal(it))
+    })
+}
+
+fn is_stall(problem: &Problem) -> bool {
+    matches!(
+        problem,
+        Problem::Outdated { .. }
+            | Problem::CommandUnreadable { .. }
+            | Problem::CommandPanicked { .. }
+            | Problem::CommandNotSkipped { .. }
+    )
+}
+
+/// Logs each problem that lasts, and its end.
+pub(crate) async fn log(identity: Arc<Identity>, status: watch::Receiver<Status>) {
+    let id = identity.id();
+    let text = |it: Problem| {
+        identity
+            .dialect
+            .as_ref()
+            .map_or_else(|| it.to_string(), |dialect| dialect.explain(it))
+    };
+    let (mut before, mut logged) = (Vec::new(), Vec::new());
+    loop {
+        sleep(Duration::from_secs(1)).await;
+        let now = status.borrow().problems.clone();
+        for problem in logged.extract_if(.., |it| !now.contains(it)) {
+            info!(id, problem = %text(problem), "a problem is solved");
+        }
+        for &problem in now.iter().filter(|it| before.contains(*it)) {
+            if !logged.contains(&problem) {
+                warn!(id, "{}", text(problem));
+                logged.push(problem);
+            }
+        }
+        before = now;
+    }
+}

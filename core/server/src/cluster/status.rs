@@ -1,0 +1,157 @@
+//! [`Status`]: a node and its cluster, at a glance.
+
+use raftbare::replica::{Payload, Problem};
+use raftbare::{NodeId, Role};
+use raftbare_service::StateMachine;
+use raftbare_service::engine::{Comparing, Engine, History, LeaderChange};
+
+use crate::cluster::witness_links::Lines;
+use crate::net::links::Links;
+
+/// A node and its cluster, as this node sees them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Status {
+    /// The role of this node.
+    pub role: Role,
+    /// The leader, if this node knows one.
+    pub leader: Option<u64>,
+    /// The number of the current term. Each election begins a new one.
+    pub term: u64,
+    /// Index of the last log entry that the state of this node contains.
+    pub applied: u64,
+    /// The [version](crate::StateMachine::VERSION) on which the cluster has agreed, as of that entry.
+    pub version: u32,
+    /// The nodes of the cluster. Empty if this node has not heard of the cluster yet.
+    pub members: Vec<Member>,
+    /// Problems that an operator should look at. The leader knows most about other members.
+    ///
+    /// The text of each problem says what to do. [`Problem::NoLeader`] is normal for a moment, during an election.
+    pub problems: Vec<Problem>,
+    /// The last eight changes of the leader, oldest first. The text of each is one sentence that says why.
+    pub leader_changes: Vec<LeaderChange>,
+    /// The log indexes of the last 256 commands that the cluster has skipped, oldest first. They survive restarts.
+    pub skipped_commands: Vec<u64>,
+    /// Whether this node is a voter, and no longer on its way to become one.
+    pub(crate) has_vote: bool,
+}
+
+/// A node of a cluster.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Member {
+    /// The number of the node.
+    pub id: u64,
+    /// The address at which this node looks for it, or the device of a witness. Empty if that is not known.
+    pub address: String,
+    /// Number of log entries that the member lacks, as far as the leader knows. `None` at other nodes, and for a witness.
+    pub lag: Option<u64>,
+    /// The last index at which its state had the same checksum as that of this node. 0 until then, and for this node.
+    pub equal_at: u64,
+    /// Whether it has its vote. A new member gets it when it has caught up.
+    pub is_voter: bool,
+    /// Whether it is a [witness](crate::Builder::witness): it votes, and stores no commands.
+    pub is_witness: bool,
+    /// Number of records that the flash of a witness on a board can still take. `None` for other members.
+    pub writes_left: Option<u64>,
+}
+
+impl Status {
+    pub(crate) fn new() -> Self {
+        Self {
+            role: Role::Follower,
+            leader: None,
+            term: 0,
+            applied: 0,
+            version: 0,
+            members: Vec::new(),
+            problems: vec![Problem::NoLeader],
+            leader_changes: Vec::new(),
+            skipped_commands: Vec::new(),
+            has_vote: false,
+        }
+    }
+
+    /// Takes over the current values. Returns whether one has changed.
+    pub(crate) fn update<M: StateMachine, P: Payload>(
+        &mut self,
+        engine: &Engine<M, P>,
+        comparing: &Comparing,
+        (links, lines): (&Links, &Lines),
+        has_new_addresses: bool,
+        problems: Vec<Problem>,
+    ) -> bool {
+        let node = engine.replica().node();
+        // A state that is being rebuilt is older.
+        let applied = engine.applied().max(self.applied);
+        self.version = engine.replicated().version().max(self.version);
+        let new = (
+            node.role(),
+            node.leader_id().map(NodeId::get),
+            node.current_term().get(),
+            applied,
+        );
+        let old = (self.role, self.leader, self.term, self.applied);
+        (self.role, self.leader, self.term, self.applied) = new;
+        let last = node.log().last_position().index.get();
+        let is_witness = |id| engine.replica().is_witness(id);
+        let is_voter = |id| node.config().voters.contains(&NodeId::new(id));
+        let writes_left = |id| lines.get(id).and_then(|it| it.1.writes_left);
+        let lag = |id| match id == node.id() {
+            false if is_witness(id) => None,
+            true => node.role().is_leader().then_some(0),
+            false => Some(last.saturating_sub(node.match_index(id)?.get())),
+        };
+        let ids = || node.config().unique_nodes();
+        let has_new_members = has_new_addresses
+            || !ids()
+                .map(NodeId::get)
+                .eq(self.members.iter().map(|it| it.id));
+        let mut is_same = !has_new_members;
+        let skipped = || engine.replicated().skipped();
+        if !engine.is_rebuilding() && !skipped().eq(self.skipped_commands.iter().copied()) {
+            (self.skipped_commands, is_same) = (skipped().collect(), false);
+        }
+        for member in &mut self.members {
+            let lag = lag(NodeId::new(member.id));
+            member.equal_at = comparing.equal_at(NodeId::new(member.id));
+            is_same &= std::mem::replace(&mut member.lag, lag) == lag;
+            let (votes, left) = (is_voter(member.id), writes_left(member.id));
+            is_same &= (member.is_voter, member.writes_left) == (votes, left);
+            (member.is_voter, member.writes_left) = (votes, left);
+        }
+        if has_new_members {
+            let member = |id: NodeId| Member {
+                id: id.get(),
+                address: match lines.get(id.get()) {
+                    Some((place, _)) => place.to_string(),
+                    None => links.address(id.get()).unwrap_or_default(),
+                },
+                lag: lag(id),
+                equal_at: comparing.equal_at(id),
+                is_voter: is_voter(id.get()),
+                is_witness: is_witness(id),
+                writes_left: writes_left(id.get()),
+            };
+            self.members = ids().map(member).collect();
+        }
+        self.has_vote = node.config().voters.contains(&node.id());
+        let has_same_problems = problems == self.problems;
+        self.problems = problems;
+        old != new || !is_same || !has_same_problems
+    }
+
+    /// Takes over the changes of the leader. Returns whether there is news.
+    pub(crate) fn update_changes(&mut self, history: &History) -> bool {
+        let is_same = history.changes().eq(self.leader_changes.iter().copied());
+        if !is_same {
+            self.leader_changes = history.changes().collect();
+        }
+        !is_same
+    }
+
+    /// Takes note that the node has stopped.
+    pub(crate) fn stop(&mut self) {
+        (self.role, self.leader) = (Role::Follower, None);
+    }
+}

@@ -1,0 +1,212 @@
+//! [`Place`]: where a server finds a witness; [`Wire`]: the open line to it.
+
+use std::fs::File;
+use std::time::Duration;
+use std::{fmt, io};
+
+use raftbare_service::engine::Member;
+use raftbare_service::witness::{Frame, Reader, Record, Sealed};
+use serial2_tokio::SerialPort;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::time::timeout;
+
+use crate::net::handshake::{Details, Hello, Refusal, check_address, greet};
+use crate::net::stream::Stream;
+use crate::net::tls::Tls;
+
+/// The speed of the firmware.
+const BAUD: u32 = 115_200;
+/// A line that takes no bytes for this time is broken.
+const BLOCKED: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Place {
+    /// `HOST:PORT`.
+    Address(String),
+    /// A serial port. Empty if the settings of this server name none.
+    Device(String),
+}
+
+impl Place {
+    /// Reads a setting.
+    pub(crate) fn parse(text: &str) -> Result<Self, String> {
+        let is_com = text
+            .strip_prefix("COM")
+            .is_some_and(|it| it.parse::<u16>().is_ok());
+        if is_com || text.contains(['/', '\\']) {
+            return Ok(Self::Device(text.to_owned()));
+        }
+        check_address(text).map_err(|_| {
+            format!("cannot find a witness at `{text}`: give a device, such as /dev/ttyACM0 or COM3, or HOST:PORT")
+        })?;
+        Ok(Self::Address(text.to_owned()))
+    }
+
+    /// Reads a [`Member::witness_address`].
+    pub(crate) fn of_roster(address: &str) -> Self {
+        match address {
+            "" => Self::Device(String::new()),
+            _ => Self::Address(address.to_owned()),
+        }
+    }
+
+    /// Returns the address for the roster. Each server has its own name for a device.
+    pub(crate) fn for_roster(&self) -> String {
+        match self {
+            Self::Address(address) => [Member::WITNESS, address].concat(),
+            Self::Device(_) => Member::WITNESS.to_owned(),
+        }
+    }
+
+    pub(crate) async fn open(&self, tls: Option<&Tls>) -> io::Result<Wire> {
+        match self {
+            Self::Device(path) => open_device(path),
+            Self::Address(address) => connect(address, tls).await,
+        }
+    }
+
+    /// Makes the witness with this store leave its cluster, in the name of `server`, and waits until it has stored that.
+    ///
+    /// Returns the record of the witness that answers, which can be another one.
+    pub(crate) async fn dismiss(
+        &self,
+        (store, server): (u64, u64),
+        tls: Option<&Tls>,
+    ) -> io::Result<Option<Record>> {
+        let mut wire = self.open(tls).await?;
+        // Another witness drops the first frame, and answers the second.
+        let ping = Frame::Ping {
+            server: 0,
+            store: 0,
+        };
+        let frames = [Frame::dismissal(store, server), ping.encode(0, 0)].concat();
+        for _ in 0..3 {
+            wire.send(&frames).await?;
+            while let Ok(frame) = timeout(BLOCKED, wire.receive()).await {
+                let Some(Frame::Card(card)) = frame?.open(store, 0) else {
+                    continue;
+                };
+                if card
+                    .record
+                    .is_none_or(|it| it.has_left || it.seat.store != store)
+                {
+                    return Ok(card.record);
+                }
+            }
+        }
+        Err(self.silence())
+    }
+
+    /// Returns the advice for a line that is open, and silent.
+    pub(crate) fn silence(&self) -> io::Error {
+        io::Error::other(match self {
+            Self::Address(_) => "the witness does not answer: check its machine and its disk",
+            Self::Device(_) => {
+                "no witness answers: check the name of the device, the wires, and the power and firmware of the board, \
+                 and that no other program reads the port"
+            }
+        })
+    }
+}
+
+impl fmt::Display for Place {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Self::Address(text) | Self::Device(text)) = self;
+        f.write_str(text)
+    }
+}
+
+async fn connect(address: &str, tls: Option<&Tls>) -> io::Result<Wire> {
+    match greet(address, &Hello::Witness, &Details::default(), tls).await? {
+        (stream, Err(Refusal::Witness), _) => Ok(Wire::new(BufReader::new(stream))),
+        _ => Err(io::Error::other(
+            "a server answers at this address, not a witness: correct the address",
+        )),
+    }
+}
+
+fn open_device(path: &str) -> io::Result<Wire> {
+    if path.is_empty() {
+        let text = "the witness is on serial lines: start this node with `witness` and the name of its device";
+        return Err(io::Error::other(text));
+    }
+    let lock = lock_device(path).map_err(|error| explain(&error))?;
+    let port = SerialPort::open(path, BAUD).map_err(|error| explain(&error))?;
+    port.discard_buffers()?;
+    // A board on USB waits for this signal. Other devices can lack it.
+    let _ = port.set_dtr(true);
+    Ok(Wire {
+        _lock: lock,
+        ..Wire::new(BufReader::new(Box::new(port)))
+    })
+}
+
+/// Takes the lock that terminal programs use, too. Windows needs no lock: only one program can open a port.
+fn lock_device(path: &str) -> io::Result<Option<File>> {
+    #[cfg(unix)]
+    {
+        use rustix::fs::{Mode, OFlags, open};
+        let flags = OFlags::RDWR | OFlags::NOCTTY | OFlags::NONBLOCK | OFlags::CLOEXEC;
+        let file = File::from(open(path, flags, Mode::empty())?);
+        file.try_lock()?;
+        Ok(Some(file))
+    }
+    #[cfg(not(unix))]
+    {
+        let _ = path;
+        Ok(None)
+    }
+}
+
+fn explain(error: &io::Error) -> io::Error {
+    use io::ErrorKind::{NotFound, PermissionDenied, ResourceBusy, WouldBlock};
+    let advice = match error.kind() {
+        NotFound => "plug the board in, or correct the name",
+        WouldBlock | ResourceBusy => "another program uses the port: end it, or correct the name",
+        PermissionDenied => {
+            "check that it is a serial port, that no other program has it, and that this user may use it"
+        }
+        _ => "check that it is a serial port",
+    };
+    io::Error::other(format!("cannot use the device ({error}): {advice}"))
+}
+
+/// One end of an open line.
+#[derive(Debug)]
+pub(crate) struct Wire {
+    stream: BufReader<Stream>,
+    reader: Reader,
+    _lock: Option<File>,
+}
+
+impl Wire {
+    pub(crate) fn new(stream: BufReader<Stream>) -> Self {
+        Self {
+            stream,
+            reader: Reader::default(),
+            _lock: None,
+        }
+    }
+
+    /// Waits for a frame. No byte is lost if you stop waiting.
+    pub(crate) async fn receive(&mut self) -> io::Result<Sealed> {
+        loop {
+            let byte = self.stream.read_u8().await.map_err(|error| {
+                io::Error::other(format!("the other end has closed the line ({error})"))
+            })?;
+            if let Some(frame) = self.reader.push(byte) {
+                return Ok(frame);
+            }
+        }
+    }
+
+    pub(crate) async fn send(&mut self, bytes: &[u8]) -> io::Result<()> {
+        let write = async {
+            self.stream.write_all(bytes).await?;
+            self.stream.flush().await
+        };
+        let blocked =
+            |_| io::Error::other("the other end takes no bytes: check that it is a witness");
+        timeout(BLOCKED, write).await.map_err(blocked)?
+    }
+}

@@ -1,0 +1,20 @@
+//! The transport: TCP and TLS connections, framing, the handshake, and the links to peers.
+//!
+//! May import `error` and `util`.
+
+pub(crate) mod accept;
+mod connect;
+pub(crate) mod frames;
+pub(crate) mod handshake;
+pub(crate) mod links;
+pub(crate) mod listen;
+mod outbox;
+pub(crate) mod peers;
+pub(crate) mod progress;
+mod resolve;
+pub(crate) mod stream;
+#[cfg(not(feature = "tls"))]
+#[path = "net/no_tls.rs"]
+pub(crate) mod tls;
+#[cfg(feature = "tls")]
+pub(crate) mod tls;

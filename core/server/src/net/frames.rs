@@ -1,0 +1,220 @@
+//! Frames: the length and the CRC-32 of some bytes, both little-endian, and then the bytes.
+
+use std::io;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::task::yield_now;
+
+use crate::util::checksum::{Hasher, checksum};
+
+/// The length and the checksum.
+const HEADER: usize = 8;
+/// Most frames are shorter than this, and need not grow.
+const USUAL: usize = 256;
+/// Number of bytes that are allocated for a frame before any of them has arrived.
+const ADVANCE: usize = 1 << 16;
+
+/// A frame to send. Its header is computed last.
+#[derive(Debug)]
+pub struct Frame(Vec<u8>);
+
+impl Frame {
+    /// Makes a frame of the bytes that `write` appends.
+    pub fn new(write: impl FnOnce(&mut Vec<u8>)) -> Self {
+        let mut bytes = Vec::with_capacity(USUAL);
+        bytes.resize(HEADER, 0);
+        write(&mut bytes);
+        Self(bytes)
+    }
+
+    pub fn content(&self) -> &[u8] {
+        &self.0[HEADER..]
+    }
+
+    /// Writes the frame, if its content has at most `max` bytes.
+    pub async fn write(self, to: &mut (impl AsyncWrite + Unpin), max: usize) -> io::Result<()> {
+        if self.content().len() > max {
+            let message = format!("more than {max} bytes cannot be sent");
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
+        }
+        to.write_all(&self.finish()).await?;
+        // With TLS, a part may still be in memory.
+        to.flush().await
+    }
+
+    /// Returns the frame with its header.
+    pub(super) fn finish(mut self) -> Vec<u8> {
+        let (len, checksum) = (self.content().len(), checksum(self.content()));
+        let len = u32::try_from(len).unwrap_or(u32::MAX);
+        self.0[..4].copy_from_slice(&len.to_le_bytes());
+        self.0[4..HEADER].copy_from_slice(&checksum.to_le_bytes());
+        self.0
+    }
+}
+
+/// Writes a frame with at most `max` bytes.
+pub async fn write_frame(
+    to: &mut (impl AsyncWrite + Unpin),
+    bytes: &[u8],
+    max: usize,
+) -> io::Result<()> {
+    let frame = Frame::new(|frame| frame.extend_from_slice(bytes));
+    frame.write(to, max).await
+}
+
+/// Writes a frame of these parts without copying them. Other tasks run in between.
+pub(crate) async fn write_long(
+    to: &mut (impl AsyncWrite + Unpin),
+    parts: [&[u8]; 3],
+) -> io::Result<()> {
+    let len =
+        u32::try_from(parts.map(<[u8]>::len).iter().sum::<usize>()).map_err(io::Error::other)?;
+    let steps: Vec<_> = parts.iter().flat_map(|part| part.chunks(1 << 18)).collect();
+    let mut hasher = Hasher::new();
+    for step in &steps {
+        hasher.update(step);
+        yield_now().await;
+    }
+    to.write_all(
+        [len, hasher.finalize()]
+            .map(u32::to_le_bytes)
+            .as_flattened(),
+    )
+    .await?;
+    for step in steps {
+        to.write_all(step).await?;
+        yield_now().await;
+    }
+    to.flush().await
+}
+
+/// Reads a frame with at most `max` bytes.
+///
+/// After an error you must close the connection, because nobody knows where the next frame begins.
+pub async fn read_frame(from: &mut (impl AsyncRead + Unpin), max: usize) -> io::Result<Vec<u8>> {
+    let len = usize::try_from(from.read_u32_le().await?).unwrap_or(usize::MAX);
+    if len > max {
+        // The first bytes of each alert and handshake. As the length of a greeting, they are too long.
+        return Err(invalid(match len.to_le_bytes() {
+            [0x15 | 0x16, 3, ..] => "the other end uses TLS: switch it on here, too, or off there",
+            _ => "a frame is too long",
+        }));
+    }
+    let expected = from.read_u32_le().await?;
+    let mut bytes = Vec::new();
+    read_growing(from, &mut bytes, len).await?;
+    match checksum(&bytes) == expected {
+        true => Ok(bytes),
+        false => Err(invalid("a frame has the wrong checksum")),
+    }
+}
+
+/// Reads until there are `len` bytes. Memory grows with the bytes that arrive, not with the length that was announced.
+async fn read_growing(
+    from: &mut (impl AsyncRead + Unpin),
+    bytes: &mut Vec<u8>,
+    len: usize,
+) -> io::Result<()> {
+    while bytes.len() < len {
+        let missing = len - bytes.len();
+        if bytes.len() == bytes.capacity() {
+            bytes.try_reserve_exact(missing.min(bytes.len().max(ADVANCE)))?;
+        }
+        if from.take(missing as u64).read_buf(bytes).await? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+    }
+    Ok(())
+}
+
+/// Writes a value in postcard's form, as a frame.
+pub async fn write_value(
+    to: &mut (impl AsyncWrite + Unpin),
+    value: &impl Serialize,
+    max: usize,
+) -> io::Result<()> {
+    let frame = postcard::to_extend(value, Frame::new(|_| ()).0).map_err(io::Error::other)?;
+    Frame(frame).write(to, max).await
+}
+
+/// Reads small frames with one call of the system, and the rest of a long one without another copy.
+pub fn buffered<T: AsyncRead>(stream: T) -> BufReader<T> {
+    BufReader::with_capacity(1 << 10, stream)
+}
+
+/// Reads a value that [`write_value`] has written.
+pub async fn read_value<T: DeserializeOwned>(
+    from: &mut (impl AsyncRead + Unpin),
+    max: usize,
+) -> io::Result<T> {
+    let bytes = read_frame(from, max).await?;
+    postcard::from_bytes(&bytes).map_err(|_| invalid("a frame holds something else"))
+}
+
+fn invalid(what: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, what)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MAX: usize = 100;
+
+    fn block_on<T>(future: impl Future<Output = T>) -> T {
+        tokio::runtime::Builder::new_current_thread()
+            .build()
+            .unwrap()
+            .block_on(future)
+    }
+
+    #[test]
+    fn frames_are_read_as_written() {
+        block_on(async {
+            let mut bytes = Vec::new();
+            write_frame(&mut bytes, b"one", MAX).await.unwrap();
+            write_frame(&mut bytes, b"", MAX).await.unwrap();
+            let mut reader = &bytes[..];
+            assert_eq!(read_frame(&mut reader, MAX).await.unwrap(), b"one");
+            assert_eq!(read_frame(&mut reader, MAX).await.unwrap(), b"");
+            assert!(read_frame(&mut reader, MAX).await.is_err());
+        });
+    }
+
+    #[test]
+    fn long_frames_are_refused_at_both_ends() {
+        block_on(async {
+            let mut bytes = Vec::new();
+            assert!(write_frame(&mut bytes, &[1; 101], MAX).await.is_err());
+            write_frame(&mut bytes, &[1; 101], 101).await.unwrap();
+            assert!(read_frame(&mut &bytes[..], MAX).await.is_err());
+        });
+    }
+
+    #[test]
+    fn every_damaged_bit_is_noticed() {
+        block_on(async {
+            let mut bytes = Vec::new();
+            write_frame(&mut bytes, b"some bytes", MAX).await.unwrap();
+            for bit in 0..bytes.len() * 8 {
+                let mut damaged = bytes.clone();
+                damaged[bit / 8] ^= 1 << (bit % 8);
+                let read = read_frame(&mut &damaged[..], MAX).await;
+                assert!(read.is_err(), "bit {bit}");
+            }
+        });
+    }
+
+    #[test]
+    fn memory_grows_with_the_bytes_that_arrive() {
+        for sent in [10, 300_000] {
+            let (sent, mut bytes) = (vec![1; sent], Vec::new());
+            let read = block_on(read_growing(&mut &sent[..], &mut bytes, 60 << 20));
+            assert_eq!(read.unwrap_err().kind(), io::ErrorKind::UnexpectedEof);
+            assert_eq!(bytes, sent);
+            assert!(bytes.capacity() <= ADVANCE.max(2 * sent.len()));
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! [`Peers`]: the addresses at which this node looks for the others.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::{Arc, Mutex};
+
+use tokio::sync::Notify;
+
+use crate::net::handshake::verify_peer::Identity;
+use crate::net::handshake::{Details, Greeted, Hello, Welcome, greet};
+use crate::net::links::{Greeter as _, Links, connect};
+use crate::net::tls::Tls;
+use crate::util::lock::lock;
+
+/// The other nodes. An address that a node has confirmed counts more than one from the log or from a third node.
+#[derive(Debug)]
+pub(crate) struct Peers {
+    pub(crate) identity: Arc<Identity>,
+    pub(crate) links: Links,
+    /// Wakes the scout.
+    pub(crate) changed: Notify,
+    tls: Option<Tls>,
+    /// The addresses that nothing replaces.
+    pub(crate) routes: BTreeMap<u64, String>,
+    /// Whether each node has confirmed its address since this one has started.
+    confirmed: Mutex<BTreeMap<u64, bool>>,
+}
+
+impl Peers {
+    pub(crate) fn new(
+        identity: Arc<Identity>,
+        links: Links,
+        tls: Option<Tls>,
+        routes: BTreeMap<u64, String>,
+    ) -> Self {
+        let own = identity.card();
+        let this = Self {
+            identity,
+            links,
+            changed: Notify::new(),
+            tls,
+            routes,
+            confirmed: Mutex::default(),
+        };
+        this.confirm(own.id, own.address);
+        this.routes
+            .iter()
+            .for_each(|(id, at)| this.confirm(*id, at.clone()));
+        this
+    }
+
+    /// Uses the address that a node has named itself, or at which it has answered.
+    pub(crate) fn confirm(&self, id: u64, address: String) {
+        self.set(id, address, true);
+    }
+
+    /// Uses an address that can be old, unless the node has confirmed one.
+    pub(crate) fn suggest(&self, id: u64, address: String) {
+        self.set(id, address, false);
+    }
+
+    fn set(&self, id: u64, address: String, is_confirmed: bool) {
+        if address.is_empty() || self.routes.get(&id).is_some_and(|it| *it != address) {
+            return;
+        }
+        let mut confirmed = lock(&self.confirmed);
+        if self.links.address(id).as_ref() != Some(&address) {
+            self.changed.notify_one();
+        }
+        if is_confirmed || confirmed.get(&id) != Some(&true) {
+            confirmed.insert(id, is_confirmed);
+            self.links.set_address(id, address);
+        }
+    }
+
+    /// Returns the addresses of all other nodes that this one has heard of.
+    pub(crate) fn others(&self) -> Vec<String> {
+        let ids = self
+            .heard_of()
+            .into_iter()
+            .filter(|id| *id != self.identity.id());
+        self.addresses(ids).into_values().collect()
+    }
+
+    /// Returns the numbers of all nodes that this one has heard of, without those that were removed.
+    pub(crate) fn heard_of(&self) -> Vec<u64> {
+        let ids: Vec<_> = lock(&self.confirmed).keys().copied().collect();
+        ids.into_iter()
+            .filter(|id| !self.identity.is_removed(*id))
+            .collect()
+    }
+
+    /// Returns the addresses of these nodes, as far as they are known.
+    pub(crate) fn addresses(&self, ids: impl Iterator<Item = u64>) -> BTreeMap<u64, String> {
+        ids.filter_map(|id| Some((id, self.links.address(id)?)))
+            .collect()
+    }
+
+    /// Greets a node as a link does, and returns its answer.
+    pub(crate) async fn visit(
+        &self,
+        to: u64,
+        address: &str,
+    ) -> io::Result<(Welcome, Option<Details>)> {
+        let (_, answer) = connect(address, &self.identity.hello(to), self.tls.as_ref()).await?;
+        self.identity.read_welcome(to, &answer)
+    }
+
+    /// Connects to an address, and returns the answer to a greeting.
+    pub(crate) async fn greet(&self, address: &str, hello: &Hello) -> io::Result<Greeted> {
+        greet(address, hello, &self.identity.details(), self.tls.as_ref()).await
+    }
+}

@@ -1,0 +1,169 @@
+//! Writes and reads values piece by piece, so that their bytes need not be in memory.
+
+use std::io::{self, BufWriter, Write};
+
+use postcard::{de_flavors, ser_flavors};
+use raftbare_service::driver::ReplicatedState as _;
+use raftbare_service::engine::{Fault, Replicated};
+use raftbare_service::{FormatError, StateMachine};
+use serde::Serialize;
+
+use crate::storage::spool::Spool;
+
+/// Passes all bytes to a function.
+pub(crate) struct Sink<F>(pub(crate) F);
+
+impl<F: FnMut(&[u8]) -> io::Result<()>> Write for Sink<F> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0(bytes).map(|()| bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// Writes a value in postcard's form. If the value is to blame, the error is of the kind `InvalidData`.
+pub(crate) fn write(value: &impl Serialize, to: &mut dyn Write) -> io::Result<()> {
+    let output = Output {
+        to: BufWriter::new(to),
+        error: None,
+    };
+    let mut serializer = postcard::Serializer { output };
+    match value.serialize(&mut serializer) {
+        Ok(()) => serializer.output.to.flush(),
+        Err(_) => Err(serializer
+            .output
+            .error
+            .unwrap_or_else(|| unwritable(FormatError))),
+    }
+}
+
+fn unwritable(error: FormatError) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, error)
+}
+
+/// Keeps the error, which postcard's own writer drops.
+struct Output<'a> {
+    to: BufWriter<&'a mut dyn Write>,
+    error: Option<io::Error>,
+}
+
+impl ser_flavors::Flavor for Output<'_> {
+    type Output = ();
+
+    #[inline]
+    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
+        self.to.write_all(bytes).map_err(|error| {
+            self.error = Some(error);
+            postcard::Error::SerializeBufferFull
+        })
+    }
+
+    #[inline]
+    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
+        self.try_extend(&[byte])
+    }
+
+    fn finalize(self) -> postcard::Result<()> {
+        Ok(())
+    }
+}
+
+/// Writes a state as a snapshot.
+pub(crate) fn write_snapshot<M: StateMachine>(
+    state: &Replicated<M>,
+    is_for_new_cluster: bool,
+    to: &mut dyn Write,
+) -> io::Result<()> {
+    let mut bytes = Vec::new();
+    if state.is_inherited() {
+        state.save(&mut bytes).map_err(unwritable)?;
+        return to.write_all(&bytes);
+    }
+    state
+        .save_head(is_for_new_cluster, &mut bytes)
+        .map_err(unwritable)?;
+    to.write_all(&bytes)?;
+    write(state.machine(), to)
+}
+
+/// Reads a snapshot. One of an older version, or with types that borrow their bytes, is taken into memory for that.
+pub(crate) fn read_snapshot<M: StateMachine>(
+    spool: &Spool,
+) -> io::Result<Result<Replicated<M>, Fault>> {
+    let input = Input {
+        spool,
+        offset: 0,
+        window: Vec::new(),
+        used: 0,
+    };
+    if let Some(state) = Replicated::read(input) {
+        return Ok(Ok(state));
+    }
+    let mut bytes = Vec::with_capacity(usize::try_from(spool.len()).unwrap_or(0));
+    spool.copy_to(&mut bytes)?;
+    let mut state = Replicated::default();
+    Ok(state.load(&bytes).map(|()| state))
+}
+
+struct Input<'a> {
+    spool: &'a Spool,
+    /// The end of the window in the spool.
+    offset: u64,
+    window: Vec<u8>,
+    used: usize,
+}
+
+const END: postcard::Error = postcard::Error::DeserializeUnexpectedEnd;
+
+impl Input<'_> {
+    #[inline]
+    fn take(&mut self, len: usize) -> postcard::Result<&[u8]> {
+        while self.window.len() - self.used < len {
+            self.refill()?;
+        }
+        self.used += len;
+        Ok(&self.window[self.used - len..self.used])
+    }
+
+    fn refill(&mut self) -> postcard::Result<()> {
+        let part = self
+            .spool
+            .part(self.offset)
+            .ok()
+            .filter(|it| !it.is_empty())
+            .ok_or(END)?;
+        self.offset += part.len() as u64;
+        self.window.drain(..std::mem::take(&mut self.used));
+        self.window.extend_from_slice(&part);
+        Ok(())
+    }
+}
+
+impl<'de> de_flavors::Flavor<'de> for Input<'de> {
+    type Remainder = ();
+    type Source = ();
+
+    #[inline]
+    fn pop(&mut self) -> postcard::Result<u8> {
+        Ok(self.take(1)?[0])
+    }
+
+    fn try_take_n(&mut self, _: usize) -> postcard::Result<&'de [u8]> {
+        Err(postcard::Error::WontImplement)
+    }
+
+    #[inline]
+    fn try_take_n_temp<'a>(&'a mut self, len: usize) -> postcard::Result<&'a [u8]>
+    where
+        'de: 'a,
+    {
+        self.take(len)
+    }
+
+    fn finalize(self) -> postcard::Result<()> {
+        let is_whole = self.used == self.window.len() && self.offset == self.spool.len();
+        is_whole.then_some(()).ok_or(END)
+    }
+}

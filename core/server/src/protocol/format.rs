@@ -1,0 +1,98 @@
+//! [`Format`]: states, queries and their answers, as clients send and get them.
+
+use std::io::{self, Write};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
+
+use raftbare_service::Queries;
+use raftbare_service::engine::read_query;
+use serde::Serialize;
+
+use crate::protocol::MAX_CONTENT;
+use crate::protocol::encoding::{self, Sink};
+use crate::util::deadline;
+use crate::util::panics::text_of;
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Format {
+    Postcard,
+    #[cfg(feature = "web")]
+    Json,
+}
+
+/// Answers a query, or says why that is impossible.
+pub(crate) type Find<M> = fn(&M, Format, &[u8]) -> Result<Vec<u8>, String>;
+
+impl Format {
+    /// Longer values are measured before they get memory.
+    const SHORT: usize = 1 << 20;
+
+    /// Returns the bytes of a value. An error says `what` it is, and has the `remedy` for a long one.
+    pub(crate) fn encode(
+        self,
+        value: &impl Serialize,
+        what: &str,
+        remedy: &str,
+    ) -> Result<Vec<u8>, String> {
+        let (mut bytes, mut len) = (Vec::new(), 0);
+        let measure = |part: &[u8]| {
+            len += part.len();
+            match len {
+                ..=Self::SHORT => bytes.write_all(part),
+                _ if len <= MAX_CONTENT => Ok(()),
+                _ => Err(io::ErrorKind::FileTooLarge.into()),
+            }
+        };
+        let mut result = self.write(value, &mut Sink(measure));
+        if result.is_ok() && len > Self::SHORT {
+            bytes = Vec::with_capacity(len);
+            result = self.write(value, &mut bytes);
+        }
+        result
+            .map(|()| bytes)
+            .map_err(|error| match len > MAX_CONTENT {
+                true => {
+                    format!("{what} has more than 64 MiB, which is too long for a client: {remedy}")
+                }
+                false => format!("{what} cannot be written {error}"),
+            })
+    }
+
+    fn write(self, value: &impl Serialize, to: &mut dyn Write) -> Result<(), String> {
+        match self {
+            Self::Postcard => {
+                encoding::write(value, to).map_err(|error| format!("as bytes: {error}"))
+            }
+            #[cfg(feature = "web")]
+            Self::Json => {
+                serde_json::to_writer(to, value).map_err(|error| format!("as JSON: {error}"))
+            }
+        }
+    }
+}
+
+pub(crate) fn find<M: Queries>(state: &M, format: Format, query: &[u8]) -> Result<Vec<u8>, String> {
+    let query = match format {
+        Format::Postcard => read_query::<M>(query).map_err(|_| String::new()),
+        #[cfg(feature = "web")]
+        Format::Json => serde_json::from_slice(query).map_err(|error| format!(" ({error})")),
+    };
+    let query = query.map_err(|details| {
+        format!("the node cannot read the query{details}: upgrade all nodes before clients send new queries")
+    })?;
+    // After two seconds, a client would ask another node.
+    let (time, remedy) = (Duration::from_millis(1_500), "run it through `Service`");
+    let find = || deadline::within(time, remedy, || state.find_or_explain(query));
+    let found = catch_unwind(AssertUnwindSafe(find));
+    let found = found.map_err(|panic| {
+        format!(
+            "`find` has panicked: {}. Correct it, or change the query",
+            text_of(&*panic)
+        )
+    })???;
+    format.encode(&found, "the answer", "ask for one page at a time")
+}
+
+pub(crate) fn find_nothing<M>(_: &M, _: Format, _: &[u8]) -> Result<Vec<u8>, String> {
+    Err("the node answers no queries: add `.queries()` to its builder".to_owned())
+}

@@ -1,0 +1,10 @@
+//! The server side of incoming connections: frames from peers, and requests from clients.
+//!
+//! May import `backend` and the modules before it in `lib.rs`.
+
+pub(crate) mod connection;
+pub(crate) mod read_sharing;
+mod reads;
+mod requests;
+#[cfg(feature = "web")]
+pub(crate) mod web;

@@ -1,0 +1,287 @@
+//! [`Connections`]: serves those who connect to this node.
+
+use std::io;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::sync::mpsc::Sender;
+use std::time::Duration;
+
+use raftbare::NodeId;
+use raftbare_service::StateMachine;
+use raftbare_service::engine::Member;
+use tokio::io::BufReader;
+use tokio::net::TcpStream;
+use tokio::sync::watch;
+use tokio::time::timeout;
+use tracing::info;
+
+use crate::Status;
+use crate::backend::state_transfer;
+use crate::inbox::batcher::Gather;
+use crate::inbox::{Call, Input, Then, export};
+use crate::net::accept::{Clients, Place};
+use crate::net::frames::{read_frame, read_value, write_long, write_value};
+use crate::net::handshake::refusal_log::Refusals;
+use crate::net::handshake::verify_peer::Identity;
+use crate::net::handshake::{
+    Card, Details, Hello, Refusal, Welcome, decode, encode, read_greeting,
+};
+use crate::net::links::MAX_GREETING;
+use crate::net::peers::Peers;
+use crate::net::progress::Arriving;
+use crate::net::stream::Stream;
+use crate::net::tls::Tls;
+use crate::protocol::format::Format;
+use crate::protocol::{Members, Question};
+use crate::rpc::read_sharing::Readers;
+use crate::util::queue_limit::Room;
+
+mod membership;
+
+/// A connection without a frame for this time is closed. A node that is still there connects again.
+pub(crate) const IDLE: Duration = Duration::from_secs(60);
+
+/// The values that all connections share.
+#[derive(Debug)]
+pub(crate) struct Connections<M> {
+    pub(crate) identity: Arc<Identity>,
+    pub(crate) peers: Arc<Peers>,
+    pub(crate) inbox: Sender<Input<M>>,
+    pub(crate) status: watch::Receiver<Status>,
+    /// For the frames of other nodes.
+    room: Room,
+    pub(crate) calls: Gather<(Call, Then<M>)>,
+    /// For the questions of clients.
+    pub(crate) questions: Room,
+    pub(crate) queries: Room,
+    pub(crate) readers: Arc<Readers<M>>,
+    pub(crate) max_frame: usize,
+    pub(crate) tls: Option<Tls>,
+    pub(crate) refusals: Refusals,
+    pub(crate) clients: Clients,
+}
+
+impl<M> Clone for Connections<M> {
+    fn clone(&self) -> Self {
+        Self {
+            identity: self.identity.clone(),
+            peers: self.peers.clone(),
+            inbox: self.inbox.clone(),
+            status: self.status.clone(),
+            room: self.room.clone(),
+            calls: self.calls.clone(),
+            questions: self.questions.clone(),
+            queries: self.queries.clone(),
+            readers: self.readers.clone(),
+            max_frame: self.max_frame,
+            tls: self.tls.clone(),
+            refusals: self.refusals.clone(),
+            clients: self.clients.clone(),
+        }
+    }
+}
+
+impl<M: StateMachine + Send> Connections<M> {
+    pub(crate) fn new(
+        peers: Arc<Peers>,
+        inbox: Sender<Input<M>>,
+        status: watch::Receiver<Status>,
+        max_frame: usize,
+        tls: Option<Tls>,
+        readers: Readers<M>,
+    ) -> Self {
+        let calls = inbox.clone();
+        Self {
+            identity: peers.identity.clone(),
+            peers,
+            // If the node has stopped, this drops the senders of the answers.
+            calls: Gather::new(move |all| drop(calls.send(Input::Calls(all)))),
+            inbox,
+            status,
+            room: Room::new(),
+            questions: Room::new(),
+            queries: Room::new(),
+            readers: Arc::new(readers),
+            max_frame,
+            tls,
+            refusals: Refusals::default(),
+            clients: Clients::new(),
+        }
+    }
+
+    /// Serves a connection until it ends.
+    pub(crate) async fn serve(self, stream: TcpStream, greeting: Place) -> io::Result<()> {
+        let from = stream.peer_addr()?.ip();
+        let greeted = self.greet(stream).await;
+        let greeted = greeted.and_then(|(stream, hello)| Ok((stream, decode(&hello)?)));
+        let (stream, hello) = greeted.inspect_err(|error| {
+            if error.kind() == io::ErrorKind::InvalidData {
+                self.refusals.log(from, error);
+            }
+        })?;
+        drop(greeting);
+        self.welcome_and_serve(stream, hello, from).await
+    }
+
+    /// Answers a greeting, and serves the connection unless it is refused.
+    pub(crate) async fn welcome_and_serve(
+        &self,
+        mut stream: BufReader<Stream>,
+        (hello, details): (Hello, Option<Details>),
+        from: IpAddr,
+    ) -> io::Result<()> {
+        self.report_claim(&hello, details.as_ref());
+        // Nodes need no place, so clients cannot lock them out.
+        let place = match hello {
+            Hello::Client => self.clients.take(),
+            _ => None,
+        };
+        let welcome = match hello {
+            Hello::Client if place.is_none() => Err(Refusal::Full(self.identity.id())),
+            _ => self.welcome(&hello, details.as_ref()),
+        };
+        let (mut own, is_old) = (self.identity.details(), details.is_none());
+        if welcome.is_ok() {
+            own.nodes = self.members().nodes;
+        }
+        if let Hello::Witness = hello {
+            // `recover` asks this way. The key-value server also keeps the addresses of removed nodes.
+            let status = self.status.borrow();
+            own.nodes
+                .retain(|id, _| status.members.iter().any(|it| it.id == *id));
+        }
+        write_value(&mut stream, &(&welcome, own), MAX_GREETING).await?;
+        match (welcome, hello) {
+            (Ok(_), Hello::Node { card, .. }) => self.take_frames(stream, card).await,
+            (Ok(_), Hello::Join(card)) => self.add(stream, card, is_old).await,
+            (Ok(_), Hello::Client) => self.take_questions(stream, is_old).await,
+            (Ok(_), Hello::Reserved | Hello::Witness) => Ok(()),
+            (Err(refusal), _) => {
+                self.refusals.log(from, &refusal);
+                Ok(())
+            }
+        }
+    }
+
+    /// Notifies the node if this handshake shows that another cluster of its service lists it as a member.
+    pub(crate) fn report_claim(&self, hello: &Hello, details: Option<&Details>) {
+        let service = details.map_or("", |it| &it.service);
+        if let Hello::Node { to, card } = hello
+            && *to == self.identity.id()
+            && card.cluster.is_some()
+            && match self.identity.card().cluster {
+                None => self.identity.waits_to_bootstrap_alone(),
+                own => own != card.cluster,
+            }
+            && self.identity.check_service(service).is_ok()
+        {
+            let _ = self.inbox.send(Input::Claimed(card.id));
+        }
+    }
+
+    /// Reads the first frame.
+    pub(crate) async fn greet(
+        &self,
+        stream: TcpStream,
+    ) -> io::Result<(BufReader<Stream>, Vec<u8>)> {
+        read_greeting(stream, self.tls.as_ref()).await
+    }
+
+    fn welcome(&self, hello: &Hello, details: Option<&Details>) -> Welcome {
+        self.identity
+            .check_service(details.map_or("", |it| &it.service))?;
+        let own = self.identity.card();
+        match hello {
+            Hello::Node { to, .. } if *to != own.id => {
+                let (expected, found) = (*to, own.id);
+                return Err(Refusal::OtherNode { expected, found });
+            }
+            // A witness never calls a server, so it needs no address.
+            Hello::Join(card)
+                if own.address.is_empty() && !card.address.starts_with(Member::WITNESS) =>
+            {
+                return Err(Refusal::NoAddress(own.id));
+            }
+            Hello::Node { card, .. } | Hello::Join(card) => self.identity.check(card)?,
+            Hello::Client | Hello::Reserved | Hello::Witness => {}
+        }
+        Ok(own)
+    }
+
+    fn members(&self) -> Members {
+        let mut ids: Vec<_> = self.identity.listed().into_keys().collect();
+        ids.extend(self.status.borrow().members.iter().map(|it| it.id));
+        Members {
+            cluster: self.identity.card().cluster,
+            nodes: self.peers.addresses(ids.into_iter()),
+        }
+    }
+
+    /// Passes on the frames of another node.
+    pub(crate) async fn take_frames(
+        &self,
+        mut stream: BufReader<Stream>,
+        card: Card,
+    ) -> io::Result<()> {
+        // It knows best where it is.
+        self.peers.confirm(card.id, card.address.clone());
+        let mut version = self.identity.version();
+        loop {
+            let report = || drop(self.inbox.send(Input::Arriving(NodeId::new(card.id))));
+            let mut stream = Arriving::new(&mut stream, report);
+            let frame = timeout(IDLE, read_frame(&mut stream, self.max_frame)).await??;
+            let place = self.room.take(frame.len()).await;
+            let present = self.identity.version();
+            if version != present {
+                version = present;
+                if let Err(refusal) = self.identity.check(&card) {
+                    // It learns why when it connects again.
+                    info!(%refusal, "a connection is closed");
+                    return Ok(());
+                }
+            }
+            let from = NodeId::new(card.id);
+            if self.inbox.send(Input::Frame(from, frame, place)).is_err() {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Passes on the reply of a witness.
+    pub(crate) async fn pass_on(&self, from: u64, reply: Vec<u8>) {
+        let place = self.room.take(reply.len()).await;
+        let _ = self
+            .inbox
+            .send(Input::Frame(NodeId::new(from), reply, place));
+    }
+
+    /// Answers the questions of a client.
+    async fn take_questions(&self, mut stream: BufReader<Stream>, is_old: bool) -> io::Result<()> {
+        let (mut sent, max) = (None, self.max_frame);
+        loop {
+            let question = timeout(IDLE, read_value(&mut stream, max)).await??;
+            if let Question::Transfer = question {
+                let state = export(&self.inbox, false).await;
+                return state_transfer::send(&mut stream, state.ok_or(io::ErrorKind::BrokenPipe)??)
+                    .await;
+            }
+            let reply = self.answer(question, Format::Postcard).await;
+            let reply = if is_old {
+                reply.for_old_client()
+            } else {
+                reply
+            };
+            let version = self.identity.version();
+            let members =
+                (!is_old && sent.replace(version) != Some(version)).then(|| self.members());
+            match (reply.head_if_long(), members) {
+                (None, None) => write_value(&mut stream, &reply, max).await?,
+                (None, Some(members)) => write_value(&mut stream, &(reply, members), max).await?,
+                (Some(head), members) => {
+                    let members = members.as_ref().map(encode).unwrap_or_default();
+                    write_long(&mut stream, [&head, reply.content(), &members]).await?;
+                }
+            }
+        }
+    }
+}

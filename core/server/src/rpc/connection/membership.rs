@@ -1,0 +1,95 @@
+//! Requests to change the members.
+
+use std::io;
+
+use raftbare::NodeId;
+use raftbare_service::StateMachine;
+use raftbare_service::engine::{Change, Error, Member};
+use tokio::io::{AsyncReadExt as _, BufReader};
+use tracing::info;
+
+use super::Connections;
+use crate::Problem;
+use crate::cluster::join::{Joined, until_gone};
+use crate::inbox::{Call, Input};
+use crate::net::frames::write_value;
+use crate::net::handshake::Card;
+use crate::net::links::MAX_GREETING;
+use crate::net::stream::Stream;
+
+impl<M: StateMachine + Send> Connections<M> {
+    /// Lets the cluster add a node, and sends it the result.
+    pub(super) async fn add(
+        &self,
+        mut stream: BufReader<Stream>,
+        card: Card,
+        is_old: bool,
+    ) -> io::Result<()> {
+        let Card {
+            id, address, store, ..
+        } = card;
+        info!(id, address, "a node wants to join");
+        if let Some(reason) = self.conflict_with_witness(id, &address, is_old).await {
+            return write_value(&mut stream, &Joined::Err(reason), MAX_GREETING).await;
+        }
+        let change = Change::Add { id, address, store };
+        let gone = async {
+            match is_old {
+                true => stream.read_u8().await.map(drop),
+                false => until_gone(&mut stream).await,
+            }
+        };
+        // Its next process can have another address, against which this request must not work. And if this node has stopped,
+        // the new one can ask another.
+        let Some(end) = self.change(change, gone).await else {
+            return Ok(());
+        };
+        let joined: Joined = end.map_err(|error| error.to_string());
+        write_value(&mut stream, &joined, MAX_GREETING).await
+    }
+
+    /// Returns a member that may not support witnesses, as an error. Its greeting has details if it does.
+    pub(crate) async fn check_servers(&self) -> Result<(), u64> {
+        let members = self.status.borrow().members.clone();
+        for member in members {
+            if member.is_witness || member.id == self.identity.id() {
+                continue;
+            }
+            let greeted = self.peers.visit(member.id, &member.address).await;
+            if !matches!(greeted, Ok((Ok(_), Some(_)))) {
+                return Err(member.id);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the reason why this node must not join: versions before 0.1.4 cannot work with a witness.
+    async fn conflict_with_witness(&self, id: u64, address: &str, is_old: bool) -> Option<String> {
+        let members = self.status.borrow().members.clone();
+        if is_old && members.iter().any(|it| it.is_witness) {
+            return Some(
+                "the cluster has a witness: upgrade this program to raftbare 0.1.4 or newer".into(),
+            );
+        }
+        if !address.starts_with(Member::WITNESS) || members.iter().any(|it| it.id == id) {
+            return None;
+        }
+        let node = NodeId::new(self.check_servers().await.err()?);
+        Some(Problem::WitnessWaits { node }.to_string())
+    }
+
+    /// Changes the members. `None`: this node has stopped, or `end` has come first and withdrawn the request.
+    pub(crate) async fn change(
+        &self,
+        change: Change,
+        end: impl Future,
+    ) -> Option<Result<(), Error>> {
+        tokio::select! {
+            result = self.call(Call::Change(change.clone()), |_| ()) => result,
+            _ = end => {
+                let _ = self.inbox.send(Input::Withdraw(change));
+                None
+            }
+        }
+    }
+}

@@ -1,0 +1,182 @@
+//! [`Readers`]: what the clients that read have in common, so that they cost the writes little.
+
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use serde::Serialize;
+
+use crate::protocol::Reply;
+use crate::protocol::format::{Find, Format};
+use crate::util::lock::lock;
+
+#[derive(Debug)]
+pub(crate) struct Readers<M> {
+    pub(crate) find: Find<M>,
+    /// Two budgets, so that large states do not use up the time for queries.
+    pub(crate) queries: Budget,
+    pub(crate) states: Budget,
+    /// The last state that was asked for, in each format.
+    encoded: [Mutex<Option<Encoded>>; 2],
+}
+
+#[derive(Debug)]
+struct Encoded {
+    index: u64,
+    at: Instant,
+    bytes: Result<Arc<Vec<u8>>, String>,
+}
+
+impl<M: Serialize> Readers<M> {
+    /// A state that is too long is not measured again for this time.
+    const REFUSED: Duration = Duration::from_secs(2);
+
+    pub(crate) fn new(find: Find<M>, percent: u32) -> Self {
+        Self {
+            find,
+            queries: Budget::new(percent, 2_000.0),
+            // Without a limit, large states would keep the writes below a higher rate.
+            states: Budget::new(percent, 100.0),
+            encoded: Default::default(),
+        }
+    }
+
+    /// Returns the reply for a client that needs a state of at least this index, if there is one already.
+    pub(crate) fn recall(&self, format: Format, at_least: u64) -> Option<Reply> {
+        let encoded = lock(&self.encoded[format as usize]);
+        let holds = |it: &&Encoded| {
+            it.index >= at_least || (it.bytes.is_err() && it.at.elapsed() < Self::REFUSED)
+        };
+        encoded.as_ref().filter(holds).map(Encoded::reply)
+    }
+
+    /// Returns the reply with the state of this index, and keeps it for other clients.
+    pub(crate) fn encode(&self, format: Format, state: &M, index: u64) -> Reply {
+        let place = &self.encoded[format as usize];
+        let (old, begun) = (lock(place).take(), Instant::now());
+        drop(old);
+        let bytes = format.encode(
+            state,
+            "the state",
+            "implement `Queries`, and ask for a part of it with `query`",
+        );
+        self.states.spend(begun.elapsed());
+        let encoded = Encoded {
+            index,
+            at: Instant::now(),
+            bytes: bytes.map(Arc::new),
+        };
+        lock(place).insert(encoded).reply()
+    }
+}
+
+impl Encoded {
+    fn reply(&self) -> Reply {
+        let index = self.index;
+        self.bytes
+            .clone()
+            .map_or_else(Reply::Invalid, |bytes| Reply::State { index, bytes })
+    }
+}
+
+/// Limits some work to a part of the time, while there are many writes.
+#[derive(Debug)]
+pub(crate) struct Budget {
+    percent: u32,
+    /// With fewer writes per second, there is no limit.
+    busy: f64,
+    account: Mutex<Account>,
+}
+
+#[derive(Debug)]
+struct Account {
+    /// The time that must pass to pay for the work so far, as of `at`.
+    debt: Duration,
+    at: Instant,
+    /// A recent time with the index then.
+    sample: (Instant, u64),
+    busy_until: Instant,
+}
+
+impl Budget {
+    const MAX_DEBT: Duration = Duration::from_secs(15);
+    /// The limit outlasts a stall of the disk.
+    const HOLD: Duration = Duration::from_secs(3);
+    const SAMPLE: Duration = Duration::from_millis(500);
+
+    fn new(percent: u32, busy: f64) -> Self {
+        let at = Instant::now();
+        let account = Account {
+            debt: Duration::ZERO,
+            at,
+            sample: (at, u64::MAX),
+            busy_until: at,
+        };
+        Self {
+            percent: percent.max(1),
+            busy,
+            account: Mutex::new(account),
+        }
+    }
+
+    pub(crate) fn spend(&self, time: Duration) {
+        let mut account = lock(&self.account);
+        account.debt = (account.debt + time * 100 / self.percent).min(Self::MAX_DEBT);
+    }
+
+    /// Returns the time until the work so far is paid for, at a node that has applied this index.
+    pub(crate) fn debt(&self, applied: u64, now: Instant) -> Duration {
+        let mut account = lock(&self.account);
+        let (since, before) = account.sample;
+        if now - since >= Self::SAMPLE || applied < before {
+            if applied.saturating_sub(before) as f64 > self.busy * (now - since).as_secs_f64() {
+                account.busy_until = now + Self::HOLD;
+            }
+            account.sample = (now, applied);
+        }
+        account.debt = account.debt.saturating_sub(now - account.at);
+        account.at = now;
+        if now >= account.busy_until || self.percent >= 100 {
+            account.debt = Duration::ZERO;
+        }
+        account.debt
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::protocol::format::find_nothing;
+
+    /// Returns the percentage of 100 simulated seconds that a greedy reader gets.
+    fn share(percent: u32, writes_per_second: u64) -> u128 {
+        let (budget, start) = (Budget::new(percent, 500.0), Instant::now());
+        let (mut time, mut worked, step) =
+            (Duration::ZERO, Duration::ZERO, Duration::from_millis(5));
+        while time.as_secs() < 100 {
+            time += budget.debt(
+                time.as_millis() as u64 * writes_per_second / 1_000,
+                start + time,
+            ) + step;
+            budget.spend(step);
+            worked += step;
+        }
+        worked.as_millis() / 1_000
+    }
+
+    #[test]
+    fn readers_are_limited_only_beside_many_writes() {
+        assert_eq!(
+            [share(4, 5_000), share(4, 100), share(100, 5_000)],
+            [4, 100, 100]
+        );
+    }
+
+    #[test]
+    fn clients_share_a_state_that_is_new_enough() {
+        let readers = Readers::<u8>::new(find_nothing, 1);
+        let first = readers.encode(Format::Postcard, &1, 7);
+        let second = readers.recall(Format::Postcard, 7).unwrap();
+        assert!(std::ptr::eq(first.content(), second.content()));
+        assert!(readers.recall(Format::Postcard, 8).is_none());
+    }
+}

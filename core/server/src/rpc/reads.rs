@@ -1,0 +1,173 @@
+//! Answers the clients that read: with the whole state, or with what a query finds. Both come from the second copy.
+
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use raftbare_service::StateMachine;
+use tokio::time::{sleep, timeout};
+
+use crate::cluster::problems::exclusion;
+use crate::inbox::{Call, End};
+use crate::protocol::format::Format;
+use crate::protocol::{Reply, WATCH, WATCH_PAUSE, When};
+use crate::rpc::connection::Connections;
+use crate::rpc::read_sharing::Budget;
+
+/// The longest delay of a read. After two seconds, a client would ask another node.
+const MAX_DELAY: Duration = Duration::from_secs(1);
+/// No read waits below this debt.
+const CREDIT: Duration = Duration::from_secs(1);
+/// Estimates of the work outside of the second copy: for a question, and for each byte of the reply.
+const PER_QUESTION: Duration = Duration::from_micros(200);
+const PER_BYTE: Duration = Duration::from_nanos(3);
+
+impl<M: StateMachine + Send> Connections<M> {
+    /// Returns a fresh state, unless it is the one of this index.
+    pub(crate) async fn fresh_state(&self, known: u64, format: Format) -> Reply {
+        if let Some(refusal) = self.refusal(format).await {
+            return refusal;
+        }
+        match self.call(Call::Read, |end| end.applied).await {
+            Some(Ok(index)) if index == known => Reply::Known,
+            Some(Ok(index)) => self.state(index, format, MAX_DELAY).await,
+            Some(Err(error)) => error.into(),
+            None => Reply::Failed,
+        }
+    }
+
+    pub(crate) async fn next_state(&self, known: u64, format: Format) -> Reply {
+        if let Some(refusal) = self.refusal(format).await {
+            return refusal;
+        }
+        // Either this node lags, or the client has a state from before a restore. A fresh read is right for both.
+        if self.status.borrow().applied < known {
+            return self.fresh_state(known, format).await;
+        }
+        let begun = Instant::now();
+        match timeout(WATCH, self.index_after(known)).await {
+            Ok(Some(index)) if known == 0 => self.state(index, format, MAX_DELAY).await,
+            Ok(Some(index)) => {
+                self.state(index, format, WATCH.saturating_sub(begun.elapsed()))
+                    .await
+            }
+            Ok(None) => Reply::Failed,
+            Err(_) => self.unchanged(),
+        }
+    }
+
+    /// Repeats a recent refusal of the state, without any work for the node.
+    async fn refusal(&self, format: Format) -> Option<Reply> {
+        let refusal = self.readers.recall(format, u64::MAX)?;
+        self.readers.states.spend(10 * PER_QUESTION);
+        self.pause(&self.readers.states, MAX_DELAY / 10).await;
+        Some(refusal)
+    }
+
+    /// Returns a state of at least this index.
+    async fn state(&self, index: u64, format: Format, max_delay: Duration) -> Reply {
+        self.pause(&self.readers.states, max_delay).await;
+        // Those who have waited together get the same state.
+        let (readers, index) = (
+            self.readers.clone(),
+            index.max(self.status.borrow().applied),
+        );
+        let encode = move |end: End<'_, M>| {
+            let recalled = readers.recall(format, index);
+            recalled.unwrap_or_else(|| readers.encode(format, end.state, end.applied))
+        };
+        let reply = match self.readers.recall(format, index) {
+            Some(reply) => reply,
+            None => self.reply(Call::Query { is_fresh: false }, encode).await,
+        };
+        self.readers.states.spend(transport(&reply));
+        reply
+    }
+
+    pub(crate) async fn query(&self, query: Arc<Vec<u8>>, when: When, format: Format) -> Reply {
+        let begun = Instant::now();
+        let max_delay = if matches!(when, When::Changed(_)) {
+            WATCH
+        } else {
+            MAX_DELAY
+        };
+        let mut seen = self.status.borrow().applied;
+        // A watch begins fresh, so that a node that lags cannot take an answer back.
+        let mut reply = self
+            .find(&query, when != When::Old, format, max_delay)
+            .await;
+        while matches!(reply, Reply::Found { digest, .. } if when == When::Changed(digest)) {
+            drop(reply);
+            sleep(WATCH_PAUSE).await;
+            let left = || WATCH.saturating_sub(begun.elapsed());
+            seen = match timeout(left(), self.index_after(seen)).await {
+                Ok(Some(index)) if !left().is_zero() => index,
+                Ok(None) => return Reply::Failed,
+                _ => return self.unchanged(),
+            };
+            reply = self.find(&query, false, format, left()).await;
+        }
+        self.readers.queries.spend(transport(&reply));
+        reply
+    }
+
+    async fn find(
+        &self,
+        query: &Arc<Vec<u8>>,
+        is_fresh: bool,
+        format: Format,
+        max_delay: Duration,
+    ) -> Reply {
+        self.pause(&self.readers.queries, max_delay).await;
+        let (readers, query) = (self.readers.clone(), query.clone());
+        let find = move |end: End<'_, M>| {
+            let begun = Instant::now();
+            let reply =
+                (readers.find)(end.state, format, &query).map_or_else(Reply::Invalid, found);
+            readers.queries.spend(begun.elapsed() + PER_QUESTION);
+            reply
+        };
+        self.reply(Call::Query { is_fresh }, find).await
+    }
+
+    /// Waits for a later entry. `None`: this node will not apply one.
+    async fn index_after(&self, known: u64) -> Option<u64> {
+        let mut status = self.status.clone();
+        let status = status
+            .wait_for(|it| it.applied > known || exclusion(it).is_some())
+            .await
+            .ok()?;
+        Some(status.applied).filter(|it| *it > known)
+    }
+
+    /// Ends a watch. Without a leader, this node would not hear of changes.
+    fn unchanged(&self) -> Reply {
+        self.status
+            .borrow()
+            .leader
+            .map_or(Reply::Failed, |_| Reply::Known)
+    }
+
+    async fn pause(&self, budget: &Budget, max: Duration) {
+        // Watches can wait longer, and begin to wait earlier. That leaves room for clients that ask now and then.
+        let credit = if max > MAX_DELAY { CREDIT / 10 } else { CREDIT };
+        let debt = budget.debt(self.status.borrow().applied, Instant::now());
+        let delay = debt.saturating_sub(credit);
+        if !delay.is_zero() {
+            sleep(delay.min(max)).await;
+        }
+    }
+}
+
+fn found(bytes: Vec<u8>) -> Reply {
+    // JavaScript keeps 53 bits.
+    let digest = BuildHasherDefault::<DefaultHasher>::default().hash_one(&bytes) >> 11;
+    Reply::Found {
+        digest,
+        bytes: Arc::new(bytes),
+    }
+}
+
+fn transport(reply: &Reply) -> Duration {
+    PER_BYTE * u32::try_from(reply.content().len()).unwrap_or(u32::MAX)
+}

@@ -1,0 +1,101 @@
+//! Answers the questions of clients.
+
+use raftbare_service::StateMachine;
+use raftbare_service::engine::{ClientWrite, Error};
+use tokio::sync::oneshot;
+
+use crate::cluster::problems::exclusion;
+use crate::inbox::{Call, End, LastStep, visit};
+use crate::protocol::failed_command;
+use crate::protocol::format::Format;
+use crate::protocol::{MAX_CONTENT, Question, Reply};
+use crate::rpc::connection::Connections;
+
+impl<M: StateMachine + Send> Connections<M> {
+    pub(crate) async fn answer(&self, question: Question, format: Format) -> Reply {
+        if let Some(problem) = exclusion(&self.status.borrow()) {
+            return Reply::Excluded(problem.to_string());
+        }
+        match question {
+            Question::Write {
+                session,
+                number,
+                open_from,
+                command,
+            } => {
+                let write = ClientWrite {
+                    session,
+                    number,
+                    open_from,
+                    command,
+                };
+                let answer = |end: End<'_, M>| failed_command::open::<M>(end.answer);
+                let reply = move |end: End<'_, M>| answer(end).map_or_else(Reply::Invalid, written);
+                self.reply(Call::ClientWrite(write), reply).await
+            }
+            Question::Read { .. } | Question::Watch { .. } if M::EXTERNAL.is_some() => {
+                Reply::Invalid(
+                    "the state is a database, and is not sent as a whole: use a query".into(),
+                )
+            }
+            Question::Read { known } => self.fresh_state(known, format).await,
+            Question::Watch { known } => self.next_state(known, format).await,
+            Question::Query { when, query } => self.query(query, when, format).await,
+            Question::End { session, open_from } => {
+                visit(&self.inbox, move |it| {
+                    it.engine.drop_answers(session, open_from, it.now_ms);
+                })
+                .await;
+                Reply::Known
+            }
+            // It takes the whole connection.
+            Question::Transfer => Reply::Failed,
+        }
+    }
+
+    pub(crate) async fn reply(
+        &self,
+        call: Call,
+        then: impl FnOnce(End<'_, M>) -> Reply + Send + 'static,
+    ) -> Reply {
+        let end = self.call(call, then).await;
+        end.map_or(Reply::Failed, |it| it.unwrap_or_else(Reply::from))
+    }
+
+    /// Makes a call of this node, and returns what `then` makes of its end. `None`: the node has stopped.
+    pub(crate) async fn call<T: Send + 'static>(
+        &self,
+        call: Call,
+        then: impl FnOnce(End<'_, M>) -> T + Send + 'static,
+    ) -> Option<Result<T, Error>> {
+        // Queries that pile up behind a long one must not take the places of writes.
+        let room = if matches!(call, Call::Query { .. }) {
+            &self.queries
+        } else {
+            &self.questions
+        };
+        let place = room.take(0).await;
+        let (sender, answer) = oneshot::channel();
+        let then = move |end: Result<End<'_, M>, Error>| {
+            let end = end.map(then);
+            let last_step = move || {
+                // The client can be gone.
+                let _ = sender.send(end);
+                drop(place);
+            };
+            Some(Box::new(last_step) as LastStep)
+        };
+        self.calls.push((call, Box::new(then)));
+        answer.await.ok()
+    }
+}
+
+fn written(answer: Vec<u8>) -> Reply {
+    match answer.len() {
+        ..=MAX_CONTENT => Reply::Written(answer),
+        _ => Reply::Applied(
+            "its answer has more than 64 MiB: return less, and ask for the rest with queries"
+                .into(),
+        ),
+    }
+}

@@ -1,0 +1,252 @@
+//! Clients in browsers: the questions and answers of [`protocol`](crate::protocol), as JSON in WebSockets.
+
+use std::io;
+
+use futures_util::{SinkExt as _, StreamExt as _};
+use raftbare_service::StateMachine;
+use raftbare_service::engine::{encode_command, read_answer};
+use serde::Deserialize;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::{JoinSet, spawn_blocking, yield_now};
+use tokio::time::timeout;
+use tokio_tungstenite::WebSocketStream;
+use tokio_tungstenite::tungstenite::Message;
+use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
+use tracing::info;
+
+use crate::Stop;
+use crate::net::accept::Place;
+use crate::net::stream::PATIENCE;
+use crate::protocol::format::Format;
+use crate::protocol::{Question, Reply, When};
+use crate::rpc::connection::{Connections, IDLE};
+use crate::util::tasks::{job, task};
+
+mod origins;
+mod whole_frames;
+
+use origins::Origins;
+use whole_frames::WholeFrames;
+
+/// Most questions of a client that are being answered. Others wait.
+const QUESTIONS: usize = 64;
+/// Most bytes of an answer in one message, if the client takes parts.
+const PART: usize = 16 << 10;
+
+/// The address of a node for browsers, and the websites that may connect.
+#[derive(Debug, Clone)]
+pub(crate) struct Web {
+    pub(crate) listen: String,
+    pub(crate) origins: Origins,
+}
+
+/// A question, and the number that its answer gets.
+#[derive(Debug, Deserialize)]
+struct Numbered<A> {
+    id: u64,
+    ask: A,
+    /// Whether a long answer can come in [`parts`].
+    #[serde(default)]
+    parts: bool,
+}
+
+/// See [`Question`].
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
+enum Ask<C> {
+    Write {
+        session: u64,
+        number: u64,
+        open_from: u64,
+        command: C,
+    },
+    Read {
+        known: u64,
+    },
+    Watch {
+        known: u64,
+    },
+    Query {
+        when: When,
+        query: serde_json::Value,
+    },
+    End {
+        session: u64,
+        open_from: u64,
+    },
+}
+
+pub(crate) async fn listen(web: &Web) -> Result<TcpListener, Stop> {
+    let at = &web.listen;
+    let listener = TcpListener::bind(at).await;
+    let listener = listener.map_err(|error| {
+        Stop::usage(format!(
+            "cannot listen at `{at}` for browsers: {error}. Name an address of this machine and a free port in `web`"
+        ))
+    })?;
+    info!(address = at, "listens for browsers");
+    Ok(listener)
+}
+
+impl<M: StateMachine + Send> Connections<M> {
+    /// Serves the client in a browser until its connection ends.
+    pub(crate) async fn serve_web(
+        self,
+        mut stream: TcpStream,
+        greeting: Place,
+        origins: Origins,
+    ) -> io::Result<()> {
+        stream.set_nodelay(true)?;
+        if !timeout(PATIENCE, origins.admit(&mut stream)).await?? {
+            return Ok(());
+        }
+        drop(greeting);
+        let Some(_place) = self.clients.take() else {
+            return Ok(());
+        };
+        let max = Some(self.max_frame);
+        let config = WebSocketConfig::default()
+            .max_message_size(max)
+            .max_frame_size(max);
+        let (reader, writer) = stream.split();
+        let stream = tokio::io::join(WholeFrames::new(reader, self.max_frame), writer);
+        let mut socket = WebSocketStream::from_raw_socket(stream, Role::Server, Some(config)).await;
+        // They end with the connection.
+        let mut answers = JoinSet::<Vec<String>>::new();
+        loop {
+            let is_free = answers.len() < QUESTIONS;
+            tokio::select! {
+                Some(answer) = answers.join_next() => {
+                    for part in answer.map_err(io::Error::other)? {
+                        let sent = timeout(IDLE, socket.send(Message::text(part))).await?;
+                        sent.map_err(io::Error::other)?;
+                        yield_now().await;
+                    }
+                }
+                message = timeout(IDLE, socket.next()), if is_free => match message? {
+                    Some(Ok(Message::Text(text))) => {
+                        let this = self.clone();
+                        answers.spawn(task(async move { this.answer_json(&text).await }));
+                        // It begins before the connection can end: a client's last message counts.
+                        yield_now().await;
+                    }
+                    Some(Ok(Message::Close(_))) | None => return Ok(()),
+                    // Pings are answered by the library.
+                    Some(Ok(_)) => {}
+                    Some(Err(error)) => return Err(io::Error::other(error)),
+                },
+            }
+        }
+    }
+
+    /// Returns the messages that answer a question.
+    async fn answer_json(&self, text: &str) -> Vec<String> {
+        let (id, in_parts, reply) = match read::<M>(text) {
+            Ok(it) => (it.id, it.parts, self.answer(it.ask, Format::Json).await),
+            Err((id, reason)) => (id, false, Reply::Invalid(reason)),
+        };
+        let is_long = reply.content().len() > PART;
+        let write = move || {
+            let (kind, value) = to_json::<M>(reply);
+            let answer = format!(r#"{{"id":{id},"reply":{{"{kind}":{value}}}}}"#);
+            match in_parts {
+                true => parts(&answer),
+                false => vec![answer],
+            }
+        };
+        match is_long {
+            // This thread also sends the heartbeats.
+            true => spawn_blocking(job(write)).await.unwrap_or_default(),
+            false => write(),
+        }
+    }
+}
+
+/// Cuts a long answer into messages that begin with `+`, and a last one that begins with `=`.
+///
+/// A page sees only whole messages. Without parts, it cannot tell a slow link from a silent node.
+fn parts(mut rest: &str) -> Vec<String> {
+    let mut parts = Vec::new();
+    while rest.len() > PART {
+        let split = (0..=PART).rev().find_map(|at| rest.split_at_checked(at));
+        let (part, after) = split.expect("0 is a boundary");
+        parts.push(format!("+{part}"));
+        rest = after;
+    }
+    let mark = if parts.is_empty() { "" } else { "=" };
+    parts.push(format!("{mark}{rest}"));
+    parts
+}
+
+/// Returns the kind of a reply, and the rest of it as JSON.
+fn to_json<M: StateMachine>(reply: Reply) -> (&'static str, String) {
+    let text = |value: &str| serde_json::Value::from(value).to_string();
+    match reply {
+        Reply::Written(answer) => match read_answer::<M>(&answer) {
+            Ok(answer) => match serde_json::to_string(&answer) {
+                Ok(answer) => ("written", answer),
+                Err(error) => {
+                    let reason =
+                        format!("the command was applied, but its answer is no JSON: {error}");
+                    ("invalid", text(&reason))
+                }
+            },
+            Err(_) => ("failed", "null".to_owned()),
+        },
+        Reply::Known => ("known", "null".to_owned()),
+        Reply::State { index, bytes } => {
+            let state = String::from_utf8_lossy(&bytes);
+            ("state", format!(r#"{{"index":{index},"value":{state}}}"#))
+        }
+        Reply::Found { digest, bytes } => {
+            let found = String::from_utf8_lossy(&bytes);
+            ("found", format!(r#"{{"digest":{digest},"value":{found}}}"#))
+        }
+        Reply::Applied(reason) => ("invalid", text(&crate::Error::Applied(reason).to_string())),
+        Reply::Invalid(reason) => ("invalid", text(&reason)),
+        Reply::Failed => ("failed", "null".to_owned()),
+        // Older pages ignore the value, and ask another node.
+        Reply::UnknownSession => ("failed", text("unknownSession")),
+        Reply::Excluded(reason) => ("failed", format!(r#"{{"excluded":{}}}"#, text(&reason))),
+    }
+}
+
+/// Reads a question and its number. The command gets the form that it has in the log.
+fn read<M: StateMachine>(text: &str) -> Result<Numbered<Question>, (u64, String)> {
+    let read = serde_json::from_str::<Numbered<Ask<M::Command>>>(text);
+    let Numbered { id, ask, parts } = read.map_err(|error| {
+        // The client must learn which question was wrong.
+        let number = serde_json::from_str::<Number>(text);
+        let id = number.map_or(0, |it| it.id);
+        (
+            id,
+            format!("this cluster does not know such a command: {error}"),
+        )
+    })?;
+    let ask = match ask {
+        Ask::Read { known } => Question::Read { known },
+        Ask::Watch { known } => Question::Watch { known },
+        Ask::Query { when, query } => Question::Query {
+            when,
+            query: query.to_string().into_bytes().into(),
+        },
+        Ask::End { session, open_from } => Question::End { session, open_from },
+        Ask::Write {
+            session,
+            number,
+            open_from,
+            command,
+        } => Question::Write {
+            session,
+            number,
+            open_from,
+            command: encode_command::<M>(&command).map_err(|it| (id, it.to_string()))?,
+        },
+    };
+    Ok(Numbered { id, ask, parts })
+}
+
+#[derive(Debug, Deserialize)]
+struct Number {
+    id: u64,
+}

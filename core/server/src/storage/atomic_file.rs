@@ -1,0 +1,117 @@
+//! [`replace`]: replaces a file atomically, even if several processes do so at once.
+
+use std::hash::{BuildHasher as _, RandomState};
+use std::io::{self, Write as _};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{fs, thread};
+
+use super::data_dir;
+
+const EXTENSION: &str = "raftbare-tmp";
+/// A temporary file that has not changed for this time was left by a crash.
+const ABANDONED: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// Writes a private file with these parts, durably. Of calls that overlap, the last to finish wins.
+pub(crate) fn replace(path: &Path, parts: &[&[u8]]) -> io::Result<()> {
+    replace_with(path, |file| {
+        parts.iter().try_for_each(|part| file.write_all(part))
+    })
+}
+
+/// Returns a new name for a temporary file in this folder.
+pub(crate) fn temporary(folder: &Path) -> PathBuf {
+    folder.join(format!(
+        ".{:016x}.{EXTENSION}",
+        RandomState::new().hash_one(())
+    ))
+}
+
+/// As [`replace`], with the bytes that `write` writes.
+pub(crate) fn replace_with(
+    path: &Path,
+    write: impl FnOnce(&mut fs::File) -> io::Result<()>,
+) -> io::Result<()> {
+    let parent = path.parent().filter(|it| !it.as_os_str().is_empty());
+    let parent = parent.unwrap_or(Path::new("."));
+    remove_abandoned(parent);
+    let new = temporary(parent);
+    let mut file = data_dir::private_file().create_new(true).open(&new)?;
+    let written = write(&mut file).and_then(|()| file.sync_all());
+    drop(file);
+    if let Err(error) = written.and_then(|()| rename(&new, path)) {
+        let _ = fs::remove_file(&new);
+        return Err(error);
+    }
+    data_dir::sync(parent)
+}
+
+/// Windows can refuse to replace a file while another program reads it. This waits up to two seconds for that to end.
+fn rename(from: &Path, to: &Path) -> io::Result<()> {
+    for _ in 0..200 {
+        match fs::rename(from, to) {
+            Err(error) if cfg!(windows) && error.kind() == io::ErrorKind::PermissionDenied => {
+                thread::sleep(Duration::from_millis(10));
+            }
+            result => return result,
+        }
+    }
+    fs::rename(from, to)
+}
+
+/// Ignores errors: such files only take space.
+fn remove_abandoned(folder: &Path) {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    let paths = entries.map(|it| it.path());
+    for path in paths.filter(|it| it.extension().is_some_and(|it| it == EXTENSION)) {
+        let changed = path.metadata().and_then(|it| it.modified());
+        if changed.is_ok_and(|it| it.elapsed().is_ok_and(|age| age > ABANDONED)) {
+            let _ = fs::remove_file(path);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::SystemTime;
+
+    use super::*;
+
+    #[test]
+    fn overlapping_writers_leave_a_whole_private_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("backup");
+        let contents = [vec![1; 30_000], vec![2; 20_000], vec![3; 10_000]];
+        thread::scope(|scope| {
+            for content in &contents {
+                scope.spawn(|| {
+                    for _ in 0..20 {
+                        replace(&path, &[&content[..40], &content[40..]]).unwrap();
+                        assert!(contents.contains(&fs::read(&path).unwrap()));
+                    }
+                });
+            }
+        });
+        assert_eq!(fs::read_dir(&folder).unwrap().count(), 1);
+        #[cfg(unix)]
+        {
+            use std::os::unix::fs::MetadataExt as _;
+            assert_eq!(path.metadata().unwrap().mode() & 0o077, 0);
+        }
+    }
+
+    #[test]
+    fn only_old_temporary_files_are_removed() {
+        let folder = tempfile::tempdir().unwrap();
+        let files = [(".1.raftbare-tmp", 2), (".2.raftbare-tmp", 0), ("older", 2)];
+        let paths = files.map(|(name, days)| {
+            let path = folder.path().join(name);
+            let file = fs::File::create(&path).unwrap();
+            file.set_modified(SystemTime::now() - ABANDONED * days)
+                .unwrap();
+            path
+        });
+        replace(&folder.path().join("backup"), &[]).unwrap();
+        assert_eq!(paths.map(|it| it.exists()), [false, true, true]);
+    }
+}

@@ -1,0 +1,75 @@
+//! A backup: a file with the state.
+//!
+//! | Bytes | Content |
+//! |---|---|
+//! | 16 | `raftbare backup` and the format: 1, or 2 for a service with a name |
+//! | 3 × 8 | index and term of the last entry in the state, and the length of the state, little-endian |
+//! | … | the state, in the form of a snapshot |
+//! | … | in format 2, the name of the service |
+//! | 4 | the CRC-32 of all before it, little-endian |
+
+use std::io::{self, Write as _};
+use std::path::Path;
+
+use raftbare::{LogIndex, LogPosition, Term};
+use tracing::info;
+
+use crate::storage::atomic_file::replace_with;
+use crate::storage::spool::Spool;
+use crate::util::checksum::{Hasher, checksum};
+
+const MAGIC: &[u8; 15] = b"raftbare backup";
+const UNNAMED: u8 = 1;
+const NAMED: u8 = 2;
+const HEADER: usize = 40;
+const CHECKSUM: usize = 4;
+
+/// Writes a backup. `end` is the position of the last entry in the state.
+pub(crate) fn write(path: &Path, end: LogPosition, state: &Spool, service: &str) -> io::Result<()> {
+    let mut header = Vec::with_capacity(HEADER);
+    header.extend_from_slice(MAGIC);
+    header.push(if service.is_empty() { UNNAMED } else { NAMED });
+    for number in [end.index.get(), end.term.get(), state.len()] {
+        header.extend_from_slice(&number.to_le_bytes());
+    }
+    let mut digest = Hasher::new();
+    digest.update(&header);
+    digest.combine(&Hasher::new_with_initial_len(state.checksum(), state.len()));
+    digest.update(service.as_bytes());
+    let checksum = digest.finalize().to_le_bytes();
+
+    replace_with(path, |file| {
+        file.write_all(&header)?;
+        state.copy_to(file)?;
+        file.write_all(&[service.as_bytes(), &checksum].concat())
+    })?;
+    info!(file = %path.display(), position = %end, "has written a backup");
+    Ok(())
+}
+
+/// Checks a backup, and returns the position of the last entry in the state, the state, and the name of its service.
+pub(crate) fn read(bytes: &[u8]) -> Result<(LogPosition, &[u8], &str), &'static str> {
+    const DAMAGED: &str = "it is damaged or not complete: take another backup";
+    let format = bytes.strip_prefix(MAGIC).ok_or("it is not a backup")?;
+    if format
+        .first()
+        .is_some_and(|it| ![UNNAMED, NAMED].contains(it))
+    {
+        return Err("a newer version of this program has written it: use that version");
+    }
+    let (content, expected) = bytes.split_last_chunk::<CHECKSUM>().ok_or(DAMAGED)?;
+    let (header, rest) = content.split_at_checked(HEADER).ok_or(DAMAGED)?;
+    let (numbers, _) = header.split_at(MAGIC.len() + 1).1.as_chunks::<8>();
+    let &[index, term, len] = numbers else {
+        return Err(DAMAGED);
+    };
+    let len = usize::try_from(u64::from_le_bytes(len)).map_err(|_| DAMAGED)?;
+    let (state, service) = rest.split_at_checked(len).ok_or(DAMAGED)?;
+    let service = str::from_utf8(service).map_err(|_| DAMAGED)?;
+    if checksum(content) != u32::from_le_bytes(*expected) {
+        return Err(DAMAGED);
+    }
+    let index = LogIndex::new(u64::from_le_bytes(index));
+    let term = Term::new(u64::from_le_bytes(term));
+    Ok((LogPosition { term, index }, state, service))
+}

@@ -1,0 +1,119 @@
+//! The work on the database of a node that is not running.
+
+use std::fs::File;
+use std::io::{self, Read as _};
+use std::path::Path;
+
+use raftbare::replica::Stored;
+use raftbare::{LogIndex, LogPosition, Term};
+use raftbare_service::engine::{Roster, marker};
+
+use super::error::{DatabaseError, Result};
+use super::files::{self, Files, MAGIC};
+use super::metadata;
+use crate::storage::data_dir;
+use crate::storage::log::{Payload, StoreError};
+
+/// The beginning of the store for a database from a backup.
+#[derive(Debug)]
+pub(crate) struct Restored {
+    pub(crate) service: String,
+    pub(crate) position: LogPosition,
+    /// The bytes of the snapshot.
+    pub(crate) marker: Vec<u8>,
+}
+
+/// Returns whether this is a SQLite file.
+pub(crate) fn is_one(path: &Path) -> bool {
+    let mut header = [0; MAGIC.len()];
+    File::open(path).is_ok_and(|mut it| it.read_exact(&mut header).is_ok() && header == *MAGIC)
+}
+
+/// Makes the database of a new cluster from a backup, or from the database of a node that is not running.
+pub(crate) fn restore(from: &Path, folder: &Path) -> Result<Restored, StoreError> {
+    let files = Files::of(folder);
+    let restored =
+        stage(from, &files.staged()).inspect_err(|_| drop(files::remove(&files.staged())));
+    let restored = restored.map_err(|it| StoreError::other(it.to_string()))?;
+    Ok(files.replace().map(|()| restored)?)
+}
+
+fn stage(from: &Path, to: &Path) -> Result<Restored> {
+    files::remove(to)?;
+    for (from, to) in [
+        (from.to_owned(), to.to_owned()),
+        (files::wal_of(from), files::wal_of(to)),
+    ] {
+        if from.try_exists()? {
+            io::copy(
+                &mut File::open(from)?,
+                &mut data_dir::private_file().create_new(true).open(to)?,
+            )?;
+        }
+    }
+    let verified = files::settle(to).and_then(|it| files::verify(to, || false).map(|()| it));
+    let connection = verified.map_err(|error| match error {
+        DatabaseError::Damaged(what) => DatabaseError::new(format!(
+            "it is damaged or not complete ({what}): take another backup"
+        )),
+        other => other,
+    })?;
+    let is_empty = !connection
+        .prepare("SELECT 1 FROM sqlite_schema")?
+        .exists([])?;
+    if is_empty && files::is_unsealed(from)? {
+        return Err(DatabaseError::new(format!(
+            "it has no tables, because a node keeps all data in its WAL until the first checkpoint: put that node's \
+             `state.sqlite-wal` at {}, or start the node in its own data directory",
+            files::wal_of(from).display()
+        )));
+    }
+    let service = metadata::service(&connection)?;
+    metadata::forget_members(&connection)?;
+    let index = LogIndex::new(metadata::applied(&connection)?);
+    Ok(Restored {
+        service,
+        // No node of the new cluster knows an older term.
+        position: LogPosition {
+            term: Term::new(1),
+            index,
+        },
+        marker: marker(&Roster::default())?,
+    })
+}
+
+/// Returns an error unless the log continues the database. Otherwise a node that goes on alone would reuse indexes.
+pub(crate) fn check_recovery(folder: &Path, stored: &Stored<Payload>) -> Result<()> {
+    let files = Files::of(folder);
+    files.finish_replacing()?;
+    let path = files.database();
+    let applied = match is_one(&path) {
+        true => {
+            let connection = files::connect(&path)?;
+            let has_books = connection.table_exists(None, "raftbare")?;
+            has_books
+                .then(|| metadata::applied(&connection))
+                .transpose()?
+        }
+        false => None,
+    };
+    let first = stored
+        .snapshot
+        .as_ref()
+        .map_or(0, |it| it.position().index.get());
+    match applied.unwrap_or(0) {
+        it if it < first => Err(DatabaseError::new(
+            "its database is missing or older than its log: take another node",
+        )),
+        it if it > stored.last_position().index.get() => Err(DatabaseError::new(format!(
+            "its database is newer than its log, so it has all writes of this node: call `{}` with {} and a new data \
+             directory",
+            match files::is_unsealed(&path)? {
+                true => "restore_unsealed",
+                false => "restore",
+            },
+            path.display()
+        ))),
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,85 @@
+//! [`SegmentFile`]: one file of the log.
+
+use std::ops::Range;
+
+use crate::storage::log::record::{self, HEADER, Record};
+use crate::storage::log::{Folder, StoreError, StoreFile};
+
+const PAGE: usize = 4 << 10;
+
+/// A file for a segment.
+#[derive(Debug)]
+pub(super) struct SegmentFile {
+    pub(super) name: String,
+    file: Box<dyn StoreFile>,
+    len: usize,
+    /// It was made for the segment that begins now.
+    pub(super) is_new: bool,
+}
+
+impl SegmentFile {
+    pub(super) fn open(folder: &dyn Folder, name: String) -> Result<Self, StoreError> {
+        let mut file = folder.open(&name)?;
+        Ok(Self {
+            len: usize::try_from(file.size()?).map_err(StoreError::damaged)?,
+            name,
+            file,
+            is_new: false,
+        })
+    }
+
+    pub(super) fn create(folder: &dyn Folder, name: String) -> Result<Self, StoreError> {
+        Ok(Self {
+            file: folder.create(&name)?,
+            name,
+            len: 0,
+            is_new: true,
+        })
+    }
+
+    pub(super) fn read(&mut self) -> Result<Vec<u8>, StoreError> {
+        let mut bytes = vec![0; self.len];
+        self.file.read(0, &mut bytes)?;
+        Ok(bytes)
+    }
+
+    /// Returns the number of the segment in this file, if its first record is whole.
+    pub(super) fn number(&mut self) -> Result<Option<u32>, StoreError> {
+        let mut bytes = vec![0; HEADER.min(self.len)];
+        self.file.read(0, &mut bytes)?;
+        let len = record::len_of_first(&bytes).filter(|&len| len <= self.len);
+        bytes.resize(len.unwrap_or_default(), 0);
+        self.file.read(0, &mut bytes)?;
+        Ok(Record::read(&bytes, 0).map(|it| it.links.segment))
+    }
+
+    /// Writes these bytes, and zeros up to the end of a page: then the system need not read the page first.
+    pub(super) fn write(
+        &mut self,
+        start: usize,
+        bytes: &mut Vec<u8>,
+        growth: usize,
+    ) -> Result<(), StoreError> {
+        let page_end = (start + bytes.len()).next_multiple_of(PAGE);
+        let end = match page_end > self.len {
+            true => page_end.next_multiple_of(growth),
+            false => page_end,
+        };
+        bytes.resize(end - start, 0);
+        self.file.write(start as u64, bytes)?;
+        self.file.sync()?;
+        self.len = self.len.max(end);
+        Ok(())
+    }
+
+    /// Writes the bytes in this range again, unchanged, so that the next fsync includes them.
+    pub(super) fn rewrite(&mut self, range: Range<usize>) -> Result<(), StoreError> {
+        let mut bytes = vec![0; range.end.min(self.len) - range.start];
+        self.file.read(range.start as u64, &mut bytes)?;
+        Ok(self.file.write(range.start as u64, &bytes)?)
+    }
+
+    pub(super) fn sync(&mut self) -> Result<(), StoreError> {
+        Ok(self.file.sync()?)
+    }
+}

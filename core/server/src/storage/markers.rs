@@ -1,0 +1,62 @@
+//! The file `service` in a store, with the [name](crate::StateMachine::SERVICE_NAME) of the service that owns the data.
+//!
+//! The store of a service without a name has no such file. That of a service with a database also has the file
+//! `database`.
+
+use std::fs;
+use std::io::{self, ErrorKind};
+use std::path::Path;
+
+use crate::Stop;
+use crate::storage::atomic_file::replace;
+
+const FILE: &str = "service";
+const DATABASE: &str = "database";
+
+/// Returns whether the state of this store is in a database.
+pub(crate) fn has_database(store: &Path) -> bool {
+    store.join(DATABASE).exists()
+}
+
+#[cfg(feature = "sqlite")]
+pub(crate) fn note_database(store: &Path) -> io::Result<()> {
+    replace(&store.join(DATABASE), &[b"sqlite"])
+}
+
+/// Refuses a store whose state is in memory to a program with a database, and the other way round.
+pub(crate) fn check_kind(store: &Path, needs_database: bool, is_empty: bool) -> Result<(), Stop> {
+    let (found, own) = match (has_database(store), needs_database) {
+        (true, false) => ("a database", "memory"),
+        (false, true) if !is_empty => ("memory", "a database"),
+        _ => return Ok(()),
+    };
+    Err(Stop::store(format!(
+        "the store {} belongs to a service with its state in {found}, but this program has it in {own}: choose another \
+         folder. To move the data, send it to a new cluster as commands",
+        store.display()
+    )))
+}
+
+/// Refuses the store of another service. A store without a name gets this one.
+pub(crate) fn claim(store: &Path, name: &str) -> Result<(), Stop> {
+    let path = store.join(FILE);
+    let cannot = |error| Stop::store(format!("cannot use the file {}: {error}", path.display()));
+    match fs::read_to_string(&path) {
+        Ok(found) if found == name => Ok(()),
+        Ok(found) => Err(Stop::store(format!(
+            "the store {} has the data of the service {found:?}, but the `SERVICE_NAME` of this program is {name:?}: \
+             choose the folder or the backup of this service. If the name in the store is wrong, delete its file `{FILE}`",
+            store.display()
+        ))),
+        Err(error) if error.kind() == ErrorKind::NotFound => write(store, name).map_err(cannot),
+        Err(error) => Err(cannot(error)),
+    }
+}
+
+/// Gives a store its name. The caller must have the lock of the store.
+pub(crate) fn write(store: &Path, name: &str) -> io::Result<()> {
+    if name.is_empty() {
+        return Ok(());
+    }
+    replace(&store.join(FILE), &[name.as_bytes()])
+}

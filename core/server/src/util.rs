@@ -1,0 +1,8 @@
+//! Small helpers that know nothing about Raft. This module imports no other module of the crate.
+
+pub(crate) mod checksum;
+pub(crate) mod deadline;
+pub(crate) mod lock;
+pub(crate) mod panics;
+pub(crate) mod queue_limit;
+pub(crate) mod tasks;

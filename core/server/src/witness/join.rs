@@ -1,0 +1,141 @@
+//! [`Joining`]: a witness asks a server to add it.
+
+use std::hash::{BuildHasher as _, RandomState};
+use std::io;
+use std::time::{Duration, Instant};
+
+use raftbare_service::witness::{Record, Seat};
+use tokio::sync::oneshot;
+use tokio::time::sleep;
+use tracing::{info, warn};
+
+use super::voter::Voter;
+use crate::Stop;
+use crate::cluster::join::{SILENCE, read_result};
+use crate::cluster::witness_links::Place;
+use crate::net::handshake::{Card, Details, Hello, Refusal, greet};
+use crate::net::tls::Tls;
+
+const PAUSE: Duration = Duration::from_millis(500);
+
+pub(super) struct Joining<'a> {
+    pub(super) voter: &'a Voter,
+    pub(super) id: u64,
+    pub(super) address: &'a str,
+    pub(super) member: &'a str,
+    pub(super) tls: Option<&'a Tls>,
+}
+
+impl Joining<'_> {
+    /// Asks until the witness is a member. A new one is `started` only then, and gives up after `patience`.
+    pub(super) async fn run(
+        self,
+        patience: Duration,
+        started: oneshot::Sender<()>,
+    ) -> Result<(), Stop> {
+        let (id, member, begun) = (self.id, self.member, Instant::now());
+        let mut started = Some(started);
+        if self.seat()?.is_some() {
+            started.take().map(|it| it.send(()));
+        }
+        let mut logged = None;
+        while let Err(error) = self.ask().await? {
+            if started.is_some() && begun.elapsed() >= patience {
+                return Err(Stop::failed(format!(
+                    "cannot join the cluster at {member}: {error}"
+                )));
+            }
+            let reason = Some(error.to_string());
+            if logged != reason {
+                warn!(member, %error, "cannot join yet");
+                logged = reason;
+            }
+            sleep(PAUSE).await;
+        }
+        info!(id, "the witness is a member");
+        started.map(|it| it.send(()));
+        Ok(())
+    }
+
+    /// Returns the seat of the witness, if it has one.
+    fn seat(&self) -> Result<Option<Seat>, Stop> {
+        let seat = self
+            .voter
+            .record()?
+            .filter(|it| !it.has_left)
+            .map(|it| it.seat);
+        match seat.map(|it| it.id).filter(|it| *it != self.id) {
+            Some(other) => Err(Stop::usage(format!(
+                "the data directory belongs to witness {other}, not {}: correct the node ID, or choose another directory",
+                self.id
+            ))),
+            None => Ok(seat),
+        }
+    }
+
+    /// Asks once. The inner error is one after which it can try again.
+    async fn ask(&self) -> Result<io::Result<()>, Stop> {
+        // The seat is stored before the cluster learns of it.
+        let seat = match (self.cluster().await, self.seat()?) {
+            (Err(error), _) => return Ok(Err(error)),
+            (Ok(_), Some(seat)) => seat,
+            (Ok(cluster), None) => {
+                let (id, store) = (self.id, RandomState::new().hash_one(()).max(1));
+                let seat = Seat { cluster, id, store };
+                self.voter.replace(Record::new(seat))?;
+                seat
+            }
+        };
+        match self.request(seat).await {
+            Ok(Err(refusal)) if refusal.is_final() => {
+                // A `recover` can have dismissed the witness meanwhile, and its record must stay.
+                if self.seat()?.is_some() {
+                    self.voter.replace(Record {
+                        has_left: true,
+                        ..Record::new(seat)
+                    })?;
+                }
+                Err(Stop::store(refusal.to_string()))
+            }
+            result => Ok(result.and_then(|it| it.map_err(|it| io::Error::other(it.to_string())))),
+        }
+    }
+
+    /// Returns the identity of the server's cluster. Versions without witnesses close the connection.
+    async fn cluster(&self) -> io::Result<u64> {
+        let greeted = greet(self.member, &Hello::Witness, &Details::default(), self.tls).await;
+        let (_, welcome, _) = greeted.map_err(|error| {
+            io::Error::other(format!(
+                "{error}. Give `join` the address of a running server with raftbare 0.1.4 or newer"
+            ))
+        })?;
+        let card = welcome.map_err(|it| io::Error::other(it.to_string()))?;
+        let unknown = || {
+            io::Error::other(
+                "the server has no working cluster: start the other servers, or read its log",
+            )
+        };
+        card.cluster.ok_or_else(unknown)
+    }
+
+    async fn request(&self, seat: Seat) -> io::Result<Result<(), Refusal>> {
+        let card = Card {
+            address: Place::Address(self.address.to_owned()).for_roster(),
+            store: seat.store,
+            cluster: Some(seat.cluster),
+            ..Card::blank(seat.id)
+        };
+        let (mut stream, welcome, _) = greet(
+            self.member,
+            &Hello::Join(card),
+            &Details::default(),
+            self.tls,
+        )
+        .await?;
+        if let Err(refusal) = welcome {
+            return Ok(Err(refusal));
+        }
+        let joined = read_result(&mut stream, SILENCE, |_| {}).await?;
+        joined.map(Ok).map_err(io::Error::other)
+    }
+}
