@@ -17,7 +17,7 @@ use crate::protocol::format::{Find, find, find_nothing};
 use crate::rpc::web::Web;
 use crate::storage::log::LogStore;
 use crate::storage::markers;
-use crate::storage::open::{STORE, later, open};
+use crate::storage::open::{STORE, deferred, open};
 use crate::{Service, Stop};
 
 mod plan;
@@ -278,7 +278,7 @@ impl<M: StateMachine + Send> Builder<M> {
             markers::check_kind(&store, M::EXTERNAL.is_some(), is_empty)?;
             markers::claim(&store, M::SERVICE_NAME).map(|()| opened)
         };
-        start(self.plan(later(open))?).await
+        start(self.plan(deferred(open))?).await
     }
 
     /// As [`recover`](crate::recover), for a cluster with a witness. Call it in place of [`start`](Self::start).

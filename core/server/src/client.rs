@@ -13,7 +13,7 @@ use tracing::warn;
 
 use crate::Error;
 use crate::net::tls::Tls;
-use crate::protocol::{MAX_CONTENT, Question, Reply};
+use crate::protocol::{MAX_CONTENT, Request, Response};
 use crate::util::checksum::checksum;
 use crate::util::lock::lock;
 
@@ -63,8 +63,8 @@ pub struct Client<M> {
 
 /// A state that a node has sent.
 struct State<M> {
-    /// The index only names the state in this run of this node.
-    run: u64,
+    /// The index only names the state in this incarnation of this node.
+    incarnation: u64,
     index: u64,
     checksum: u32,
     machine: M,
@@ -119,16 +119,16 @@ impl<M: StateMachine> Client<M> {
             let mut write = self.sessions.begin_write();
             let left = self.timeout.saturating_sub(begun.elapsed());
             let (reply, _) = self.nodes.ask(left, |_| write.question(&command)).await?;
-            if let Reply::Written(answer) = reply {
+            if let Response::Written(answer) = reply {
                 write.note_answer(answer.len());
                 return read_answer::<M>(&answer).map_err(Error::unreadable_answer);
             }
-            if let Reply::Applied(reason) = reply {
+            if let Response::Applied(reason) = reply {
                 write.note_answer(usize::MAX);
                 return Err(Error::Applied(reason));
             }
             warn!("the cluster does not know the session of this client, which begins a new one");
-            if !(write.end_session() && matches!(reply, Reply::UnknownSession)) {
+            if !(write.end_session() && matches!(reply, Response::UnknownSession)) {
                 return Err(Error::TimedOut);
             }
         }
@@ -143,14 +143,16 @@ impl<M: StateMachine + Send + Sync> Client<M> {
     pub async fn read<T>(&self, read: impl FnOnce(&M) -> T) -> Result<T, Error> {
         let known = lock(&self.state).clone();
         let known = known.and_then(|it| it.downcast::<State<M>>().ok());
-        let index = |run| {
+        let index = |incarnation| {
             known
                 .as_ref()
-                .filter(|it| it.run == run)
+                .filter(|it| it.incarnation == incarnation)
                 .map_or(0, |it| it.index)
         };
         let new = self
-            .fetch(|run| Question::Read { known: index(run) })
+            .fetch(|incarnation| Request::Read {
+                known: index(incarnation),
+            })
             .await?;
         Ok(read(&new.or(known).ok_or(Error::TimedOut)?.machine))
     }
@@ -167,15 +169,15 @@ impl<M: StateMachine + Send + Sync> Client<M> {
     /// Asks for a state. `None`: it is the one that the question names.
     async fn fetch(
         &self,
-        question: impl FnMut(u64) -> Question,
+        question: impl FnMut(u64) -> Request,
     ) -> Result<Option<Arc<State<M>>>, Error> {
         match self.nodes.ask(self.timeout, question).await? {
-            (Reply::Known, _) => Ok(None),
-            (Reply::State { index, bytes }, run) => {
+            (Response::Known, _) => Ok(None),
+            (Response::State { index, bytes }, incarnation) => {
                 let machine =
                     read_state(&bytes).map_err(|error| Error::Invalid(error.to_string()))?;
                 let state = Arc::new(State {
-                    run,
+                    incarnation,
                     index,
                     checksum: checksum(&bytes),
                     machine,
@@ -200,11 +202,11 @@ impl<M: StateMachine + Send + Sync> Watch<'_, M> {
     /// After an error you can call this again.
     pub async fn next(&mut self) -> Result<&M, Error> {
         loop {
-            let question = |run| match &self.state {
-                None => Question::Watch { known: 0 },
-                Some(it) if it.run == run => Question::Watch { known: it.index },
+            let question = |incarnation| match &self.state {
+                None => Request::Watch { known: 0 },
+                Some(it) if it.incarnation == incarnation => Request::Watch { known: it.index },
                 // Another node can lag, or have another past. A fresh state is right for both.
-                Some(_) => Question::Read { known: 0 },
+                Some(_) => Request::Read { known: 0 },
             };
             let Some(state) = self.client.fetch(question).await? else {
                 continue;

@@ -16,15 +16,15 @@ use crate::cluster::discovery;
 use crate::cluster::witness_links::Seen;
 use crate::net::handshake::Refusal;
 #[cfg(feature = "sqlite")]
-use crate::storage::database::Outgoing;
+use crate::storage::database::SnapshotSender;
 use crate::storage::disk::{Payload, Report, StoreTimes};
 use crate::storage::spool::Spool;
-use crate::util::queue_limit::Place;
+use crate::util::queue_limit::Permit;
 
 /// Everything that a node waits for.
 pub(crate) enum Input<M> {
     /// A frame from another node.
-    Frame(NodeId, Vec<u8>, Place),
+    Frame(NodeId, Vec<u8>, Permit),
     /// More bytes of an incomplete frame have arrived from another node.
     Arriving(NodeId),
     Call(Call, Then<M>),
@@ -71,7 +71,7 @@ pub(crate) enum Exported {
     /// With the position of its last entry.
     Snapshot(LogPosition, Spool),
     #[cfg(feature = "sqlite")]
-    Database(Outgoing),
+    Database(SnapshotSender),
 }
 
 /// Returns the state of a node. `None`: the node has stopped.

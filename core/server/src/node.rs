@@ -25,15 +25,15 @@ use crate::cluster::problems;
 use crate::cluster::witness_links::Lines;
 use crate::inbox::{Export, Input, Inside, LastStep, Then};
 use crate::net::frames::Frame;
-use crate::net::handshake::Card;
+use crate::net::handshake::PeerInfo;
 use crate::node::maintenance::Upkeep;
 use crate::node::network::Network;
 use crate::storage::disk::{Disk, Payload};
 use crate::storage::open::failure;
 use crate::telemetry::gauges::Gauges;
-use crate::telemetry::metrics::{Kind, Requests, Work, metrics_of};
+use crate::telemetry::metrics::{Kind, RequestCounts, Work, render};
 use crate::telemetry::recorder::Did;
-use crate::telemetry::watch_feed::Watching;
+use crate::telemetry::watch_feed::Recorders;
 use crate::util::tasks::discard;
 use crate::{Problem, Status, Stop};
 
@@ -57,7 +57,7 @@ pub(crate) struct Node<M> {
     /// The last steps of calls that have ended.
     pub(crate) last_steps: Vec<LastStep>,
     /// The calls that have ended.
-    pub(crate) requests: Requests,
+    pub(crate) requests: RequestCounts,
     pub(crate) engine: Engine<M, Payload>,
     /// The beginning of the engine's time.
     pub(crate) started: Instant,
@@ -77,7 +77,7 @@ pub(crate) struct Node<M> {
     pub(crate) bootstrap: Bootstrap,
     /// The problems that the scout has found.
     pub(crate) scouted: Vec<Problem>,
-    pub(crate) watching: Watching,
+    pub(crate) watching: Recorders,
     pub(crate) work: Work,
 }
 
@@ -141,7 +141,7 @@ impl<M: StateMachine + Send> Node<M> {
     fn take(&mut self, input: Input<M>) -> Result<(), Stop> {
         let now_ms = self.now_ms();
         match input {
-            Input::Frame(..) | Input::Arriving(_) if self.watching.is_cut() => {}
+            Input::Frame(..) | Input::Arriving(_) if self.watching.is_partitioned() => {}
             Input::Frame(from, bytes, _) if !self.keeper.admits(&self.engine, &bytes) => {
                 self.explaining.hear(from, &bytes);
             }
@@ -149,7 +149,7 @@ impl<M: StateMachine + Send> Node<M> {
                 self.explaining.hear(from, &bytes);
                 self.engine.receive(from, &bytes, now_ms);
                 let node = self.engine.replica().node();
-                self.watching.note(|it| it.note_receive(node, &bytes));
+                self.watching.record(|it| it.note_receive(node, &bytes));
                 drop(place);
             }
             Input::Arriving(from) => {
@@ -191,7 +191,7 @@ impl<M: StateMachine + Send> Node<M> {
             Input::Failed(stop) => return Err(stop),
             Input::Measure(sender) => {
                 let problems = &self.status.borrow().problems;
-                let metrics = metrics_of(
+                let metrics = render(
                     &self.engine,
                     &self.requests,
                     self.disk.times(),
@@ -218,7 +218,7 @@ impl<M: StateMachine + Send> Node<M> {
     }
 
     /// Creates a cluster of these nodes, unless there is one.
-    fn found(&mut self, nodes: Vec<Card>, now_ms: u64) {
+    fn found(&mut self, nodes: Vec<PeerInfo>, now_ms: u64) {
         let voters: Vec<_> = nodes.iter().map(|it| NodeId::new(it.id)).collect();
         if !self.engine.found(&voters) {
             return;
@@ -226,7 +226,7 @@ impl<M: StateMachine + Send> Node<M> {
         info!(?voters, "creates a cluster");
         // Each node also introduces itself. But if it loses its data before that, nobody would know its first store.
         let own = self.engine.replica().node().id().get();
-        for Card {
+        for PeerInfo {
             id, address, store, ..
         } in nodes.into_iter().filter(|it| it.id != own)
         {
@@ -265,13 +265,13 @@ impl<M: StateMachine + Send> Node<M> {
         outputs.map_err(Stop::of_engine)?;
         let node = self.engine.replica().node();
         self.watching
-            .note(|it| it.note_turn(node, is_timeout, &held));
+            .record(|it| it.record_turn(node, is_timeout, &held));
         if let Some(sentence) = news.map(|it| it.to_string()) {
             info!("{sentence}");
             self.watching
-                .note(|it| it.note(node, Did::Note, Some(&sentence)));
+                .record(|it| it.note(node, Did::Note, Some(&sentence)));
         }
-        if !self.watching.is_cut() {
+        if !self.watching.is_partitioned() {
             held.into_iter().for_each(|(to, frame)| send(to, frame));
         }
         self.begin_jobs();

@@ -23,7 +23,7 @@ pub(crate) const MAX_CONTENT: usize = MAX_FRAME - 64;
 
 /// A question of a client. Nodes before version 0.1.4 know the first three.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum Question {
+pub(crate) enum Request {
     /// A command, which is applied once for all questions with this session and number.
     Write {
         session: u64,
@@ -58,7 +58,7 @@ pub(crate) enum When {
     Changed(u64),
 }
 
-impl Question {
+impl Request {
     /// Returns whether the node waits for a change before it replies.
     pub(crate) fn is_watch(&self) -> bool {
         matches!(
@@ -74,7 +74,7 @@ impl Question {
 
 /// The answer to a question.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum Reply {
+pub(crate) enum Response {
     Written(#[serde(with = "at_once")] Vec<u8>),
     /// The client has the state already.
     Known,
@@ -100,7 +100,7 @@ pub(crate) enum Reply {
     Applied(String),
 }
 
-impl Reply {
+impl Response {
     /// Returns the bytes with which the reply ends.
     pub(crate) fn content(&self) -> &[u8] {
         match self {
@@ -138,7 +138,7 @@ impl Reply {
     }
 }
 
-impl From<engine::Error> for Reply {
+impl From<engine::Error> for Response {
     fn from(error: engine::Error) -> Self {
         match error {
             engine::Error::Busy | engine::Error::TimedOut => Self::Failed,

@@ -14,7 +14,7 @@ use crate::cluster::problems::exclusion;
 use crate::inbox::{Call, End, Input};
 use crate::protocol::failed_command;
 use crate::util::deadline;
-use crate::util::queue_limit::Room;
+use crate::util::queue_limit::QueueLimit;
 use crate::{Error, Problem, Status, Stop};
 
 mod operations;
@@ -48,9 +48,9 @@ pub use queries::Changes;
 /// ```
 pub struct Service<M: StateMachine + Send> {
     pub(crate) inbox: Sender<Input<M>>,
-    room: Room,
+    room: QueueLimit,
     /// Queries that pile up behind a long one must not take the places of writes.
-    queries: Room,
+    queries: QueueLimit,
     timeout: Duration,
     pub(crate) status: watch::Receiver<Status>,
     stop: watch::Receiver<Option<Stop>>,
@@ -65,8 +65,8 @@ impl<M: StateMachine + Send> Service<M> {
     ) -> Self {
         Self {
             inbox,
-            room: Room::new(),
-            queries: Room::new(),
+            room: QueueLimit::new(),
+            queries: QueueLimit::new(),
             timeout,
             status,
             stop,

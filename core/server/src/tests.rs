@@ -15,7 +15,7 @@ use crate::inbox::Input;
 use crate::node::INPUT_TIME;
 use crate::node::start::start;
 use crate::storage::log::{DiskFolder, Folder, LogStore, Sizes, StoreFile};
-use crate::storage::open::later;
+use crate::storage::open::deferred;
 use crate::storage::open::{open, owner};
 use crate::{Context, Error, Service, StateMachine, Stop};
 
@@ -117,7 +117,7 @@ async fn end_after(error: io::ErrorKind) -> Stop {
         Ok((store, Stored::default()))
     };
     let builder = Service::<Numbers>::builder(1, PathBuf::new()).timeout(TIMEOUT);
-    let plan = builder.plan(later(open)).unwrap();
+    let plan = builder.plan(deferred(open)).unwrap();
     let service = start::<Numbers>(plan).await.unwrap();
     assert_eq!(service.write(1).await, Ok(()));
     is_broken.store(true, Ordering::SeqCst);
@@ -157,7 +157,7 @@ async fn nodes_continue_from_snapshots() {
             .timeout(TIMEOUT)
             .first_nodes(nodes.clone());
         let open = Box::new(move || open(id, &folder));
-        let mut plan = builder.plan(later(open)).unwrap();
+        let mut plan = builder.plan(deferred(open)).unwrap();
         let replica = &mut plan.options.driver.replica;
         (replica.snapshot_after, replica.keep_bytes) = (50, 0);
         (replica.chunk_bytes, replica.max_snapshot_bytes_in_flight) = (100, 1_000);
@@ -242,7 +242,7 @@ async fn a_node_writes_and_restarts_while_a_snapshot_is_made() {
     let start_node = async || {
         let folder = folder.path().to_owned();
         let builder = Service::<Slow>::builder(1, &folder).timeout(TIMEOUT);
-        let mut plan = builder.plan(later(move || open(1, &folder))).unwrap();
+        let mut plan = builder.plan(deferred(move || open(1, &folder))).unwrap();
         plan.options.driver.replica.snapshot_after = 50;
         start::<Slow>(plan).await.unwrap()
     };

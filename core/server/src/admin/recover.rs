@@ -10,7 +10,7 @@ use raftbare_service::engine::{Member, Roster, Standing, entry_of, roster_in_log
 
 use crate::Stop;
 use crate::cluster::witness_links::{Place, is_of_cluster};
-use crate::net::handshake::{Details, Hello, greet};
+use crate::net::handshake::{Details, Hello, dial};
 use crate::net::tls::Tls;
 use crate::storage::log::Payload;
 use crate::storage::log::{LogStore, Store, StoreError};
@@ -136,7 +136,7 @@ impl Recovery {
         let own = self.replica.node().id().get();
         let members = self.roster.members().iter();
         for server in members.filter(|it| it.id != own && it.witness_address().is_none()) {
-            let greeted = greet(&server.address, &Hello::Witness, &Details::default(), tls).await;
+            let greeted = dial(&server.address, &Hello::Witness, &Details::default(), tls).await;
             if let Ok((_, Ok(card), Some(details))) = greeted
                 && card.store == server.store
                 && details.nodes.contains_key(&card.id)

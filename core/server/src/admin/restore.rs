@@ -92,7 +92,7 @@ fn restore_any(file: &Path, id: u64, folder: &Path) -> Result<(), Stop> {
         data_dir::make(folder).map_err(|error| cannot(&error))?;
         let made = LogStore::make(&path, owner(id), |store| {
             let restored = database::restore(file, folder)?;
-            markers::note_database(&unfinished)?;
+            markers::mark_database(&unfinished)?;
             markers::write(&unfinished, &restored.service)?;
             fill(store, id, restored.position, &restored.marker)
         });

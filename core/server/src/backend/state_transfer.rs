@@ -1,6 +1,6 @@
 //! Sends a state to a member that cannot apply a command. Raft sends it no snapshot, because its log is complete.
 //!
-//! The answer to [`Question::Transfer`] is a frame with the index and the length, and then frames with the bytes. A
+//! The answer to [`Request::Transfer`] is a frame with the index and the length, and then frames with the bytes. A
 //! database has an answer of its own.
 
 use std::io::{self, Write as _};
@@ -16,7 +16,7 @@ use crate::net::frames::{read_frame, read_value, write_frame, write_value};
 use crate::net::handshake::Hello;
 use crate::net::peers::Peers;
 use crate::net::stream::Stream;
-use crate::protocol::Question;
+use crate::protocol::Request;
 use crate::storage::spool::Spool;
 
 /// For each frame. The first one waits until the state is written.
@@ -45,7 +45,7 @@ async fn send_snapshot(to: &mut BufReader<Stream>, index: u64, spool: Spool) -> 
 /// Asks this member for its state, which follows on the connection.
 pub(crate) async fn ask(peers: &Peers, id: u64) -> io::Result<Stream> {
     let address = peers.links.address(id).unwrap_or_default();
-    let (mut stream, welcome, _) = peers.greet(&address, &Hello::Client).await?;
+    let (mut stream, welcome, _) = peers.dial(&address, &Hello::Client).await?;
     let card = welcome.and_then(|card| peers.identity.check(&card).map(|()| card));
     if card
         .map_err(|refusal| io::Error::other(refusal.to_string()))?
@@ -54,7 +54,7 @@ pub(crate) async fn ask(peers: &Peers, id: u64) -> io::Result<Stream> {
     {
         return Err(io::Error::other(format!("node {id} is not at {address}")));
     }
-    write_value(&mut stream, &Question::Transfer, Spool::PART).await?;
+    write_value(&mut stream, &Request::Transfer, Spool::PART).await?;
     Ok(stream)
 }
 

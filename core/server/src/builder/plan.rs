@@ -17,8 +17,8 @@ use crate::node::start::Plan;
 use crate::protocol::MAX_FRAME;
 use crate::rpc::read_sharing::Readers;
 use crate::storage::open::{Open, STORE};
-use crate::telemetry::watch_feed::Watching;
-use crate::util::queue_limit::Room;
+use crate::telemetry::watch_feed::Recorders;
+use crate::util::queue_limit::QueueLimit;
 
 impl<M: StateMachine + Send> Builder<M> {
     /// Checks the settings. The node gets its store from `open`.
@@ -29,7 +29,7 @@ impl<M: StateMachine + Send> Builder<M> {
         let timeout = self.timeout.saturating_add(Duration::from_secs(1));
         options.timeout_ms = u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX);
         // Those of this process, and those of clients, each with their queries.
-        options.max_requests = 4 * Room::PLACES;
+        options.max_requests = 4 * QueueLimit::PERMITS;
         options.driver.election_ms = 400;
         // Usually, a snapshot is due earlier, because of the bytes in the log.
         options.driver.replica.snapshot_after = 1_000_000;
@@ -80,7 +80,7 @@ impl<M: StateMachine + Send> Builder<M> {
             allows_bootstrap: self.allows_bootstrap,
             dialect: None,
             record: self.record,
-            watching: Watching::default(),
+            watching: Recorders::default(),
             folder: self.folder.join(STORE),
         })
     }

@@ -11,11 +11,11 @@ use tokio::task::unconstrained;
 use tokio::time::{Instant, Sleep, sleep, timeout};
 
 use crate::net::frames::{buffered, read_frame, write_value};
-use crate::net::handshake::{Details, Hello, Refusal, decode, greet};
+use crate::net::handshake::{Details, Hello, Refusal, decode, dial};
 use crate::net::links::MAX_GREETING;
 use crate::net::stream::Stream;
 use crate::net::tls::Tls;
-use crate::protocol::{MAX_FRAME, Members, Question, Reply};
+use crate::protocol::{MAX_FRAME, Members, Request, Response};
 
 /// The time that each byte of a command may take on its way: that of 1 Mbit/s.
 const PER_BYTE: Duration = Duration::from_micros(8);
@@ -23,8 +23,8 @@ const PER_BYTE: Duration = Duration::from_micros(8);
 #[derive(Debug)]
 pub(super) struct Connection {
     stream: BufReader<Stream>,
-    /// See [`Details::run`].
-    pub(super) run: u64,
+    /// See [`Details::incarnation`].
+    pub(super) incarnation: u64,
     /// Whether the node is from before version 0.1.4.
     is_old: bool,
 }
@@ -40,15 +40,15 @@ impl Connection {
             service: service.to_owned(),
             ..Details::default()
         };
-        let (stream, welcome, details) = greet(address, &Hello::Client, &own, tls).await?;
+        let (stream, welcome, details) = dial(address, &Hello::Client, &own, tls).await?;
         let card = welcome.map_err(|refusal| match refusal {
             Refusal::Full(_) => io::Error::other(refusal.to_string()),
             _ => io::Error::new(io::ErrorKind::InvalidData, refusal.to_string()),
         })?;
-        // With an older node, only the connection is known to stay with one run.
-        let run = details
+        // With an older node, only the connection is known to stay with one incarnation.
+        let incarnation = details
             .as_ref()
-            .map_or_else(|| RandomState::new().hash_one(()), |it| it.run);
+            .map_or_else(|| RandomState::new().hash_one(()), |it| it.incarnation);
         let is_old = details.is_none();
         let members = Members {
             cluster: card.cluster,
@@ -57,7 +57,7 @@ impl Connection {
         Ok((
             Self {
                 stream: buffered(stream),
-                run,
+                incarnation,
                 is_old,
             },
             members,
@@ -73,7 +73,7 @@ impl Connection {
     }
 
     /// Sends a question if the socket takes it at once, and closes the connection.
-    pub(super) fn tell(mut self, question: &Question) {
+    pub(super) fn tell(mut self, question: &Request) {
         let write = unconstrained(write_value(&mut self.stream, question, MAX_FRAME));
         let _ = pin!(write).poll(&mut Context::from_waker(Waker::noop()));
     }
@@ -81,14 +81,14 @@ impl Connection {
     /// Returns the reply, and the members if they have changed. Fails when no byte arrives for as long as `patience`.
     pub(super) async fn ask(
         &mut self,
-        question: &Question,
+        question: &Request,
         patience: Duration,
-    ) -> io::Result<(Reply, Option<Members>)> {
+    ) -> io::Result<(Response, Option<Members>)> {
         let len = match question {
-            Question::Write { command, .. } => u32::try_from(command.len()).unwrap_or(u32::MAX),
-            Question::Query { .. } if self.is_old => {
+            Request::Write { command, .. } => u32::try_from(command.len()).unwrap_or(u32::MAX),
+            Request::Query { .. } if self.is_old => {
                 let text = "the node answers no queries: upgrade all nodes, with `.queries()` in their builders";
-                return Ok((Reply::Invalid(text.into()), None));
+                return Ok((Response::Invalid(text.into()), None));
             }
             _ => 0,
         };

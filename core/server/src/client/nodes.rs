@@ -11,7 +11,7 @@ use tracing::warn;
 use super::connection::Connection;
 use crate::Error;
 use crate::net::tls::Tls;
-use crate::protocol::{Members, Question, Reply, WATCH};
+use crate::protocol::{Members, Request, Response, WATCH};
 use crate::util::lock::lock;
 
 /// How long a node may be silent before another one is asked. Each silence in a call adds as much.
@@ -75,12 +75,12 @@ impl Nodes {
         Err(failures.into_error(&this.given))
     }
 
-    /// Returns a reply, and the run of the node that gave it. `question` gets the run of the node that is asked.
+    /// Returns a reply, and the incarnation of the node that gave it. `question` gets the incarnation of the node that is asked.
     pub(super) async fn ask(
         &self,
         limit: Duration,
-        mut question: impl FnMut(u64) -> Question,
-    ) -> Result<(Reply, u64), Error> {
+        mut question: impl FnMut(u64) -> Request,
+    ) -> Result<(Response, u64), Error> {
         let (mut begun, mut failures) = (Instant::now(), Failures::default());
         while begun.elapsed() < limit {
             let address = lock(&self.known).present.clone();
@@ -88,7 +88,7 @@ impl Nodes {
             let attempt = async {
                 let left = || limit.saturating_sub(begun.elapsed());
                 let mut connection = timeout(left(), self.take(&address)).await??;
-                let question = question(connection.run);
+                let question = question(connection.incarnation);
                 let answer = if question.is_watch() {
                     // The first wait for a change is no failure, so its time does not count.
                     let asked = Instant::now();
@@ -100,15 +100,17 @@ impl Nodes {
                 } else {
                     timeout(left(), connection.ask(&question, patience)).await?
                 };
-                let ((reply, members), run) = (answer?, connection.run);
+                let ((reply, members), incarnation) = (answer?, connection.incarnation);
                 self.keep(&address, connection);
                 self.learn(members.unwrap_or_default());
-                Ok((reply, run))
+                Ok((reply, incarnation))
             };
             let error = match attempt.await {
-                Ok((Reply::Invalid(reason), _)) => return Err(Error::Invalid(reason)),
-                Ok((Reply::Failed, _)) => io::Error::other("the node cannot answer now"),
-                Ok((Reply::Excluded(reason), _)) => io::Error::new(ErrorKind::InvalidData, reason),
+                Ok((Response::Invalid(reason), _)) => return Err(Error::Invalid(reason)),
+                Ok((Response::Failed, _)) => io::Error::other("the node cannot answer now"),
+                Ok((Response::Excluded(reason), _)) => {
+                    io::Error::new(ErrorKind::InvalidData, reason)
+                }
                 Ok(answer) => return Ok(answer),
                 Err(error) => error,
             };
@@ -119,7 +121,7 @@ impl Nodes {
     }
 
     /// Sends a last question, if that is possible without waiting.
-    pub(super) fn tell(&self, question: &Question) {
+    pub(super) fn tell(&self, question: &Request) {
         if let Some(connection) = lock(&self.known).idle.pop() {
             connection.tell(question);
         }

@@ -8,7 +8,7 @@ use raftbare_service::{Queries, decode};
 use super::Client;
 use crate::Error;
 use crate::protocol::format::Format;
-use crate::protocol::{Question, Reply, When};
+use crate::protocol::{Request, Response, When};
 
 /// The bytes of a query.
 type Encoded = Result<Arc<Vec<u8>>, Error>;
@@ -38,14 +38,14 @@ impl<M: Queries> Client<M> {
     /// Returns an answer, and its digest.
     async fn find(&self, query: Encoded, when: When) -> Result<(u64, M::Found), Error> {
         let query = query?;
-        let question = |_| Question::Query {
+        let question = |_| Request::Query {
             when,
             query: query.clone(),
         };
         loop {
             return match self.nodes.ask(self.timeout, question).await?.0 {
-                Reply::Known => continue,
-                Reply::Found { digest, bytes } => {
+                Response::Known => continue,
+                Response::Found { digest, bytes } => {
                     decode(&bytes).map(|it| (digest, it)).ok_or_else(|| {
                         Error::Invalid(
                             "this program cannot read the answer to the query: upgrade it".into(),

@@ -5,7 +5,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
-use crate::protocol::Question;
+use crate::protocol::Request;
 use crate::util::lock::lock;
 
 /// The cluster forgets a session after a day without a write. It surely remembers one for this time.
@@ -64,10 +64,10 @@ impl Sessions {
     }
 
     /// Returns the last question of a client, if it leaves answers behind.
-    pub(super) fn end(&self) -> Option<Question> {
+    pub(super) fn end(&self) -> Option<Request> {
         let present = lock(&self.0);
         let session = lock(&present);
-        session.has_long_answers.then(|| Question::End {
+        session.has_long_answers.then(|| Request::End {
             session: session.id,
             open_from: session.next,
         })
@@ -104,7 +104,7 @@ pub(super) struct Write {
 
 impl Write {
     /// Returns the question for the next attempt.
-    pub(super) fn question(&mut self, command: &[u8]) -> Question {
+    pub(super) fn question(&mut self, command: &[u8]) -> Request {
         let mut session = lock(&self.session);
         // Until a write was answered, the cluster may not know the session.
         let open_from = session
@@ -114,7 +114,7 @@ impl Write {
             .map_or(1, |it| *it);
         self.is_opening = open_from == 1;
         session.openings += usize::from(self.is_opening);
-        Question::Write {
+        Request::Write {
             session: session.id,
             number: self.number,
             open_from,

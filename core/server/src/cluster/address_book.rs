@@ -31,7 +31,7 @@ impl Directory {
         peers: &Peers,
     ) -> bool {
         if !engine.replica().node().config().voters.is_empty() {
-            peers.identity.note_cluster();
+            peers.identity.clear_first_nodes();
         }
         let roster = engine.replicated().roster();
         if engine.applied() < self.from || engine.is_rebuilding() || *roster == self.roster {

@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
-use crate::net::handshake::Card;
+use crate::net::handshake::PeerInfo;
 use crate::net::peers::Peers;
 use crate::{Problem, Status};
 
@@ -33,7 +33,7 @@ const GRACE: Duration = Duration::from_secs(3);
 pub(crate) struct Report {
     pub(crate) problems: Vec<Problem>,
     /// The nodes of the cluster that this node must create now.
-    pub(crate) founders: Option<Vec<Card>>,
+    pub(crate) founders: Option<Vec<PeerInfo>>,
 }
 
 #[derive(Debug)]
@@ -49,7 +49,7 @@ pub(crate) struct Scout {
 }
 
 /// The card of a node, and the addresses that it knows.
-type Found = (Card, BTreeMap<u64, String>);
+type Found = (PeerInfo, BTreeMap<u64, String>);
 
 #[derive(Debug)]
 struct Missed {
@@ -83,7 +83,7 @@ impl Scout {
             // On a machine that is too busy for handshakes, more of them would not help.
             sleep(FOUNDING.max(begun.elapsed())).await;
             let end = Instant::now() + CALM;
-            while self.peers.identity.card().first_nodes.is_none() && Instant::now() < end {
+            while self.peers.identity.info().first_nodes.is_none() && Instant::now() < end {
                 let is_woken = timeout(TROUBLED, self.peers.changed.notified())
                     .await
                     .is_ok();
@@ -100,7 +100,7 @@ impl Scout {
     /// The node with the lowest number creates the cluster, once all first nodes are up and new. If fewer were enough, a
     /// node that has lost its data could create a second cluster while others are down.
     async fn round(&mut self) -> Report {
-        let own = self.peers.identity.card();
+        let own = self.peers.identity.info();
         let others = self.others(&own);
         self.missing.retain(|id, _| others.contains(id));
         let mut searches = JoinSet::new();
@@ -135,10 +135,10 @@ impl Scout {
         Report { problems, founders }
     }
 
-    fn others(&self, own: &Card) -> Vec<u64> {
+    fn others(&self, own: &PeerInfo) -> Vec<u64> {
         let mut ids: Vec<_> = match &own.first_nodes {
             Some(nodes) => nodes.keys().copied().collect(),
-            None if !self.status.borrow().has_vote => self.peers.heard_of(),
+            None if !self.status.borrow().has_vote => self.peers.known_ids(),
             None => self
                 .status
                 .borrow()
@@ -218,14 +218,14 @@ async fn visit(peers: &Peers, to: u64, address: &str) -> Result<Found, Missed> {
             "the address is not known yet".to_owned(),
         ));
     }
-    let greeted = peers.visit(to, address).await;
+    let greeted = peers.probe(to, address).await;
     let (welcome, details) = greeted.map_err(|error| match error.kind() {
         ErrorKind::InvalidData => missed(Problem::RefusedBy { node }, error.to_string()),
         _ => missed(Problem::Unreachable { node }, error.to_string()),
     })?;
     // A stranger at an old address must not stop this node.
     if peers.links.address(to).as_deref() == Some(address) {
-        identity.obey(&welcome);
+        identity.stop_if_refused(&welcome);
     }
     let card = identity.check_welcome(to, welcome);
     let card = card.map_err(|refusal| missed(Problem::RefusedBy { node }, refusal.to_string()))?;

@@ -96,8 +96,7 @@ async fn ask(
     heard: &mut Instant,
 ) -> io::Result<Joined> {
     let identity = &peers.identity;
-    let (mut stream, welcome, details) =
-        peers.greet(address, &Hello::Join(identity.card())).await?;
+    let (mut stream, welcome, details) = peers.dial(address, &Hello::Join(identity.info())).await?;
     match welcome.and_then(|card| identity.check(&card).map(|()| card)) {
         Ok(card) => identity.expect_cluster(card.cluster),
         Err(refusal) => return Ok(Err(refusal.to_string())),

@@ -16,8 +16,8 @@ use tokio::sync::watch;
 use crate::admin::recover::Recovery;
 use crate::cluster::witness_links;
 use crate::inbox::{self, Call};
-use crate::net::accept::{Place, accept};
-use crate::net::handshake::{Card, Details, Hello, Refusal, Welcome, decode};
+use crate::net::accept::{ConnectionPermit, accept};
+use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, Welcome, decode};
 use crate::net::stream::Stream;
 use crate::node::start::launch;
 use crate::rpc::connection::Connections;
@@ -198,7 +198,9 @@ impl<M: StateMachine + Send> Access<M> {
 
     /// Passes on the frames of a node that has shown no card, until the roster lists its number.
     pub async fn serve_without_card(&self, incoming: Incoming, from: u64) -> io::Result<()> {
-        self.0.take_frames(incoming.stream, Card::blank(from)).await
+        self.0
+            .take_frames(incoming.stream, PeerInfo::legacy(from))
+            .await
     }
 
     pub fn log_refusal(&self, incoming: &Incoming, reason: &str) {
@@ -207,7 +209,7 @@ impl<M: StateMachine + Send> Access<M> {
 
     /// Returns the place for a client, if there is one.
     #[must_use]
-    pub fn place(&self) -> Option<Place> {
+    pub fn place(&self) -> Option<ConnectionPermit> {
         self.0.clients.take()
     }
 
@@ -219,7 +221,10 @@ impl<M: StateMachine + Send> Access<M> {
     /// Returns the identities of the store and of this run.
     #[must_use]
     pub fn identities(&self) -> (u64, u64) {
-        (self.0.identity.card().store, self.0.identity.details().run)
+        (
+            self.0.identity.info().store,
+            self.0.identity.details().incarnation,
+        )
     }
 
     /// Returns whether the log lists a member, even if that entry is not known to be committed.

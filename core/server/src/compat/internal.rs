@@ -2,6 +2,9 @@
 
 pub mod accept {
     pub use crate::net::accept::*;
+
+    #[deprecated = "renamed to `ConnectionPermit`"]
+    pub type Place = ConnectionPermit;
 }
 
 pub mod checksum {

@@ -1,4 +1,4 @@
-//! [`Gather`]: requests that go to the thread of the node together.
+//! [`Batcher`]: requests that go to the thread of the node together.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -6,12 +6,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 use crate::util::tasks::task;
 
 /// Collects what all tasks that are ready have for another thread. To wake that thread takes longer than a request.
-pub(crate) struct Gather<T> {
+pub(crate) struct Batcher<T> {
     waiting: Arc<Mutex<Vec<T>>>,
     send: Arc<dyn Fn(Vec<T>) + Send + Sync>,
 }
 
-impl<T: Send + 'static> Gather<T> {
+impl<T: Send + 'static> Batcher<T> {
     pub(crate) fn new(send: impl Fn(Vec<T>) + Send + Sync + 'static) -> Self {
         Self {
             waiting: Arc::default(),
@@ -35,15 +35,15 @@ impl<T: Send + 'static> Gather<T> {
     }
 }
 
-impl<T> Clone for Gather<T> {
+impl<T> Clone for Batcher<T> {
     fn clone(&self) -> Self {
         let (waiting, send) = (self.waiting.clone(), self.send.clone());
         Self { waiting, send }
     }
 }
 
-impl<T> fmt::Debug for Gather<T> {
+impl<T> fmt::Debug for Batcher<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Gather").finish_non_exhaustive()
+        f.debug_struct("Batcher").finish_non_exhaustive()
     }
 }

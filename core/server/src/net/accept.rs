@@ -13,7 +13,7 @@ use crate::util::tasks::{Task, task};
 
 mod pending;
 
-pub use pending::Place;
+pub use pending::ConnectionPermit;
 use pending::{Greetings, Serve};
 
 /// Number of files that the process needs besides its clients: for the store, the other nodes, and greetings.
@@ -42,9 +42,9 @@ impl Clients {
 
     /// Returns the place for a client, if there is one.
     #[must_use]
-    pub fn take(&self) -> Option<Place> {
+    pub fn take(&self) -> Option<ConnectionPermit> {
         let permit = self.free.clone().try_acquire_owned().ok()?;
-        Some(Place(Arc::new(permit)))
+        Some(ConnectionPermit(Arc::new(permit)))
     }
 }
 
@@ -69,7 +69,7 @@ pub fn raise_file_limit() {
 /// Serves each connection in a task of its own. `serve` must drop the place as soon as it knows who is there.
 pub fn accept<F>(
     listener: TcpListener,
-    serve: impl Fn(TcpStream, Place) -> F + Send + Sync + 'static,
+    serve: impl Fn(TcpStream, ConnectionPermit) -> F + Send + Sync + 'static,
 ) -> Task
 where
     F: Future<Output = io::Result<()>> + Send + 'static,
@@ -122,7 +122,7 @@ mod tests {
     use super::*;
 
     /// Waits forever for a greeting of two bytes, then echoes.
-    async fn echo(mut stream: TcpStream, greeting: Place) -> io::Result<()> {
+    async fn echo(mut stream: TcpStream, greeting: ConnectionPermit) -> io::Result<()> {
         stream.read_u16().await?;
         drop(greeting);
         let (mut from, mut to) = stream.split();

@@ -19,7 +19,7 @@ use crate::net::tls::Tls;
 
 /// The card of a node, which it shows when it connects.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Card {
+pub(crate) struct PeerInfo {
     pub(crate) id: u64,
     /// The address for other nodes. Empty if nobody needs it.
     pub(crate) address: String,
@@ -30,9 +30,9 @@ pub(crate) struct Card {
     pub(crate) first_nodes: Option<BTreeMap<u64, String>>,
 }
 
-impl Card {
+impl PeerInfo {
     /// Stands in for a node whose program shows no card.
-    pub(crate) fn blank(id: u64) -> Self {
+    pub(crate) fn legacy(id: u64) -> Self {
         Self {
             id,
             address: String::new(),
@@ -51,15 +51,15 @@ pub(crate) enum Hello {
     /// The nodes of the key-value server begin with this number.
     Reserved,
     /// A node, which expects node `to` at the other end. Its frames follow.
-    Node { to: u64, card: Card },
+    Node { to: u64, card: PeerInfo },
     /// A node that wants to become a member. The other end answers when it is one.
-    Join(Card),
+    Join(PeerInfo),
     /// A server that looks for a witness, which answers with [`Refusal::Witness`], or a witness or `recover` that asks
     /// for the card of a server. Since version 0.1.4.
     Witness,
 }
 
-pub(crate) type Welcome = Result<Card, Refusal>;
+pub(crate) type Welcome = Result<PeerInfo, Refusal>;
 
 /// The part of a greeting that versions before 0.1.4 neither send nor read.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -68,7 +68,7 @@ pub(crate) struct Details {
     pub(crate) service: String,
     /// Drawn at each start of a node. An index names a state only within one run, because `restore` and `recover` use
     /// indexes again.
-    pub(crate) run: u64,
+    pub(crate) incarnation: u64,
     /// In a welcome, the addresses of the members.
     pub(crate) nodes: BTreeMap<u64, String>,
 }
@@ -79,7 +79,7 @@ pub(crate) enum Refusal {
     OtherNode { expected: u64, found: u64 },
     OtherCluster(u64),
     OtherList(u64, u64),
-    NumberUsed(u64),
+    IdUsed(u64),
     Removed(u64),
     NoAddress(u64),
     Full(u64),
@@ -90,7 +90,7 @@ pub(crate) enum Refusal {
 impl Refusal {
     /// Returns whether the refused node must stop, because it can never work in this cluster.
     pub(crate) fn is_final(&self) -> bool {
-        matches!(self, Self::NumberUsed(_) | Self::Removed(_))
+        matches!(self, Self::IdUsed(_) | Self::Removed(_))
     }
 }
 
@@ -110,7 +110,7 @@ impl fmt::Display for Refusal {
                 f,
                 "nodes {a} and {b} have different `first_nodes`: give all nodes the same list"
             ),
-            Self::NumberUsed(id) => write!(
+            Self::IdUsed(id) => write!(
                 f,
                 "the cluster knows another node {id}. If the volume of node {id} is missing, mount it. If node {id} has lost its \
                  data, it has forgotten its votes, too: remove it, then let a new node join with a node ID that was never used"
@@ -141,15 +141,15 @@ impl fmt::Display for Refusal {
 }
 
 /// A new connection, and the answer of the other end.
-pub(crate) type Greeted = (Stream, Welcome, Option<Details>);
+pub(crate) type Dialed = (Stream, Welcome, Option<Details>);
 
 /// Connects to an address, and returns the answer to a greeting.
-pub(crate) async fn greet(
+pub(crate) async fn dial(
     address: &str,
     hello: &Hello,
     details: &Details,
     tls: Option<&Tls>,
-) -> io::Result<Greeted> {
+) -> io::Result<Dialed> {
     check_address(address).map_err(|text| io::Error::new(io::ErrorKind::InvalidInput, text))?;
     let (stream, answer) = connect(address, &encode(&(hello, details)), tls).await?;
     let (welcome, details) = decode(&answer)?;
@@ -157,7 +157,7 @@ pub(crate) async fn greet(
 }
 
 /// Reads the first frame of a connection that has come in.
-pub(crate) async fn read_greeting(
+pub(crate) async fn read_hello(
     stream: TcpStream,
     tls: Option<&Tls>,
 ) -> io::Result<(BufReader<Stream>, Vec<u8>)> {

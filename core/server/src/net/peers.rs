@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use tokio::sync::Notify;
 
 use crate::net::handshake::verify_peer::Identity;
-use crate::net::handshake::{Details, Greeted, Hello, Welcome, greet};
+use crate::net::handshake::{Details, Dialed, Hello, Welcome, dial};
 use crate::net::links::{Greeter as _, Links, connect};
 use crate::net::tls::Tls;
 use crate::util::lock::lock;
@@ -33,7 +33,7 @@ impl Peers {
         tls: Option<Tls>,
         routes: BTreeMap<u64, String>,
     ) -> Self {
-        let own = identity.card();
+        let own = identity.info();
         let this = Self {
             identity,
             links,
@@ -76,14 +76,14 @@ impl Peers {
     /// Returns the addresses of all other nodes that this one has heard of.
     pub(crate) fn others(&self) -> Vec<String> {
         let ids = self
-            .heard_of()
+            .known_ids()
             .into_iter()
             .filter(|id| *id != self.identity.id());
         self.addresses(ids).into_values().collect()
     }
 
     /// Returns the numbers of all nodes that this one has heard of, without those that were removed.
-    pub(crate) fn heard_of(&self) -> Vec<u64> {
+    pub(crate) fn known_ids(&self) -> Vec<u64> {
         let ids: Vec<_> = lock(&self.confirmed).keys().copied().collect();
         ids.into_iter()
             .filter(|id| !self.identity.is_removed(*id))
@@ -97,7 +97,7 @@ impl Peers {
     }
 
     /// Greets a node as a link does, and returns its answer.
-    pub(crate) async fn visit(
+    pub(crate) async fn probe(
         &self,
         to: u64,
         address: &str,
@@ -107,7 +107,7 @@ impl Peers {
     }
 
     /// Connects to an address, and returns the answer to a greeting.
-    pub(crate) async fn greet(&self, address: &str, hello: &Hello) -> io::Result<Greeted> {
-        greet(address, hello, &self.identity.details(), self.tls.as_ref()).await
+    pub(crate) async fn dial(&self, address: &str, hello: &Hello) -> io::Result<Dialed> {
+        dial(address, hello, &self.identity.details(), self.tls.as_ref()).await
     }
 }

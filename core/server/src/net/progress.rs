@@ -1,4 +1,4 @@
-//! [`Arriving`]: reports the progress of a frame that takes long to arrive.
+//! [`ProgressReader`]: reports the progress of a frame that takes long to arrive.
 
 use std::io;
 use std::pin::Pin;
@@ -11,14 +11,14 @@ use tokio::io::{AsyncRead, ReadBuf};
 const INTERVAL: Duration = Duration::from_millis(50);
 
 /// A reader for one frame. It calls `report` as long as further bytes arrive, but not for a frame that arrives at once.
-pub(crate) struct Arriving<'a, R, F> {
+pub(crate) struct ProgressReader<'a, R, F> {
     reader: &'a mut R,
     report: F,
     /// The time of the last report, or of the first byte.
     since: Option<Instant>,
 }
 
-impl<'a, R, F> Arriving<'a, R, F> {
+impl<'a, R, F> ProgressReader<'a, R, F> {
     pub(crate) fn new(reader: &'a mut R, report: F) -> Self {
         Self {
             reader,
@@ -28,7 +28,7 @@ impl<'a, R, F> Arriving<'a, R, F> {
     }
 }
 
-impl<R: AsyncRead + Unpin, F: Fn() + Unpin> AsyncRead for Arriving<'_, R, F> {
+impl<R: AsyncRead + Unpin, F: Fn() + Unpin> AsyncRead for ProgressReader<'_, R, F> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,

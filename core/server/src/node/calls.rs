@@ -21,7 +21,7 @@ impl<M: StateMachine + Send> Node<M> {
         match begun {
             Ok(id) => drop(self.waiting.insert(id, (kind, then))),
             Err(error) => {
-                self.requests.note(kind, false);
+                self.requests.record(kind, false);
                 self.end(kind, then, Err(error));
             }
         }
@@ -31,7 +31,7 @@ impl<M: StateMachine + Send> Node<M> {
     pub(super) fn end_calls(&mut self, answers: Vec<(RequestId, Result<Vec<u8>, Error>)>) {
         for (id, answer) in answers {
             if let Some((kind, then)) = self.waiting.remove(&id) {
-                self.requests.note(kind, answer.is_ok());
+                self.requests.record(kind, answer.is_ok());
                 self.end(kind, then, answer);
             }
         }

@@ -35,9 +35,9 @@ use crate::rpc::read_sharing::Readers;
 use crate::storage::disk::Disk;
 use crate::storage::open::{DAMAGED, MAX_ROSTER, Open, failure};
 use crate::telemetry::gauges::Gauges;
-use crate::telemetry::metrics::{Requests, Work};
+use crate::telemetry::metrics::{RequestCounts, Work};
 use crate::telemetry::recorder::{Did, Recorder};
-use crate::telemetry::watch_feed::Watching;
+use crate::telemetry::watch_feed::Recorders;
 use crate::util::panics::text_of;
 use crate::util::tasks::job;
 use crate::{Service, Status, Stop};
@@ -56,7 +56,7 @@ pub(crate) struct Plan<M> {
     pub(crate) dialect: Option<Arc<dyn Dialect>>,
     /// The file for a recording.
     pub(crate) record: Option<PathBuf>,
-    pub(crate) watching: Watching,
+    pub(crate) watching: Recorders,
 }
 
 /// Starts a node on threads of its own.
@@ -189,7 +189,7 @@ fn begin<M: StateMachine + Send>(
             .push(Recorder::open(&file, count).map_err(cannot)?);
     }
     watching.find_watcher()?;
-    watching.note(|it| it.note(node, Did::Start, None));
+    watching.record(|it| it.note(node, Did::Start, None));
     let is_new = node.config().unique_nodes().next().is_none() && !join::has_begun(&folder);
     // Before a node that is alone takes the lead.
     let explaining = Explaining::new(node, 0);
@@ -258,7 +258,7 @@ fn begin<M: StateMachine + Send>(
         status,
         waiting: HashMap::new(),
         last_steps: Vec::new(),
-        requests: Requests::default(),
+        requests: RequestCounts::default(),
         leaving: None,
         peeks: Vec::new(),
         exports: Vec::new(),

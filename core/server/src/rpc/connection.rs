@@ -17,24 +17,24 @@ use tracing::info;
 
 use crate::Status;
 use crate::backend::state_transfer;
-use crate::inbox::batcher::Gather;
+use crate::inbox::batcher::Batcher;
 use crate::inbox::{Call, Input, Then, export};
-use crate::net::accept::{Clients, Place};
+use crate::net::accept::{Clients, ConnectionPermit};
 use crate::net::frames::{read_frame, read_value, write_long, write_value};
-use crate::net::handshake::refusal_log::Refusals;
+use crate::net::handshake::refusal_log::RefusalLog;
 use crate::net::handshake::verify_peer::Identity;
 use crate::net::handshake::{
-    Card, Details, Hello, Refusal, Welcome, decode, encode, read_greeting,
+    Details, Hello, PeerInfo, Refusal, Welcome, decode, encode, read_hello,
 };
 use crate::net::links::MAX_GREETING;
 use crate::net::peers::Peers;
-use crate::net::progress::Arriving;
+use crate::net::progress::ProgressReader;
 use crate::net::stream::Stream;
 use crate::net::tls::Tls;
 use crate::protocol::format::Format;
-use crate::protocol::{Members, Question};
+use crate::protocol::{Members, Request};
 use crate::rpc::read_sharing::Readers;
-use crate::util::queue_limit::Room;
+use crate::util::queue_limit::QueueLimit;
 
 mod membership;
 
@@ -49,15 +49,15 @@ pub(crate) struct Connections<M> {
     pub(crate) inbox: Sender<Input<M>>,
     pub(crate) status: watch::Receiver<Status>,
     /// For the frames of other nodes.
-    room: Room,
-    pub(crate) calls: Gather<(Call, Then<M>)>,
+    room: QueueLimit,
+    pub(crate) calls: Batcher<(Call, Then<M>)>,
     /// For the questions of clients.
-    pub(crate) questions: Room,
-    pub(crate) queries: Room,
+    pub(crate) questions: QueueLimit,
+    pub(crate) queries: QueueLimit,
     pub(crate) readers: Arc<Readers<M>>,
     pub(crate) max_frame: usize,
     pub(crate) tls: Option<Tls>,
-    pub(crate) refusals: Refusals,
+    pub(crate) refusals: RefusalLog,
     pub(crate) clients: Clients,
 }
 
@@ -95,22 +95,26 @@ impl<M: StateMachine + Send> Connections<M> {
             identity: peers.identity.clone(),
             peers,
             // If the node has stopped, this drops the senders of the answers.
-            calls: Gather::new(move |all| drop(calls.send(Input::Calls(all)))),
+            calls: Batcher::new(move |all| drop(calls.send(Input::Calls(all)))),
             inbox,
             status,
-            room: Room::new(),
-            questions: Room::new(),
-            queries: Room::new(),
+            room: QueueLimit::new(),
+            questions: QueueLimit::new(),
+            queries: QueueLimit::new(),
             readers: Arc::new(readers),
             max_frame,
             tls,
-            refusals: Refusals::default(),
+            refusals: RefusalLog::default(),
             clients: Clients::new(),
         }
     }
 
     /// Serves a connection until it ends.
-    pub(crate) async fn serve(self, stream: TcpStream, greeting: Place) -> io::Result<()> {
+    pub(crate) async fn serve(
+        self,
+        stream: TcpStream,
+        greeting: ConnectionPermit,
+    ) -> io::Result<()> {
         let from = stream.peer_addr()?.ip();
         let greeted = self.greet(stream).await;
         let greeted = greeted.and_then(|(stream, hello)| Ok((stream, decode(&hello)?)));
@@ -169,7 +173,7 @@ impl<M: StateMachine + Send> Connections<M> {
         if let Hello::Node { to, card } = hello
             && *to == self.identity.id()
             && card.cluster.is_some()
-            && match self.identity.card().cluster {
+            && match self.identity.info().cluster {
                 None => self.identity.waits_to_bootstrap_alone(),
                 own => own != card.cluster,
             }
@@ -184,13 +188,13 @@ impl<M: StateMachine + Send> Connections<M> {
         &self,
         stream: TcpStream,
     ) -> io::Result<(BufReader<Stream>, Vec<u8>)> {
-        read_greeting(stream, self.tls.as_ref()).await
+        read_hello(stream, self.tls.as_ref()).await
     }
 
     fn welcome(&self, hello: &Hello, details: Option<&Details>) -> Welcome {
         self.identity
             .check_service(details.map_or("", |it| &it.service))?;
-        let own = self.identity.card();
+        let own = self.identity.info();
         match hello {
             Hello::Node { to, .. } if *to != own.id => {
                 let (expected, found) = (*to, own.id);
@@ -212,7 +216,7 @@ impl<M: StateMachine + Send> Connections<M> {
         let mut ids: Vec<_> = self.identity.listed().into_keys().collect();
         ids.extend(self.status.borrow().members.iter().map(|it| it.id));
         Members {
-            cluster: self.identity.card().cluster,
+            cluster: self.identity.info().cluster,
             nodes: self.peers.addresses(ids.into_iter()),
         }
     }
@@ -221,14 +225,14 @@ impl<M: StateMachine + Send> Connections<M> {
     pub(crate) async fn take_frames(
         &self,
         mut stream: BufReader<Stream>,
-        card: Card,
+        card: PeerInfo,
     ) -> io::Result<()> {
         // It knows best where it is.
         self.peers.confirm(card.id, card.address.clone());
         let mut version = self.identity.version();
         loop {
             let report = || drop(self.inbox.send(Input::Arriving(NodeId::new(card.id))));
-            let mut stream = Arriving::new(&mut stream, report);
+            let mut stream = ProgressReader::new(&mut stream, report);
             let frame = timeout(IDLE, read_frame(&mut stream, self.max_frame)).await??;
             let place = self.room.take(frame.len()).await;
             let present = self.identity.version();
@@ -260,7 +264,7 @@ impl<M: StateMachine + Send> Connections<M> {
         let (mut sent, max) = (None, self.max_frame);
         loop {
             let question = timeout(IDLE, read_value(&mut stream, max)).await??;
-            if let Question::Transfer = question {
+            if let Request::Transfer = question {
                 let state = export(&self.inbox, false).await;
                 return state_transfer::send(&mut stream, state.ok_or(io::ErrorKind::BrokenPipe)??)
                     .await;

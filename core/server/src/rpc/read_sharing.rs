@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use serde::Serialize;
 
-use crate::protocol::Reply;
+use crate::protocol::Response;
 use crate::protocol::format::{Find, Format};
 use crate::util::lock::lock;
 
@@ -41,7 +41,7 @@ impl<M: Serialize> Readers<M> {
     }
 
     /// Returns the reply for a client that needs a state of at least this index, if there is one already.
-    pub(crate) fn recall(&self, format: Format, at_least: u64) -> Option<Reply> {
+    pub(crate) fn recall(&self, format: Format, at_least: u64) -> Option<Response> {
         let encoded = lock(&self.encoded[format as usize]);
         let holds = |it: &&Encoded| {
             it.index >= at_least || (it.bytes.is_err() && it.at.elapsed() < Self::REFUSED)
@@ -50,7 +50,7 @@ impl<M: Serialize> Readers<M> {
     }
 
     /// Returns the reply with the state of this index, and keeps it for other clients.
-    pub(crate) fn encode(&self, format: Format, state: &M, index: u64) -> Reply {
+    pub(crate) fn encode(&self, format: Format, state: &M, index: u64) -> Response {
         let place = &self.encoded[format as usize];
         let (old, begun) = (lock(place).take(), Instant::now());
         drop(old);
@@ -70,11 +70,11 @@ impl<M: Serialize> Readers<M> {
 }
 
 impl Encoded {
-    fn reply(&self) -> Reply {
+    fn reply(&self) -> Response {
         let index = self.index;
         self.bytes
             .clone()
-            .map_or_else(Reply::Invalid, |bytes| Reply::State { index, bytes })
+            .map_or_else(Response::Invalid, |bytes| Response::State { index, bytes })
     }
 }
 

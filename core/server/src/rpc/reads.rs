@@ -10,7 +10,7 @@ use tokio::time::{sleep, timeout};
 use crate::cluster::problems::exclusion;
 use crate::inbox::{Call, End};
 use crate::protocol::format::Format;
-use crate::protocol::{Reply, WATCH, WATCH_PAUSE, When};
+use crate::protocol::{Response, WATCH, WATCH_PAUSE, When};
 use crate::rpc::connection::Connections;
 use crate::rpc::read_sharing::Budget;
 
@@ -24,19 +24,19 @@ const PER_BYTE: Duration = Duration::from_nanos(3);
 
 impl<M: StateMachine + Send> Connections<M> {
     /// Returns a fresh state, unless it is the one of this index.
-    pub(crate) async fn fresh_state(&self, known: u64, format: Format) -> Reply {
+    pub(crate) async fn fresh_state(&self, known: u64, format: Format) -> Response {
         if let Some(refusal) = self.refusal(format).await {
             return refusal;
         }
         match self.call(Call::Read, |end| end.applied).await {
-            Some(Ok(index)) if index == known => Reply::Known,
+            Some(Ok(index)) if index == known => Response::Known,
             Some(Ok(index)) => self.state(index, format, MAX_DELAY).await,
             Some(Err(error)) => error.into(),
-            None => Reply::Failed,
+            None => Response::Failed,
         }
     }
 
-    pub(crate) async fn next_state(&self, known: u64, format: Format) -> Reply {
+    pub(crate) async fn next_state(&self, known: u64, format: Format) -> Response {
         if let Some(refusal) = self.refusal(format).await {
             return refusal;
         }
@@ -51,13 +51,13 @@ impl<M: StateMachine + Send> Connections<M> {
                 self.state(index, format, WATCH.saturating_sub(begun.elapsed()))
                     .await
             }
-            Ok(None) => Reply::Failed,
+            Ok(None) => Response::Failed,
             Err(_) => self.unchanged(),
         }
     }
 
     /// Repeats a recent refusal of the state, without any work for the node.
-    async fn refusal(&self, format: Format) -> Option<Reply> {
+    async fn refusal(&self, format: Format) -> Option<Response> {
         let refusal = self.readers.recall(format, u64::MAX)?;
         self.readers.states.spend(10 * PER_QUESTION);
         self.pause(&self.readers.states, MAX_DELAY / 10).await;
@@ -65,7 +65,7 @@ impl<M: StateMachine + Send> Connections<M> {
     }
 
     /// Returns a state of at least this index.
-    async fn state(&self, index: u64, format: Format, max_delay: Duration) -> Reply {
+    async fn state(&self, index: u64, format: Format, max_delay: Duration) -> Response {
         self.pause(&self.readers.states, max_delay).await;
         // Those who have waited together get the same state.
         let (readers, index) = (
@@ -84,7 +84,7 @@ impl<M: StateMachine + Send> Connections<M> {
         reply
     }
 
-    pub(crate) async fn query(&self, query: Arc<Vec<u8>>, when: When, format: Format) -> Reply {
+    pub(crate) async fn query(&self, query: Arc<Vec<u8>>, when: When, format: Format) -> Response {
         let begun = Instant::now();
         let max_delay = if matches!(when, When::Changed(_)) {
             WATCH
@@ -96,13 +96,13 @@ impl<M: StateMachine + Send> Connections<M> {
         let mut reply = self
             .find(&query, when != When::Old, format, max_delay)
             .await;
-        while matches!(reply, Reply::Found { digest, .. } if when == When::Changed(digest)) {
+        while matches!(reply, Response::Found { digest, .. } if when == When::Changed(digest)) {
             drop(reply);
             sleep(WATCH_PAUSE).await;
             let left = || WATCH.saturating_sub(begun.elapsed());
             seen = match timeout(left(), self.index_after(seen)).await {
                 Ok(Some(index)) if !left().is_zero() => index,
-                Ok(None) => return Reply::Failed,
+                Ok(None) => return Response::Failed,
                 _ => return self.unchanged(),
             };
             reply = self.find(&query, false, format, left()).await;
@@ -117,13 +117,13 @@ impl<M: StateMachine + Send> Connections<M> {
         is_fresh: bool,
         format: Format,
         max_delay: Duration,
-    ) -> Reply {
+    ) -> Response {
         self.pause(&self.readers.queries, max_delay).await;
         let (readers, query) = (self.readers.clone(), query.clone());
         let find = move |end: End<'_, M>| {
             let begun = Instant::now();
             let reply =
-                (readers.find)(end.state, format, &query).map_or_else(Reply::Invalid, found);
+                (readers.find)(end.state, format, &query).map_or_else(Response::Invalid, found);
             readers.queries.spend(begun.elapsed() + PER_QUESTION);
             reply
         };
@@ -141,11 +141,11 @@ impl<M: StateMachine + Send> Connections<M> {
     }
 
     /// Ends a watch. Without a leader, this node would not hear of changes.
-    fn unchanged(&self) -> Reply {
+    fn unchanged(&self) -> Response {
         self.status
             .borrow()
             .leader
-            .map_or(Reply::Failed, |_| Reply::Known)
+            .map_or(Response::Failed, |_| Response::Known)
     }
 
     async fn pause(&self, budget: &Budget, max: Duration) {
@@ -159,15 +159,15 @@ impl<M: StateMachine + Send> Connections<M> {
     }
 }
 
-fn found(bytes: Vec<u8>) -> Reply {
+fn found(bytes: Vec<u8>) -> Response {
     // JavaScript keeps 53 bits.
     let digest = BuildHasherDefault::<DefaultHasher>::default().hash_one(&bytes) >> 11;
-    Reply::Found {
+    Response::Found {
         digest,
         bytes: Arc::new(bytes),
     }
 }
 
-fn transport(reply: &Reply) -> Duration {
+fn transport(reply: &Response) -> Duration {
     PER_BYTE * u32::try_from(reply.content().len()).unwrap_or(u32::MAX)
 }

@@ -8,16 +8,16 @@ use crate::cluster::problems::exclusion;
 use crate::inbox::{Call, End, LastStep, visit};
 use crate::protocol::failed_command;
 use crate::protocol::format::Format;
-use crate::protocol::{MAX_CONTENT, Question, Reply};
+use crate::protocol::{MAX_CONTENT, Request, Response};
 use crate::rpc::connection::Connections;
 
 impl<M: StateMachine + Send> Connections<M> {
-    pub(crate) async fn answer(&self, question: Question, format: Format) -> Reply {
+    pub(crate) async fn answer(&self, question: Request, format: Format) -> Response {
         if let Some(problem) = exclusion(&self.status.borrow()) {
-            return Reply::Excluded(problem.to_string());
+            return Response::Excluded(problem.to_string());
         }
         match question {
-            Question::Write {
+            Request::Write {
                 session,
                 number,
                 open_from,
@@ -30,36 +30,37 @@ impl<M: StateMachine + Send> Connections<M> {
                     command,
                 };
                 let answer = |end: End<'_, M>| failed_command::open::<M>(end.answer);
-                let reply = move |end: End<'_, M>| answer(end).map_or_else(Reply::Invalid, written);
+                let reply =
+                    move |end: End<'_, M>| answer(end).map_or_else(Response::Invalid, written);
                 self.reply(Call::ClientWrite(write), reply).await
             }
-            Question::Read { .. } | Question::Watch { .. } if M::EXTERNAL.is_some() => {
-                Reply::Invalid(
+            Request::Read { .. } | Request::Watch { .. } if M::EXTERNAL.is_some() => {
+                Response::Invalid(
                     "the state is a database, and is not sent as a whole: use a query".into(),
                 )
             }
-            Question::Read { known } => self.fresh_state(known, format).await,
-            Question::Watch { known } => self.next_state(known, format).await,
-            Question::Query { when, query } => self.query(query, when, format).await,
-            Question::End { session, open_from } => {
+            Request::Read { known } => self.fresh_state(known, format).await,
+            Request::Watch { known } => self.next_state(known, format).await,
+            Request::Query { when, query } => self.query(query, when, format).await,
+            Request::End { session, open_from } => {
                 visit(&self.inbox, move |it| {
                     it.engine.drop_answers(session, open_from, it.now_ms);
                 })
                 .await;
-                Reply::Known
+                Response::Known
             }
             // It takes the whole connection.
-            Question::Transfer => Reply::Failed,
+            Request::Transfer => Response::Failed,
         }
     }
 
     pub(crate) async fn reply(
         &self,
         call: Call,
-        then: impl FnOnce(End<'_, M>) -> Reply + Send + 'static,
-    ) -> Reply {
+        then: impl FnOnce(End<'_, M>) -> Response + Send + 'static,
+    ) -> Response {
         let end = self.call(call, then).await;
-        end.map_or(Reply::Failed, |it| it.unwrap_or_else(Reply::from))
+        end.map_or(Response::Failed, |it| it.unwrap_or_else(Response::from))
     }
 
     /// Makes a call of this node, and returns what `then` makes of its end. `None`: the node has stopped.
@@ -90,10 +91,10 @@ impl<M: StateMachine + Send> Connections<M> {
     }
 }
 
-fn written(answer: Vec<u8>) -> Reply {
+fn written(answer: Vec<u8>) -> Response {
     match answer.len() {
-        ..=MAX_CONTENT => Reply::Written(answer),
-        _ => Reply::Applied(
+        ..=MAX_CONTENT => Response::Written(answer),
+        _ => Response::Applied(
             "its answer has more than 64 MiB: return less, and ask for the rest with queries"
                 .into(),
         ),

@@ -15,10 +15,10 @@ use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tracing::info;
 
 use crate::Stop;
-use crate::net::accept::Place;
+use crate::net::accept::ConnectionPermit;
 use crate::net::stream::PATIENCE;
 use crate::protocol::format::Format;
-use crate::protocol::{Question, Reply, When};
+use crate::protocol::{Request, Response, When};
 use crate::rpc::connection::{Connections, IDLE};
 use crate::util::tasks::{job, task};
 
@@ -50,7 +50,7 @@ struct Numbered<A> {
     parts: bool,
 }
 
-/// See [`Question`].
+/// See [`Request`].
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
 enum Ask<C> {
@@ -93,7 +93,7 @@ impl<M: StateMachine + Send> Connections<M> {
     pub(crate) async fn serve_web(
         self,
         mut stream: TcpStream,
-        greeting: Place,
+        greeting: ConnectionPermit,
         origins: Origins,
     ) -> io::Result<()> {
         stream.set_nodelay(true)?;
@@ -143,7 +143,7 @@ impl<M: StateMachine + Send> Connections<M> {
     async fn answer_json(&self, text: &str) -> Vec<String> {
         let (id, in_parts, reply) = match read::<M>(text) {
             Ok(it) => (it.id, it.parts, self.answer(it.ask, Format::Json).await),
-            Err((id, reason)) => (id, false, Reply::Invalid(reason)),
+            Err((id, reason)) => (id, false, Response::Invalid(reason)),
         };
         let is_long = reply.content().len() > PART;
         let write = move || {
@@ -179,10 +179,10 @@ fn parts(mut rest: &str) -> Vec<String> {
 }
 
 /// Returns the kind of a reply, and the rest of it as JSON.
-fn to_json<M: StateMachine>(reply: Reply) -> (&'static str, String) {
+fn to_json<M: StateMachine>(reply: Response) -> (&'static str, String) {
     let text = |value: &str| serde_json::Value::from(value).to_string();
     match reply {
-        Reply::Written(answer) => match read_answer::<M>(&answer) {
+        Response::Written(answer) => match read_answer::<M>(&answer) {
             Ok(answer) => match serde_json::to_string(&answer) {
                 Ok(answer) => ("written", answer),
                 Err(error) => {
@@ -193,26 +193,26 @@ fn to_json<M: StateMachine>(reply: Reply) -> (&'static str, String) {
             },
             Err(_) => ("failed", "null".to_owned()),
         },
-        Reply::Known => ("known", "null".to_owned()),
-        Reply::State { index, bytes } => {
+        Response::Known => ("known", "null".to_owned()),
+        Response::State { index, bytes } => {
             let state = String::from_utf8_lossy(&bytes);
             ("state", format!(r#"{{"index":{index},"value":{state}}}"#))
         }
-        Reply::Found { digest, bytes } => {
+        Response::Found { digest, bytes } => {
             let found = String::from_utf8_lossy(&bytes);
             ("found", format!(r#"{{"digest":{digest},"value":{found}}}"#))
         }
-        Reply::Applied(reason) => ("invalid", text(&crate::Error::Applied(reason).to_string())),
-        Reply::Invalid(reason) => ("invalid", text(&reason)),
-        Reply::Failed => ("failed", "null".to_owned()),
+        Response::Applied(reason) => ("invalid", text(&crate::Error::Applied(reason).to_string())),
+        Response::Invalid(reason) => ("invalid", text(&reason)),
+        Response::Failed => ("failed", "null".to_owned()),
         // Older pages ignore the value, and ask another node.
-        Reply::UnknownSession => ("failed", text("unknownSession")),
-        Reply::Excluded(reason) => ("failed", format!(r#"{{"excluded":{}}}"#, text(&reason))),
+        Response::UnknownSession => ("failed", text("unknownSession")),
+        Response::Excluded(reason) => ("failed", format!(r#"{{"excluded":{}}}"#, text(&reason))),
     }
 }
 
 /// Reads a question and its number. The command gets the form that it has in the log.
-fn read<M: StateMachine>(text: &str) -> Result<Numbered<Question>, (u64, String)> {
+fn read<M: StateMachine>(text: &str) -> Result<Numbered<Request>, (u64, String)> {
     let read = serde_json::from_str::<Numbered<Ask<M::Command>>>(text);
     let Numbered { id, ask, parts } = read.map_err(|error| {
         // The client must learn which question was wrong.
@@ -224,19 +224,19 @@ fn read<M: StateMachine>(text: &str) -> Result<Numbered<Question>, (u64, String)
         )
     })?;
     let ask = match ask {
-        Ask::Read { known } => Question::Read { known },
-        Ask::Watch { known } => Question::Watch { known },
-        Ask::Query { when, query } => Question::Query {
+        Ask::Read { known } => Request::Read { known },
+        Ask::Watch { known } => Request::Watch { known },
+        Ask::Query { when, query } => Request::Query {
             when,
             query: query.to_string().into_bytes().into(),
         },
-        Ask::End { session, open_from } => Question::End { session, open_from },
+        Ask::End { session, open_from } => Request::End { session, open_from },
         Ask::Write {
             session,
             number,
             open_from,
             command,
-        } => Question::Write {
+        } => Request::Write {
             session,
             number,
             open_from,

@@ -15,7 +15,7 @@ use crate::cluster::bootstrap;
 use crate::inbox::{Call, Exported, Input, Inside, export, visit};
 use crate::net::handshake::Refusal;
 use crate::storage::backup;
-use crate::telemetry::metrics::metrics_of_none;
+use crate::telemetry::metrics::render_stopped;
 use crate::util::tasks::job;
 use crate::{Error, Status, Stop};
 
@@ -100,7 +100,7 @@ impl<M: StateMachine + Send> Service<M> {
     pub async fn metrics(&self) -> String {
         let (sender, metrics) = oneshot::channel();
         let _ = self.inbox.send(Input::Measure(sender));
-        metrics.await.unwrap_or_else(|_| metrics_of_none())
+        metrics.await.unwrap_or_else(|_| render_stopped())
     }
 
     /// Lets this voter lead, and waits until it does. Call it at the leader.

@@ -13,4 +13,4 @@ mod send_snapshot;
 pub(crate) mod wal;
 
 pub(crate) use offline::{check_recovery, is_one, restore};
-pub(crate) use send_snapshot::Outgoing;
+pub(crate) use send_snapshot::SnapshotSender;

@@ -19,7 +19,7 @@ pub(crate) fn has_database(store: &Path) -> bool {
 }
 
 #[cfg(feature = "sqlite")]
-pub(crate) fn note_database(store: &Path) -> io::Result<()> {
+pub(crate) fn mark_database(store: &Path) -> io::Result<()> {
     replace(&store.join(DATABASE), &[b"sqlite"])
 }
 

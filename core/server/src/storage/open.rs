@@ -53,7 +53,7 @@ pub(crate) fn open(id: u64, folder: &Path) -> Opened {
 }
 
 /// Returns a function that opens a log when the node starts.
-pub(crate) fn later(open: impl FnOnce() -> Opened + Send + 'static) -> Open {
+pub(crate) fn deferred(open: impl FnOnce() -> Opened + Send + 'static) -> Open {
     Box::new(|| open().map(|(store, stored)| (Box::new(store) as _, stored)))
 }
 

@@ -1,4 +1,4 @@
-//! [`metrics_of`]: numbers for Prometheus.
+//! [`render`]: numbers for Prometheus.
 
 use std::fmt::{Display, Write as _};
 use std::time::Duration;
@@ -14,16 +14,16 @@ use crate::storage::disk::{Payload, StoreTimes};
 const RUNNING: &str = "Whether the node is running.";
 
 /// Returns the metrics of a node that has stopped.
-pub(crate) fn metrics_of_none() -> String {
+pub(crate) fn render_stopped() -> String {
     let mut text = Text::default();
     text.gauge("running", RUNNING, 0);
     text.0
 }
 
 /// Returns the metrics of a node that is running.
-pub(crate) fn metrics_of<M: StateMachine>(
+pub(crate) fn render<M: StateMachine>(
     engine: &Engine<M, Payload>,
-    requests: &Requests,
+    requests: &RequestCounts,
     times: &StoreTimes,
     work: &Work,
     problems: &[Problem],
@@ -138,10 +138,10 @@ impl Kind {
 
 /// Numbers of requests that have failed, and that were answered, by kind.
 #[derive(Debug, Default)]
-pub(crate) struct Requests([[u64; 2]; 4]);
+pub(crate) struct RequestCounts([[u64; 2]; 4]);
 
-impl Requests {
-    pub(crate) fn note(&mut self, kind: Kind, is_answered: bool) {
+impl RequestCounts {
+    pub(crate) fn record(&mut self, kind: Kind, is_answered: bool) {
         self.0[kind as usize][usize::from(is_answered)] += 1;
     }
 }

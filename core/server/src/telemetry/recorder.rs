@@ -114,7 +114,7 @@ impl Recorder {
     }
 
     /// A witness has started, or has got its number. The page draws this node as a witness.
-    pub(crate) fn note_start_of_witness(&mut self, node: &Node) {
+    pub(crate) fn record_witness_start(&mut self, node: &Node) {
         self.is_witness = true;
         self.shown.clear();
         self.note(node, Did::Start, None);
@@ -142,7 +142,7 @@ impl Recorder {
     }
 
     /// Writes the change of the node in a turn, if there is one, then the envelopes that leave, and the disk.
-    pub(crate) fn note_turn(&mut self, node: &Node, is_timeout: bool, sent: &[(NodeId, Frame)]) {
+    pub(crate) fn record_turn(&mut self, node: &Node, is_timeout: bool, sent: &[(NodeId, Frame)]) {
         if is_timeout {
             self.note(node, Did::Timeout, None);
         } else if node.log().last_position() != self.last {
@@ -316,7 +316,7 @@ mod tests {
         let path = dir.path().join("node-3.jsonl");
         let mut recorder = Recorder::open(&path, 1).unwrap();
         let mut witness = Witness::restart(NodeId::new(3), Record::NEW);
-        recorder.note_start_of_witness(witness.node());
+        recorder.record_witness_start(witness.node());
         let mut candidate = Node::start(NodeId::new(1));
         candidate.create_cluster(&[1, 2, 3].map(NodeId::new));
         let call = candidate.actions().broadcast_message.clone().unwrap();
@@ -344,7 +344,7 @@ mod tests {
         let mut bytes = Vec::new();
         encode_message(&call, &mut bytes).unwrap();
         recorder.set_alone(Some(2));
-        recorder.note_start_of_witness(witness.node());
+        recorder.record_witness_start(witness.node());
         for leader in [Some(2), None, Some(1)] {
             recorder.set_alone(leader);
             recorder.note_receive(witness.node(), &bytes);

@@ -1,4 +1,4 @@
-//! [`Watching`]: the recordings of a node, and its connection to `raftbare-kv watch`.
+//! [`Recorders`]: the recordings of a node, and its connection to `raftbare-kv watch`.
 
 use std::io::{self, Read as _};
 use std::net::{Ipv4Addr, Shutdown, TcpStream};
@@ -16,13 +16,13 @@ use crate::telemetry::recorder::Recorder;
 pub const WATCH_PORT: &str = "RAFTBARE_WATCH_PORT";
 
 #[derive(Debug, Default)]
-pub(crate) struct Watching {
+pub(crate) struct Recorders {
     pub(crate) recorders: Vec<Recorder>,
-    is_cut: Arc<AtomicBool>,
+    is_partitioned: Arc<AtomicBool>,
     watcher: Option<TcpStream>,
 }
 
-impl Watching {
+impl Recorders {
     /// Connects to the program that has started this process to watch it, if there is one.
     pub(crate) fn find_watcher(&mut self) -> Result<(), Stop> {
         let Ok(port) = env::var(WATCH_PORT) else {
@@ -43,24 +43,24 @@ impl Watching {
         stream.set_write_timeout(Some(Duration::from_secs(1)))?;
         self.recorders.push(Recorder::to(stream.try_clone()?));
         self.watcher = Some(stream.try_clone()?);
-        let is_cut = self.is_cut.clone();
+        let is_partitioned = self.is_partitioned.clone();
         thread::Builder::new().spawn(move || {
             let mut byte = [0];
             while stream.read_exact(&mut byte).is_ok() {
-                is_cut.store(byte == [1], Relaxed);
+                is_partitioned.store(byte == [1], Relaxed);
             }
-            is_cut.store(false, Relaxed);
+            is_partitioned.store(false, Relaxed);
         })?;
         Ok(())
     }
 
     /// Returns whether the node must drop all messages to and from other nodes.
-    pub(crate) fn is_cut(&self) -> bool {
-        self.is_cut.load(Relaxed)
+    pub(crate) fn is_partitioned(&self) -> bool {
+        self.is_partitioned.load(Relaxed)
     }
 
     /// Writes to each recording that has not ended.
-    pub(crate) fn note(&mut self, mut write: impl FnMut(&mut Recorder)) {
+    pub(crate) fn record(&mut self, mut write: impl FnMut(&mut Recorder)) {
         self.recorders.retain_mut(|recorder| {
             write(recorder);
             !recorder.has_ended()
@@ -68,7 +68,7 @@ impl Watching {
     }
 }
 
-impl Drop for Watching {
+impl Drop for Recorders {
     fn drop(&mut self) {
         if let Some(watcher) = &self.watcher {
             // This also ends the thread that reads.

@@ -28,7 +28,7 @@ pub(crate) fn within<T>(
 
 /// Returns whether the read on this thread must be interrupted.
 #[cfg(feature = "sqlite")]
-pub(crate) fn must_cut() -> bool {
+pub(crate) fn should_interrupt() -> bool {
     IS_CUT.set(IS_CUT.get() || END.get().is_some_and(|it| Instant::now() >= it));
     IS_CUT.get()
 }

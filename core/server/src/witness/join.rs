@@ -13,7 +13,7 @@ use super::voter::Voter;
 use crate::Stop;
 use crate::cluster::join::{SILENCE, read_result};
 use crate::cluster::witness_links::Place;
-use crate::net::handshake::{Card, Details, Hello, Refusal, greet};
+use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, dial};
 use crate::net::tls::Tls;
 
 const PAUSE: Duration = Duration::from_millis(500);
@@ -103,7 +103,7 @@ impl Joining<'_> {
 
     /// Returns the identity of the server's cluster. Versions without witnesses close the connection.
     async fn cluster(&self) -> io::Result<u64> {
-        let greeted = greet(self.member, &Hello::Witness, &Details::default(), self.tls).await;
+        let greeted = dial(self.member, &Hello::Witness, &Details::default(), self.tls).await;
         let (_, welcome, _) = greeted.map_err(|error| {
             io::Error::other(format!(
                 "{error}. Give `join` the address of a running server with raftbare 0.1.4 or newer"
@@ -119,13 +119,13 @@ impl Joining<'_> {
     }
 
     async fn request(&self, seat: Seat) -> io::Result<Result<(), Refusal>> {
-        let card = Card {
+        let card = PeerInfo {
             address: Place::Address(self.address.to_owned()).for_roster(),
             store: seat.store,
             cluster: Some(seat.cluster),
-            ..Card::blank(seat.id)
+            ..PeerInfo::legacy(seat.id)
         };
-        let (mut stream, welcome, _) = greet(
+        let (mut stream, welcome, _) = dial(
             self.member,
             &Hello::Join(card),
             &Details::default(),

@@ -15,13 +15,13 @@ use tracing::{info, warn};
 use super::files::Files;
 use crate::Stop;
 use crate::cluster::witness_links::Wire;
-use crate::net::accept::{Clients, Place};
+use crate::net::accept::{Clients, ConnectionPermit};
 use crate::net::frames::write_value;
-use crate::net::handshake::refusal_log::Refusals;
-use crate::net::handshake::{Details, Hello, Refusal, Welcome, decode, read_greeting};
+use crate::net::handshake::refusal_log::RefusalLog;
+use crate::net::handshake::{Details, Hello, Refusal, Welcome, decode, read_hello};
 use crate::net::links::MAX_GREETING;
 use crate::net::tls::Tls;
-use crate::telemetry::watch_feed::Watching;
+use crate::telemetry::watch_feed::Recorders;
 use crate::util::lock::lock;
 
 /// A server sends a ping twice a second.
@@ -34,14 +34,14 @@ pub(super) struct Voter {
     started: Instant,
     tls: Option<Tls>,
     lines: Clients,
-    refusals: Refusals,
+    refusals: RefusalLog,
 }
 
 #[derive(Debug)]
 struct State {
     engine: Engine,
     files: Files,
-    watching: Watching,
+    watching: Recorders,
 }
 
 impl Voter {
@@ -55,7 +55,7 @@ impl Voter {
         let mut state = State {
             engine: Engine::restart(record),
             files,
-            watching: Watching::default(),
+            watching: Recorders::default(),
         };
         state.watching.find_watcher()?;
         state.note_start();
@@ -64,7 +64,7 @@ impl Voter {
             started: Instant::now(),
             tls,
             lines: Clients::new(),
-            refusals: Refusals::default(),
+            refusals: RefusalLog::default(),
         })
     }
 
@@ -86,10 +86,10 @@ impl Voter {
     pub(super) async fn serve(
         self: Arc<Self>,
         stream: TcpStream,
-        greeting: Place,
+        greeting: ConnectionPermit,
     ) -> io::Result<()> {
         let from = stream.peer_addr()?.ip();
-        let greeted = read_greeting(stream, self.tls.as_ref()).await;
+        let greeted = read_hello(stream, self.tls.as_ref()).await;
         let greeted =
             greeted.and_then(|(stream, hello)| Ok((stream, decode::<_, Details>(&hello)?.0)));
         let (mut stream, hello) = greeted.inspect_err(|error| {
@@ -169,7 +169,7 @@ impl Voter {
 impl State {
     /// Returns the bytes of the reply, when the record on which it depends is stored.
     fn answer(&mut self, frame: Sealed, now_ms: u64) -> io::Result<Vec<u8>> {
-        if self.watching.is_cut() {
+        if self.watching.is_partitioned() {
             return Ok(Vec::new());
         }
         let had_seat = self.engine.node().is_some();
@@ -189,9 +189,9 @@ impl State {
 
     fn note_start(&mut self) {
         if let Some((node, record)) = self.engine.node().zip(self.engine.record()) {
-            self.watching.note(|it| {
+            self.watching.record(|it| {
                 it.set_alone(record.alone);
-                it.note_start_of_witness(node);
+                it.record_witness_start(node);
                 it.flush();
             });
         }
@@ -209,7 +209,7 @@ impl State {
         let reply = reply
             .iter()
             .find_map(|&byte| reader.push(byte)?.open(store, server.get()));
-        self.watching.note(|it| {
+        self.watching.record(|it| {
             it.set_alone(record.alone);
             it.note_receive(node, &call);
             if let Some(Frame::Reply(reply)) = &reply {

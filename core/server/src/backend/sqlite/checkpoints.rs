@@ -10,7 +10,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use crate::storage::database::error::{DatabaseError, Result};
-use crate::storage::database::wal::Journal;
+use crate::storage::database::wal::Wal;
 
 /// A WAL with this number of bytes is emptied.
 const FULL: u64 = 32 << 20;
@@ -46,7 +46,7 @@ pub(super) struct Checkpoints {
 
 impl Checkpoints {
     pub(super) fn start(
-        journal: Arc<Journal>,
+        journal: Arc<Wal>,
         tell: impl Fn(News) + Send + 'static,
     ) -> io::Result<Self> {
         let (orders, inbox) = channel();
@@ -83,7 +83,7 @@ impl Drop for Checkpoints {
     }
 }
 
-fn run(journal: &Journal, orders: &Receiver<Order>, tell: &impl Fn(News)) -> Result<()> {
+fn run(journal: &Wal, orders: &Receiver<Order>, tell: &impl Fn(News)) -> Result<()> {
     // `None`: the node was asked for a pause.
     let mut next = Some(Instant::now());
     loop {
@@ -106,7 +106,7 @@ fn run(journal: &Journal, orders: &Receiver<Order>, tell: &impl Fn(News)) -> Res
 }
 
 /// Returns whether the WAL is full, and a pause would let it be reused.
-fn copy_most(journal: &Journal) -> Result<bool> {
+fn copy_most(journal: &Wal) -> Result<bool> {
     let fill = journal.fill()?;
     if fill.len < FULL || fill.pending == 0 {
         return Ok(false);

@@ -21,7 +21,7 @@ use super::schema;
 use super::state::Sqlite;
 use crate::backend::{Keeper, Surroundings};
 use crate::inbox::{Export, Exported, Input, Then};
-use crate::storage::database::Outgoing;
+use crate::storage::database::SnapshotSender;
 use crate::storage::database::error::{DatabaseError, Result};
 use crate::storage::database::files::Files;
 use crate::storage::database::wal::check_library;
@@ -233,7 +233,9 @@ impl<D: Database> Keeper<Sqlite<D>> for OnDisk<D> {
         if let Some(open) = self.committed(engine) {
             let _ = export
                 .sender
-                .send(Ok(Exported::Database(Outgoing::new(open.journal.clone()))));
+                .send(Ok(Exported::Database(SnapshotSender::new(
+                    open.journal.clone(),
+                ))));
         }
     }
 
@@ -272,7 +274,7 @@ fn claim(store: &Path, files: &Files) -> Result<()> {
             "the database {} has no log: call `restore` with it and a new data directory",
             path.display()
         ))),
-        false => Ok(markers::note_database(store)?),
+        false => Ok(markers::mark_database(store)?),
     }
 }
 

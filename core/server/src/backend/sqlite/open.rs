@@ -20,7 +20,7 @@ use crate::inbox::{Input, Then};
 use crate::storage::database::error::{DatabaseError, Result};
 use crate::storage::database::files::{self, Files};
 use crate::storage::database::metadata::{self, Bookmark};
-use crate::storage::database::wal::Journal;
+use crate::storage::database::wal::Wal;
 use crate::storage::log::Payload;
 
 /// The engine owns the connection that writes.
@@ -29,7 +29,7 @@ pub(super) type Host<D> = Engine<Sqlite<D>, Payload>;
 pub(super) struct Open<D> {
     pub(super) readers: Readers<D>,
     pub(super) checkpoints: Checkpoints,
-    pub(super) journal: Arc<Journal>,
+    pub(super) journal: Arc<Wal>,
     news: Receiver<News>,
     /// Of the last commit.
     bookmark: Bookmark,
@@ -49,7 +49,7 @@ impl<D: Database> Open<D> {
             &Replicated::<Sqlite<D>>::default(),
         )?;
         check::<D>(&connection)?;
-        let (journal, (mail, news)) = (Arc::new(Journal::open(&path)?), Mail::new(inbox));
+        let (journal, (mail, news)) = (Arc::new(Wal::open(&path)?), Mail::new(inbox));
         Ok(Self {
             readers: Readers::new(&path),
             checkpoints: Checkpoints::start(journal.clone(), move |it| mail.send(it))?,

@@ -139,8 +139,8 @@ impl<D: Database> Shared<D> {
         let (mut connection, is_closed) =
             (files::connect_to_read(&self.path)?, self.is_closed.clone());
         connection.execute_batch("PRAGMA cache_size = -1000")?;
-        let must_cut = move || is_closed.load(Relaxed) || deadline::must_cut();
-        connection.progress_handler(INSTRUCTIONS, Some(must_cut))?;
+        let should_interrupt = move || is_closed.load(Relaxed) || deadline::should_interrupt();
+        connection.progress_handler(INSTRUCTIONS, Some(should_interrupt))?;
         Ok(connection)
     }
 }

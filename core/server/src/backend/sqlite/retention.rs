@@ -5,7 +5,7 @@ use std::ops::Range;
 use raftbare::replica::Replica;
 use raftbare::{LogIndex, LogPosition};
 
-use crate::storage::database::wal::Journal;
+use crate::storage::database::wal::Wal;
 use crate::storage::log::Payload;
 
 /// The log is in memory. It grows to the size of the database, within these bounds.
@@ -22,7 +22,7 @@ pub(super) struct Retention {
 
 impl Retention {
     /// Returns whether a snapshot that is due must wait.
-    pub(super) fn holds(&mut self, replica: &Replica<Payload>, journal: &Journal) -> bool {
+    pub(super) fn holds(&mut self, replica: &Replica<Payload>, journal: &Wal) -> bool {
         let (node, applied) = (replica.node(), replica.applied().get());
         let start = node.log().snapshot_position().index.get();
         let slack = replica.options().keep_bytes as u64 / 2;

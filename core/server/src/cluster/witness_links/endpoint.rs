@@ -10,7 +10,7 @@ use serial2_tokio::SerialPort;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::time::timeout;
 
-use crate::net::handshake::{Details, Hello, Refusal, check_address, greet};
+use crate::net::handshake::{Details, Hello, Refusal, check_address, dial};
 use crate::net::stream::Stream;
 use crate::net::tls::Tls;
 
@@ -117,7 +117,7 @@ impl fmt::Display for Place {
 }
 
 async fn connect(address: &str, tls: Option<&Tls>) -> io::Result<Wire> {
-    match greet(address, &Hello::Witness, &Details::default(), tls).await? {
+    match dial(address, &Hello::Witness, &Details::default(), tls).await? {
         (stream, Err(Refusal::Witness), _) => Ok(Wire::new(BufReader::new(stream))),
         _ => Err(io::Error::other(
             "a server answers at this address, not a witness: correct the address",

@@ -17,7 +17,7 @@ use tracing::{debug, warn};
 use crate::net::stream::PATIENCE;
 use crate::util::tasks::Task;
 
-const PLACES: usize = 64;
+const PERMITS: usize = 64;
 /// Time after which a greeting counts as stalled.
 const STALLED: Duration = Duration::from_millis(500);
 /// Duration of the hurry after a stalled greeting. The hurry does not renew itself, so distant clients get their turn.
@@ -31,10 +31,11 @@ const QUIET: Duration = Duration::from_secs(60);
 
 /// The place of a connection. It is free again when this is dropped.
 #[derive(Debug)]
-pub struct Place(pub(super) Arc<OwnedSemaphorePermit>);
+pub struct ConnectionPermit(pub(super) Arc<OwnedSemaphorePermit>);
 
 /// Serves a connection until it ends.
-pub(super) type Serve = Arc<dyn Fn(TcpStream, Place) -> Task<io::Result<()>> + Send + Sync>;
+pub(super) type Serve =
+    Arc<dyn Fn(TcpStream, ConnectionPermit) -> Task<io::Result<()>> + Send + Sync>;
 
 pub(super) struct Greetings {
     free: Arc<Semaphore>,
@@ -53,7 +54,7 @@ struct Pending {
 impl Greetings {
     pub(super) fn new() -> Self {
         Self {
-            free: Arc::new(Semaphore::new(PLACES)),
+            free: Arc::new(Semaphore::new(PERMITS)),
             pending: Vec::new(),
             hurry_until: Instant::now(),
             quiet_until: Instant::now(),
@@ -62,7 +63,7 @@ impl Greetings {
 
     /// Finds a place for a connection, and starts its task.
     pub(super) async fn begin(&mut self, stream: TcpStream, serve: Serve) {
-        let taken = Place(Arc::new(self.take().await));
+        let taken = ConnectionPermit(Arc::new(self.take().await));
         let place = Arc::downgrade(&taken.0);
         let has_spoken = Arc::new(AtomicBool::new(false));
         let speaks = has_spoken.clone();

@@ -1,4 +1,4 @@
-//! [`Refusals`]: logs why connections are refused.
+//! [`RefusalLog`]: logs why connections are refused.
 
 use std::collections::HashMap;
 use std::fmt::Display;
@@ -12,9 +12,9 @@ use tracing::warn;
 ///
 /// A program that is refused tries again many times a second, so each reason is logged once a minute for its machine.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Refusals(Arc<Mutex<HashMap<(IpAddr, String), Instant>>>);
+pub(crate) struct RefusalLog(Arc<Mutex<HashMap<(IpAddr, String), Instant>>>);
 
-impl Refusals {
+impl RefusalLog {
     const PAUSE: Duration = Duration::from_secs(60);
     /// Most lines in a minute.
     const LINES: usize = 30;
@@ -39,12 +39,12 @@ mod tests {
 
     #[test]
     fn lines_are_limited_in_number_and_length() {
-        let refusals = Refusals::default();
+        let refusals = RefusalLog::default();
         for number in 0..100 {
             refusals.log([127, 0, 0, 1].into(), &format!("{number:<5000}"));
         }
         let logged = refusals.0.lock().unwrap();
-        assert_eq!(logged.len(), Refusals::LINES);
-        assert!(logged.keys().all(|it| it.1.len() == Refusals::CHARS));
+        assert_eq!(logged.len(), RefusalLog::LINES);
+        assert!(logged.keys().all(|it| it.1.len() == RefusalLog::CHARS));
     }
 }

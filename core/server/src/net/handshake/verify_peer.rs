@@ -12,7 +12,7 @@ use std::{fmt, io};
 use raftbare::replica::Problem;
 use raftbare_service::engine::{Roster, Standing};
 
-use crate::net::handshake::{Card, Details, Hello, Refusal, Welcome, decode, encode};
+use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, Welcome, decode, encode};
 use crate::net::links::Greeter;
 use crate::util::lock::lock;
 
@@ -34,7 +34,7 @@ pub(crate) struct Identity {
     address: String,
     store: u64,
     service: &'static str,
-    run: u64,
+    incarnation: u64,
     pub(crate) dialect: Option<Arc<dyn Dialect>>,
     known: Mutex<Known>,
     /// Rises when the roster changes.
@@ -48,7 +48,7 @@ struct Known {
     roster: Roster,
     /// The cluster that this node has asked to join.
     expected: Option<u64>,
-    /// See [`Card::first_nodes`].
+    /// See [`PeerInfo::first_nodes`].
     first_nodes: Option<BTreeMap<u64, String>>,
 }
 
@@ -66,7 +66,7 @@ impl Identity {
             address,
             store,
             service,
-            run: RandomState::new().hash_one(()),
+            incarnation: RandomState::new().hash_one(()),
             dialect: None,
             known: Mutex::new(Known {
                 expected: None,
@@ -82,9 +82,9 @@ impl Identity {
         self.id
     }
 
-    pub(crate) fn card(&self) -> Card {
+    pub(crate) fn info(&self) -> PeerInfo {
         let known = self.known();
-        Card {
+        PeerInfo {
             id: self.id,
             address: self.address.clone(),
             store: self.store,
@@ -101,7 +101,7 @@ impl Identity {
     pub(crate) fn details(&self) -> Details {
         Details {
             service: self.service.to_owned(),
-            run: self.run,
+            incarnation: self.incarnation,
             nodes: BTreeMap::new(),
         }
     }
@@ -140,7 +140,7 @@ impl Identity {
     }
 
     /// Takes note that this node belongs to a cluster now.
-    pub(crate) fn note_cluster(&self) {
+    pub(crate) fn clear_first_nodes(&self) {
         self.known().first_nodes = None;
     }
 
@@ -157,7 +157,7 @@ impl Identity {
     }
 
     /// Returns an error if this node must not work with another one.
-    pub(crate) fn check(&self, other: &Card) -> Result<(), Refusal> {
+    pub(crate) fn check(&self, other: &PeerInfo) -> Result<(), Refusal> {
         let known = self.known();
         let cluster = known.roster.cluster().or(known.expected);
         if cluster.is_some() && other.cluster.is_some() && cluster != other.cluster {
@@ -165,7 +165,7 @@ impl Identity {
         }
         match known.roster.get(other.id) {
             Some(it) if it.standing == Standing::Removed => Err(Refusal::Removed(other.id)),
-            Some(it) if it.store != other.store => Err(Refusal::NumberUsed(other.id)),
+            Some(it) if it.store != other.store => Err(Refusal::IdUsed(other.id)),
             _ => match (&known.first_nodes, &other.first_nodes) {
                 (Some(own), Some(others)) if own != others => {
                     Err(Refusal::OtherList(self.id, other.id))
@@ -187,7 +187,7 @@ impl Identity {
     }
 
     /// Stops this node if a member refuses it for good.
-    pub(crate) fn obey(&self, welcome: &Welcome) {
+    pub(crate) fn stop_if_refused(&self, welcome: &Welcome) {
         if let Err(refusal) = welcome
             && refusal.is_final()
         {
@@ -204,11 +204,11 @@ impl Identity {
         match (decode(answer), &self.dialect) {
             // A node knows the identity of its cluster only after the first commit since its start. Until then, members of
             // two clusters take each other for nodes that have lost their data.
-            (Ok((Err(Refusal::NumberUsed(_)), details)), _) if self.is_listed() => {
+            (Ok((Err(Refusal::IdUsed(_)), details)), _) if self.is_listed() => {
                 Ok((Err(Refusal::OtherCluster(to)), details))
             }
             (Err(error), Some(dialect)) => match dialect.check(answer) {
-                Ok(()) => Ok((Ok(Card::blank(to)), None)),
+                Ok(()) => Ok((Ok(PeerInfo::legacy(to)), None)),
                 Err(reason) => Err(io::Error::new(error.kind(), reason)),
             },
             (welcome, _) => welcome,
@@ -216,7 +216,7 @@ impl Identity {
     }
 
     /// Checks the answer of another node, and returns its card.
-    pub(crate) fn check_welcome(&self, to: u64, welcome: Welcome) -> Result<Card, Refusal> {
+    pub(crate) fn check_welcome(&self, to: u64, welcome: Welcome) -> Result<PeerInfo, Refusal> {
         let card = welcome?;
         if card.id != to {
             let found = card.id;
@@ -233,7 +233,7 @@ impl Identity {
 
 impl Greeter for Identity {
     fn hello(&self, to: u64) -> Vec<u8> {
-        let card = self.card();
+        let card = self.info();
         let mut hello = self
             .dialect
             .as_ref()
@@ -246,7 +246,7 @@ impl Greeter for Identity {
         let (welcome, _) = self
             .read_welcome(to, answer)
             .map_err(|error| error.to_string())?;
-        self.obey(&welcome);
+        self.stop_if_refused(&welcome);
         let card = self.check_welcome(to, welcome);
         card.map(drop).map_err(|refusal| refusal.to_string())
     }
@@ -254,6 +254,6 @@ impl Greeter for Identity {
 
 impl fmt::Debug for Identity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.card().fmt(f)
+        self.info().fmt(f)
     }
 }

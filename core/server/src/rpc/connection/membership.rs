@@ -13,7 +13,7 @@ use crate::Problem;
 use crate::cluster::join::{Joined, until_gone};
 use crate::inbox::{Call, Input};
 use crate::net::frames::write_value;
-use crate::net::handshake::Card;
+use crate::net::handshake::PeerInfo;
 use crate::net::links::MAX_GREETING;
 use crate::net::stream::Stream;
 
@@ -22,10 +22,10 @@ impl<M: StateMachine + Send> Connections<M> {
     pub(super) async fn add(
         &self,
         mut stream: BufReader<Stream>,
-        card: Card,
+        card: PeerInfo,
         is_old: bool,
     ) -> io::Result<()> {
-        let Card {
+        let PeerInfo {
             id, address, store, ..
         } = card;
         info!(id, address, "a node wants to join");
@@ -55,7 +55,7 @@ impl<M: StateMachine + Send> Connections<M> {
             if member.is_witness || member.id == self.identity.id() {
                 continue;
             }
-            let greeted = self.peers.visit(member.id, &member.address).await;
+            let greeted = self.peers.probe(member.id, &member.address).await;
             if !matches!(greeted, Ok((Ok(_), Some(_)))) {
                 return Err(member.id);
             }

@@ -14,7 +14,7 @@ use tokio_tungstenite::tungstenite::protocol::CloseFrame;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
 use tracing::warn;
 
-use crate::net::handshake::refusal_log::Refusals;
+use crate::net::handshake::refusal_log::RefusalLog;
 
 /// Browsers hide the HTTP status from a page. With this query, a page is refused by a close frame, whose reason it can read.
 const EXPLAIN: &str = "explain";
@@ -25,7 +25,7 @@ const REASON: &str = "the origin of this page is not allowed: add its scheme, ho
 pub(crate) struct Origins {
     allowed: Arc<[String]>,
     /// Apart from those of nodes, so that no website can crowd those out of the log.
-    refusals: Refusals,
+    refusals: RefusalLog,
 }
 
 impl FromIterator<String> for Origins {
@@ -37,7 +37,7 @@ impl FromIterator<String> for Origins {
                 "no page has this origin: in `web`, write SCHEME://HOST or SCHEME://HOST:PORT, without a path or `*`"
             );
         }
-        let refusals = Refusals::default();
+        let refusals = RefusalLog::default();
         Self { allowed, refusals }
     }
 }

@@ -1,4 +1,4 @@
-//! [`Outgoing`]: a copy of a running database, for another node or a backup.
+//! [`SnapshotSender`]: a copy of a running database, for another node or a backup.
 //!
 //! Without checkpoints, the file stays as it is, and the WAL only grows. So both are copied as bytes, at the speed of the
 //! disk. The WAL comes last, and brings the copy close to the present.
@@ -18,7 +18,7 @@ use tracing::info;
 use super::error::{DatabaseError, Result};
 use super::files::{self, Files};
 use super::receive_snapshot::{Arrival, DATABASE, PART};
-use super::wal::{HEADER, Journal};
+use super::wal::{HEADER, Wal};
 use crate::net::frames::{write_long, write_value};
 use crate::storage::atomic_file::temporary;
 use crate::storage::data_dir;
@@ -30,8 +30,8 @@ const PATIENCE: Duration = Duration::from_secs(30);
 const ROUNDS: usize = 8;
 
 #[derive(Debug)]
-pub(crate) struct Outgoing {
-    journal: Arc<Journal>,
+pub(crate) struct SnapshotSender {
+    journal: Arc<Wal>,
     /// The header of the WAL, once the copy has reached it.
     header: Option<Vec<u8>>,
     /// The next byte in the present file, and the end of this round.
@@ -40,9 +40,9 @@ pub(crate) struct Outgoing {
     rounds: usize,
 }
 
-impl Outgoing {
+impl SnapshotSender {
     /// The copy has at least the transactions that are committed now.
-    pub(crate) fn new(journal: Arc<Journal>) -> Self {
+    pub(crate) fn new(journal: Arc<Wal>) -> Self {
         journal.copies.fetch_add(1, SeqCst);
         journal.bulk_copies.fetch_add(1, SeqCst);
         Self {
@@ -169,7 +169,7 @@ impl Outgoing {
     }
 }
 
-impl Drop for Outgoing {
+impl Drop for SnapshotSender {
     fn drop(&mut self) {
         self.journal.copies.fetch_sub(1, SeqCst);
         if self.header.is_none() {
@@ -188,7 +188,7 @@ mod tests {
         let files = Files::of(folder.path());
         let tables = files.open()?;
         tables.execute_batch("CREATE TABLE raftbare AS SELECT 0 AS applied, NULL AS bytes")?;
-        let journal = Arc::new(Journal::open(&files.database())?);
+        let journal = Arc::new(Wal::open(&files.database())?);
         let write = |index: u8| {
             let sql = "UPDATE raftbare SET applied = ?, bytes = ?";
             tables.execute(sql, (index, vec![index; 2 * PART]))?;
@@ -196,7 +196,7 @@ mod tests {
         };
         write(1)?;
 
-        let mut copy = Outgoing::new(journal.clone());
+        let mut copy = SnapshotSender::new(journal.clone());
         let mut arrival = Arrival::create(&files.staged())?;
         arrival.expect(copy.begin()?);
         arrival.write(&copy.next()?)?;

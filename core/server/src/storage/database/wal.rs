@@ -1,4 +1,4 @@
-//! [`Journal`]: the WAL of an open database, for the threads that sync it, empty it and copy it.
+//! [`Wal`]: the WAL of an open database, for the threads that sync it, empty it and copy it.
 
 use std::fs::File;
 use std::io;
@@ -19,7 +19,7 @@ pub(super) const HEADER: u64 = 32;
 const FRAME_HEADER: u64 = 24;
 
 /// Returns an error unless this version of SQLite knows `wal_checkpoint(NOOP)`. Older versions take an unknown mode for
-/// `PASSIVE`, so [`Journal::fill`] would change the file during a copy.
+/// `PASSIVE`, so [`Wal::fill`] would change the file during a copy.
 pub(crate) fn check_library(version: i32) -> Result<()> {
     if version >= 3_051_000 {
         return Ok(());
@@ -38,7 +38,7 @@ pub(crate) fn check_library(version: i32) -> Result<()> {
 
 /// Drop this after all other connections: on Unix, closing any handle of a file ends all locks that the process has on it.
 #[derive(Debug)]
-pub(crate) struct Journal {
+pub(crate) struct Wal {
     /// The path of the database.
     pub(super) path: PathBuf,
     /// Locked during a checkpoint.
@@ -63,7 +63,7 @@ pub(crate) struct Fill {
     pub(crate) pending: u64,
 }
 
-impl Journal {
+impl Wal {
     /// How long commands wait for the readers of the old WAL.
     const PATIENCE: Duration = Duration::from_millis(50);
     const ATTEMPTS: usize = 10_000;
