@@ -1,4 +1,6 @@
-//! [`Keeper`]: the part of a node that depends on where the state is: in memory, or in a database.
+//! [`Keeper`]: the part of a node that depends on where the state lives: in memory, or in SQLite.
+//!
+//! May import `witness` and the modules before it in `lib.rs`.
 
 pub(crate) mod memory;
 #[cfg(feature = "sqlite")]
@@ -18,9 +20,12 @@ use crate::net::peers::Peers;
 use crate::storage::disk::{Disk, Payload};
 use crate::{Problem, Stop};
 
-/// Does all work on a state that can take long. Its methods run on the thread of the node, and do not wait for that work.
+/// Performs all potentially slow work on the state: reads, snapshots and state transfers.
+///
+/// The methods run on the node's thread, so they only start that work, and do not wait for it.
 pub(crate) trait Keeper<M> {
-    /// Returns whether the engine can have this frame of another node now.
+    /// Returns whether the engine may receive this frame from a peer now. A backend can hold a frame back, and deliver it
+    /// later.
     fn admits(&mut self, _engine: &Engine<M, Payload>, _frame: &[u8]) -> bool {
         true
     }
@@ -29,38 +34,38 @@ pub(crate) trait Keeper<M> {
 
     fn after_turn(&mut self, engine: &Engine<M, Payload>, now_ms: u64) -> Result<(), Stop>;
 
-    /// Ends a call on another thread, with a state that is as new as that of the node.
+    /// Completes a read on another thread, against a state that is at least as new as the node's.
     fn show(&mut self, engine: &Engine<M, Payload>, then: Then<M>);
 
-    /// Makes a snapshot of the present state.
+    /// Starts a snapshot of the current state.
     fn save(&mut self, engine: &mut Engine<M, Payload>, new: NewSnapshot);
 
-    /// Gets a state that has all entries of the stored snapshot.
+    /// Starts loading a state that contains all entries of the stored snapshot.
     fn load(&mut self, engine: &Engine<M, Payload>, snapshot: Snapshot, disk: &Disk);
 
-    /// Gives out the present state, whose last entry has this position.
+    /// Exports the current state, whose last entry is at `end`, for a backup or a state transfer.
     fn export(&mut self, engine: &Engine<M, Payload>, end: LogPosition, export: Export);
 
     fn add_problems(&self, _problems: &mut Vec<Problem>) {}
 
-    /// Ends the work, after the last turn.
+    /// Shuts the backend down, after the last turn.
     fn close(&mut self, _engine: &mut Engine<M, Payload>) {}
 }
 
-/// Starts a keeper, before the first turn.
+/// The constructor of a backend. It runs before the first turn.
 pub(crate) type Start<M> =
     fn(Surroundings<M>, &mut Engine<M, Payload>) -> Result<Box<dyn Keeper<M>>, Stop>;
 
-/// The other parts of a node that a keeper uses.
+/// The parts of a node that a backend uses.
 pub(crate) struct Surroundings<M> {
     pub(crate) id: u64,
-    /// The folder of the store, or the one around a store that is a file.
+    /// The directory of the store, or the parent directory if the store is a single file.
     pub(crate) folder: Arc<Path>,
     pub(crate) peers: Arc<Peers>,
     pub(crate) inbox: Sender<Input<M>>,
 }
 
-/// Sends news from other threads to a keeper.
+/// Sends events from worker threads to a backend, and wakes the node's thread to handle them.
 pub(crate) struct Mail<M, T> {
     news: Sender<T>,
     inbox: Sender<Input<M>>,
@@ -72,7 +77,7 @@ impl<M, T> Mail<M, T> {
         (Self { news, inbox }, receiver)
     }
 
-    /// If the node has stopped, nobody needs the news.
+    /// Sends an event. It is dropped if the node has stopped.
     pub(crate) fn send(&self, news: T) {
         let _ = self.news.send(news);
         self.send_input(Input::News);

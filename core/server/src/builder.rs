@@ -1,4 +1,6 @@
-//! [`Builder`]: the settings of a node, and its start.
+//! [`Builder`]: configures and starts a node.
+//!
+//! May import `node` and the modules before it in `lib.rs`.
 
 use std::fmt;
 use std::num::NonZero;
@@ -22,7 +24,8 @@ use crate::{Service, Stop};
 
 mod plan;
 
-/// The settings of a node. [`Service::builder`] makes it.
+/// The configuration of a node. [`Service::builder`] creates it.
+#[doc(alias = "Config")]
 #[must_use = "nothing happens until you call `start`"]
 pub struct Builder<M> {
     id: u64,
@@ -44,10 +47,10 @@ pub struct Builder<M> {
 }
 
 impl<M: StateMachine + Send> Service<M> {
-    /// Returns the settings of a node, with its number and the folder of its store.
+    /// Returns a builder for the node with this node ID and data directory.
     ///
-    /// Each node of a cluster needs a number of its own, and keeps it. **Never start a node with an empty folder under a
-    /// number that was used before:** the node has forgotten its votes, and the cluster could lose data.
+    /// Each node of a cluster needs a unique node ID, and keeps it for life. **Never start a node with an empty data
+    /// directory under a node ID that was used before:** the node has forgotten its votes, and the cluster could lose data.
     pub fn builder(id: u64, folder: impl Into<PathBuf>) -> Builder<M> {
         Builder::new(id, folder.into())
     }
@@ -75,10 +78,11 @@ impl<M: StateMachine + Send> Builder<M> {
         }
     }
 
-    /// Sets the numbers and addresses of the first nodes, this one included. Default: this node alone.
+    /// Sets the initial cluster: the node IDs and addresses of its members, including this node. Default: this node alone.
     ///
-    /// Give the same list to all of them. The cluster begins when all are up for the first time; after that, a majority is
-    /// enough. An address is `HOST:PORT`, as the other nodes reach it.
+    /// Give the same list to all of these nodes. The cluster bootstraps when all are up for the first time; after that, a
+    /// majority is enough. An address is the `HOST:PORT` at which the other nodes reach the node.
+    #[doc(alias("bootstrap", "initial_cluster"))]
     pub fn first_nodes<A: Into<String>>(
         mut self,
         nodes: impl IntoIterator<Item = (u64, A)>,
@@ -88,7 +92,7 @@ impl<M: StateMachine + Send> Builder<M> {
         self
     }
 
-    /// Sets whether this node may take part in creating a new cluster if its data directory is empty. Default: `true`.
+    /// Sets whether this node may take part in bootstrapping a new cluster if its data directory is empty. Default: `true`.
     ///
     /// Turn it off once the cluster exists. A node whose volume is missing then fails in [`start`](Self::start) with exit
     /// code 3, and cannot start a second cluster. [`join`](Self::join), [`restore`](crate::restore) and
@@ -98,34 +102,37 @@ impl<M: StateMachine + Send> Builder<M> {
         self
     }
 
-    /// Names a witness: a third voter without the data, so that two servers survive the loss of either one.
+    /// Adds a witness: a third voter that stores no data, so that a cluster of two servers survives the loss of either
+    /// server.
     ///
-    /// `place` is the serial port of a board with the witness firmware, such as `/dev/ttyACM0` or `COM3`, or the `HOST:PORT`
-    /// of a [`Witness`](crate::Witness). Name it at both servers, with a number that no other node has ever had, and not in
-    /// `first_nodes`. The cluster adds it as soon as it answers and all servers are up.
+    /// `endpoint` is the serial port of a board with the witness firmware, such as `/dev/ttyACM0` or `COM3`, or the
+    /// `HOST:PORT` of a [`Witness`](crate::Witness). Configure the witness on both servers, with a node ID that was never
+    /// used, and leave it out of `first_nodes`. The cluster adds the witness as soon as it responds and all servers are up.
     ///
     /// **While one server is down, new writes are on one disk.** The other server cannot take over until it has them.
+    #[doc(alias("arbiter", "tiebreaker"))]
     pub fn witness(mut self, id: u64, place: impl Into<String>) -> Self {
         self.witnesses.push((id, place.into()));
         self
     }
 
-    /// Sets the address at which the other nodes reach this one, as `HOST:PORT`. Default: its address in `first_nodes`,
-    /// or else the one that it had before.
+    /// Sets the address that this node advertises to its peers, as `HOST:PORT`. Default: its address in `first_nodes`, or
+    /// else the address that it had before.
     ///
-    /// If the address has changed, start the node with the new one, and the others find it. If all nodes have moved,
+    /// If the address has changed, start the node with the new address, and its peers discover it. If all nodes have moved,
     /// give them the new addresses in `first_nodes`.
+    #[doc(alias = "advertise_address")]
     pub fn address(mut self, address: impl Into<String>) -> Self {
         self.address = Some(address.into());
         self
     }
 
-    /// Adds this node to an existing cluster, of which `member` is the address of any running node.
+    /// Adds this node to an existing cluster. `member` is the address of any running member.
     ///
-    /// Use it in place of [`first_nodes`](Self::first_nodes), together with [`address`](Self::address), and with a number
-    /// that no node of the cluster has ever had. [`start`](Self::start) then returns when this node has all data and is a
-    /// member. At later starts, the node continues from its folder, and `member` is ignored. If a start was interrupted
-    /// before the node was a member, the next one continues, also at another address.
+    /// Use this instead of [`first_nodes`](Self::first_nodes), together with [`address`](Self::address) and a node ID that
+    /// the cluster has never used. The node catches up as a learner, and [`start`](Self::start) returns once it has all data
+    /// and is a voter. On later starts, the node resumes from its data directory, and `member` is ignored. If a start was
+    /// interrupted before the node became a voter, the next start resumes the join, even at another address.
     ///
     /// ```no_run
     /// # use raftbare_server::{Context, Service, StateMachine, Stop};
@@ -145,6 +152,7 @@ impl<M: StateMachine + Send> Builder<M> {
     /// # Ok(())
     /// # }
     /// ```
+    #[doc(alias("add_member", "add_learner", "learner"))]
     pub fn join(mut self, member: impl Into<String>) -> Self {
         self.join = Some(member.into());
         self
@@ -152,28 +160,31 @@ impl<M: StateMachine + Send> Builder<M> {
 
     /// Sets the address at which this node listens, as `HOST:PORT`.
     ///
-    /// By default, it follows from the address at which the others reach this node:
+    /// By default, it follows from the advertised [`address`](Self::address):
     ///
-    /// | Address for the others | The node listens at |
+    /// | Advertised address | The node listens at |
     /// |---|---|
     /// | an IP address of its machine | this address |
     /// | `localhost` | loopback: other machines cannot reach it |
     /// | any other name or IP address | its port on all interfaces |
+    #[doc(alias = "bind")]
     pub fn listen(mut self, address: impl Into<String>) -> Self {
         self.listen = Some(address.into());
         self
     }
 
-    /// Sets the longest time that a call waits for its answer. Default: 10 seconds.
+    /// Sets how long a request waits for its response. Default: 10 seconds.
+    #[doc(alias = "request_timeout")]
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
         self
     }
 
-    /// Sets the number of bytes of the longest command. Default: 1 MiB.
+    /// Sets the maximum size of a command, in bytes. Default: 1 MiB.
     ///
-    /// The limit of the leader counts. To change it, restart the nodes one after the other. (Above 64 MiB, send no longer
-    /// commands until all nodes have the new limit, and do not lower it.)
+    /// The leader's limit applies. To change the limit, do a rolling restart. (Above 64 MiB, do not send larger commands
+    /// until all nodes have the new limit, and do not lower it.)
+    #[doc(alias = "max_request_bytes")]
     pub fn max_command(mut self, bytes: usize) -> Self {
         self.max_command = bytes;
         self
@@ -188,10 +199,11 @@ impl<M: StateMachine + Send> Builder<M> {
         self
     }
 
-    /// Sets the percentage of one core that the queries of clients may take while the cluster applies more than 2,000 writes
-    /// per second. Whole reads get as much again, from 100 writes per second on. Default: 2 for each core.
+    /// Sets the percentage of one core that client queries may use while the cluster applies more than 2,000 writes per
+    /// second. Reads of the whole state get the same share again, from 100 writes per second. Default: 2 for each core.
     ///
-    /// Beyond that, reads wait for up to a second, and watches longer. With 100, nobody waits.
+    /// Beyond that share, reads are delayed by up to a second, and watches by more. 100 turns the throttling off.
+    #[doc(alias("throttle", "rate_limit"))]
     pub fn read_share(mut self, percent: u32) -> Self {
         self.read_share = percent;
         self
@@ -199,14 +211,15 @@ impl<M: StateMachine + Send> Builder<M> {
 
     /// Records the messages, timeouts and roles of this node in a file, for the visualizer. Default: off.
     ///
-    /// Give each node a file of its own. A recording contains no commands. It continues after a restart, and ends when the
-    /// visualizer could not open a longer one. Until then, it slows the node down.
+    /// Give each node its own file. A recording contains no commands. It continues after a restart, and ends at the largest
+    /// size that the visualizer can open. Until then, recording slows the node down.
     pub fn record(mut self, file: impl Into<PathBuf>) -> Self {
         self.record = Some(file.into());
         self
     }
 
-    /// Encrypts all connections, and refuses programs without a certificate of the authority `tls.ca`. Default: off.
+    /// Turns on mutual TLS: encrypts all connections, and refuses peers and clients without a certificate signed by
+    /// `tls.ca`. Default: off.
     ///
     /// Use it for all nodes and clients of a cluster, or for none. It needs the feature `tls`.
     ///
@@ -232,6 +245,7 @@ impl<M: StateMachine + Send> Builder<M> {
     /// # Ok(())
     /// # }
     /// ```
+    #[doc(alias = "mtls")]
     #[cfg(feature = "tls")]
     pub fn tls(mut self, tls: Tls) -> Self {
         self.tls = Some(tls);
@@ -240,11 +254,13 @@ impl<M: StateMachine + Send> Builder<M> {
 
     /// Also listens at this address, as `HOST:PORT`, for clients in browsers. Default: off.
     ///
-    /// They use the entry `raftbare/client` of the npm package, and can read and write all of the state. Commands, answers and
-    /// the state are JSON there: numbers above 2^53 lose digits, and the keys of a map must be texts or numbers.
+    /// Browsers use the entry point `raftbare/client` of the npm package, and can read and write the whole state. Commands,
+    /// answers and the state travel as JSON: numbers above 2^53 lose digits, and the keys of a map must be strings or
+    /// numbers.
     ///
-    /// `origins` are the websites whose pages may connect, such as `https://example.org`. Connections are not encrypted: let
-    /// a proxy do that, and check who the users are. It needs the feature `web`.
+    /// `origins` are the websites whose pages may connect, such as `https://example.org`. Connections are neither encrypted
+    /// nor authenticated: put a proxy in front that does both. This method needs the feature `web`.
+    #[doc(alias = "websocket")]
     #[cfg(feature = "web")]
     pub fn web<A: Into<String>>(
         mut self,
@@ -258,9 +274,9 @@ impl<M: StateMachine + Send> Builder<M> {
         self
     }
 
-    /// Starts the node. It continues from the store in its folder, or makes a new one.
+    /// Starts the node. It resumes from the store in its data directory, or creates a new store.
     ///
-    /// Returns when the node runs. The other nodes need not be up yet: calls wait for them.
+    /// Returns once the node is running. The other nodes need not be up yet: requests wait for them.
     ///
     /// A node that has an address and bootstraps alone first listens for a second. If a member of an existing cluster
     /// connects to it, its volume is probably missing, and it stops. That is best effort:
@@ -269,7 +285,7 @@ impl<M: StateMachine + Send> Builder<M> {
         let (id, folder) = (self.id, self.folder.clone());
         let needs_data = !self.allows_bootstrap && self.join.is_none();
         let open = move || {
-            // Before `open`, which would make a store in the mount point.
+            // Check before `open`, which would create a store in the empty mount point.
             if needs_data && matches!(LogStore::exists(&folder.join(STORE)), Ok(false)) {
                 return Err(bootstrap::forbidden(id, &folder));
             }
@@ -281,11 +297,13 @@ impl<M: StateMachine + Send> Builder<M> {
         start(self.plan(deferred(open))?).await
     }
 
-    /// As [`recover`](crate::recover), for a cluster with a witness. Call it in place of [`start`](Self::start).
+    /// As [`recover`](crate::recover), for a cluster with a witness. Call it instead of [`start`](Self::start).
     ///
-    /// The witness must answer, and first stores that this node has dismissed it. That fences the other server, even if it is
-    /// only partitioned or frozen: it acknowledges no later write, and cannot be recovered, too. Both guarantees need version
-    /// 0.1.5 on the servers, and the second one on the witness. Afterwards, you can add the witness again with a new node ID.
+    /// The witness must respond, and first persists that this node has dismissed it. That fences the other server, even if
+    /// it is only partitioned or frozen: that server acknowledges no later write, and cannot be recovered as well. Both
+    /// guarantees need version 0.1.5 on the servers, and the second also needs it on the witness. Afterwards, you can add
+    /// the witness again with a new node ID.
+    #[doc(alias("force_new_cluster", "quorum_loss"))]
     pub async fn recover(self, others: &[u64]) -> Result<(), Stop> {
         let places = self.places(&self.nodes()?)?;
         let recovery = Recovery::prepare(self.id, &self.folder, others)?;

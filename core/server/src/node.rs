@@ -1,4 +1,6 @@
-//! [`Node`]: the thread that owns the engine, and with it the state.
+//! [`Node`]: the thread that owns the engine and the state, and the startup of a node's other threads.
+//!
+//! May import `service` and the modules before it in `lib.rs`.
 
 mod maintenance;
 pub(crate) mod network;
@@ -40,26 +42,27 @@ use crate::{Problem, Status, Stop};
 mod calls;
 mod jobs;
 
-/// Most inputs in a round, so that a leader sends its heartbeats in time.
+/// The most inputs between two turns, so that a busy leader still sends its heartbeats in time.
 const INPUTS_PER_ROUND: usize = 1_024;
-/// A round also takes no more inputs after this time: they can be costly, or the thread can lose its core.
+/// The most time for the inputs between two turns. An input can be expensive, and the thread can be preempted.
 pub(crate) const INPUT_TIME: Duration = Duration::from_millis(2);
-/// A node that shuts down looks this often whether it can stop.
+/// How often a node checks during a graceful shutdown whether it can stop.
 const LEAVING: Duration = Duration::from_millis(20);
-/// An election takes less time than this if a majority is up.
+/// An upper bound for the duration of an election while a majority is up.
 const ELECTION_MS: u64 = 1_000;
 
+/// The event loop of a node. Each iteration handles a batch of inputs and then runs one *turn* of the engine.
 pub(crate) struct Node<M> {
-    /// The calls that have begun.
+    /// Calls that were submitted to the engine and have no result yet.
     pub(crate) waiting: HashMap<RequestId, (Kind, Then<M>)>,
-    /// The calls that take any state, except one that is being rebuilt.
+    /// Stale reads. They complete after the next turn, unless the state is being rebuilt.
     pub(crate) peeks: Vec<(Kind, Then<M>)>,
-    /// The last steps of calls that have ended.
+    /// Responses of completed calls, batched for the network thread. The batch is empty between turns.
     pub(crate) last_steps: Vec<LastStep>,
-    /// The calls that have ended.
+    /// Counters of completed calls, for the metrics.
     pub(crate) requests: RequestCounts,
     pub(crate) engine: Engine<M, Payload>,
-    /// The beginning of the engine's time.
+    /// The instant at which the engine's clock reads 0.
     pub(crate) started: Instant,
     pub(crate) inbox: Receiver<Input<M>>,
     pub(crate) disk: Disk,
@@ -71,11 +74,12 @@ pub(crate) struct Node<M> {
     pub(crate) network: Network,
     pub(crate) directory: Directory,
     pub(crate) status: watch::Sender<Status>,
+    /// The leadership handover of a graceful shutdown. While it is set, the node accepts no new calls.
     pub(crate) leaving: Option<Leaving>,
-    /// Those that have not begun.
+    /// Backups and state transfers that are queued but not started.
     pub(crate) exports: Vec<Export>,
     pub(crate) bootstrap: Bootstrap,
-    /// The problems that the scout has found.
+    /// Problems found in the last round of peer discovery.
     pub(crate) scouted: Vec<Problem>,
     pub(crate) watching: Recorders,
     pub(crate) work: Work,
@@ -88,7 +92,7 @@ impl<M> fmt::Debug for Node<M> {
 }
 
 impl<M: StateMachine + Send> Node<M> {
-    /// Runs until the node is shut down, or cannot go on.
+    /// Runs until the node is shut down or hits a fatal error.
     pub(crate) fn run(&mut self) -> Stop {
         loop {
             if let Err(stop) = self.round() {
@@ -97,6 +101,7 @@ impl<M: StateMachine + Send> Node<M> {
         }
     }
 
+    /// Waits for an input or the next deadline, handles a bounded batch of inputs, and runs a turn.
     fn round(&mut self) -> Result<(), Stop> {
         let now_ms = self.now_ms();
         let end_ms = self.engine.deadline(now_ms).min(self.explaining.deadline());
@@ -118,7 +123,7 @@ impl<M: StateMachine + Send> Node<M> {
             };
             self.take(input)?;
         }
-        // Only now: a frame that has just arrived may be the heartbeat for which the timer waits.
+        // Timers fire only after the inputs, because a queued frame can be the heartbeat that resets the election timer.
         let now_ms = self.now_ms();
         if let Some(leaving) = &mut self.leaving {
             let is_free = leaving.hand_over(self.engine.replica_mut(), now_ms);
@@ -133,7 +138,8 @@ impl<M: StateMachine + Send> Node<M> {
         Ok(())
     }
 
-    /// Returns whether the next turn would begin an election. Then the leader's heartbeat can be in the inbox.
+    /// Returns whether the next turn would start an election. If so, the inbox is drained beyond the time limit, because it
+    /// can hold the leader's heartbeat.
     fn misses_leader(&self) -> bool {
         !self.engine.replica().node().role().is_leader() && self.engine.is_timer_due(self.now_ms())
     }
@@ -161,7 +167,7 @@ impl<M: StateMachine + Send> Node<M> {
                 let begin = |(call, then)| self.begin(call, then, now_ms);
                 calls.into_iter().for_each(begin);
             }
-            // The caller gets the reason when the node has stopped.
+            // The node is shutting down. Callers get the reason once it has stopped.
             Input::Call(..) | Input::Calls(_) => {}
             Input::Done(done) => {
                 let done = (*done).map_err(|error| Stop::store(failure(&error)))?;
@@ -217,14 +223,14 @@ impl<M: StateMachine + Send> Node<M> {
         Ok(())
     }
 
-    /// Creates a cluster of these nodes, unless there is one.
+    /// Bootstraps a cluster of these nodes, unless this node already has one.
     fn found(&mut self, nodes: Vec<PeerInfo>, now_ms: u64) {
         let voters: Vec<_> = nodes.iter().map(|it| NodeId::new(it.id)).collect();
         if !self.engine.found(&voters) {
             return;
         }
         info!(?voters, "creates a cluster");
-        // Each node also introduces itself. But if it loses its data before that, nobody would know its first store.
+        // Each node also registers itself. But if a node lost its data before that, nobody would know its original store ID.
         let own = self.engine.replica().node().id().get();
         for PeerInfo {
             id, address, store, ..
@@ -236,7 +242,7 @@ impl<M: StateMachine + Send> Node<M> {
         }
     }
 
-    /// Lets the engine do all that is due, and starts the jobs that follow.
+    /// Runs one turn of the engine: fires timers, sends messages, starts I/O jobs and completes calls.
     fn turn(&mut self, now_ms: u64) -> Result<(), Stop> {
         let times = self.gauges.read(now_ms);
         let news = self.explaining.step(&mut self.engine, now_ms, times);
@@ -254,7 +260,8 @@ impl<M: StateMachine + Send> Node<M> {
                 let frame = Frame::new(|bytes| {
                     packet.encode(bytes).expect("a Vec has room");
                 });
-                // In a recording, a message must leave before it arrives.
+                // While recording, a message is held back until it is recorded, so that no recording shows it arriving
+                // before it was sent.
                 match self.watching.recorders.is_empty() {
                     true => send(to, frame),
                     false => held.push((to, frame)),
@@ -277,12 +284,13 @@ impl<M: StateMachine + Send> Node<M> {
         self.begin_jobs();
         self.begin_exports();
         self.keeper.after_turn(&self.engine, now_ms)?;
-        // Before the answers, so that a caller finds their effects in the status.
+        // Publish first, so that a caller who gets a result finds its effects in the status.
         self.publish(false);
         self.end_calls(answers);
         Ok(())
     }
 
+    /// Updates the [`Status`]. `is_scouted` means that peer discovery may have changed addresses.
     pub(crate) fn publish(&mut self, is_scouted: bool) {
         let has_new_roster = self.directory.update(&self.engine, &self.network.peers);
         if has_new_roster {
@@ -318,7 +326,7 @@ impl<M: StateMachine + Send> Node<M> {
         });
     }
 
-    /// Lets the lines and the replica know the witnesses in the roster.
+    /// Tells the witness links and the replica which members are witnesses.
     pub(crate) fn follow_roster(&mut self) {
         let roster = self.directory.roster();
         self.lines.follow(roster, self.engine.replica_mut());

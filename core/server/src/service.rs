@@ -1,4 +1,8 @@
-//! [`Service`]: the handle of a node.
+//! [`Service`]: the handle through which an application uses its node.
+//!
+//! A service reaches the node's thread only through the inbox and the status.
+//!
+//! May import `rpc` and the modules before it in `lib.rs`.
 
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -24,12 +28,12 @@ pub use queries::Changes;
 
 /// A node of a replicated state machine.
 ///
-/// You can write and read at every node, whichever one leads. Share the service between tasks in an
-/// [`Arc`](std::sync::Arc). The node works on threads of its own, so its heartbeats continue while your code blocks.
+/// You can write and read on every node, whether or not it is the leader. Share the service between tasks in an
+/// [`Arc`](std::sync::Arc). The node runs on its own threads, so its heartbeats continue while your code blocks.
 ///
-/// When you drop the service, the node stops as after a crash: no acknowledged write is lost, and another node takes over
-/// within about a second. Call [`shutdown`](Self::shutdown) to spare the others this pause, and before you start the same
-/// node again.
+/// When you drop the service, the node stops as if it had crashed: no acknowledged write is lost, and another node takes
+/// over within about a second. Call [`shutdown`](Self::shutdown) to spare the cluster this pause, and before you restart the
+/// same node.
 ///
 /// ```no_run
 /// # use raftbare_server::{Context, Service, StateMachine};
@@ -46,10 +50,12 @@ pub use queries::Changes;
 /// # Ok(())
 /// # }
 /// ```
+#[doc(alias("Raft", "RaftNode", "Server"))]
 pub struct Service<M: StateMachine + Send> {
     pub(crate) inbox: Sender<Input<M>>,
+    /// Backpressure for all calls that run on the node's thread.
     room: QueueLimit,
-    /// Queries that pile up behind a long one must not take the places of writes.
+    /// Backpressure for queries, which must not use up the permits for writes when they pile up behind a slow query.
     queries: QueueLimit,
     timeout: Duration,
     pub(crate) status: watch::Receiver<Status>,
@@ -73,13 +79,14 @@ impl<M: StateMachine + Send> Service<M> {
         }
     }
 
-    /// Applies a command on all nodes, and returns its answer.
+    /// Replicates a command, applies it on all nodes, and returns its answer.
     ///
-    /// The command is applied once, even if the leader changes meanwhile. After an error it can have been applied or not:
-    /// see [`Error`]. The same holds if you drop the future.
+    /// The command is applied exactly once, even if the leader changes meanwhile. After an error, the command may or may not
+    /// have been applied: see [`Error`]. The same holds if you drop the future.
+    #[doc(alias("propose", "client_write"))]
     pub async fn write(&self, command: M::Command) -> Result<M::Answer, Error> {
         let bytes = encode_command::<M>(&command)?;
-        // Now, so that it need not be `Send`.
+        // Drop the command before the first `await`, so that it need not be `Send`.
         drop(command);
         let len = bytes.len();
         let answer = self.call(Call::Write(bytes), len, |end| end.answer);
@@ -87,10 +94,10 @@ impl<M: StateMachine + Send> Service<M> {
         read_answer::<M>(&answer).map_err(Error::unreadable_answer)
     }
 
-    /// Calls `read` with the state, which contains every write that was acknowledged before, at any node.
+    /// Performs a linearizable read: calls `read` with a state that contains every write acknowledged so far, on any node.
     ///
-    /// `read` runs on the thread of the node: it should be short, and return a part of the state. For longer work, use
-    /// [`query`](Self::query). With a database, `read` runs on another thread, and can take long.
+    /// `read` runs on the node's thread, so keep it short, and return only a part of the state. For slow work, use
+    /// [`query`](Self::query). With a database, `read` runs on another thread, and may be slow.
     ///
     /// ```no_run
     /// # use std::collections::BTreeMap;
@@ -107,6 +114,7 @@ impl<M: StateMachine + Send> Service<M> {
     /// # Ok(())
     /// # }
     /// ```
+    #[doc(alias("linearizable_read", "read_index"))]
     pub async fn read<T: Send + 'static>(
         &self,
         read: impl FnOnce(&M) -> T + Send + 'static,
@@ -114,7 +122,9 @@ impl<M: StateMachine + Send> Service<M> {
         self.look(Call::Read, |end| read(end.state)).await
     }
 
-    /// Calls `read` with the state that this node has. It can be old, but this works without a majority.
+    /// Performs a stale read: calls `read` with this node's local state, which may lack recent writes. This works without a
+    /// quorum.
+    #[doc(alias("read_stale", "stale_read", "local_read"))]
     pub async fn peek<T: Send + 'static>(
         &self,
         read: impl FnOnce(&M) -> T + Send + 'static,
@@ -138,9 +148,10 @@ impl<M: StateMachine + Send> Service<M> {
         stop.unwrap_or_else(|| Stop::failed("the node has panicked: this is a bug"))
     }
 
-    /// Stops this node: hands over its leadership, waits for the calls that have begun, and closes the store.
+    /// Stops this node gracefully: transfers its leadership, waits for the requests in flight, and closes the store.
     ///
     /// Later calls return [`Error::Stopped`]. Returns an error if the node has stopped for another reason.
+    #[doc(alias = "graceful_shutdown")]
     pub async fn shutdown(&self) -> Result<(), Stop> {
         let _ = self.inbox.send(Input::ShutDown);
         let stop = self.stopped().await;
@@ -150,6 +161,7 @@ impl<M: StateMachine + Send> Service<M> {
         }
     }
 
+    /// Returns the error for a timeout, which names the cause if the status shows one.
     fn timed_out(&self) -> Error {
         let status = self.status.borrow();
         let waits = |it: &Problem| matches!(it, Problem::WitnessAhead { .. });
@@ -157,7 +169,7 @@ impl<M: StateMachine + Send> Service<M> {
         problem.map_or(Error::TimedOut, |it| Error::Excluded(it.to_string()))
     }
 
-    /// Makes a call that reads. A database is interrupted in time to say so.
+    /// Submits a read. A database query is interrupted shortly before the timeout, so that the caller learns the cause.
     async fn look<T: Send + 'static>(
         &self,
         call: Call,
@@ -168,7 +180,7 @@ impl<M: StateMachine + Send> Service<M> {
         self.call(call, 0, read).await?.map_err(Error::Invalid)
     }
 
-    /// Makes a call, and lets the node run `then` with its result.
+    /// Submits a call of `len` bytes, subject to backpressure and the timeout. The node runs `then` with the result.
     async fn call<T: Send + 'static>(
         &self,
         call: Call,
@@ -185,14 +197,14 @@ impl<M: StateMachine + Send> Service<M> {
             };
             let place = room.take(len).await;
             let then = move |result: Result<End<'_, M>, engine::Error>| {
-                // A panic belongs to the task of the caller, and not to the node.
+                // A panic in `then` must unwind the caller's task, not the node's thread.
                 let run = |end| catch_unwind(AssertUnwindSafe(|| then(end)));
                 let _ = sender.send(result.map(run));
                 drop(place);
                 None
             };
             is_sent = true;
-            // If the node has stopped, this drops the sender of the answer.
+            // If the node has stopped, this drops `sender`, which ends the wait.
             let _ = self.inbox.send(Input::Call(call, Box::new(then)));
             answer.await
         };

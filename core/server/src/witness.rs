@@ -1,4 +1,8 @@
-//! [`Witness`]: the third voter of two servers, as a part of a program.
+//! [`Witness`]: an embeddable third voter for a cluster of two servers.
+//!
+//! This is the witness's own side. A server's links to its witnesses are in `cluster`.
+//!
+//! May import `telemetry` and the modules before it in `lib.rs`.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -22,10 +26,10 @@ mod voter;
 use join::Joining;
 use voter::Voter;
 
-/// A running witness: a voter that stores no commands, for a cluster of two servers. It fits every service.
+/// A running witness: a voter that stores no commands, for a cluster of two servers. It works with any state machine.
 ///
-/// The servers name it with [`Builder::witness`](crate::Builder::witness), or it [joins](WitnessBuilder::join) them. It stops
-/// when you drop it.
+/// Either the servers are configured with [`Builder::witness`](crate::Builder::witness), or the witness
+/// [joins](WitnessBuilder::join) them. The witness stops when you drop it.
 ///
 /// ```no_run
 /// # async fn run() -> Result<(), raftbare_server::Stop> {
@@ -33,13 +37,14 @@ use voter::Voter;
 /// Err(witness.stopped().await)
 /// # }
 /// ```
+#[doc(alias("Arbiter", "Tiebreaker"))]
 #[derive(Debug)]
 pub struct Witness {
     stop: watch::Receiver<Option<Stop>>,
     end: oneshot::Sender<()>,
 }
 
-/// The settings of a witness. [`Witness::builder`] makes it.
+/// The configuration of a witness. [`Witness::builder`] creates it.
 #[derive(Debug)]
 #[must_use = "nothing happens until you call `start`"]
 pub struct WitnessBuilder {
@@ -52,9 +57,10 @@ pub struct WitnessBuilder {
 }
 
 impl Witness {
-    /// Returns the settings of a witness, with the `HOST:PORT` at which the servers reach it, and the folder of its record.
+    /// Returns a builder for a witness, given the `HOST:PORT` at which the servers reach it, and its data directory.
     ///
-    /// **Never start it with an older copy of the folder:** it would vote twice. With an empty folder, the servers refuse it.
+    /// **Never start a witness with an older copy of its data directory:** it could vote twice in a term. If the directory
+    /// of a member is empty, the servers refuse the witness.
     pub fn builder(address: impl Into<String>, folder: impl Into<PathBuf>) -> WitnessBuilder {
         WitnessBuilder {
             address: address.into(),
@@ -66,12 +72,12 @@ impl Witness {
         }
     }
 
-    /// Waits until the witness cannot go on, and returns the reason.
+    /// Waits until the witness has stopped, and returns the reason.
     pub async fn stopped(&self) -> Stop {
         stop_of(self.stop.clone()).await
     }
 
-    /// Stops the witness, and waits until its port and its folder are free.
+    /// Stops the witness, and waits until it has released its port and its data directory.
     pub async fn shutdown(self) {
         drop(self.end);
         stop_of(self.stop).await;
@@ -85,16 +91,17 @@ async fn stop_of(mut stop: watch::Receiver<Option<Stop>>) -> Stop {
 }
 
 impl WitnessBuilder {
-    /// Adds the witness to a running cluster, under a number that was never used. `member` is the address of any server.
+    /// Adds the witness to a running cluster, with a node ID that was never used. `member` is the address of any server.
     ///
-    /// The servers need no new settings. At the first start, [`start`](Self::start) returns when the witness is a member. At
-    /// later ones it votes at once, and sends the servers its address as soon as `member` is up.
+    /// The servers need no new configuration. On the first start, [`start`](Self::start) returns once the witness is a
+    /// member. On later starts, the witness votes at once, and sends its address to the servers as soon as `member` is up.
     pub fn join(mut self, id: u64, member: impl Into<String>) -> Self {
         self.join = Some((id, member.into()));
         self
     }
 
     /// See [`Builder::listen`](crate::Builder::listen).
+    #[doc(alias = "bind")]
     pub fn listen(mut self, address: impl Into<String>) -> Self {
         self.listen = Some(address.into());
         self
@@ -113,7 +120,7 @@ impl WitnessBuilder {
         self
     }
 
-    /// Starts the witness on a thread of its own. It continues from the record in its folder, if there is one.
+    /// Starts the witness on its own thread. It resumes from the record in its data directory, if a record exists.
     pub async fn start(self) -> Result<Witness, Stop> {
         let member = self.join.iter().map(|it| &it.1);
         for address in member.chain([&self.address]) {
@@ -136,7 +143,7 @@ impl WitnessBuilder {
                         _ = ended => Stop::shut_down(),
                     }
                 });
-                // Threads that still wait for a name server must not delay the end.
+                // Threads that are blocked in a DNS lookup must not delay the shutdown.
                 runtime.shutdown_background();
                 reason
             });
@@ -150,7 +157,7 @@ impl WitnessBuilder {
         }
     }
 
-    /// Serves the servers until the witness must stop.
+    /// Accepts the servers' links, and joins the cluster if so configured. Returns only on a fatal error.
     async fn run(self, started: oneshot::Sender<()>) -> Result<(), Stop> {
         let voter = Arc::new(Voter::open(&self.folder, self.tls.clone())?);
         let settings = Settings {

@@ -1,4 +1,4 @@
-//! [`recover`]: goes on with one node of a cluster that has lost its majority.
+//! [`recover`]: continues with one surviving node after a permanent quorum loss.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -16,18 +16,18 @@ use crate::storage::log::Payload;
 use crate::storage::log::{LogStore, Store, StoreError};
 use crate::storage::open::{MAX_ROSTER, STORE, open};
 
-/// Makes node `id` the only member of its cluster, because a majority of the nodes is lost forever.
+/// Makes node `id` the only member of its cluster, after a majority of the nodes is permanently lost.
 ///
 /// **Writes that only the lost nodes had are gone**, even if they were acknowledged. So do this only if the lost nodes
 /// cannot be repaired:
 ///
-/// 1. Stop all nodes that are left.
-/// 2. If several are left, take the one with the highest [`last_entry`].
-/// 3. Call this for that node. `others` are the numbers of all other members: the lost ones, and those that you have
-///    stopped. If one is missing or too many, nothing changes, and the error names it.
-/// 4. Start the node, and add new ones with [`Builder::join`](crate::Builder::join).
+/// 1. Stop all surviving nodes.
+/// 2. If several have survived, choose the node with the highest [`last_entry`].
+/// 3. Call this function for that node. `others` are the node IDs of all other members, whether lost or stopped. If an ID is
+///    missing or superfluous, nothing changes, and the error names the ID.
+/// 4. Start the node, and add new nodes with [`Builder::join`](crate::Builder::join).
 ///
-/// The other members can never come back: when one of them reaches the cluster, it is refused, and stops. For a cluster with
+/// The other members can never come back: a former member that reaches the cluster is refused, and stops. For a cluster with
 /// a witness, use [`Builder::recover`](crate::Builder::recover).
 ///
 /// ```no_run
@@ -48,6 +48,7 @@ use crate::storage::open::{MAX_ROSTER, STORE, open};
 /// # Ok(())
 /// # }
 /// ```
+#[doc(alias("force_new_cluster", "unsafe_recovery", "quorum_loss"))]
 pub fn recover(id: u64, folder: impl AsRef<Path>, others: &[u64]) -> Result<(), Stop> {
     let recovery = Recovery::prepare(id, folder.as_ref(), others)?;
     match recovery.witnesses.first() {
@@ -61,8 +62,8 @@ pub fn recover(id: u64, folder: impl AsRef<Path>, others: &[u64]) -> Result<(), 
 
 /// As [`recover`], for a cluster whose witness is lost, too.
 ///
-/// **Make sure that the other servers and the witness stay off.** If they are only cut off from this node, they go on, and
-/// there are two clusters. If the witness answers, use [`Builder::recover`](crate::Builder::recover).
+/// **Make sure that the other servers and the witness stay off.** If they are only partitioned from this node, they keep
+/// running, and you have a split brain. If the witness responds, use [`Builder::recover`](crate::Builder::recover).
 pub fn recover_without_witness(
     id: u64,
     folder: impl AsRef<Path>,
@@ -71,13 +72,16 @@ pub fn recover_without_witness(
     Recovery::prepare(id, folder.as_ref(), others)?.finish()
 }
 
-/// A recovery that is checked, and has changed nothing yet.
+/// A recovery that is validated, but has written nothing yet.
 pub(crate) struct Recovery {
     store: Box<dyn Store>,
     replica: Replica<Payload>,
+    /// The members that the recovery removes, including the witnesses.
     removed: Vec<Member>,
+    /// The witnesses that must be dismissed first, to fence the other servers.
     witnesses: Vec<Member>,
     roster: Roster,
+    /// Whether the log has a membership. Stores of the key-value server from before 0.1.4 have none.
     pub(crate) has_roster: bool,
 }
 
@@ -105,7 +109,7 @@ impl Recovery {
         let replica = Replica::recover(NodeId::new(id), options(), stored, &numbers);
         let replica = replica.map_err(|error| cannot(id, &error))?;
         let roster = roster_in_log(&replica, &snapshot);
-        // A server that was down can lack the configuration with a witness that it has in its roster.
+        // A server that was down can have a witness in its membership, but not yet in its Raft configuration.
         let witnesses = roster
             .members()
             .iter()
@@ -131,7 +135,7 @@ impl Recovery {
         })
     }
 
-    /// Refuses a node that a running server no longer lists. The witness cannot tell, because it has no membership.
+    /// Fails if a running server no longer lists this node. The witness cannot detect that, because it stores no membership.
     pub(crate) async fn check_membership(&self, tls: Option<&Tls>) -> Result<(), Stop> {
         let own = self.replica.node().id().get();
         let members = self.roster.members().iter();
@@ -153,7 +157,7 @@ impl Recovery {
         Ok(())
     }
 
-    /// Makes each witness store that this node has dismissed it. `places` override the addresses in the membership.
+    /// Makes each witness persist that this node has dismissed it. `endpoints` override the addresses in the membership.
     pub(crate) async fn dismiss_witnesses(
         &self,
         places: &BTreeMap<u64, Place>,
@@ -207,7 +211,8 @@ fn cannot(id: u64, error: &dyn std::fmt::Display) -> Stop {
 
 /// Returns the term and the index of the last entry in the log of a stopped node.
 ///
-/// The node with the highest term has the newest log, and among several the one with the highest index. See [`recover`].
+/// The greatest pair marks the most up-to-date log: compare terms first, then indexes. See [`recover`].
+#[doc(alias("last_log_id", "last_index"))]
 pub fn last_entry(id: u64, folder: impl AsRef<Path>) -> Result<(u64, u64), Stop> {
     let (_, stored) = open_existing(id, folder.as_ref())?;
     let last = stored.last_position();
@@ -224,14 +229,15 @@ fn open_existing(id: u64, folder: &Path) -> Result<(LogStore, Stored<Payload>), 
     open(id, folder)
 }
 
-/// Options for a replica that has no limits, because it works through its own log only.
+/// Returns the options for an offline replica. It needs no limit on uncommitted entries, because it only works on its own
+/// log.
 pub(crate) fn options() -> ReplicaOptions {
     let mut options = ReplicaOptions::default();
     options.max_uncommitted = u64::MAX;
     options
 }
 
-/// Lets a replica that is the only member say this of nodes in its log, and stores all of its batches.
+/// Appends a membership entry for each of `members` to the log of a replica that is the only voter, and persists the result.
 pub(crate) fn lead_alone(
     mut replica: Replica<Payload>,
     members: impl IntoIterator<Item = Member>,
@@ -244,7 +250,7 @@ pub(crate) fn lead_alone(
             return Err(StoreError::other(refused.reason.to_string()));
         }
     }
-    // The first batch has all of it: after a crash, nothing or everything has changed.
+    // The first batch holds all changes, so they are atomic across a crash.
     while let Some(batch) = replica.next_batch() {
         store.save(&batch)?;
         replica.persisted(batch).for_each(drop);

@@ -1,4 +1,4 @@
-//! [`restore`]: begins a new cluster with a backup.
+//! [`restore`]: bootstraps a new cluster from a backup.
 
 use std::fmt::Display;
 use std::fs;
@@ -19,11 +19,11 @@ use crate::storage::log::{LogStore, Store as _, StoreError};
 use crate::storage::markers;
 use crate::storage::open::{STORE, owner};
 
-/// Makes the store of node `id` from a [backup](crate::Service::backup), as the only node of a new cluster.
+/// Creates the store of node `id` from a [backup](crate::Service::backup), as the only member of a new cluster.
 ///
-/// The folder must not have a store yet. Then start the node, and add others with [`Builder::join`](crate::Builder::join).
-/// The nodes of the old cluster are refused, whatever their numbers. A node with another
-/// [`SERVICE_NAME`](crate::StateMachine::SERVICE_NAME) than that in the backup does not start.
+/// The data directory must not contain a store yet. Afterwards, start the node, and add others with
+/// [`Builder::join`](crate::Builder::join). The nodes of the old cluster are refused, whatever their node IDs. The node does
+/// not start if its [`SERVICE_NAME`](crate::StateMachine::SERVICE_NAME) differs from the backup's.
 ///
 /// ```no_run
 /// # use raftbare_server::{Context, Service, StateMachine, Stop, restore};
@@ -46,6 +46,7 @@ use crate::storage::open::{STORE, owner};
 ///
 /// With the feature `sqlite`, `file` can also be the `state.sqlite` of a node that was shut down. The file of a running or
 /// crashed node is refused, because it may lack acknowledged writes.
+#[doc(alias = "snapshot_restore")]
 pub fn restore(file: impl AsRef<Path>, id: u64, folder: impl AsRef<Path>) -> Result<(), Stop> {
     let file = file.as_ref();
     #[cfg(feature = "sqlite")]
@@ -108,7 +109,7 @@ fn restore_any(file: &Path, id: u64, folder: &Path) -> Result<(), Stop> {
     made.map_err(|error| cannot(&error))
 }
 
-/// Lets the log of a new store begin with this state.
+/// Initializes a new store with this state as its snapshot, and node `id` as the only member.
 fn fill(
     store: &mut LogStore,
     id: u64,
@@ -123,7 +124,7 @@ fn fill(
     stored.current_term = position.term;
     stored.snapshot = Some(snapshot);
     let replica = Replica::recover(node, options(), stored, &[]);
-    // The identity of the cluster is that of its first store.
+    // The cluster ID is the store ID of the first member.
     let own = Member {
         id,
         address: String::new(),

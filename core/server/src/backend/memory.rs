@@ -1,4 +1,4 @@
-//! [`Memory`]: the keeper of a state in memory.
+//! [`Memory`]: the backend for a state in memory.
 
 mod read_copy;
 
@@ -22,23 +22,24 @@ use crate::storage::spool::Spool;
 use crate::util::tasks::discard;
 use crate::util::tasks::task;
 
-/// After a failure, the state of another member is fetched again this much later.
+/// The delay before a failed state transfer is retried.
 const FETCH_MS: u64 = 2_000;
 
-/// Keeps a second copy of the state, and takes the state of another member if this node cannot apply a command.
+/// Maintains the read copy, and fetches another member's state if this node cannot apply a command.
 pub(crate) struct Memory<M> {
     copy: SecondCopy<M>,
     peers: Arc<Peers>,
     mail: Mail<M, Result<Rescue<M>, String>>,
     news: Receiver<Result<Rescue<M>, String>>,
-    /// When the state of another member may be fetched. `None`: that is under way.
+    /// The earliest time for the next state transfer, or `None` while a transfer is in progress.
     fetch_ms: Option<u64>,
+    /// The number of transfers started so far. It rotates the choice of the donor.
     fetches: usize,
-    /// That state, until the log of this node has reached its index.
+    /// A fetched state and its index, held until this node's log has reached that index.
     fetched: Option<(u64, Spool)>,
 }
 
-/// The state of another member with its index, on its way to this node.
+/// The progress of a state transfer. Each variant has the index of the state.
 enum Rescue<M> {
     Fetched(u64, Spool),
     Read(u64, Replicated<M>),
@@ -62,7 +63,7 @@ impl<M: StateMachine + Send> Memory<M> {
         }))
     }
 
-    /// Asks for the state of a member that has applied the command at which this node has failed.
+    /// Starts fetching the state of a *donor*: a member that has applied the command on which this node has failed.
     fn fetch(&mut self, engine: &Engine<M, Payload>) {
         let donors: Vec<_> = engine.donors().collect();
         let Some(turn) = self.fetches.checked_rem(donors.len()) else {

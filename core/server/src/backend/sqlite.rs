@@ -1,7 +1,6 @@
 //! A state that is larger than memory: one SQLite file on each node. This module needs the feature `sqlite`.
 //!
-//! You implement [`Database`], and use [`Sqlite`] in the place of a state machine.
-//! `SQLITE.md` in this package is the manual.
+//! Implement [`Database`], and use [`Sqlite`] as your state machine. `SQLITE.md` in this package is the manual.
 
 #[cfg(doctest)]
 #[doc = include_str!("../../SQLITE.md")]

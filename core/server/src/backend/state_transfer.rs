@@ -1,7 +1,8 @@
-//! Sends a state to a member that cannot apply a command. Raft sends it no snapshot, because its log is complete.
+//! State transfer to a member that cannot apply a command. Raft sends such a member no snapshot, because its log is
+//! complete.
 //!
-//! The answer to [`Request::Transfer`] is a frame with the index and the length, and then frames with the bytes. A
-//! database has an answer of its own.
+//! The response to [`Question::Transfer`] is a frame with the index and the length, followed by frames with the bytes. A
+//! database has its own format.
 
 use std::io::{self, Write as _};
 use std::sync::Arc;
@@ -19,7 +20,7 @@ use crate::net::stream::Stream;
 use crate::protocol::Request;
 use crate::storage::spool::Spool;
 
-/// For each frame. The first one waits until the state is written.
+/// The timeout for each frame. It is long because the first frame waits until the state is serialized.
 const PATIENCE: Duration = Duration::from_secs(120);
 
 pub(crate) async fn send(to: &mut BufReader<Stream>, state: Exported) -> io::Result<()> {
@@ -42,7 +43,7 @@ async fn send_snapshot(to: &mut BufReader<Stream>, index: u64, spool: Spool) -> 
     Ok(())
 }
 
-/// Asks this member for its state, which follows on the connection.
+/// Requests the state of a member. Returns the connection on which the state will arrive.
 pub(crate) async fn ask(peers: &Peers, id: u64) -> io::Result<Stream> {
     let address = peers.links.address(id).unwrap_or_default();
     let (mut stream, welcome, _) = peers.dial(&address, &Hello::Client).await?;
@@ -58,7 +59,7 @@ pub(crate) async fn ask(peers: &Peers, id: u64) -> io::Result<Stream> {
     Ok(stream)
 }
 
-/// Returns the state of this member, and its index.
+/// Downloads the state of a member into `spool`. Returns the index of the state, too.
 pub(crate) async fn fetch(peers: &Peers, id: u64, mut spool: Spool) -> io::Result<(u64, Spool)> {
     let mut stream = ask(peers, id).await?;
     let (index, len) = timeout(PATIENCE, read_value(&mut stream, Spool::PART)).await??;

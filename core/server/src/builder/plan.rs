@@ -1,4 +1,4 @@
-//! From the settings to the [`Plan`] of a node: checks, and the options of its engine.
+//! Validates a [`Builder`], and turns it into a [`Plan`].
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
@@ -21,26 +21,26 @@ use crate::telemetry::watch_feed::Recorders;
 use crate::util::queue_limit::QueueLimit;
 
 impl<M: StateMachine + Send> Builder<M> {
-    /// Checks the settings. The node gets its store from `open`.
+    /// Validates the settings. The node gets its store from `open`.
     pub(crate) fn plan(self, open: Open) -> Result<Plan<M>, Stop> {
         let mut options = Options::new(RandomState::new().hash_one(()));
         options.set_max_command(self.max_command);
-        // The caller gives up first. So a call that has found no room until then was surely not sent.
+        // The caller times out before the engine does. So a call that got no permit by then was certainly never submitted.
         let timeout = self.timeout.saturating_add(Duration::from_secs(1));
         options.timeout_ms = u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX);
-        // Those of this process, and those of clients, each with their queries.
+        // There are four queues: local calls, local queries, client requests and client queries.
         options.max_requests = 4 * QueueLimit::PERMITS;
         options.driver.election_ms = 400;
-        // Usually, a snapshot is due earlier, because of the bytes in the log.
+        // The size of the log usually triggers a snapshot before this count does.
         options.driver.replica.snapshot_after = 1_000_000;
         // The log since the snapshot is in memory, too.
         options.driver.replica.keep_bytes = 8 << 20;
         if M::EXTERNAL.is_some() {
-            // The snapshot of a database costs only a sync.
+            // A snapshot of a database costs only an fsync.
             options.driver.snapshot_bytes = Some(4 << 20);
             options.driver.replica.keep_bytes = 4 << 20;
         }
-        // A disk that takes up to a second for an fsync keeps its leader.
+        // An fsync that takes up to a second does not cost the leader its leadership.
         let silent_timeouts = 60;
         options.driver.replica.node.stable_leadership = Some(StableLeadership { silent_timeouts });
         let max_frame = options.driver.replica.max_envelope_bytes().max(MAX_FRAME);
@@ -85,6 +85,7 @@ impl<M: StateMachine + Send> Builder<M> {
         })
     }
 
+    /// Parses the configured witnesses, and checks that their node IDs and endpoints are unique.
     pub(super) fn places(
         &self,
         nodes: &BTreeMap<u64, String>,
@@ -107,6 +108,7 @@ impl<M: StateMachine + Send> Builder<M> {
         Ok(places)
     }
 
+    /// Returns the initial cluster, after checking that its node IDs are unique and include this node's.
     pub(super) fn nodes(&self) -> Result<BTreeMap<u64, String>, Stop> {
         let id = self.id;
         let mut nodes = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! [`Directory`]: keeps addresses and identities in step with the replicated state.
+//! [`Directory`]: propagates the replicated membership to the network layer.
 
 use raftbare::replica::Payload;
 use raftbare_service::StateMachine;
@@ -6,16 +6,17 @@ use raftbare_service::engine::{Engine, Roster, Standing};
 
 use crate::net::peers::Peers;
 
-/// The roster that the connections of a node use.
+/// The membership by which a node addresses and admits its peers.
 #[derive(Debug)]
 pub(crate) struct Directory {
     roster: Roster,
-    /// Until the state has all that was in the log at the start, the log says more than the state.
+    /// The last log index at startup. Until the node has applied it, the membership read from the log is newer than the
+    /// state's.
     from: u64,
 }
 
 impl Directory {
-    /// Takes what the log said at the start.
+    /// Starts from the membership in the log, whose last entry has the given index.
     pub(crate) fn new(roster: Roster, from: u64) -> Self {
         Self { roster, from }
     }
@@ -24,7 +25,7 @@ impl Directory {
         &self.roster
     }
 
-    /// Passes on what has changed. Returns whether something has.
+    /// Propagates changes of the membership to `peers`. Returns whether there were any.
     pub(crate) fn update<M: StateMachine, P: Payload>(
         &mut self,
         engine: &Engine<M, P>,

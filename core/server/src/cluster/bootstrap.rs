@@ -14,7 +14,7 @@ use raftbare_service::engine::Roster;
 use crate::cluster::join;
 use crate::{Status, Stop};
 
-/// How long a claim stays a problem. A member repeats its handshake more often.
+/// How long a claim is reported as a problem. Members repeat their handshakes more often than this.
 const CLAIM: Duration = Duration::from_secs(10);
 
 const CLAIMED: Trouble = Trouble::new(
@@ -31,23 +31,23 @@ const NOT_A_MEMBER: Trouble = Trouble::new(
      data directory, or take it out of `first_nodes`",
 );
 
-/// How this process came to its cluster.
+/// What this process knows about the origin of its cluster.
 #[derive(Debug)]
 pub(crate) struct Bootstrap {
     /// The initial cluster, if this process started without data and is one of its members.
     initial_cluster: Option<BTreeMap<u64, String>>,
     /// The node IDs in the setting `first_nodes`.
     configured: Vec<u64>,
-    /// This process bootstraps alone or has done so, and its cluster has never had another member.
+    /// Whether this process bootstraps alone or has done so, and its cluster has never had another member.
     is_unconfirmed: bool,
-    /// The node has `join`, but has its data from elsewhere.
+    /// Whether the node is configured with `join`, but became a voter in another way, such as `restore`.
     has_ignored_join: bool,
     last_claim: Option<Instant>,
 }
 
 impl Bootstrap {
     /// `nodes`: the configured nodes, including this one. `has_join`: the settings name a member to join through.
-    /// `may_bootstrap`: the node has no data, and nobody else decides which cluster it belongs to.
+    /// `may_bootstrap` means that the node has no data, and does not wait for another node or an operator to add it.
     pub(crate) fn new(
         nodes: BTreeMap<u64, String>,
         has_join: bool,
@@ -70,7 +70,7 @@ impl Bootstrap {
         self.initial_cluster.as_ref()
     }
 
-    /// Takes the claim of a member of another cluster. Returns an error if this node must stop.
+    /// Handles a claim by a member of another cluster. Returns an error if this node must stop.
     pub(crate) fn on_claim(&mut self, node: &Node, member: u64) -> Result<(), Stop> {
         self.last_claim = Some(Instant::now());
         if !self.is_unconfirmed {
@@ -91,7 +91,7 @@ impl Bootstrap {
         )))
     }
 
-    /// Follows the membership. Call this after each turn.
+    /// Tracks the membership. Call this after each turn.
     pub(crate) fn update(&mut self, node: &Node) {
         if node.peers().next().is_some() {
             (self.is_unconfirmed, self.has_ignored_join) = (false, false);

@@ -1,6 +1,7 @@
-//! [`Scout`]: greets the other nodes now and then. It finds those that have moved, and names those that are out of reach.
+//! [`Scout`]: periodic handshakes with all peers, to find peers that have moved, report unreachable peers, and decide when
+//! to bootstrap.
 //!
-//! Raft's own messages are not enough for this: followers send each other nothing, and nobody calls a removed node.
+//! Raft's own messages are not enough for this: followers send each other nothing, and nobody contacts a removed node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
@@ -19,20 +20,20 @@ use crate::{Problem, Status};
 
 /// How long a node waits for the handshakes of an existing cluster before it bootstraps alone.
 const LISTEN: Duration = Duration::from_secs(1);
-/// The pause between two rounds before the cluster begins.
+/// The interval between rounds until the cluster is bootstrapped, and the shortest interval afterwards.
 const FOUNDING: Duration = Duration::from_millis(100);
-/// The pause while this node has a problem.
+/// The interval while this node has a problem.
 const TROUBLED: Duration = Duration::from_millis(500);
-/// The pause otherwise.
+/// The interval while this node is healthy.
 const CALM: Duration = Duration::from_secs(10);
-/// A node that is out of reach for less time is no problem: it may just restart.
+/// A peer is reported only after it has been unreachable for this long, because it may just be restarting.
 const GRACE: Duration = Duration::from_secs(3);
 
-/// The result of a round.
+/// The result of one round of discovery.
 #[derive(Debug)]
 pub(crate) struct Report {
     pub(crate) problems: Vec<Problem>,
-    /// The nodes of the cluster that this node must create now.
+    /// The members of the initial cluster, if this node must bootstrap it now.
     pub(crate) founders: Option<Vec<PeerInfo>>,
 }
 
@@ -42,15 +43,16 @@ pub(crate) struct Scout {
     status: watch::Receiver<Status>,
     /// The addresses in `first_nodes`.
     given: BTreeMap<u64, String>,
-    /// The addresses that other nodes have named in the last round.
+    /// The addresses that peers reported in the last round, by node ID.
     heard: Vec<(u64, String)>,
-    /// For each node that is out of reach: since when, and the reasons that are in the log.
+    /// For each unreachable peer: since when it is unreachable, and the reasons that were already logged.
     missing: BTreeMap<u64, (Instant, BTreeSet<String>)>,
 }
 
-/// The card of a node, and the addresses that it knows.
+/// A peer's identity, and the member addresses that it knows.
 type Found = (PeerInfo, BTreeMap<u64, String>);
 
+/// A failed handshake.
 #[derive(Debug)]
 struct Missed {
     problem: Problem,
@@ -80,7 +82,7 @@ impl Scout {
         loop {
             let begun = Instant::now();
             report(self.round().await);
-            // On a machine that is too busy for handshakes, more of them would not help.
+            // Back off if the round was slow: more handshakes would not help an overloaded machine.
             sleep(FOUNDING.max(begun.elapsed())).await;
             let end = Instant::now() + CALM;
             while self.peers.identity.info().first_nodes.is_none() && Instant::now() < end {
@@ -95,10 +97,10 @@ impl Scout {
         }
     }
 
-    /// Greets all other nodes at once.
+    /// Handshakes with all peers concurrently.
     ///
-    /// The node with the lowest number creates the cluster, once all first nodes are up and new. If fewer were enough, a
-    /// node that has lost its data could create a second cluster while others are down.
+    /// The node with the lowest ID bootstraps the cluster, once *all* members of the initial cluster are up and have no
+    /// data. If fewer were enough, a node that has lost its data could bootstrap a second cluster while others are down.
     async fn round(&mut self) -> Report {
         let own = self.peers.identity.info();
         let others = self.others(&own);
@@ -152,7 +154,7 @@ impl Scout {
         ids
     }
 
-    /// Returns all addresses at which a node may be.
+    /// Returns all candidate addresses of a peer.
     fn hints(&self, id: u64) -> BTreeSet<String> {
         let heard = self.heard.iter().filter(|it| it.0 == id).map(|it| &it.1);
         let listed = self.peers.identity.listed().remove(&id);
@@ -163,7 +165,7 @@ impl Scout {
             .collect()
     }
 
-    /// Logs each reason once why a node is out of reach. Returns the problem if it has lasted.
+    /// Records a failed handshake, and logs each distinct reason once. Returns the problem once the grace period is over.
     fn miss(&mut self, id: u64, missed: Missed, is_founding: bool) -> Option<Problem> {
         let Missed {
             problem,
@@ -187,7 +189,7 @@ impl Scout {
     }
 }
 
-/// Looks for a node at its present address, and then at the others.
+/// Tries a peer's current address, and then the other candidates.
 async fn search(peers: &Peers, id: u64, mut hints: BTreeSet<String>) -> Result<Found, Missed> {
     let present = peers.links.address(id).unwrap_or_default();
     hints.retain(|it| *it != present && !peers.routes.contains_key(&id));
@@ -223,7 +225,7 @@ async fn visit(peers: &Peers, to: u64, address: &str) -> Result<Found, Missed> {
         ErrorKind::InvalidData => missed(Problem::RefusedBy { node }, error.to_string()),
         _ => missed(Problem::Unreachable { node }, error.to_string()),
     })?;
-    // A stranger at an old address must not stop this node.
+    // An unrelated node at an outdated address must not be able to stop this node with a refusal.
     if peers.links.address(to).as_deref() == Some(address) {
         identity.stop_if_refused(&welcome);
     }

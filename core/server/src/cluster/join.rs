@@ -1,7 +1,7 @@
-//! [`join`]: a new node asks the members to add it.
+//! [`join`]: a new node asks an existing member to add it to the cluster.
 //!
-//! Until the result is there, the member sends an empty frame each second, and the new node sends it back. So each end
-//! notices when the other one has lost its power.
+//! Until the result is known, the member sends an empty keepalive frame every second, and the new node echoes it. So each
+//! side detects a peer that has vanished without closing the connection.
 
 use std::io;
 use std::path::Path;
@@ -21,27 +21,27 @@ use crate::{Status, Stop};
 
 const PAUSE: Duration = Duration::from_millis(100);
 const PULSE: Duration = Duration::from_secs(1);
-/// The other end is gone after this time without a frame.
+/// The peer counts as gone after this long without a frame.
 pub(crate) const SILENCE: Duration = Duration::from_secs(3);
 
-/// The empty file in a store whose node a cluster has begun to add.
+/// The name of an empty marker file in the store. It exists once a cluster has started to add the node.
 const MARK: &str = "joined";
 
-/// The end of a request to join: why it has failed, if it has.
+/// The result of a join request, as it is sent to the new node.
 pub(crate) type Joined = Result<(), String>;
 
-/// Returns whether a cluster has begun to add the node of this store. Its log can still be empty, but it must not create a
-/// cluster of its own.
+/// Returns whether a cluster has started to add the node of this store. Such a node must not bootstrap, even if its log is
+/// still empty.
 pub(crate) fn has_begun(store: &Path) -> bool {
     store.join(MARK).exists()
 }
 
-/// Returns when the node that wants to join no longer answers.
+/// Sends keepalives, and returns when the joining node no longer echoes them.
 pub(crate) async fn until_gone(
     stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
 ) -> io::Result<()> {
     loop {
-        // The node sends nothing unasked, so this read only ends with the connection.
+        // The joining node sends nothing unsolicited, so this read only returns when the connection closes.
         if let Ok(end) = timeout(PULSE, stream.read_u8()).await {
             return end.map(drop);
         }
@@ -50,9 +50,9 @@ pub(crate) async fn until_gone(
     }
 }
 
-/// Waits until this node has a vote. It asks `member` first, and then all nodes that it has heard of.
+/// Waits until this node is a voter. Asks `member` first, and then all other known nodes in turn.
 ///
-/// Gives up if no member works on the request for as long as `patience`.
+/// Gives up if no member works on the request for the duration of `patience`.
 pub(crate) async fn join(
     peers: &Peers,
     status: &watch::Receiver<Status>,
@@ -70,10 +70,10 @@ pub(crate) async fn join(
         addresses.insert(0, member.to_owned());
         let address = &addresses[turn % addresses.len()];
         match ask(peers, status, store, address, &mut heard).await {
-            // The entry with the vote can still be on its way here.
+            // The entry that promotes this node may not have arrived here yet.
             Ok(Ok(())) if !status.borrow().has_vote => {}
             Ok(Ok(())) => return Ok(()),
-            // The leader may just have given up on an earlier process of this node.
+            // The leader may just have abandoned the request of an earlier incarnation of this node.
             Ok(Err(_)) if is_first_refusal && begun.elapsed() < SILENCE => is_first_refusal = false,
             Ok(Err(reason)) => return Err(Stop::usage(format!("cannot join: {reason}"))),
             Err(error) if heard.elapsed() >= patience => {
@@ -87,7 +87,8 @@ pub(crate) async fn join(
     }
 }
 
-/// Asks one member, and notes in `heard` when it last worked on the request. Asking again continues the change.
+/// Sends the request to one member, and records in `heard` when the member last worked on it. A repeated request resumes the
+/// membership change.
 async fn ask(
     peers: &Peers,
     status: &watch::Receiver<Status>,
@@ -117,7 +118,7 @@ async fn ask(
     read_result(&mut stream, silence, note).await
 }
 
-/// Waits for the end of a request. After each wait for a frame, `note` learns whether one has arrived.
+/// Echoes keepalives until the result arrives. After each wait, calls `on_wait` with whether a frame has arrived.
 pub(crate) async fn read_result(
     stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
     silence: Duration,

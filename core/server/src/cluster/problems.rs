@@ -1,4 +1,4 @@
-//! The problems of a node: which it has, which keep it out of its cluster, and their lines in the log.
+//! Collects a node's problems, tells which of them exclude it from its cluster, and logs them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use tracing::{info, warn};
 use crate::Status;
 use crate::net::handshake::verify_peer::Identity;
 
-/// Returns the problems of the replica, of its membership, and those that the scout has found.
+/// Returns the problems of the replica and of its membership, followed by those from peer discovery.
 pub(crate) fn of<P: Payload>(
     replica: &Replica<P>,
     is_initial_member: bool,
@@ -20,7 +20,7 @@ pub(crate) fn of<P: Payload>(
     let mut problems: Vec<_> = replica.problems().collect();
     let node = replica.node();
     if is_initial_member && node.config().voters.is_empty() {
-        // It is normal that the first nodes start some seconds apart.
+        // Members of the initial cluster normally start a few seconds apart, so this waits for discovery's grace period.
         if !(scouted.is_empty() || scouted.contains(&Problem::NotJoined)) {
             problems.push(Problem::NotFounded);
         }
@@ -28,7 +28,7 @@ pub(crate) fn of<P: Payload>(
         problems.push(Problem::NotJoined);
     }
     problems.extend(scouted.iter().filter(|problem| match problem {
-        // A leader has better knowledge of its own.
+        // A leader knows from replication which members are unreachable.
         Problem::Unreachable { .. } => !node.role().is_leader(),
         Problem::NotJoined => node.config().voters.is_empty(),
         _ => true,
@@ -60,7 +60,7 @@ fn is_stall(problem: &Problem) -> bool {
     )
 }
 
-/// Logs each problem that lasts, and its end.
+/// Logs each problem that is present in two samples a second apart, and logs when it is resolved.
 pub(crate) async fn log(identity: Arc<Identity>, status: watch::Receiver<Status>) {
     let id = identity.id();
     let text = |it: Problem| {

@@ -1,4 +1,4 @@
-//! [`Status`]: a node and its cluster, at a glance.
+//! [`Status`]: a node's view of itself and its cluster.
 
 use raftbare::replica::{Payload, Problem};
 use raftbare::{NodeId, Role};
@@ -16,43 +16,48 @@ pub struct Status {
     pub role: Role,
     /// The leader, if this node knows one.
     pub leader: Option<u64>,
-    /// The number of the current term. Each election begins a new one.
+    /// The current Raft term. Each election starts a new term.
     pub term: u64,
-    /// Index of the last log entry that the state of this node contains.
+    /// The index of the last log entry that this node has applied.
+    #[doc(alias("applied_index", "last_applied"))]
     pub applied: u64,
-    /// The [version](crate::StateMachine::VERSION) on which the cluster has agreed, as of that entry.
+    /// The [version](crate::StateMachine::VERSION) that the cluster has finalized, as of the applied index.
     pub version: u32,
-    /// The nodes of the cluster. Empty if this node has not heard of the cluster yet.
+    /// The members of the cluster. The list is empty until this node has heard from the cluster.
     pub members: Vec<Member>,
     /// Problems that an operator should look at. The leader knows most about other members.
     ///
     /// The text of each problem says what to do. [`Problem::NoLeader`] is normal for a moment, during an election.
     pub problems: Vec<Problem>,
-    /// The last eight changes of the leader, oldest first. The text of each is one sentence that says why.
+    /// The last eight leader changes, oldest first. Each displays as one sentence that gives the cause.
     pub leader_changes: Vec<LeaderChange>,
     /// The log indexes of the last 256 commands that the cluster has skipped, oldest first. They survive restarts.
     pub skipped_commands: Vec<u64>,
-    /// Whether this node is a voter, and no longer on its way to become one.
+    /// Whether this node is a voter, as opposed to a learner or a node that has not joined.
     pub(crate) has_vote: bool,
 }
 
-/// A node of a cluster.
+/// A member of a cluster.
+#[doc(alias = "Peer")]
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Member {
-    /// The number of the node.
+    /// The member's node ID.
     pub id: u64,
-    /// The address at which this node looks for it, or the device of a witness. Empty if that is not known.
+    /// The address at which this node contacts the member, or the serial device of a witness. It is empty if unknown.
     pub address: String,
-    /// Number of log entries that the member lacks, as far as the leader knows. `None` at other nodes, and for a witness.
+    /// The replication lag in log entries, as the leader sees it. It is `None` on other nodes, and for a witness.
+    #[doc(alias = "replication_lag")]
     pub lag: Option<u64>,
-    /// The last index at which its state had the same checksum as that of this node. 0 until then, and for this node.
+    /// The last index at which a consistency check found the member's state equal to this node's. It is 0 until then, and
+    /// for this node.
     pub equal_at: u64,
-    /// Whether it has its vote. A new member gets it when it has caught up.
+    /// Whether the member is a voter. A new member is a learner until it has caught up.
+    #[doc(alias("learner", "is_learner"))]
     pub is_voter: bool,
-    /// Whether it is a [witness](crate::Builder::witness): it votes, and stores no commands.
+    /// Whether the member is a [witness](crate::Builder::witness), which votes but stores no commands.
     pub is_witness: bool,
-    /// Number of records that the flash of a witness on a board can still take. `None` for other members.
+    /// For a witness on a board, the number of records that its flash can still take. It is `None` for other members.
     pub writes_left: Option<u64>,
 }
 
@@ -72,7 +77,7 @@ impl Status {
         }
     }
 
-    /// Takes over the current values. Returns whether one has changed.
+    /// Refreshes the status from the engine. Returns whether watchers must be notified.
     pub(crate) fn update<M: StateMachine, P: Payload>(
         &mut self,
         engine: &Engine<M, P>,
@@ -82,7 +87,7 @@ impl Status {
         problems: Vec<Problem>,
     ) -> bool {
         let node = engine.replica().node();
-        // A state that is being rebuilt is older.
+        // The applied index goes back while the state is rebuilt, but the published index must not.
         let applied = engine.applied().max(self.applied);
         self.version = engine.replicated().version().max(self.version);
         let new = (
@@ -141,7 +146,7 @@ impl Status {
         old != new || !is_same || !has_same_problems
     }
 
-    /// Takes over the changes of the leader. Returns whether there is news.
+    /// Refreshes the leader changes. Returns whether they differ.
     pub(crate) fn update_changes(&mut self, history: &History) -> bool {
         let is_same = history.changes().eq(self.leader_changes.iter().copied());
         if !is_same {
@@ -150,7 +155,7 @@ impl Status {
         !is_same
     }
 
-    /// Takes note that the node has stopped.
+    /// Marks the node as stopped.
     pub(crate) fn stop(&mut self) {
         (self.role, self.leader) = (Role::Follower, None);
     }

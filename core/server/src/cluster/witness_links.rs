@@ -1,7 +1,8 @@
-//! [`Lines`]: the connections of a server to its witnesses.
+//! [`Lines`]: a server's links to its witnesses.
 //!
-//! A witness only answers, so each server has one line to it, in both directions: a serial line or TCP. The roster says who
-//! is a witness, and which store it has. A witness that is only in the settings of the leader is added.
+//! A witness only responds, so each server has one bidirectional link to it, over a serial port or TCP. The membership says
+//! which nodes are witnesses, and their store IDs. The leader adds a witness that is in its configuration but not yet a
+//! member.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,20 +22,21 @@ pub(crate) use verify_witness::{
     RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED, Seen, Verdict, is_of_cluster,
 };
 
-/// Most calls that wait for a line. Later ones are dropped, and the next heartbeat makes up for them.
+/// The most messages queued for a link. Further messages are dropped, and the next heartbeat makes up for them.
 const QUEUE: usize = 16;
 
-/// Starts the task for a line.
+/// Spawns the task of a link, given the witness's node ID, its endpoint, and the queue of messages for it.
 pub(crate) type Spawn = Arc<dyn Fn(u64, Place, Receiver<Vec<u8>>) -> AbortHandle + Send + Sync>;
 
-/// The witnesses, as the thread of a node sees them.
+/// The node thread's side of the witness links.
 pub(crate) struct Lines {
-    /// The places in the settings. They count more than those in the roster.
+    /// The configured endpoints. They override the endpoints in the membership.
     given: BTreeMap<u64, Place>,
     lines: BTreeMap<u64, Line>,
     spawn: Spawn,
 }
 
+/// A handle to the task of one link. Dropping it closes the link.
 struct Line {
     place: Place,
     calls: Sender<Vec<u8>>,
@@ -58,7 +60,7 @@ impl Lines {
         }
     }
 
-    /// Opens and closes lines so that they match the roster, and names the witnesses to the replica.
+    /// Opens and closes links to match the membership, and tells the replica which members are witnesses.
     pub(crate) fn follow<P: Payload>(&mut self, roster: &Roster, replica: &mut Replica<P>) {
         self.given.retain(|&id, _| is_free_for_witness(id, roster));
         let listed = roster.members().iter().filter_map(|member| {
@@ -83,26 +85,26 @@ impl Lines {
         }
     }
 
-    /// Sends a message to a witness, or drops it. Returns `false` if this node is not a witness.
+    /// Queues a message for a witness, or drops it if the queue is full. Returns `false` if `to` is not a witness.
     pub(crate) fn send(&self, to: u64, message: &[u8]) -> bool {
         let line = self.lines.get(&to);
         line.inspect(|it| drop(it.calls.try_send(message.to_vec())))
             .is_some()
     }
 
-    /// Takes the report of a line.
+    /// Stores the latest report from the task of a link.
     pub(crate) fn note(&mut self, id: u64, seen: Seen) {
         if let Some(line) = self.lines.get_mut(&id) {
             line.seen = seen;
         }
     }
 
-    /// Returns the place of a witness, and the last report about it.
+    /// Returns the endpoint of a witness, and the latest report about it.
     pub(crate) fn get(&self, id: u64) -> Option<(&Place, &Seen)> {
         self.lines.get(&id).map(|it| (&it.place, &it.seen))
     }
 
-    /// Adds the problems with witnesses to the others.
+    /// Appends the problems that concern witnesses.
     pub(crate) fn add_problems<P: Payload>(
         &self,
         replica: &Replica<P>,
@@ -111,7 +113,7 @@ impl Lines {
         let node = replica.node();
         for (&id, Line { seen, .. }) in &self.lines {
             if let Some(problem) = seen.problem {
-                // The line knows better why.
+                // The link's diagnosis is more specific than the replica's.
                 problems
                     .retain(|it| ![problem, Problem::MemberSilent(NodeId::new(id))].contains(it));
                 problems.push(problem);
@@ -135,7 +137,7 @@ impl Lines {
     }
 }
 
-/// Returns whether a witness can have this number. If not, it says so in the log.
+/// Returns whether a witness can have this node ID, and logs a warning if not.
 fn is_free_for_witness(id: u64, roster: &Roster) -> bool {
     let Some(other) = roster.get(id).filter(|it| it.witness_address().is_none()) else {
         return true;

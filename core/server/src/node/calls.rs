@@ -1,4 +1,4 @@
-//! The calls at a node, from their beginning to their end.
+//! The life cycle of a call on the node's thread: submission to the engine, and completion.
 
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{Error, RequestId};
@@ -9,6 +9,7 @@ use crate::telemetry::metrics::Kind;
 use crate::util::tasks::task;
 
 impl<M: StateMachine + Send> Node<M> {
+    /// Submits a call to the engine. Stale reads bypass the engine, and complete after the next turn.
     pub(super) fn begin(&mut self, call: Call, then: Then<M>, now_ms: u64) {
         let kind = Kind::of(&call);
         let begun = match call {
@@ -27,7 +28,7 @@ impl<M: StateMachine + Send> Node<M> {
         }
     }
 
-    /// Ends the calls that have these answers, and those that need none.
+    /// Completes the calls that the engine has answered, and the stale reads.
     pub(super) fn end_calls(&mut self, answers: Vec<(RequestId, Result<Vec<u8>, Error>)>) {
         for (id, answer) in answers {
             if let Some((kind, then)) = self.waiting.remove(&id) {
@@ -49,7 +50,7 @@ impl<M: StateMachine + Send> Node<M> {
     }
 
     fn end(&mut self, kind: Kind, then: Then<M>, answer: Result<Vec<u8>, Error>) {
-        // Every read of a database can take long.
+        // Any read of a database can be slow, so it must leave the node's thread, as queries do.
         let is_read = matches!(kind, Kind::Read) && M::EXTERNAL.is_some();
         if (is_read || matches!(kind, Kind::Query)) && answer.is_ok() {
             return self.keeper.show(&self.engine, then);

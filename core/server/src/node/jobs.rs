@@ -1,4 +1,4 @@
-//! Hands the jobs of the engine to the disk and to the keeper of the state.
+//! Dispatches the engine's I/O jobs to the disk thread and to the backend.
 
 use std::io::{self, ErrorKind};
 
@@ -24,6 +24,7 @@ impl<M: StateMachine + Send> Node<M> {
         }
     }
 
+    /// Hands a snapshot that the backend has serialized to the disk thread.
     pub(super) fn save(&self, new: NewSnapshot, spool: io::Result<Spool>) -> Result<(), Stop> {
         let spool = spool.map_err(|error| match error.kind() {
             ErrorKind::InvalidData => Stop::of_engine(engine::Stop::UnreadableSnapshot),
@@ -33,7 +34,7 @@ impl<M: StateMachine + Send> Node<M> {
         Ok(())
     }
 
-    /// Begins backups and transfers, once the state is current.
+    /// Starts the queued backups and state transfers once the state is current, or fails them if apply is halted.
     pub(super) fn begin_exports(&mut self) {
         let (engine, replica) = (&self.engine, self.engine.replica());
         let is_decided = engine.is_current() || engine.stall().is_some();

@@ -1,4 +1,4 @@
-//! [`Upkeep`]: the care for the state between the turns of a node.
+//! [`Upkeep`]: runs the engine's maintenance steps between turns, and logs poison commands.
 
 use std::ops::{Deref, DerefMut};
 
@@ -18,7 +18,7 @@ const MAY_BE_ACKNOWLEDGED: Trouble = Trouble::new(
 /// [`Maintenance`] with logging. New steps belong there, so that the simulator runs them too.
 pub(crate) struct Upkeep {
     maintenance: Maintenance,
-    /// The stall that the log has named.
+    /// The halted apply that was logged last, so that each is logged once.
     named: Option<Stall>,
 }
 
@@ -50,6 +50,7 @@ impl Upkeep {
         self.comparing.problems().chain(doubt)
     }
 
+    /// Logs the command at which apply has halted, if that is news.
     fn name_command<M: StateMachine>(&mut self, engine: &Engine<M, Payload>) {
         if std::mem::replace(&mut self.named, engine.stall()) != self.named
             && let Some((Stall { index, .. }, (session, bytes))) =

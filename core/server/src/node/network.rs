@@ -1,4 +1,4 @@
-//! [`Network`]: the thread for all connections. It has a runtime of its own, so that no user code can block it.
+//! [`Network`]: the thread that serves all connections. It has its own tokio runtime, so that user code cannot block it.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -34,20 +34,21 @@ const SETTINGS: Settings = Settings {
     has_tls: false,
 };
 
-/// The part of a node's configuration that concerns its connections.
+/// The network settings of a node.
 #[derive(Debug, Clone)]
 pub(crate) struct Addresses {
     pub(crate) id: u64,
-    /// The address of this node for the others. Empty if nobody needs it.
+    /// The address that this node advertises to its peers. It is empty if no peer needs to reach the node.
     pub(crate) own: String,
-    /// The first nodes, this one included. Empty for a node that is alone, or joins later.
+    /// The initial cluster, including this node. It is empty for a single node, and for a node that joins.
     pub(crate) nodes: BTreeMap<u64, String>,
     /// See [`Peers::routes`].
     pub(crate) routes: BTreeMap<u64, String>,
-    /// The witnesses in the settings.
+    /// The configured witnesses, by node ID.
     pub(crate) witnesses: BTreeMap<u64, Place>,
-    /// A member that this node asks to add it, if it is new.
+    /// The address of the member through which a new node joins.
     pub(crate) join: Option<String>,
+    /// The address to bind, if it does not follow from the advertised address.
     pub(crate) listen: Option<String>,
     pub(crate) max_frame: usize,
     pub(crate) tls: Option<Tls>,
@@ -55,7 +56,7 @@ pub(crate) struct Addresses {
     pub(crate) web: Option<crate::rpc::web::Web>,
 }
 
-/// The thread with the connections. When this is dropped, all of them are closed, and so are the ports.
+/// A handle to the network thread. Dropping it closes all connections and listeners.
 #[derive(Debug)]
 pub(crate) struct Network {
     pub(crate) links: Links,
@@ -72,7 +73,7 @@ impl Drop for Network {
 }
 
 impl Network {
-    /// Opens the port, and passes all frames that arrive to the inbox.
+    /// Starts the thread, and waits until its listeners are bound. Incoming frames go to the inbox.
     pub(crate) fn start<M: StateMachine + Send>(
         addresses: Addresses,
         identity: Arc<Identity>,
@@ -120,6 +121,7 @@ impl Network {
     }
 }
 
+/// The body of the network thread: accepts connections and runs peer discovery until the node stops.
 fn run<M: StateMachine + Send>(
     runtime: Runtime,
     addresses: &Addresses,
@@ -164,7 +166,7 @@ fn run<M: StateMachine + Send>(
         opened(Ok(()));
         let _ = ended.await;
     });
-    // Threads that still wait for a name server must not delay the end.
+    // Threads that are blocked in a DNS lookup must not delay the shutdown.
     runtime.shutdown_background();
 }
 

@@ -1,4 +1,4 @@
-//! [`Line`]: the task that carries the messages of one witness, watches it, and adds it to the cluster.
+//! [`Line`]: the task that carries the messages of one witness, monitors its health, and adds it to the cluster.
 
 use std::collections::BTreeSet;
 use std::future::pending;
@@ -24,11 +24,11 @@ use crate::rpc::connection::Connections;
 use crate::util::tasks::task;
 use crate::{Problem, Role};
 
-/// A witness that shows no card for this time is out of reach, and its line is opened again.
+/// A witness that answers no ping for this long is unreachable, and its link is reopened.
 const SILENCE: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Returns the function that starts the lines of a node, on the thread of its network.
+/// Returns the function that spawns witness tasks on the network thread.
 pub(crate) fn spawner<M: StateMachine + Send>(node: Connections<M>) -> Spawn {
     Arc::new(move |id, place, calls| {
         let line = Line {
@@ -51,15 +51,17 @@ struct Line<M> {
     node: Connections<M>,
     id: u64,
     place: Place,
+    /// Raft messages from the node to the witness.
     calls: Receiver<Vec<u8>>,
-    /// When the last card has arrived.
+    /// When the witness last answered a ping.
     heard: Instant,
-    /// Since when the witness answers, and is not a member.
+    /// When the witness first answered without being a member.
     waiting_since: Option<Instant>,
-    /// At most one attempt to add it. An error names a server that may not support witnesses.
+    /// The attempt to add the witness, if one is running. Its error is the ID of a server that may not support witnesses.
     adding: JoinSet<Result<(), u64>>,
+    /// The server that holds up adding the witness: the leader, or a server without support for witnesses.
     waits_for: Option<u64>,
-    /// Each reason is logged once, until the witness works again.
+    /// The failures logged since the witness last worked. Each is logged once.
     logged: BTreeSet<String>,
 }
 
@@ -79,7 +81,7 @@ impl<M: StateMachine + Send> Line<M> {
         }
     }
 
-    /// Opens the line, and uses it until it breaks.
+    /// Opens the link, and uses it until it fails.
     async fn talk(&mut self) -> io::Result<std::convert::Infallible> {
         let mut wire = self.place.open(self.node.tls.as_ref()).await?;
         while self.calls.try_recv().is_ok() {}
@@ -107,12 +109,13 @@ impl<M: StateMachine + Send> Line<M> {
         }
     }
 
-    /// Returns the store of the witness in the roster. No witness has the store 0.
+    /// Returns the witness's store ID according to the membership, or 0, which no witness has.
     fn store(&self) -> u64 {
         let identity = &self.node.identity;
         identity.with_roster(|it| it.get(self.id).map_or(0, |it| it.store))
     }
 
+    /// Handles the witness's answer to a ping: checks its identity, and reports its health to the node.
     async fn take_card(&mut self, card: Card, wire: &mut Wire) -> io::Result<()> {
         self.heard = Instant::now();
         let (id, witness) = (self.id, NodeId::new(self.id));
@@ -176,7 +179,7 @@ impl<M: StateMachine + Send> Line<M> {
         Ok(())
     }
 
-    /// Takes the next step to add the witness, if this node leads. Returns the reason if that takes long.
+    /// Takes the next step toward adding the witness, if this node is the leader. Returns a problem if adding it is stuck.
     async fn add(
         &mut self,
         verdict: Verdict,

@@ -1,4 +1,4 @@
-//! [`Connections`]: serves those who connect to this node.
+//! [`Connections`]: the handshake of an incoming connection, and its dispatch by kind of peer.
 
 use std::io;
 use std::net::IpAddr;
@@ -38,26 +38,28 @@ use crate::util::queue_limit::QueueLimit;
 
 mod membership;
 
-/// A connection without a frame for this time is closed. A node that is still there connects again.
+/// A connection is closed after this long without a frame. A live peer reconnects.
 pub(crate) const IDLE: Duration = Duration::from_secs(60);
 
-/// The values that all connections share.
+/// The state that all incoming connections share. Clones are cheap, and refer to the same node.
 #[derive(Debug)]
 pub(crate) struct Connections<M> {
     pub(crate) identity: Arc<Identity>,
     pub(crate) peers: Arc<Peers>,
     pub(crate) inbox: Sender<Input<M>>,
     pub(crate) status: watch::Receiver<Status>,
-    /// For the frames of other nodes.
+    /// Backpressure for frames from peers.
     room: QueueLimit,
     pub(crate) calls: Batcher<(Call, Then<M>)>,
-    /// For the questions of clients.
+    /// Backpressure for client requests other than queries.
     pub(crate) questions: QueueLimit,
+    /// Backpressure for queries.
     pub(crate) queries: QueueLimit,
     pub(crate) readers: Arc<Readers<M>>,
     pub(crate) max_frame: usize,
     pub(crate) tls: Option<Tls>,
     pub(crate) refusals: RefusalLog,
+    /// The limit on client connections.
     pub(crate) clients: Clients,
 }
 
@@ -127,7 +129,7 @@ impl<M: StateMachine + Send> Connections<M> {
         self.welcome_and_serve(stream, hello, from).await
     }
 
-    /// Answers a greeting, and serves the connection unless it is refused.
+    /// Responds to the handshake, and serves the connection unless it is refused.
     pub(crate) async fn welcome_and_serve(
         &self,
         mut stream: BufReader<Stream>,
@@ -135,7 +137,7 @@ impl<M: StateMachine + Send> Connections<M> {
         from: IpAddr,
     ) -> io::Result<()> {
         self.report_claim(&hello, details.as_ref());
-        // Nodes need no place, so clients cannot lock them out.
+        // Peers need no connection permit, so clients cannot lock them out.
         let place = match hello {
             Hello::Client => self.clients.take(),
             _ => None,
@@ -149,7 +151,8 @@ impl<M: StateMachine + Send> Connections<M> {
             own.nodes = self.members().nodes;
         }
         if let Hello::Witness = hello {
-            // `recover` asks this way. The key-value server also keeps the addresses of removed nodes.
+            // `recover` uses this handshake to learn the current members. The key-value server also keeps the addresses of
+            // removed nodes, so leave those out.
             let status = self.status.borrow();
             own.nodes
                 .retain(|id, _| status.members.iter().any(|it| it.id == *id));
@@ -183,7 +186,7 @@ impl<M: StateMachine + Send> Connections<M> {
         }
     }
 
-    /// Reads the first frame.
+    /// Reads the first frame of the handshake.
     pub(crate) async fn greet(
         &self,
         stream: TcpStream,
@@ -191,6 +194,7 @@ impl<M: StateMachine + Send> Connections<M> {
         read_hello(stream, self.tls.as_ref()).await
     }
 
+    /// Decides whether to accept or refuse a peer or client.
     fn welcome(&self, hello: &Hello, details: Option<&Details>) -> Welcome {
         self.identity
             .check_service(details.map_or("", |it| &it.service))?;
@@ -200,7 +204,7 @@ impl<M: StateMachine + Send> Connections<M> {
                 let (expected, found) = (*to, own.id);
                 return Err(Refusal::OtherNode { expected, found });
             }
-            // A witness never calls a server, so it needs no address.
+            // A witness never connects to a server, so it can join a server that has no address.
             Hello::Join(card)
                 if own.address.is_empty() && !card.address.starts_with(Member::WITNESS) =>
             {
@@ -221,13 +225,13 @@ impl<M: StateMachine + Send> Connections<M> {
         }
     }
 
-    /// Passes on the frames of another node.
+    /// Forwards a peer's frames to the node, until the connection closes or the membership no longer admits the peer.
     pub(crate) async fn take_frames(
         &self,
         mut stream: BufReader<Stream>,
         card: PeerInfo,
     ) -> io::Result<()> {
-        // It knows best where it is.
+        // A peer's own statement of its address overrides all others.
         self.peers.confirm(card.id, card.address.clone());
         let mut version = self.identity.version();
         loop {
@@ -239,7 +243,7 @@ impl<M: StateMachine + Send> Connections<M> {
             if version != present {
                 version = present;
                 if let Err(refusal) = self.identity.check(&card) {
-                    // It learns why when it connects again.
+                    // The peer learns the reason from its next handshake.
                     info!(%refusal, "a connection is closed");
                     return Ok(());
                 }
@@ -251,7 +255,7 @@ impl<M: StateMachine + Send> Connections<M> {
         }
     }
 
-    /// Passes on the reply of a witness.
+    /// Forwards the response of a witness to the node.
     pub(crate) async fn pass_on(&self, from: u64, reply: Vec<u8>) {
         let place = self.room.take(reply.len()).await;
         let _ = self
@@ -259,7 +263,7 @@ impl<M: StateMachine + Send> Connections<M> {
             .send(Input::Frame(NodeId::new(from), reply, place));
     }
 
-    /// Answers the questions of a client.
+    /// Serves the requests of a client, one at a time. `is_old` marks a client from before 0.1.4.
     async fn take_questions(&self, mut stream: BufReader<Stream>, is_old: bool) -> io::Result<()> {
         let (mut sent, max) = (None, self.max_frame);
         loop {

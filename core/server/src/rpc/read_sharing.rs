@@ -1,4 +1,4 @@
-//! [`Readers`]: what the clients that read have in common, so that they cost the writes little.
+//! [`Readers`]: the cache and the throttles that all reading clients share, so that reads cost the writes little.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -12,10 +12,11 @@ use crate::util::lock::lock;
 #[derive(Debug)]
 pub(crate) struct Readers<M> {
     pub(crate) find: Find<M>,
-    /// Two budgets, so that large states do not use up the time for queries.
+    /// The budget for queries. It is separate, so that reads of a large state cannot use it up.
     pub(crate) queries: Budget,
+    /// The budget for reads of the whole state.
     pub(crate) states: Budget,
-    /// The last state that was asked for, in each format.
+    /// The most recently encoded state, for each [`Format`].
     encoded: [Mutex<Option<Encoded>>; 2],
 }
 
@@ -27,20 +28,21 @@ struct Encoded {
 }
 
 impl<M: Serialize> Readers<M> {
-    /// A state that is too long is not measured again for this time.
+    /// How long a failure to encode the state, such as an excessive size, stays cached.
     const REFUSED: Duration = Duration::from_secs(2);
 
     pub(crate) fn new(find: Find<M>, percent: u32) -> Self {
         Self {
             find,
             queries: Budget::new(percent, 2_000.0),
-            // Without a limit, large states would keep the writes below a higher rate.
+            // This threshold is lower, because unthrottled reads of a large state would keep the write rate from reaching a
+            // higher one.
             states: Budget::new(percent, 100.0),
             encoded: Default::default(),
         }
     }
 
-    /// Returns the reply for a client that needs a state of at least this index, if there is one already.
+    /// Returns the cached response, if its state has at least this index or it is a recent failure.
     pub(crate) fn recall(&self, format: Format, at_least: u64) -> Option<Response> {
         let encoded = lock(&self.encoded[format as usize]);
         let holds = |it: &&Encoded| {
@@ -49,7 +51,7 @@ impl<M: Serialize> Readers<M> {
         encoded.as_ref().filter(holds).map(Encoded::reply)
     }
 
-    /// Returns the reply with the state of this index, and keeps it for other clients.
+    /// Encodes the state at this index, and caches the response for other clients.
     pub(crate) fn encode(&self, format: Format, state: &M, index: u64) -> Response {
         let place = &self.encoded[format as usize];
         let (old, begun) = (lock(place).take(), Instant::now());
@@ -78,28 +80,28 @@ impl Encoded {
     }
 }
 
-/// Limits some work to a part of the time, while there are many writes.
+/// Throttles a kind of work to a share of the time, while the write rate is high.
 #[derive(Debug)]
 pub(crate) struct Budget {
     percent: u32,
-    /// With fewer writes per second, there is no limit.
+    /// The writes per second above which the throttle applies.
     busy: f64,
     account: Mutex<Account>,
 }
 
 #[derive(Debug)]
 struct Account {
-    /// The time that must pass to pay for the work so far, as of `at`.
+    /// The time that must still pass to pay for the work so far, as of `at`.
     debt: Duration,
     at: Instant,
-    /// A recent time with the index then.
+    /// A recent instant and the applied index at that instant, to measure the write rate.
     sample: (Instant, u64),
     busy_until: Instant,
 }
 
 impl Budget {
     const MAX_DEBT: Duration = Duration::from_secs(15);
-    /// The limit outlasts a stall of the disk.
+    /// How long the throttle stays on after the write rate has dropped, so that it outlasts a disk stall.
     const HOLD: Duration = Duration::from_secs(3);
     const SAMPLE: Duration = Duration::from_millis(500);
 
@@ -123,7 +125,7 @@ impl Budget {
         account.debt = (account.debt + time * 100 / self.percent).min(Self::MAX_DEBT);
     }
 
-    /// Returns the time until the work so far is paid for, at a node that has applied this index.
+    /// Returns the time until the work so far is paid for. `applied` is the node's applied index.
     pub(crate) fn debt(&self, applied: u64, now: Instant) -> Duration {
         let mut account = lock(&self.account);
         let (since, before) = account.sample;

@@ -1,4 +1,4 @@
-//! Answers the clients that read: with the whole state, or with what a query finds. Both come from the second copy.
+//! Serves reads and watches, of the whole state or of a query's result. The backend runs them off the node's thread.
 
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
@@ -14,16 +14,17 @@ use crate::protocol::{Response, WATCH, WATCH_PAUSE, When};
 use crate::rpc::connection::Connections;
 use crate::rpc::read_sharing::Budget;
 
-/// The longest delay of a read. After two seconds, a client would ask another node.
+/// The longest time that a read is throttled. After two seconds, a client would try another node.
 const MAX_DELAY: Duration = Duration::from_secs(1);
-/// No read waits below this debt.
+/// The debt below which reads are not throttled.
 const CREDIT: Duration = Duration::from_secs(1);
-/// Estimates of the work outside of the second copy: for a question, and for each byte of the reply.
+/// The estimated cost of a request, apart from the work on the read copy.
 const PER_QUESTION: Duration = Duration::from_micros(200);
+/// The estimated cost of sending one byte of a response.
 const PER_BYTE: Duration = Duration::from_nanos(3);
 
 impl<M: StateMachine + Send> Connections<M> {
-    /// Returns a fresh state, unless it is the one of this index.
+    /// Serves a linearizable read of the whole state. The state is left out if the client already has its index, `known`.
     pub(crate) async fn fresh_state(&self, known: u64, format: Format) -> Response {
         if let Some(refusal) = self.refusal(format).await {
             return refusal;
@@ -36,11 +37,12 @@ impl<M: StateMachine + Send> Connections<M> {
         }
     }
 
+    /// Serves a watch of the whole state, by long polling for a state after the index `known`.
     pub(crate) async fn next_state(&self, known: u64, format: Format) -> Response {
         if let Some(refusal) = self.refusal(format).await {
             return refusal;
         }
-        // Either this node lags, or the client has a state from before a restore. A fresh read is right for both.
+        // Either this node lags, or the client's state predates a restore. A linearizable read is right in both cases.
         if self.status.borrow().applied < known {
             return self.fresh_state(known, format).await;
         }
@@ -56,7 +58,7 @@ impl<M: StateMachine + Send> Connections<M> {
         }
     }
 
-    /// Repeats a recent refusal of the state, without any work for the node.
+    /// Repeats a recent failure to encode the state, without any work for the node.
     async fn refusal(&self, format: Format) -> Option<Response> {
         let refusal = self.readers.recall(format, u64::MAX)?;
         self.readers.states.spend(10 * PER_QUESTION);
@@ -67,7 +69,7 @@ impl<M: StateMachine + Send> Connections<M> {
     /// Returns a state of at least this index.
     async fn state(&self, index: u64, format: Format, max_delay: Duration) -> Response {
         self.pause(&self.readers.states, max_delay).await;
-        // Those who have waited together get the same state.
+        // Clients that were throttled together share one encoded state.
         let (readers, index) = (
             self.readers.clone(),
             index.max(self.status.borrow().applied),
@@ -92,7 +94,7 @@ impl<M: StateMachine + Send> Connections<M> {
             MAX_DELAY
         };
         let mut seen = self.status.borrow().applied;
-        // A watch begins fresh, so that a node that lags cannot take an answer back.
+        // A watch starts with a linearizable read, so that a lagging node cannot go back to an older result.
         let mut reply = self
             .find(&query, when != When::Old, format, max_delay)
             .await;
@@ -130,7 +132,8 @@ impl<M: StateMachine + Send> Connections<M> {
         self.reply(Call::Query { is_fresh }, find).await
     }
 
-    /// Waits for a later entry. `None`: this node will not apply one.
+    /// Waits until the applied index exceeds `known`. Returns `None` if this node has stopped or is excluded from its
+    /// cluster.
     async fn index_after(&self, known: u64) -> Option<u64> {
         let mut status = self.status.clone();
         let status = status
@@ -140,7 +143,8 @@ impl<M: StateMachine + Send> Connections<M> {
         Some(status.applied).filter(|it| *it > known)
     }
 
-    /// Ends a watch. Without a leader, this node would not hear of changes.
+    /// Returns the response to a watch that has timed out. A node without a leader would miss changes, so it fails the
+    /// watch.
     fn unchanged(&self) -> Response {
         self.status
             .borrow()
@@ -149,7 +153,7 @@ impl<M: StateMachine + Send> Connections<M> {
     }
 
     async fn pause(&self, budget: &Budget, max: Duration) {
-        // Watches can wait longer, and begin to wait earlier. That leaves room for clients that ask now and then.
+        // Watches are throttled earlier and for longer, which leaves budget for occasional reads.
         let credit = if max > MAX_DELAY { CREDIT / 10 } else { CREDIT };
         let debt = budget.debt(self.status.borrow().applied, Instant::now());
         let delay = debt.saturating_sub(credit);
@@ -160,7 +164,7 @@ impl<M: StateMachine + Send> Connections<M> {
 }
 
 fn found(bytes: Vec<u8>) -> Response {
-    // JavaScript keeps 53 bits.
+    // A JavaScript number holds 53 bits.
     let digest = BuildHasherDefault::<DefaultHasher>::default().hash_one(&bytes) >> 11;
     Response::Found {
         digest,

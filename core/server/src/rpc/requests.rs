@@ -1,4 +1,4 @@
-//! Answers the questions of clients.
+//! Dispatches client requests, and submits them to the node.
 
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{ClientWrite, Error};
@@ -49,7 +49,7 @@ impl<M: StateMachine + Send> Connections<M> {
                 .await;
                 Response::Known
             }
-            // It takes the whole connection.
+            // A state transfer takes over the whole connection, so it cannot be handled here.
             Request::Transfer => Response::Failed,
         }
     }
@@ -63,13 +63,13 @@ impl<M: StateMachine + Send> Connections<M> {
         end.map_or(Response::Failed, |it| it.unwrap_or_else(Response::from))
     }
 
-    /// Makes a call of this node, and returns what `then` makes of its end. `None`: the node has stopped.
+    /// Submits a call to the node, and maps its result with `then`. Returns `None` if the node has stopped.
     pub(crate) async fn call<T: Send + 'static>(
         &self,
         call: Call,
         then: impl FnOnce(End<'_, M>) -> T + Send + 'static,
     ) -> Option<Result<T, Error>> {
-        // Queries that pile up behind a long one must not take the places of writes.
+        // Queries that pile up behind a slow query must not use up the permits for writes.
         let room = if matches!(call, Call::Query { .. }) {
             &self.queries
         } else {
@@ -80,7 +80,7 @@ impl<M: StateMachine + Send> Connections<M> {
         let then = move |end: Result<End<'_, M>, Error>| {
             let end = end.map(then);
             let last_step = move || {
-                // The client can be gone.
+                // The client may have disconnected.
                 let _ = sender.send(end);
                 drop(place);
             };

@@ -1,4 +1,4 @@
-//! Clients in browsers: the questions and answers of [`protocol`](crate::protocol), as JSON in WebSockets.
+//! Browser clients: the requests and responses of [`protocol`](crate::protocol), as JSON over WebSocket.
 
 use std::io;
 
@@ -28,24 +28,24 @@ mod whole_frames;
 use origins::Origins;
 use whole_frames::WholeFrames;
 
-/// Most questions of a client that are being answered. Others wait.
+/// The most requests in flight on one connection. Further requests wait.
 const QUESTIONS: usize = 64;
-/// Most bytes of an answer in one message, if the client takes parts.
+/// The most bytes of a response in one message, if the client accepts parts.
 const PART: usize = 16 << 10;
 
-/// The address of a node for browsers, and the websites that may connect.
+/// The address on which a node listens for browsers, and the websites that may connect.
 #[derive(Debug, Clone)]
 pub(crate) struct Web {
     pub(crate) listen: String,
     pub(crate) origins: Origins,
 }
 
-/// A question, and the number that its answer gets.
+/// A request, and the ID that its response echoes. The field names are part of the wire format.
 #[derive(Debug, Deserialize)]
 struct Numbered<A> {
     id: u64,
     ask: A,
-    /// Whether a long answer can come in [`parts`].
+    /// Whether a long response may be split into [`parts`].
     #[serde(default)]
     parts: bool,
 }
@@ -89,7 +89,7 @@ pub(crate) async fn listen(web: &Web) -> Result<TcpListener, Stop> {
 }
 
 impl<M: StateMachine + Send> Connections<M> {
-    /// Serves the client in a browser until its connection ends.
+    /// Serves a browser client until its connection closes.
     pub(crate) async fn serve_web(
         self,
         mut stream: TcpStream,
@@ -111,7 +111,7 @@ impl<M: StateMachine + Send> Connections<M> {
         let (reader, writer) = stream.split();
         let stream = tokio::io::join(WholeFrames::new(reader, self.max_frame), writer);
         let mut socket = WebSocketStream::from_raw_socket(stream, Role::Server, Some(config)).await;
-        // They end with the connection.
+        // Dropping the set aborts the requests in flight when the connection closes.
         let mut answers = JoinSet::<Vec<String>>::new();
         loop {
             let is_free = answers.len() < QUESTIONS;
@@ -127,7 +127,8 @@ impl<M: StateMachine + Send> Connections<M> {
                     Some(Ok(Message::Text(text))) => {
                         let this = self.clone();
                         answers.spawn(task(async move { this.answer_json(&text).await }));
-                        // It begins before the connection can end: a client's last message counts.
+                        // Let the task start before the next read can close the connection, so that a client's last message
+                        // takes effect.
                         yield_now().await;
                     }
                     Some(Ok(Message::Close(_))) | None => return Ok(()),
@@ -139,7 +140,7 @@ impl<M: StateMachine + Send> Connections<M> {
         }
     }
 
-    /// Returns the messages that answer a question.
+    /// Handles a request, and returns the messages of its response.
     async fn answer_json(&self, text: &str) -> Vec<String> {
         let (id, in_parts, reply) = match read::<M>(text) {
             Ok(it) => (it.id, it.parts, self.answer(it.ask, Format::Json).await),
@@ -155,14 +156,14 @@ impl<M: StateMachine + Send> Connections<M> {
             }
         };
         match is_long {
-            // This thread also sends the heartbeats.
+            // Encode a long response elsewhere, because this thread also sends the heartbeats.
             true => spawn_blocking(job(write)).await.unwrap_or_default(),
             false => write(),
         }
     }
 }
 
-/// Cuts a long answer into messages that begin with `+`, and a last one that begins with `=`.
+/// Splits a long response into messages that begin with `+`, and a final message that begins with `=`.
 ///
 /// A page sees only whole messages. Without parts, it cannot tell a slow link from a silent node.
 fn parts(mut rest: &str) -> Vec<String> {
@@ -178,7 +179,7 @@ fn parts(mut rest: &str) -> Vec<String> {
     parts
 }
 
-/// Returns the kind of a reply, and the rest of it as JSON.
+/// Returns the tag of a response, and its value as JSON.
 fn to_json<M: StateMachine>(reply: Response) -> (&'static str, String) {
     let text = |value: &str| serde_json::Value::from(value).to_string();
     match reply {
@@ -205,17 +206,17 @@ fn to_json<M: StateMachine>(reply: Response) -> (&'static str, String) {
         Response::Applied(reason) => ("invalid", text(&crate::Error::Applied(reason).to_string())),
         Response::Invalid(reason) => ("invalid", text(&reason)),
         Response::Failed => ("failed", "null".to_owned()),
-        // Older pages ignore the value, and ask another node.
+        // Older pages ignore the value, and try another node.
         Response::UnknownSession => ("failed", text("unknownSession")),
         Response::Excluded(reason) => ("failed", format!(r#"{{"excluded":{}}}"#, text(&reason))),
     }
 }
 
-/// Reads a question and its number. The command gets the form that it has in the log.
+/// Parses a request, and encodes its command as in the log. An error comes with the request ID.
 fn read<M: StateMachine>(text: &str) -> Result<Numbered<Request>, (u64, String)> {
     let read = serde_json::from_str::<Numbered<Ask<M::Command>>>(text);
     let Numbered { id, ask, parts } = read.map_err(|error| {
-        // The client must learn which question was wrong.
+        // The client must learn which request was invalid.
         let number = serde_json::from_str::<Number>(text);
         let id = number.map_or(0, |it| it.id);
         (

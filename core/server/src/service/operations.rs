@@ -1,4 +1,4 @@
-//! The calls for operators: members, leadership, backups, metrics, and commands that cannot be applied.
+//! Administrative calls: membership, leadership transfer, backups, metrics, and skipping poison commands.
 
 use std::io;
 use std::path::PathBuf;
@@ -20,10 +20,11 @@ use crate::util::tasks::job;
 use crate::{Error, Status, Stop};
 
 impl<M: StateMachine + Send> Service<M> {
-    /// Removes a node from the cluster, whether it is running or not. This works at every node.
+    /// Removes a node from the cluster, whether or not it is running. You can call this on any node.
     ///
-    /// Returns when the node can be switched off. If it is running, it stops with a [`Stop`] that says why. Its number can
-    /// never be used again.
+    /// Returns when the removed node can be switched off. If it is running, it stops with a [`Stop`] that says why. Its node
+    /// ID can never be used again.
+    #[doc(alias("remove_member", "change_membership"))]
     pub async fn remove_node(&self, id: u64) -> Result<(), Error> {
         if self.status().members.iter().all(|it| it.id != id) {
             return Err(Error::Invalid(format!("the cluster has no node {id}")));
@@ -37,10 +38,10 @@ impl<M: StateMachine + Send> Service<M> {
         }
     }
 
-    /// Writes the state into a file, with every write that was acknowledged before, at any node.
+    /// Writes a backup of the state to a file. It contains every write acknowledged so far, on any node.
     ///
-    /// The nodes go on meanwhile. When this returns `Ok`, the file is complete and
-    /// on the disk; it replaces an older one of this name only then. [`restore`](crate::restore) begins a new cluster with it.
+    /// The cluster keeps serving meanwhile. When this returns `Ok`, the file is complete and durable; an existing file of
+    /// this name is replaced only then. [`restore`](crate::restore) bootstraps a new cluster from the file.
     ///
     /// With the feature `sqlite`, this fails if the copy of the database is damaged, or if `file` belongs to the database.
     ///
@@ -58,6 +59,7 @@ impl<M: StateMachine + Send> Service<M> {
     /// # Ok(())
     /// # }
     /// ```
+    #[doc(alias = "snapshot_save")]
     pub async fn backup(&self, file: impl Into<PathBuf>) -> io::Result<()> {
         let file = file.into();
         self.read(|_| ()).await.map_err(io::Error::other)?;
@@ -81,8 +83,8 @@ impl<M: StateMachine + Send> Service<M> {
 
     /// Returns metrics of this node in the text format of Prometheus.
     ///
-    /// Let your HTTP server return them with the content type `text/plain; version=0.0.4`. Each metric has a line that
-    /// explains it. If the node has stopped, `raftbare_running` is 0 and the others are missing.
+    /// Serve them over HTTP with the content type `text/plain; version=0.0.4`. Each metric has a help line. If the node has
+    /// stopped, `raftbare_running` is 0 and the other metrics are missing.
     ///
     /// ```no_run
     /// # use raftbare_server::{Context, Service, StateMachine};
@@ -97,13 +99,15 @@ impl<M: StateMachine + Send> Service<M> {
     /// println!("{}", counter.metrics().await);
     /// # }
     /// ```
+    #[doc(alias = "prometheus")]
     pub async fn metrics(&self) -> String {
         let (sender, metrics) = oneshot::channel();
         let _ = self.inbox.send(Input::Measure(sender));
         metrics.await.unwrap_or_else(|_| render_stopped())
     }
 
-    /// Lets this voter lead, and waits until it does. Call it at the leader.
+    /// Transfers the leadership to the voter `to`, and waits until that voter leads. Call this on the leader.
+    #[doc(alias("move_leader", "transfer_leader"))]
     pub async fn transfer_leadership(&self, to: u64) -> Result<(), Error> {
         let transfer = move |it: Inside<'_, M>| {
             let (replica, to) = (it.engine.replica_mut(), NodeId::new(to));
@@ -118,14 +122,15 @@ impl<M: StateMachine + Send> Service<M> {
             .await
     }
 
-    /// Lets all nodes skip the command at this index, and waits until this one is past it.
+    /// Makes all nodes skip the poison command at this index, and waits until this node is past it.
     ///
     /// Call it at a node with the problem [`CommandPanicked`](crate::Problem::CommandPanicked) or
     /// [`CommandUnreadable`](crate::Problem::CommandUnreadable). Nothing is skipped while a running member has applied the
     /// command. **If a member that is down or an earlier binary has applied it, an acknowledged write is lost.** A
     /// corrected binary keeps the write. [`Status::skipped_commands`] lists the skip.
     ///
-    /// Fails if the command is the first one of a client whose later writes depend on the session that it has opened.
+    /// Fails if the command has opened a client session on which later writes of that client depend.
+    #[doc(alias = "poison_command")]
     pub async fn skip_command(&self, index: u64) -> Result<(), Error> {
         let skip = move |it: Inside<'_, M>| {
             let waits = it.engine.stall().is_some_and(|it| it.index == index);
@@ -152,7 +157,7 @@ impl<M: StateMachine + Send> Service<M> {
         self.order(skip, |status| status.applied >= index).await
     }
 
-    /// Begins something on the thread of the node, and waits until the status shows that it is done.
+    /// Starts an operation on the node's thread, and waits until the status shows that it is done.
     async fn order(
         &self,
         begin: impl FnOnce(Inside<'_, M>) -> Result<(), String> + Send + 'static,

@@ -1,4 +1,4 @@
-//! Queries at a node, and [`Changes`]: a part of the state as it changes.
+//! Queries on the local node, and [`Changes`]: a watch on a part of the state.
 
 use std::fmt;
 use std::sync::Arc;
@@ -13,14 +13,16 @@ use crate::inbox::Call;
 use crate::protocol::WATCH_PAUSE;
 
 impl<M: Queries<Query: Send, Found: Send> + Send> Service<M> {
-    /// Answers a query from the state with every write that was acknowledged before, at any node.
+    /// Runs a linearizable query: its state contains every write acknowledged so far, on any node.
     ///
-    /// It runs on the second copy of the state. So it can take long, and delays only other queries and snapshots.
+    /// The query runs on the second copy of the state, so it may be slow: it delays only other queries and snapshots.
+    #[doc(alias = "linearizable_query")]
     pub async fn query(&self, query: M::Query) -> Result<M::Found, Error> {
         self.find(query, true).await
     }
 
-    /// Answers a query from the state that this node has. It can be old, but this works without a majority.
+    /// Runs a stale query on this node's local state, which may lack recent writes. This works without a quorum.
+    #[doc(alias("query_stale", "stale_read"))]
     pub async fn query_old(&self, query: M::Query) -> Result<M::Found, Error> {
         self.find(query, false).await
     }
@@ -31,7 +33,8 @@ impl<M: Queries<Query: Send, Found: Send> + Send> Service<M> {
         found.await?.map_err(Error::Invalid)
     }
 
-    /// Returns the answers to a query, as they change.
+    /// Watches the result of a query for changes.
+    #[doc(alias = "subscribe")]
     pub fn watch_query(&self, query: M::Query) -> Changes<'_, M, M::Found>
     where
         M::Query: Clone + Sync,
@@ -42,7 +45,8 @@ impl<M: Queries<Query: Send, Found: Send> + Send> Service<M> {
 }
 
 impl<M: StateMachine + Send> Service<M> {
-    /// Returns the results of `read`, as they change. It runs on the second copy of the state.
+    /// Watches the result of `read` for changes. `read` runs on the second copy of the state.
+    #[doc(alias = "subscribe")]
     pub fn watch<T: PartialEq + Send>(
         &self,
         read: impl Fn(&M) -> T + Send + Sync + 'static,
@@ -62,7 +66,8 @@ impl<M: StateMachine + Send> Service<M> {
 
 type Read<M, T> = Arc<dyn Fn(&M) -> Result<T, String> + Send + Sync>;
 
-/// A part of the state, as it changes. [`Service::watch`] and [`Service::watch_query`] make it.
+/// A watch on a part of the state. [`Service::watch`] and [`Service::watch_query`] create it.
+#[doc(alias("Subscription", "Watcher"))]
 #[must_use = "nothing happens until you call `next`"]
 pub struct Changes<'a, M: StateMachine + Send, T> {
     service: &'a Service<M>,
@@ -72,7 +77,8 @@ pub struct Changes<'a, M: StateMachine + Send, T> {
 }
 
 impl<M: StateMachine + Send, T: PartialEq + Send + 'static> Changes<'_, M, T> {
-    /// Returns the fresh value, and at later calls the next one that differs. Values in between can be left out.
+    /// The first call returns the current value, by a linearizable read. Each later call waits for a different value, and
+    /// may skip intermediate values.
     ///
     /// After an error you can call this again.
     pub async fn next(&mut self) -> Result<&T, Error> {
@@ -81,7 +87,7 @@ impl<M: StateMachine + Send, T: PartialEq + Send + 'static> Changes<'_, M, T> {
             if !is_fresh {
                 sleep(WATCH_PAUSE).await;
                 let (mut status, index) = (self.service.status.clone(), self.index);
-                // If the node has stopped or has no state, the call says so.
+                // If the node has stopped or is excluded, the call below returns the error.
                 let _ = status
                     .wait_for(|it| it.applied > index || exclusion(it).is_some())
                     .await;

@@ -1,7 +1,7 @@
-//! [`Files`]: the record of a witness, in two files.
+//! [`Files`]: the persistent record of a witness, stored twice to survive a torn write.
 //!
-//! Each file has the length of the record, the record, zeros, and the CRC-32 of all that. The first file is always written
-//! first, so it is the newer one if it can be read.
+//! Each file holds the length of the record, the record, zero padding, and a CRC-32 of all that. The first file is always
+//! written first, so it is the newer copy whenever it is intact.
 
 use std::fs::{File, TryLockError};
 use std::io::{self, Read as _, Seek as _, Write as _};
@@ -13,14 +13,14 @@ use crate::storage::data_dir;
 use crate::util::checksum::checksum;
 
 const NAMES: [&str; 2] = ["witness-1", "witness-2"];
-/// The bytes before the checksum. The length of a file never changes, so a sync writes one sector.
+/// The number of bytes before the checksum. The length of a file never changes, so an fsync writes one sector.
 const BODY: usize = 124;
 
 #[derive(Debug)]
 pub(super) struct Files([File; 2]);
 
 impl Files {
-    /// Opens the files in this folder, or makes them. The record is in both when this returns.
+    /// Opens or creates the files in this directory. On return, both files durably hold the record, if a record exists.
     pub(super) fn open(path: &Path) -> io::Result<(Self, Option<Record>)> {
         data_dir::make(path)?;
         let open = |name| {
@@ -40,14 +40,14 @@ impl Files {
             found = read(file)?.map(|it| (place, it)).or(found);
         }
         match found {
-            // The good copy is synced first, because an earlier process can have ended before its sync. It is rewritten
-            // last: after a failed fsync, the page cache serves bytes that no later fsync writes.
+            // The good copy is synced first, because an earlier process may have crashed before its fsync. That copy is
+            // rewritten last: after a failed fsync, the page cache serves bytes that no later fsync writes.
             Some((place, record)) => {
                 files[place].sync_data()?;
                 write(&mut files[1 - place], &record)?;
                 write(&mut files[place], &record)?;
             }
-            // Otherwise the first record was never complete, so the witness has never answered.
+            // If the second file is empty, the first record was never completed, so the witness has promised nothing.
             None if files[1].metadata()?.len() > 0 => {
                 return Err(io::Error::other(
                     "both copies of the record are damaged, so the witness has forgotten its votes: remove it from \

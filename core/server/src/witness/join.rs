@@ -1,4 +1,4 @@
-//! [`Joining`]: a witness asks a server to add it.
+//! [`Joining`]: a witness asks a server to add it to the cluster.
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::io;
@@ -27,7 +27,8 @@ pub(super) struct Joining<'a> {
 }
 
 impl Joining<'_> {
-    /// Asks until the witness is a member. A new one is `started` only then, and gives up after `patience`.
+    /// Repeats the request until the witness is a member. A new witness signals `started` only then, and gives up after
+    /// `patience`.
     pub(super) async fn run(
         self,
         patience: Duration,
@@ -57,7 +58,7 @@ impl Joining<'_> {
         Ok(())
     }
 
-    /// Returns the seat of the witness, if it has one.
+    /// Returns the witness's seat (cluster ID, node ID and store ID), if it has one.
     fn seat(&self) -> Result<Option<Seat>, Stop> {
         let seat = self
             .voter
@@ -73,9 +74,9 @@ impl Joining<'_> {
         }
     }
 
-    /// Asks once. The inner error is one after which it can try again.
+    /// Makes one attempt. The outer error is fatal, and the inner error is retryable.
     async fn ask(&self) -> Result<io::Result<()>, Stop> {
-        // The seat is stored before the cluster learns of it.
+        // The seat must be durable before the cluster learns of it.
         let seat = match (self.cluster().await, self.seat()?) {
             (Err(error), _) => return Ok(Err(error)),
             (Ok(_), Some(seat)) => seat,
@@ -101,7 +102,7 @@ impl Joining<'_> {
         }
     }
 
-    /// Returns the identity of the server's cluster. Versions without witnesses close the connection.
+    /// Returns the server's cluster ID. A server too old to support witnesses closes the connection.
     async fn cluster(&self) -> io::Result<u64> {
         let greeted = dial(self.member, &Hello::Witness, &Details::default(), self.tls).await;
         let (_, welcome, _) = greeted.map_err(|error| {

@@ -1,4 +1,4 @@
-//! [`Voter`]: answers the lines of all servers, each time after it has stored its record.
+//! [`Voter`]: serves the links of all servers, and persists its record before each response that depends on it.
 
 use std::io;
 use std::path::Path;
@@ -24,15 +24,16 @@ use crate::net::tls::Tls;
 use crate::telemetry::watch_feed::Recorders;
 use crate::util::lock::lock;
 
-/// A server sends a ping twice a second.
+/// A link is closed after this long without a frame. A server pings twice a second.
 const IDLE: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
 pub(super) struct Voter {
-    /// An error: the store has failed, so nothing more must be answered.
+    /// The state, or the storage error that has ended it. After such an error, the witness must never respond again.
     state: Mutex<Result<State, Stop>>,
     started: Instant,
     tls: Option<Tls>,
+    /// The limit on open links.
     lines: Clients,
     refusals: RefusalLog,
 }
@@ -72,7 +73,7 @@ impl Voter {
         self.with(|state| Ok(state.engine.record()))
     }
 
-    /// Stores another record, and continues from it.
+    /// Persists a new record, and restarts the engine from it.
     pub(super) fn replace(&self, record: Record) -> Result<(), Stop> {
         self.with(|state| {
             state.files.save(&record)?;
@@ -112,7 +113,7 @@ impl Voter {
         }
     }
 
-    /// Logs who is there, until the store fails.
+    /// Logs changes in the set of connected servers, until storage fails.
     pub(super) async fn watch(&self) -> Result<(), Stop> {
         let mut logged = None;
         loop {
@@ -150,6 +151,7 @@ impl Voter {
         }
     }
 
+    /// Runs `work` under the lock. An I/O error poisons the state for good.
     fn with<T>(&self, work: impl FnOnce(&mut State) -> io::Result<T>) -> Result<T, Stop> {
         let mut state = lock(&self.state);
         work(state.as_mut().map_err(|it| it.clone())?).map_err(|error| {
@@ -167,7 +169,7 @@ impl Voter {
 }
 
 impl State {
-    /// Returns the bytes of the reply, when the record on which it depends is stored.
+    /// Handles a frame. Returns the encoded response only after the record on which it depends is durable.
     fn answer(&mut self, frame: Sealed, now_ms: u64) -> io::Result<Vec<u8>> {
         if self.watching.is_partitioned() {
             return Ok(Vec::new());
@@ -197,7 +199,7 @@ impl State {
         }
     }
 
-    /// Records a call and its reply.
+    /// Adds a request and its response to the visualizer's recording.
     fn note_exchange(&mut self, call: Sealed, reply: &[u8]) -> Option<()> {
         let (node, record) = (self.engine.node()?, self.engine.record()?);
         let store = record.seat.store;

@@ -1,5 +1,5 @@
-//! [`SecondCopy`]: a copy of the state on a thread of its own, for all that can take long: queries, whole reads, checksums
-//! and snapshots. It only gets commands that the node has applied.
+//! [`SecondCopy`]: a second copy of the state on its own thread, for slow work: queries, reads of the whole state, checksums
+//! and snapshots. It only replays commands that the node has already applied.
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -26,20 +26,21 @@ use checksums::Checks;
 
 type Task<M> = Box<dyn FnOnce(&mut Worker<M>) -> Result<(), Stop> + Send>;
 
-/// The node's end of the thread. That has no part of the store, so a node that stops does not wait for it.
+/// The node's handle to the thread. The thread holds no part of the store, so a stopping node does not wait for it.
 pub(crate) struct SecondCopy<M> {
     tasks: Sender<Task<M>>,
     folder: Arc<Path>,
-    /// The index that the copy has after the tasks so far, and when it last got commands.
+    /// The index that the copy will have applied after the tasks queued so far.
     fed: u64,
+    /// When [`follow`](Self::follow) last forwarded commands.
     fed_ms: u64,
 }
 
 impl<M: StateMachine + Send> SecondCopy<M> {
-    /// To wake the thread costs more than a command. So they collect for this time, unless somebody asks.
+    /// Waking the thread costs more than applying a command, so commands are batched for this long unless a read needs them.
     const FEED_MS: u64 = 20;
 
-    /// Starts the thread. The folder is for [spools](Spool).
+    /// Starts the thread. [Spool](Spool) files are created in `spool_dir`.
     pub(crate) fn start(id: u64, folder: Arc<Path>, inbox: Sender<Input<M>>) -> io::Result<Self> {
         let (tasks, queue) = channel::<Task<M>>();
         let mut worker = Worker {
@@ -67,7 +68,7 @@ impl<M: StateMachine + Send> SecondCopy<M> {
     }
 
     fn run(&self, task: impl FnOnce(&mut Worker<M>) -> Result<(), Stop> + Send + 'static) {
-        // If the thread has failed, the report of that is on its way.
+        // If the thread has failed, it has already reported that to the node.
         let _ = self.tasks.send(Box::new(task));
     }
 
@@ -75,7 +76,7 @@ impl<M: StateMachine + Send> SecondCopy<M> {
         Spool::new(self.folder.clone())
     }
 
-    /// Passes on the commands that the node has applied, if it is time. Call this after each turn.
+    /// Forwards the commands that the node has applied, if a batch is due. Call this after each turn.
     pub(crate) fn follow(&mut self, engine: &Engine<M, Payload>, now_ms: u64) {
         if now_ms >= self.fed_ms + Self::FEED_MS {
             self.fed_ms = now_ms;
@@ -90,7 +91,7 @@ impl<M: StateMachine + Send> SecondCopy<M> {
         }
     }
 
-    /// Ends a call with the copy, once that is as new as the state of the node.
+    /// Completes a read against the copy, once the copy has caught up with the node.
     pub(crate) fn show(&mut self, engine: &Engine<M, Payload>, then: Then<M>) {
         self.feed(engine);
         self.run(|worker| {
@@ -107,7 +108,7 @@ impl<M: StateMachine + Send> SecondCopy<M> {
         });
     }
 
-    /// Writes the present state of the node as a snapshot. `then` can return an input for the node.
+    /// Serializes the node's current state as a snapshot. `then` can return an input for the node.
     pub(crate) fn save(
         &mut self,
         engine: &Engine<M, Payload>,
@@ -127,7 +128,7 @@ impl<M: StateMachine + Send> SecondCopy<M> {
         });
     }
 
-    /// Reads the snapshot of this index for the node, and once more for the copy if that is older.
+    /// Deserializes the snapshot at this index for the node, and a second time for the copy if the copy is older.
     pub(crate) fn load(
         &mut self,
         index: u64,
@@ -137,9 +138,9 @@ impl<M: StateMachine + Send> SecondCopy<M> {
         let is_older = self.fed < index;
         self.fed = self.fed.max(index);
         self.run(move |worker| {
-            // This makes room.
+            // Drop the outdated copy first, to lower the peak of memory.
             worker.state.take_if(|_| is_older);
-            // Without it, the node is stopping.
+            // The spool is missing only if the node is stopping.
             let Some(spool) = wait() else { return Ok(()) };
             let read =
                 || read_snapshot(&spool).map_err(|error| Stop::store(failure(&error.into())));
@@ -154,9 +155,9 @@ impl<M: StateMachine + Send> SecondCopy<M> {
     }
 }
 
-/// The thread's own data.
+/// The data that the copy's thread owns.
 struct Worker<M> {
-    /// `None`: this program cannot read the last snapshot.
+    /// The copy, or `None` if this binary cannot deserialize the last snapshot.
     state: Option<Replicated<M>>,
     index: u64,
     checks: Checks,
@@ -183,8 +184,10 @@ impl<M: StateMachine> Worker<M> {
     }
 }
 
-/// Allocators keep a heap for each thread, with a lock. If the node's state were in the heap of the copy, the node would wait
-/// for that lock whenever it frees something while the copy is at work.
+/// Runs a task on a fresh thread, so that its allocations land in another arena.
+///
+/// Allocators keep an arena with a lock for each thread. If the node's state were in the copy's arena, the node would
+/// contend for that lock whenever it frees memory while the copy is busy.
 fn on_new_thread<T: Send>(task: impl Fn() -> T + Sync) -> T {
     thread::scope(
         |scope| match thread::Builder::new().spawn_scoped(scope, &task) {

@@ -1,4 +1,4 @@
-//! [`Rules`]: the statements that commands and steps of the schema can run.
+//! [`Rules`]: the SQLite authorizer that limits the statements of commands and migration steps.
 
 use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
@@ -8,7 +8,7 @@ use rusqlite::{Connection, ErrorCode};
 
 use crate::util::lock::lock;
 
-/// The code that runs on a connection.
+/// The kind of code that is running on a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mode {
     Runtime,
@@ -65,7 +65,7 @@ impl Rules {
         self.mode.load(Relaxed) == mode as u8
     }
 
-    /// After a panic, the mode stays, and the connection commits nothing.
+    /// Runs `work` in this mode. After a panic, the mode stays set, so the connection commits nothing.
     pub(super) fn during<T>(&self, mode: Mode, work: impl FnOnce() -> T) -> T {
         let before = self.mode.swap(mode as u8, Relaxed);
         let result = work();
@@ -82,7 +82,7 @@ pub(super) fn is_reserved(name: &str) -> bool {
 
 fn allows(context: &AuthContext<'_>, is_step: bool) -> bool {
     use AuthAction::*;
-    // Each node divides its commands into other transactions, and so has other pages.
+    // Nodes batch their commands into different transactions, so the page layout in `dbstat` differs between them.
     let is_shared = |name: &str| !is_reserved(name) && name != "dbstat";
     match context.action {
         Select | Recursive | Function { .. } => true,

@@ -1,7 +1,7 @@
-//! [`Checkpoints`]: the thread that does all syncs of a database, and keeps its WAL short.
+//! [`Checkpoints`]: the thread that does all fsyncs of a database, and keeps its WAL short.
 //!
-//! A WAL is reused only if a transaction begins when all its pages are in the database. So the thread copies most of them
-//! while commands go on, and asks the node to pause its commands for the rest.
+//! SQLite reuses a WAL only if a transaction begins while all its pages are in the database file. So the thread checkpoints
+//! most pages while commands are applied, and asks the node to pause apply for the rest.
 
 use std::io;
 use std::sync::Arc;
@@ -12,20 +12,20 @@ use std::time::{Duration, Instant};
 use crate::storage::database::error::{DatabaseError, Result};
 use crate::storage::database::wal::Wal;
 
-/// A WAL with this number of bytes is emptied.
+/// The size at which a WAL is checkpointed, in bytes.
 const FULL: u64 = 32 << 20;
-/// Commands wait only if no more than this number of bytes are left.
+/// The thread tries to get the pending bytes down to this number before it pauses apply.
 const REST: u64 = 4 << 20;
-/// A writer can be faster than the disk, and a long read holds pages back.
+/// The most checkpoints before a pause. A writer can outrun the disk, and a long read holds pages back.
 const ATTEMPTS: usize = 3;
 const PAUSE: Duration = Duration::from_millis(100);
-/// Commands wait at most once in this time.
+/// The least time between two pauses of apply.
 const BETWEEN: Duration = Duration::from_millis(500);
 
-/// From the thread to the node.
+/// An event from the checkpoint thread to the node.
 #[derive(Debug)]
 pub(super) enum News {
-    /// Commit, stop applying commands, and call [`Checkpoints::restart`].
+    /// The node must commit, pause apply, and call [`Checkpoints::restart`].
     WantsPause,
     PauseOver,
     Failed(DatabaseError),
@@ -36,10 +36,10 @@ enum Order {
     Restart,
 }
 
-/// When this is dropped, the thread ends its present work.
+/// A handle to the thread. Dropping it waits until the thread has finished its queued work.
 #[derive(Debug)]
 pub(super) struct Checkpoints {
-    /// `None` at the end.
+    /// The thread's queue. It is `None` only during the drop.
     orders: Option<Sender<Order>>,
     thread: Option<JoinHandle<()>>,
 }
@@ -71,7 +71,7 @@ impl Checkpoints {
     }
 
     fn order(&self, order: Order) {
-        // If the thread has failed, the report of that is on its way.
+        // If the thread has failed, it has already reported that to the node.
         let _ = self.orders.as_ref().map(|it| it.send(order));
     }
 }
@@ -84,7 +84,7 @@ impl Drop for Checkpoints {
 }
 
 fn run(journal: &Wal, orders: &Receiver<Order>, tell: &impl Fn(News)) -> Result<()> {
-    // `None`: the node was asked for a pause.
+    // The earliest time for the next checkpoint, or `None` while a pause is requested.
     let mut next = Some(Instant::now());
     loop {
         match orders.recv_timeout(PAUSE) {
@@ -112,7 +112,7 @@ fn copy_most(journal: &Wal) -> Result<bool> {
         return Ok(false);
     }
     for _ in 0..ATTEMPTS {
-        // Short reads hold back the last transactions, and long ones all since their beginning.
+        // A reader holds back all transactions since it began: a few for a short read, and many for a long read.
         if journal.checkpoint()?.is_none_or(|it| it.pending > FULL / 2) {
             return Ok(false);
         }

@@ -36,19 +36,21 @@ pub trait Database: 'static {
     /// See [`StateMachine::SERVICE_NAME`](crate::StateMachine::SERVICE_NAME).
     const SERVICE_NAME: &'static str = "";
 
-    /// The steps that make and change the tables. Only add steps at the end.
+    /// The migration steps that create and change the tables. Only append steps.
     ///
     /// A step runs once, at the same index on all nodes, when all members have the same text for it. [`Context::version`]
     /// is the number of steps that have run. To change only what `apply` does, add an empty step.
     ///
     /// Begin a step that rebuilds a table with `PRAGMA foreign_keys=OFF;`. Without it, the step is not finalized while its
     /// `DROP TABLE` would delete, change or orphan rows of another table.
+    #[doc(alias = "migrations")]
     const SCHEMA: &'static [&'static str];
 
     /// Applies a committed command, in a transaction.
     ///
-    /// If this returns an error, all its changes are undone, and the sender gets [`Error::Invalid`](crate::Error::Invalid).
-    /// Pass on the errors that you do not expect: after one of the disk, this node stops and gives no answer.
+    /// If this returns an error, all its changes are rolled back, and the sender gets
+    /// [`Error::Invalid`](crate::Error::Invalid). Propagate the errors that you do not expect: after a disk error, this node
+    /// stops without responding.
     fn apply(
         tables: &Connection,
         command: Self::Command,
@@ -74,13 +76,13 @@ pub trait Database: 'static {
     }
 }
 
-/// A [`Database`] that answers the queries of clients. They never send SQL.
+/// A [`Database`] that answers the queries of clients. Clients never send SQL.
 pub trait DatabaseQueries: Database {
     /// Asks for a part of the tables.
     type Query: Serialize + DeserializeOwned;
     /// The result that the sender of a query gets.
     type Found: Serialize + DeserializeOwned;
 
-    /// Answers a query, in a transaction that only reads. The sender gets an error as [`Error::Invalid`](crate::Error::Invalid).
+    /// Answers a query, in a read-only transaction. The sender gets an error as [`Error::Invalid`](crate::Error::Invalid).
     fn find(tables: &Connection, query: Self::Query) -> Result<Self::Found>;
 }

@@ -1,4 +1,4 @@
-//! A database in memory as a value, so that `check` and `simulate` can compare it and restart it.
+//! Serializes an in-memory database, so that `check` and `simulate` can compare and restart it.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use super::database::Database;
 use super::rows::{self, Table, Value};
 use super::state::Sqlite;
 
-/// Each insert into a table with AUTOINCREMENT changes this one.
+/// Each insert into a table with AUTOINCREMENT changes this table, so it is filled last.
 const SEQUENCES: &str = "sqlite_sequence";
 
 #[derive(Serialize, Deserialize)]

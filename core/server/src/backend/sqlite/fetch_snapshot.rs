@@ -1,4 +1,4 @@
-//! [`Fetching`]: copies the database of another member into the staged file, checks it, and tries again after a failure.
+//! [`Fetching`]: downloads another member's database into the staging file, verifies it, and retries with backoff.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -17,16 +17,16 @@ use crate::storage::database::error::{DatabaseError, Result};
 use crate::storage::database::files;
 use crate::storage::database::receive_snapshot::{self, Part};
 
-/// The pause after a failure doubles, within these bounds.
+/// The bounds of the exponential backoff after a failure.
 const PAUSE_MS: (u64, u64) = (500, 30_000);
-/// Number of frames between the network and the disk.
+/// The number of frames buffered between the network and the disk.
 const BUFFERED: usize = 8;
 
 pub(super) struct Fetching {
     peers: Arc<Peers>,
     path: PathBuf,
     running: Option<Transfer>,
-    /// Number of transfers since the last one that was useful.
+    /// The number of failed transfers in a row. It selects the donor and the backoff.
     attempts: u32,
     not_before_ms: u64,
     /// The members whose last copy was damaged, while this node needs a copy.
@@ -37,7 +37,7 @@ struct Transfer {
     from: NodeId,
     network: AbortHandle,
     disk: JoinHandle<Result<u64>>,
-    /// Ends the check, which takes minutes for a large file.
+    /// Cancels the integrity check, which takes minutes for a large file.
     is_cancelled: Arc<AtomicBool>,
 }
 
@@ -63,7 +63,7 @@ impl Fetching {
         &self.damaged
     }
 
-    /// Begins a copy from one of these members, unless one is under way or has just failed.
+    /// Starts a transfer from one of these members, unless a transfer is running or the backoff has not expired.
     pub(super) fn begin(&mut self, donors: &[NodeId], now_ms: u64) {
         self.damaged.retain(|it| donors.contains(it));
         if donors.is_empty() && now_ms > self.not_before_ms + PAUSE_MS.1 {
@@ -109,7 +109,8 @@ impl Fetching {
         });
     }
 
-    /// Returns whether the staged file is intact, and has entries after this index. An error is one of this node's disk.
+    /// Returns whether a transfer has finished with an intact database that is newer than `index`. Fails only on an error of
+    /// this node's disk.
     pub(super) fn has_newer(&mut self, index: u64, now_ms: u64) -> Result<bool> {
         let Some(Transfer { from, disk, .. }) = self.running.take_if(|it| it.disk.is_finished())
         else {
@@ -148,7 +149,7 @@ impl Fetching {
         self.attempts += 1;
     }
 
-    /// The network must still be running.
+    /// Cancels the running transfer, and waits for its thread. The network thread must still be running.
     pub(super) fn cancel(&mut self) {
         if let Some(transfer) = self.running.take() {
             transfer.network.abort();

@@ -1,6 +1,6 @@
 //! [`Finalizer`]: decides whether the next steps of the schema can run.
 //!
-//! All nodes make the checks, so that each can report why the version waits. Only the leader finalizes it.
+//! All nodes run the checks, so that each node can report why the version is blocked. Only the leader finalizes the version.
 
 use raftbare::NodeId;
 use raftbare_service::engine::{Finalization, Mismatch};
@@ -73,7 +73,7 @@ impl Finalizer {
         self.cascades.get(step as usize - 1).map_or(&[], |it| it)
     }
 
-    /// Looks for rows that the next step would change. If the step `is_due`, only a fresh result can permit it.
+    /// Looks for rows that the next step would change. If the step `is_due`, a cached result cannot permit it.
     fn check_rows<D: Database>(&mut self, engine: &Host<D>, is_due: bool, now_ms: u64) {
         let step = engine.replicated().version() + 1;
         if step == 1 || step != self.checked.0 || engine.stall().is_some() {

@@ -1,4 +1,4 @@
-//! Replaces the functions of SQLite whose results differ between nodes. That also covers defaults, views and triggers.
+//! Overrides SQLite's nondeterministic functions, so that they fail. That also covers defaults, views and triggers.
 
 use std::sync::{LazyLock, Mutex};
 
@@ -11,7 +11,7 @@ use crate::util::lock::lock;
 const IN_COMMAND: &str = "put the value into the command";
 const TIME: &str = "put the time into the command, or use `context.time_ms`";
 
-/// Each with its remedy.
+/// The functions that always fail, each with the advice for its error message.
 const FORBIDDEN: &[(&str, &str)] = &[
     ("random", IN_COMMAND),
     ("randomblob", IN_COMMAND),
@@ -25,7 +25,7 @@ const FORBIDDEN: &[(&str, &str)] = &[
     ("sqlite_compileoption_used", IN_COMMAND),
 ];
 
-/// The functions for dates, each with the place of the time among its arguments. Without that argument, it is now.
+/// The date functions, each with the position of its time argument. Without that argument, they use the current time.
 const DATES: &[(&str, usize)] = &[
     ("date", 0),
     ("time", 0),
@@ -36,7 +36,7 @@ const DATES: &[(&str, usize)] = &[
     ("strftime", 1),
 ];
 
-/// Has the original functions.
+/// A connection without the overrides, which evaluates the deterministic calls of date functions.
 static ORIGINAL: LazyLock<Mutex<Result<Connection>>> =
     LazyLock::new(|| Mutex::new(Connection::open_in_memory()));
 

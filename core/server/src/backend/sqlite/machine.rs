@@ -1,4 +1,4 @@
-//! Makes [`Sqlite`] a state machine.
+//! Implements [`StateMachine`] and [`Queries`] for [`Sqlite`].
 
 use raftbare_service::engine::External;
 use raftbare_service::{Context, Queries, StateMachine};

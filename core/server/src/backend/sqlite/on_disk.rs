@@ -1,6 +1,7 @@
-//! [`OnDisk`]: the keeper of a state in a SQLite file.
+//! [`OnDisk`]: the backend for a state in a SQLite file.
 //!
-//! A snapshot is only a marker, so a node must have a database up to its index before it accepts one. It fetches that first.
+//! A Raft snapshot is only a marker here, so a node needs a database that reaches the snapshot's index before it accepts the
+//! snapshot. The node fetches that database first, from a *donor*: another member whose database is new enough.
 
 use std::io::Write as _;
 use std::path::Path;
@@ -30,9 +31,9 @@ use crate::storage::markers;
 use crate::storage::spool::Spool;
 use crate::{Problem, Stop, Trouble};
 
-/// A transaction collects commands for this time, unless somebody reads.
+/// A transaction batches commands for this long, unless a read needs them earlier.
 const COMMIT_MS: u64 = 50;
-/// A member that has got a copy takes no entries until it has synced it, which can take this time.
+/// A member that has received a copy accepts no entries until it has synced the copy, which can take this long.
 const SETTLE_MS: u64 = 60_000;
 
 const NO_DONOR: Trouble = Trouble::new(
@@ -49,19 +50,20 @@ pub(super) struct OnDisk<D> {
     files: Files,
     store: Arc<Path>,
     inbox: Sender<Input<Sqlite<D>>>,
-    /// `None`: the node stops.
+    /// The open database, or `None` once the node is stopping.
     open: Option<Open<D>>,
+    /// When the last periodic commit was due.
     committed_ms: u64,
     retention: Retention,
-    /// When this node last gave out a copy, if that was lately.
+    /// When this node was last sending a copy of its database, if that was within [`SETTLE_MS`].
     gave_ms: Option<u64>,
     finalizer: Finalizer,
     fetching: Fetching,
-    /// This node needs a newer database, and no member reports one.
+    /// Whether this node needs a newer database, and no member reports having one.
     lacks_donor: bool,
-    /// The last snapshot that was held back: its sender, its index, and the frame.
+    /// The last snapshot that was held back until the database reaches its index: its sender, that index, and the frame.
     offer: Option<(NodeId, u64, Vec<u8>)>,
-    /// The reads that wait for tables.
+    /// Reads that wait until the tables exist and the state is not being rebuilt.
     waiting: Vec<Then<Sqlite<D>>>,
 }
 
@@ -151,7 +153,7 @@ impl<D: Database> OnDisk<D> {
         Ok(())
     }
 
-    /// Continues with the staged database.
+    /// Replaces the database with the staged copy, and resumes from that copy.
     fn replace(&mut self, engine: &mut Host<D>) -> Result<()> {
         open::take_writer(engine);
         self.waiting
@@ -162,7 +164,7 @@ impl<D: Database> OnDisk<D> {
         Ok(())
     }
 
-    /// Returns the database with all commands committed, unless it has failed.
+    /// Commits all applied commands, and returns the database unless it has failed.
     fn committed(&mut self, engine: &Host<D>) -> Option<&mut Open<D>> {
         let open = self.open.as_mut()?;
         open.commit(engine).map(|()| open)
@@ -226,7 +228,7 @@ impl<D: Database> Keeper<Sqlite<D>> for OnDisk<D> {
         }
     }
 
-    /// The database is older than the snapshot, which [`step`](Self::step) finds out, too.
+    /// Does nothing: the database is older than the snapshot, and [`step`](Self::step) detects that and fetches a copy.
     fn load(&mut self, _: &Host<D>, _: Snapshot, _: &Disk) {}
 
     fn export(&mut self, engine: &Host<D>, _: LogPosition, export: Export) {
@@ -263,7 +265,8 @@ impl<D: Database> Keeper<Sqlite<D>> for OnDisk<D> {
     }
 }
 
-/// Notes in a new store that it has a database. An older database would let it skip the commands up to its index.
+/// Marks a new store as having a database. Refuses a leftover database, because the node would skip all commands up to its
+/// index.
 fn claim(store: &Path, files: &Files) -> Result<()> {
     if markers::has_database(store) {
         return Ok(());

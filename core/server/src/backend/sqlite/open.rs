@@ -23,7 +23,7 @@ use crate::storage::database::metadata::{self, Bookmark};
 use crate::storage::database::wal::Wal;
 use crate::storage::log::Payload;
 
-/// The engine owns the connection that writes.
+/// The engine of a node with a database. Its state machine owns the write connection.
 pub(super) type Host<D> = Engine<Sqlite<D>, Payload>;
 
 pub(super) struct Open<D> {
@@ -31,12 +31,12 @@ pub(super) struct Open<D> {
     pub(super) checkpoints: Checkpoints,
     pub(super) journal: Arc<Wal>,
     news: Receiver<News>,
-    /// Of the last commit.
+    /// The bookmark of the last commit.
     bookmark: Bookmark,
 }
 
 impl<D: Database> Open<D> {
-    /// Opens the database, and lets the engine continue with it.
+    /// Opens the database, and resumes the engine from it.
     pub(super) fn start(
         files: &Files,
         engine: &mut Host<D>,
@@ -59,17 +59,18 @@ impl<D: Database> Open<D> {
         })
     }
 
-    /// Goes back to the last commit, after a command has failed halfway.
+    /// Rolls back to the last commit, after a command has failed halfway.
     pub(super) fn go_back(&mut self, files: &Files, engine: &mut Host<D>) -> Result<()> {
         take_writer(engine);
         self.bookmark = resume(files::connect(&files.database())?, engine)?;
         Ok(())
     }
 
-    /// Commits the commands so far, with their index and the ledger. `None`: the database has failed.
+    /// Commits the applied commands together with their index and the session table. Returns `None` if the database has
+    /// failed.
     pub(super) fn commit(&mut self, engine: &Host<D>) -> Option<()> {
         let (applied, writer) = (engine.applied(), &engine.machine().writer);
-        // A spoiled state has the index 0.
+        // This also skips a state that a panic has invalidated, because such a state reports the index 0.
         if applied <= self.bookmark.applied {
             return writer.failure().is_none().then_some(());
         }
@@ -81,7 +82,7 @@ impl<D: Database> Open<D> {
         writer.commit()
     }
 
-    /// Does what the thread of the checkpoints asks for.
+    /// Handles the events of the checkpoint thread.
     pub(super) fn read_news(&mut self, engine: &mut Host<D>) -> Result<()> {
         while let Ok(news) = self.news.try_recv() {
             match news {
@@ -97,19 +98,19 @@ impl<D: Database> Open<D> {
         Ok(())
     }
 
-    /// Closes all connections but that of the engine. Returns the reads that have not begun.
+    /// Closes all connections except the engine's. Returns the reads that have not started.
     pub(super) fn close(self) -> impl IntoIterator<Item = Then<Sqlite<D>>> {
         self.journal.close();
         self.readers.close()
     }
 }
 
-/// Takes the connection out of the engine. Dropping it rolls back its transaction.
+/// Takes the write connection out of the engine and drops it, which rolls back its transaction.
 pub(super) fn take_writer<D: Database>(engine: &mut Host<D>) {
     drop(engine.continue_at(0, Replicated::default()));
 }
 
-/// Closes the database of a node that stops.
+/// Closes the database of a stopping node, and marks it as cleanly shut down if everything is committed.
 pub(super) fn seal<D: Database>(mut open: Open<D>, files: &Files, engine: &mut Host<D>) {
     let (is_whole, journal) = (open.commit(engine).is_some(), open.journal.clone());
     take_writer(engine);
@@ -125,6 +126,7 @@ pub(super) fn seal<D: Database>(mut open: Open<D>, files: &Files, engine: &mut H
     }
 }
 
+/// Checks that the database belongs to this service, and that no migration step has changed since it ran.
 fn check<D: Database>(connection: &Connection) -> Result<()> {
     let (found, own) = (metadata::service(connection)?, D::SERVICE_NAME);
     if !found.is_empty() && found != own {
@@ -146,6 +148,7 @@ fn check<D: Database>(connection: &Connection) -> Result<()> {
     }
 }
 
+/// Loads the replicated metadata from the database, and makes the engine continue at its applied index.
 fn resume<D: Database>(connection: Connection, engine: &mut Host<D>) -> Result<Bookmark> {
     let (applied, (rows, sweep)) = (
         metadata::applied(&connection)?,

@@ -1,4 +1,4 @@
-//! [`Readers`]: the threads that read a database, each read in a transaction of its own.
+//! [`Readers`]: the thread pool that reads a database. Each read runs in its own transaction.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -21,10 +21,10 @@ use crate::util::tasks::job;
 
 /// A thread is started when all others are busy, up to this number.
 const MAX_THREADS: usize = 16;
-/// A read looks at the clock after this number of instructions.
+/// A read checks its deadline after this many SQLite instructions.
 const INSTRUCTIONS: i32 = 2_000;
 
-/// When this is dropped, the reads are interrupted, and their connections closed.
+/// Dropping the pool interrupts the running reads, and closes their connections.
 pub(super) struct Readers<D> {
     shared: Arc<Shared<D>>,
     threads: Vec<JoinHandle<()>>,
@@ -39,7 +39,7 @@ struct Shared<D> {
 
 struct Queue<D> {
     reads: VecDeque<Then<Sqlite<D>>>,
-    /// Number of threads that wait, or are starting.
+    /// The number of threads that are waiting for a read, or starting.
     idle: usize,
 }
 
@@ -60,13 +60,13 @@ impl<D: Database> Readers<D> {
         }
     }
 
-    /// Ends a call with the last transaction that is committed when a thread gets to it.
+    /// Queues a read. It sees the last transaction that is committed when a thread picks it up.
     pub(super) fn show(&mut self, then: Then<Sqlite<D>>) {
         let mut queue = lock(&self.shared.queue);
         queue.reads.push_back(then);
         if queue.reads.len() > queue.idle && self.threads.len() < MAX_THREADS {
             let shared = self.shared.clone();
-            // Without a thread, the read waits for another one, or times out.
+            // If the spawn fails, the read waits for an existing thread, or times out.
             let thread = thread::Builder::new()
                 .name("raft-read".into())
                 .spawn(job(move || shared.run()));
@@ -77,7 +77,7 @@ impl<D: Database> Readers<D> {
         self.shared.has_news.notify_one();
     }
 
-    /// Returns the calls that have not begun.
+    /// Closes the pool, and returns the reads that have not started.
     pub(super) fn close(self) -> VecDeque<Then<Sqlite<D>>> {
         std::mem::take(&mut lock(&self.shared.queue).reads)
     }
@@ -125,7 +125,7 @@ impl<D: Database> Shared<D> {
             .filter(|_| !self.is_closed.load(Relaxed))
     }
 
-    /// Begins a transaction, and returns its index.
+    /// Begins a read transaction, and returns the applied index that it sees.
     fn begin(&self, state: &mut Option<Sqlite<D>>) -> rusqlite::Result<u64> {
         let state = match state {
             Some(state) => state,

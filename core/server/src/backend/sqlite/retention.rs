@@ -1,4 +1,5 @@
-//! [`Retention`]: a leader keeps its log for a member that lags, which would otherwise need a copy of the whole database.
+//! [`Retention`]: a leader postpones log compaction for a lagging member, which would otherwise need a copy of the whole
+//! database.
 
 use std::ops::Range;
 
@@ -8,14 +9,14 @@ use raftbare::{LogIndex, LogPosition};
 use crate::storage::database::wal::Wal;
 use crate::storage::log::Payload;
 
-/// The log is in memory. It grows to the size of the database, within these bounds.
+/// The bounds of the retained log, which is in memory. Between them, the log may grow to the size of the database.
 const BYTES: (u64, u64) = (64 << 20, 256 << 20);
-/// Number of bytes that an entry takes beside its payload.
+/// The overhead of an entry beyond its payload, in bytes.
 const ENTRY: u64 = 64;
 
 #[derive(Debug, Default)]
 pub(super) struct Retention {
-    /// The entries since the last snapshot that are counted, and their bytes.
+    /// The entries since the last snapshot whose sizes are summed up in `bytes`.
     counted: Range<u64>,
     bytes: u64,
 }
@@ -27,7 +28,7 @@ impl Retention {
         let start = node.log().snapshot_position().index.get();
         let slack = replica.options().keep_bytes as u64 / 2;
         let is_behind = |index: u64| match index < node.log_start().index.get() {
-            // It is down, or needs a copy. The log must begin at the end of that copy.
+            // The member is down, or needs a copy. The log must start where that copy ends.
             true => !journal.has_bulk_copy(),
             false => index < start || sizes(replica, index..applied).any(exceeds(slack)),
         };

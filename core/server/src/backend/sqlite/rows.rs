@@ -15,17 +15,17 @@ pub(super) enum Value {
     Blob(Vec<u8>),
 }
 
-/// A table of the user.
+/// A table of the application.
 #[derive(Debug)]
 pub(super) struct Table {
-    /// Quoted, as are the columns.
+    /// The quoted name of the table.
     name: String,
-    /// The key comes first.
+    /// The quoted names of the columns. The first `key_len` columns are the key.
     columns: Vec<String>,
     key_len: usize,
 }
 
-/// Returns the names of the user's tables, sorted.
+/// Returns the names of the application's tables, sorted.
 pub(super) fn names(connection: &Connection) -> Result<Vec<String>> {
     let sql = "SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage > 0 AND name NOT LIKE 'sqlite_stat%' ORDER BY 1";
     let mut names: Vec<String> = connection
@@ -61,7 +61,8 @@ impl Table {
         })
     }
 
-    /// Passes on the rows after this key, until `take` returns `false`. Returns the last key then, and `None` at the end.
+    /// Passes the rows after this key to `take`, until it returns `false`. Returns the key of that row, or `None` at the end
+    /// of the table.
     pub(super) fn scan(
         &self,
         connection: &Connection,
@@ -98,7 +99,7 @@ impl Table {
         Ok(None)
     }
 
-    /// Replaces all rows by some that [`scan`](Self::scan) has found.
+    /// Replaces all rows with `rows`, which come from [`scan`](Self::scan).
     pub(super) fn fill(&self, connection: &Connection, rows: &[Vec<Value>]) -> Result<()> {
         let (name, columns) = (&self.name, self.columns.join(","));
         connection.execute(&format!("DELETE FROM {name}"), [])?;

@@ -1,4 +1,4 @@
-//! The steps of a schema.
+//! Runs and validates the migration steps of a schema.
 
 use rusqlite::config::DbConfig::{SQLITE_DBCONFIG_DQS_DML, SQLITE_DBCONFIG_ENABLE_FKEY};
 use rusqlite::fallible_iterator::FallibleIterator as _;
@@ -9,7 +9,7 @@ use super::cascades::Cascade;
 use super::writer::Writer;
 use crate::Stop;
 
-/// Runs a step, and undoes its changes if it fails. `None`: the database has failed.
+/// Runs a step, and rolls back its changes if it fails. Returns `None` if the database has failed.
 pub(super) fn run(
     writer: &Writer,
     step: &str,
@@ -114,7 +114,7 @@ fn check_foreign_keys(connection: &Connection) -> rusqlite::Result<()> {
     })
 }
 
-/// Deferred keys would be checked at the end of a transaction, which is another one on each node.
+/// Rejects deferred foreign keys. SQLite checks them at the end of a transaction, and transactions differ between nodes.
 fn check_not_deferred(connection: &Connection) -> rusqlite::Result<()> {
     let deferred = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND sql LIKE '%DEFERRABLE%INITIALLY%DEFERRED%'";
     match connection.prepare(deferred)?.exists([])? {
@@ -151,8 +151,8 @@ pub(super) fn failure(number: u32, error: &Error) -> String {
     )
 }
 
-/// Runs all steps on empty tables, so that a mistake is found before the cluster agrees on it. Returns the cascades that
-/// each step starts.
+/// Dry-runs all steps on an empty database, so that a bug is found before the cluster finalizes the version. Returns the
+/// cascades that each step starts.
 pub(super) fn rehearse(steps: &[&str]) -> Result<Vec<Vec<Cascade>>, Stop> {
     let writer = Writer::in_memory().map_err(|it| Stop::failed(it.to_string()))?;
     let mut all = vec![Vec::new(); steps.len()];
@@ -169,7 +169,7 @@ pub(super) fn rehearse(steps: &[&str]) -> Result<Vec<Vec<Cascade>>, Stop> {
     failure.map_or(Ok(all), |it| Err(Stop::failed(it)))
 }
 
-/// Returns the first step that has run with another text. Changes of white space do not count.
+/// Returns the first step whose stored text differs from `steps`. Changes of white space do not count.
 pub(super) fn first_changed(
     connection: &Connection,
     steps: &[&str],

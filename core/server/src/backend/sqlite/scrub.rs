@@ -1,7 +1,7 @@
-//! [`Sweep`]: a running checksum of a database that is too large to be read at once.
+//! [`Sweep`]: a rolling checksum for the consistency check of a database that is too large to read at once.
 //!
-//! It takes in every answer, and the next rows of the tables after the first command in each second of the cluster time. So
-//! all nodes read the same rows at the same index. Once two checksums differ, they stay different.
+//! The checksum covers every answer, and the next slice of rows after the first command in each second of cluster time. So
+//! all nodes read the same rows at the same index. Once two checksums diverge, they stay different.
 
 use raftbare_service::Context;
 use raftbare_service::engine::Checksum;
@@ -12,18 +12,19 @@ use super::rows::{self, Table, Value};
 use crate::util::checksum::Hasher;
 
 const PERIOD_MS: u64 = 1_000;
-/// Number of bytes that are read in each period. A row counts as at least `ROW` of them, and a table as `TABLE`.
+/// The number of bytes scanned in each period. A row counts as at least `ROW` bytes, and a table as `TABLE` bytes.
 const BYTES: usize = 256 << 10;
 const ROW: usize = 256;
 const TABLE: usize = 16 << 10;
 
-/// Part of the state: it is stored with each transaction.
+/// The checksum and the position of the scan. They are replicated state, and are stored with each transaction.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Sweep {
     value: u32,
     period: u64,
-    /// The table in which it goes on, after this key.
+    /// The table in which the scan resumes.
     table: String,
+    /// The key after which the scan resumes.
     after: Vec<Value>,
 }
 

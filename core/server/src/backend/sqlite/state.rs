@@ -33,8 +33,8 @@ impl<D: Database> Sqlite<D> {
         }
     }
 
-    /// Runs the steps of the schema up to this version. A step that fails cannot be skipped, so the node waits as after a
-    /// panic: for the database of a member at which it has worked, or for a corrected program.
+    /// Runs the migration steps up to this version. A failed step cannot be skipped, so apply halts as after a panic, until
+    /// the node gets a corrected binary or the database of a member on which the step has succeeded.
     pub(super) fn agree(&mut self, version: u32, forbids_cascades: bool) {
         let steps = (1..=version)
             .zip(D::SCHEMA)
@@ -50,7 +50,7 @@ impl<D: Database> Sqlite<D> {
         }
     }
 
-    /// Applies a command, or returns why it has failed. `None`: the database of this node has failed.
+    /// Applies a command, or returns why it has failed. Returns `None` if this node's database has failed.
     pub(super) fn command<T>(
         &mut self,
         command: D::Command,
@@ -58,7 +58,7 @@ impl<D: Database> Sqlite<D> {
         finish: impl FnOnce(D::Answer) -> rusqlite::Result<T>,
     ) -> Option<Result<T, String>> {
         if context.version > self.writer.version {
-            // `check` has no log.
+            // `check` has no log, and so no entry that finalizes the version.
             self.agree(context.version, false);
         }
         let result = self.writer.run(Mode::Command, |it| {
@@ -70,7 +70,7 @@ impl<D: Database> Sqlite<D> {
                 "the command has failed, and has changed nothing: {}",
                 authorizer::explain(&error)
             );
-            // In a test, a mistake in the program must not pass for a refused command.
+            // In a test, a bug in the application must not pass for a rejected command.
             assert!(
                 !(self.writer.is_in_memory() && is_mistake(&error)),
                 "{text}"
@@ -107,7 +107,7 @@ impl<D: Database> Sqlite<D> {
         self.look_ahead();
     }
 
-    /// Call this after each change of the tables.
+    /// Recomputes when `wake` is due. Call this after each change to the tables.
     pub(super) fn look_ahead(&mut self) {
         let version = self.writer.version;
         if (1..=D::SCHEMA.len()).contains(&(version as usize)) {
@@ -131,7 +131,7 @@ fn encode(answer: &impl serde::Serialize) -> rusqlite::Result<Vec<u8>> {
     })
 }
 
-/// Returns whether an error has another cause than the data: wrong SQL, a forbidden function, or a wrong type.
+/// Returns whether an error is a bug rather than a matter of the data: invalid SQL, a forbidden function, or a wrong type.
 fn is_mistake(error: &rusqlite::Error) -> bool {
     let is_constraint = error.sqlite_error_code() == Some(ErrorCode::ConstraintViolation);
     !(is_constraint || *error == rusqlite::Error::QueryReturnedNoRows)

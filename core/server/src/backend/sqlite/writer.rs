@@ -1,4 +1,4 @@
-//! [`Writer`]: the connection that applies commands. Many of them share a transaction, each with a savepoint.
+//! [`Writer`]: the connection that applies commands. Many commands share a transaction, each in its own savepoint.
 
 use std::cell::{Cell, OnceCell};
 
@@ -12,12 +12,12 @@ use super::scrub::Sweep;
 use crate::storage::database::error::{DatabaseError, Result, is_local};
 use crate::storage::database::metadata;
 
-/// A command never writes to the disk, so a full one cannot change its result, even if it ignores errors. `ON` and
-/// `OFF` would have no effect within a transaction, and a multiple of 256 counts as `OFF`.
+/// A command never spills to the disk, so a full disk cannot change its result, even if it ignores errors. `ON` and `OFF`
+/// would have no effect within a transaction, and a multiple of 256 counts as `OFF`.
 const FOR_COMMANDS: &str = "PRAGMA cache_spill = 2000000001; PRAGMA temp_store = MEMORY";
-/// An index can be larger than memory.
+/// A migration step may spill, because an index can be larger than memory.
 const FOR_STEPS: &str = "PRAGMA cache_spill = 2001; PRAGMA temp_store = FILE";
-/// Of the cache, 8 MB are kept. The default for foreign keys depends on how SQLite was compiled.
+/// The page cache keeps 8 MB. Foreign keys are set explicitly, because their default depends on how SQLite was compiled.
 const SETTINGS: &str =
     "PRAGMA synchronous = NORMAL; PRAGMA cache_size = -8000; PRAGMA journal_size_limit = 134217728;
     PRAGMA foreign_keys = ON";
@@ -25,17 +25,17 @@ const SETTINGS: &str =
 pub(super) struct Writer {
     pub(super) connection: Connection,
     pub(super) rules: Rules,
-    /// Number of steps of the schema that have run.
+    /// The number of migration steps that have run.
     pub(super) version: u32,
-    /// `None` in memory.
+    /// The rolling checksum, or `None` for an in-memory database.
     pub(super) sweep: Option<Sweep>,
     /// The newest checksum, until the node takes it.
     pub(super) checksum: Cell<Option<Checksum>>,
     /// Whether the transaction has the settings for steps.
     can_spill: Cell<bool>,
-    /// Changes when another connection commits.
+    /// SQLite's `data_version` when the connection was opened. It changes only if another connection commits.
     data_version: i64,
-    /// After this, nothing is applied or committed.
+    /// The first fatal error. Once it is set, nothing is applied or committed.
     failure: OnceCell<DatabaseError>,
 }
 
@@ -65,7 +65,7 @@ impl Writer {
         })
     }
 
-    /// Takes a connection that never applies a command.
+    /// Wraps a read connection, which never applies a command.
     pub(super) fn of_reader(connection: Connection) -> Self {
         connection.set_prepared_statement_cache_capacity(128);
         Self {
@@ -88,7 +88,7 @@ impl Writer {
         self.failure.get()
     }
 
-    /// Does work of the runtime. `None`: the database has failed, now or before.
+    /// Runs the runtime's own SQL, for which any error is fatal. Returns `None` if the database has failed, now or earlier.
     pub(super) fn attempt<T, E: Into<DatabaseError>>(
         &self,
         work: impl FnOnce(&Connection) -> Result<T, E>,
@@ -124,7 +124,8 @@ impl Writer {
         self.attempt(|it| it.prepare_cached(sql)?.execute([]).map(drop))
     }
 
-    /// Runs code of the user, and undoes its changes if it fails. `None`: the database has failed.
+    /// Runs application code in a savepoint, and rolls back its changes if it fails. Returns `None` if the database has
+    /// failed.
     pub(super) fn run<T>(
         &self,
         mode: Mode,
@@ -138,7 +139,7 @@ impl Writer {
         self.forget_last_statement()?;
         self.execute("SAVEPOINT raftbare")?;
         let result = self.guard(mode, work)?;
-        // The commands before it are gone, too. After a panic, the node applies them again.
+        // Such a rollback also undoes the earlier commands of the transaction. The panic makes the node apply them again.
         assert!(
             !self.connection.is_autocommit(),
             "a statement has rolled back the whole transaction: use ABORT in place of ROLLBACK, and pass errors on"
@@ -150,7 +151,7 @@ impl Writer {
         Some(result)
     }
 
-    /// Sets `last_insert_rowid()` and `changes()`, which would otherwise depend on restarts and commits.
+    /// Resets `last_insert_rowid()` and `changes()`, which would otherwise depend on restarts and commits.
     fn forget_last_statement(&self) -> Option<()> {
         match (
             self.connection.last_insert_rowid(),
@@ -161,7 +162,7 @@ impl Writer {
         }
     }
 
-    /// Runs code of the user under the rules of this mode. `None`: the database has failed.
+    /// Runs application code under the rules of this mode. Returns `None` if the database has failed.
     pub(super) fn guard<T>(
         &self,
         mode: Mode,

@@ -1,4 +1,4 @@
-//! [`Place`]: where a server finds a witness; [`Wire`]: the open line to it.
+//! [`Place`]: the address or serial device of a witness, and [`Wire`]: an open link to it.
 
 use std::fs::File;
 use std::time::Duration;
@@ -14,21 +14,21 @@ use crate::net::handshake::{Details, Hello, Refusal, check_address, dial};
 use crate::net::stream::Stream;
 use crate::net::tls::Tls;
 
-/// The speed of the firmware.
+/// The baud rate of the witness firmware.
 const BAUD: u32 = 115_200;
-/// A line that takes no bytes for this time is broken.
+/// A link is broken if a write blocks for this long.
 const BLOCKED: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Place {
     /// `HOST:PORT`.
     Address(String),
-    /// A serial port. Empty if the settings of this server name none.
+    /// The path of a serial port. It is empty if this server's configuration names none.
     Device(String),
 }
 
 impl Place {
-    /// Reads a setting.
+    /// Parses the argument of [`Builder::witness`](crate::Builder::witness).
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let is_com = text
             .strip_prefix("COM")
@@ -42,7 +42,7 @@ impl Place {
         Ok(Self::Address(text.to_owned()))
     }
 
-    /// Reads a [`Member::witness_address`].
+    /// Converts a [`Member::witness_address`].
     pub(crate) fn of_roster(address: &str) -> Self {
         match address {
             "" => Self::Device(String::new()),
@@ -50,7 +50,7 @@ impl Place {
         }
     }
 
-    /// Returns the address for the roster. Each server has its own name for a device.
+    /// Returns the address to store in the membership. A device path is left out, because it differs between servers.
     pub(crate) fn for_roster(&self) -> String {
         match self {
             Self::Address(address) => [Member::WITNESS, address].concat(),
@@ -65,16 +65,16 @@ impl Place {
         }
     }
 
-    /// Makes the witness with this store leave its cluster, in the name of `server`, and waits until it has stored that.
+    /// Makes the witness with this store ID leave its cluster on behalf of `server`, and waits until it has persisted that.
     ///
-    /// Returns the record of the witness that answers, which can be another one.
+    /// Returns the record of the witness that responds, which may be a different witness.
     pub(crate) async fn dismiss(
         &self,
         (store, server): (u64, u64),
         tls: Option<&Tls>,
     ) -> io::Result<Option<Record>> {
         let mut wire = self.open(tls).await?;
-        // Another witness drops the first frame, and answers the second.
+        // A different witness ignores the dismissal, but answers the ping.
         let ping = Frame::Ping {
             server: 0,
             store: 0,
@@ -97,7 +97,7 @@ impl Place {
         Err(self.silence())
     }
 
-    /// Returns the advice for a line that is open, and silent.
+    /// Returns the error for a link that is open but silent.
     pub(crate) fn silence(&self) -> io::Error {
         io::Error::other(match self {
             Self::Address(_) => "the witness does not answer: check its machine and its disk",
@@ -133,7 +133,7 @@ fn open_device(path: &str) -> io::Result<Wire> {
     let lock = lock_device(path).map_err(|error| explain(&error))?;
     let port = SerialPort::open(path, BAUD).map_err(|error| explain(&error))?;
     port.discard_buffers()?;
-    // A board on USB waits for this signal. Other devices can lack it.
+    // A board on USB waits for DTR. Other devices may not support the signal.
     let _ = port.set_dtr(true);
     Ok(Wire {
         _lock: lock,
@@ -171,7 +171,7 @@ fn explain(error: &io::Error) -> io::Error {
     io::Error::other(format!("cannot use the device ({error}): {advice}"))
 }
 
-/// One end of an open line.
+/// One end of an open witness link.
 #[derive(Debug)]
 pub(crate) struct Wire {
     stream: BufReader<Stream>,
@@ -188,7 +188,7 @@ impl Wire {
         }
     }
 
-    /// Waits for a frame. No byte is lost if you stop waiting.
+    /// Waits for a frame. This is cancel safe: dropping the future loses no bytes.
     pub(crate) async fn receive(&mut self) -> io::Result<Sealed> {
         loop {
             let byte = self.stream.read_u8().await.map_err(|error| {

@@ -1,11 +1,13 @@
-//! [`Verdict`]: whether the witness on a line is the one that the cluster expects.
+//! [`Verdict`]: whether the witness on a link is the witness that the cluster expects.
+//!
+//! A witness's [`Seat`] is its identity: cluster ID, node ID and store ID.
 
 use raftbare::replica::{Problem, Trouble};
 use raftbare::witness;
 use raftbare_service::engine::{Roster, Standing};
 use raftbare_service::witness::{Record, Seat};
 
-// Each of these follows the node ID of a witness.
+// Each of these texts is displayed after the node ID of a witness.
 pub(crate) const RECOVERED_ELSEWHERE: Trouble = Trouble::new(
     "no longer votes for this server, because its cluster was recovered on another server: send the clients there. Stop \
      this server and keep its data directory, which may hold the only copy of recent writes",
@@ -19,44 +21,45 @@ pub(crate) const SUPERSEDED: Trouble = Trouble::new(
      stop this server and keep its data directory, which may hold the only copy of recent writes",
 );
 
-/// The report of a line about its witness.
+/// What the task of a link reports about its witness.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Seen {
     pub(crate) problem: Option<Problem>,
-    /// Its promises, if it is a member.
+    /// The witness's persistent Raft state, if it is a member.
     pub(crate) record: Option<witness::Record>,
+    /// The number of records that the witness's flash can still take, if it is a board.
     pub(crate) writes_left: Option<u64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Verdict {
-    /// It has the seat, and this store. The cluster may still be adding it.
+    /// The witness has the expected seat, with this store ID. The cluster may still be adding it.
     Seated(u64),
-    /// It can take the seat.
+    /// The witness is unassigned, and can take the seat.
     Free,
-    /// It can take the seat when it has left that of a removed member, with this store.
+    /// The witness still has the seat of a removed member, with this store ID. It must leave that seat first.
     Former(u64),
     /// This node does not know its own cluster yet.
     Unknown,
-    /// The member has lost its record, or this is a new witness in its place.
+    /// The member has lost its record, or a blank witness has replaced it.
     Erased,
-    /// A `recover` on this server has dismissed it.
+    /// A `recover` on the server with this node ID has dismissed the witness.
     Dismissed(u64),
-    /// It has left, or has taken a seat in this cluster that this node does not know. Another server has removed it, or was
-    /// recovered.
+    /// The witness has left, or has a seat in this cluster that this node does not know. Another server has removed the
+    /// witness, or was recovered.
     Superseded,
-    /// It has another seat.
+    /// The witness has this unrelated seat.
     Foreign(Seat),
 }
 
-/// Returns whether a seat is in the cluster of these members, whose ID is the store of its first member. A restarted node
-/// knows its members before it knows which was the first.
+/// Returns whether a seat belongs to the cluster with this membership. The cluster ID is the store ID of the first member,
+/// but a restarted node knows its members before it knows which was first, so any member matches.
 pub(crate) fn is_of_cluster(seat: Seat, roster: &Roster) -> bool {
     roster.members().iter().any(|it| it.store == seat.cluster)
 }
 
 impl Verdict {
-    /// Judges the record of the witness that answers for the number `id`.
+    /// Classifies the record of the witness that responds at the endpoint of node `id`.
     pub(crate) fn of(id: u64, record: Option<Record>, roster: &Roster) -> Self {
         let is_listed = |seat: Seat| roster.get(seat.id).filter(|it| it.store == seat.store);
         let Some(record @ Record { seat, has_left, .. }) = record else {

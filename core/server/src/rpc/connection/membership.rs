@@ -1,4 +1,4 @@
-//! Requests to change the members.
+//! Requests for membership changes.
 
 use std::io;
 
@@ -18,7 +18,7 @@ use crate::net::links::MAX_GREETING;
 use crate::net::stream::Stream;
 
 impl<M: StateMachine + Send> Connections<M> {
-    /// Lets the cluster add a node, and sends it the result.
+    /// Handles a join request: adds the node to the cluster, and sends it the result.
     pub(super) async fn add(
         &self,
         mut stream: BufReader<Stream>,
@@ -39,8 +39,8 @@ impl<M: StateMachine + Send> Connections<M> {
                 false => until_gone(&mut stream).await,
             }
         };
-        // Its next process can have another address, against which this request must not work. And if this node has stopped,
-        // the new one can ask another.
+        // Withdraw the request if the joining node disappears, because its next incarnation can have another address. If
+        // this node stops, the joining node can ask another member.
         let Some(end) = self.change(change, gone).await else {
             return Ok(());
         };
@@ -48,7 +48,8 @@ impl<M: StateMachine + Send> Connections<M> {
         write_value(&mut stream, &joined, MAX_GREETING).await
     }
 
-    /// Returns a member that may not support witnesses, as an error. Its greeting has details if it does.
+    /// Fails with the ID of a server that may not support witnesses. A server that supports them sends details in its
+    /// handshake.
     pub(crate) async fn check_servers(&self) -> Result<(), u64> {
         let members = self.status.borrow().members.clone();
         for member in members {
@@ -63,7 +64,7 @@ impl<M: StateMachine + Send> Connections<M> {
         Ok(())
     }
 
-    /// Returns the reason why this node must not join: versions before 0.1.4 cannot work with a witness.
+    /// Returns the reason to refuse a join, if any: versions before 0.1.4 cannot be in a cluster with a witness.
     async fn conflict_with_witness(&self, id: u64, address: &str, is_old: bool) -> Option<String> {
         let members = self.status.borrow().members.clone();
         if is_old && members.iter().any(|it| it.is_witness) {
@@ -78,7 +79,8 @@ impl<M: StateMachine + Send> Connections<M> {
         Some(Problem::WitnessWaits { node }.to_string())
     }
 
-    /// Changes the members. `None`: this node has stopped, or `end` has come first and withdrawn the request.
+    /// Changes the membership. Returns `None` if this node has stopped, or if `end` completes first, which withdraws the
+    /// request.
     pub(crate) async fn change(
         &self,
         change: Change,

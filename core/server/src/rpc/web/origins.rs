@@ -1,4 +1,4 @@
-//! [`Origins`]: the websites whose pages can connect.
+//! [`Origins`]: the allowlist of websites whose pages may connect.
 
 use std::io;
 use std::sync::Arc;
@@ -16,15 +16,16 @@ use tracing::warn;
 
 use crate::net::handshake::refusal_log::RefusalLog;
 
-/// Browsers hide the HTTP status from a page. With this query, a page is refused by a close frame, whose reason it can read.
+/// Browsers hide the HTTP status from a page. A page that sends this query string is refused with a close frame instead,
+/// whose reason it can read.
 const EXPLAIN: &str = "explain";
-/// A close frame has room for 123 bytes.
+/// The reason for a refusal. It must fit the 123 bytes of a close frame.
 const REASON: &str = "the origin of this page is not allowed: add its scheme, host and port to the origins in `Builder::web`";
 
 #[derive(Debug, Clone)]
 pub(crate) struct Origins {
     allowed: Arc<[String]>,
-    /// Apart from those of nodes, so that no website can crowd those out of the log.
+    /// A separate log of refusals, so that no website can crowd the refusals of peers out of the log.
     refusals: RefusalLog,
 }
 
@@ -43,12 +44,12 @@ impl FromIterator<String> for Origins {
 }
 
 impl Origins {
-    /// Answers the WebSocket handshake. Returns whether the client can ask questions.
+    /// Performs the WebSocket handshake. Returns whether the client may send requests.
     pub(super) async fn admit(&self, stream: &mut TcpStream) -> io::Result<bool> {
         let from = stream.peer_addr()?.ip();
         let mut is_allowed = false;
         let check = |request: &Request, response| {
-            // Programs that are not browsers send no origin.
+            // Clients other than browsers send no origin.
             let origin = request.headers().get("origin");
             match origin.filter(|it| !it.to_str().is_ok_and(|it| self.allows(it))) {
                 Some(origin) => {
@@ -101,7 +102,7 @@ fn canonical(origin: &str) -> String {
 
 fn is_origin(text: &str) -> bool {
     let host = text.split_once("://").map(|it| it.1);
-    // The first two are those of pages in files.
+    // Pages loaded from files send `null` or `file:`.
     matches!(text, "null" | "file:")
         || host.is_some_and(|it| it.is_ascii() && !it.contains(['/', '*', '?', '#']))
 }

@@ -9,16 +9,16 @@ use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncReadExt as _, ReadBuf};
 use tokio_tungstenite::tungstenite::protocol::frame::FrameHeader;
 
-/// Least room for a read, in bytes.
+/// The least spare capacity for a read, in bytes.
 const ROOM: usize = 4 << 10;
 
 pub(super) struct WholeFrames<R> {
     from: R,
     max_frame: usize,
     bytes: Vec<u8>,
-    /// Number of bytes that were passed on.
+    /// The length of the prefix of `bytes` that the reader has consumed. It never exceeds `whole`.
     passed: usize,
-    /// Number of bytes that belong to whole frames.
+    /// The length of the prefix of `bytes` that consists of complete frames.
     whole: usize,
 }
 

@@ -1,7 +1,8 @@
-//! [`Checks`]: computes checksums of the state at the same indexes as the other nodes, without asking them.
+//! [`Checks`]: computes checksums of the state for the consistency check, at the same indexes as the other nodes, without
+//! coordination.
 //!
-//! A checksum follows the first entry in each period of the cluster time. Periods are powers of two, so nodes of different
-//! speeds have the checksums of the slowest one in common.
+//! A checksum is taken after the first entry in each period of the cluster time. Periods are powers of two, so nodes of
+//! different speeds all compute the checksums of the slowest node.
 
 use std::time::{Duration, Instant};
 
@@ -16,7 +17,7 @@ pub(super) struct Checks {
     period_ms: u64,
     /// The cluster time of the last entry.
     time_ms: u64,
-    /// In an old log, periods pass quickly.
+    /// A limit in real time, because cluster time passes quickly while an old log is replayed.
     not_before: Instant,
 }
 
@@ -54,7 +55,8 @@ impl Checks {
     }
 }
 
-/// Checksums take at most 1 % of the time, or up to 10 % if there would be none for half a minute.
+/// Returns the period for a checksum that takes this long. Checksums use at most 1 % of the time, or up to 10 % if the
+/// period would otherwise exceed half a minute.
 fn period_ms(time: Duration) -> u64 {
     let ms = u64::from(u32::try_from(time.as_millis()).unwrap_or(u32::MAX));
     (100 * ms)
