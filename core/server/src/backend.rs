@@ -1,4 +1,4 @@
-//! [`Keeper`]: the part of a node that depends on where the state lives: in memory, or in SQLite.
+//! [`Backend`]: the part of a node that depends on where the state lives: in memory, or in SQLite.
 //!
 //! May import `witness` and the modules before it in `lib.rs`.
 
@@ -23,10 +23,10 @@ use crate::{Problem, Stop};
 /// Performs all potentially slow work on the state: reads, snapshots and state transfers.
 ///
 /// The methods run on the node's thread, so they only start that work, and do not wait for it.
-pub(crate) trait Keeper<M> {
+pub(crate) trait Backend<M> {
     /// Returns whether the engine may receive this frame from a peer now. A backend can hold a frame back, and deliver it
     /// later.
-    fn admits(&mut self, _engine: &Engine<M, Payload>, _frame: &[u8]) -> bool {
+    fn accepts_frame(&mut self, _engine: &Engine<M, Payload>, _frame: &[u8]) -> bool {
         true
     }
 
@@ -35,13 +35,13 @@ pub(crate) trait Keeper<M> {
     fn after_turn(&mut self, engine: &Engine<M, Payload>, now_ms: u64) -> Result<(), Stop>;
 
     /// Completes a read on another thread, against a state that is at least as new as the node's.
-    fn show(&mut self, engine: &Engine<M, Payload>, then: Then<M>);
+    fn read(&mut self, engine: &Engine<M, Payload>, then: Then<M>);
 
     /// Starts a snapshot of the current state.
-    fn save(&mut self, engine: &mut Engine<M, Payload>, new: NewSnapshot);
+    fn save_snapshot(&mut self, engine: &mut Engine<M, Payload>, new: NewSnapshot);
 
     /// Starts loading a state that contains all entries of the stored snapshot.
-    fn load(&mut self, engine: &Engine<M, Payload>, snapshot: Snapshot, disk: &Disk);
+    fn load_snapshot(&mut self, engine: &Engine<M, Payload>, snapshot: Snapshot, disk: &Disk);
 
     /// Exports the current state, whose last entry is at `end`, for a backup or a state transfer.
     fn export(&mut self, engine: &Engine<M, Payload>, end: LogPosition, export: Export);
@@ -53,33 +53,33 @@ pub(crate) trait Keeper<M> {
 }
 
 /// The constructor of a backend. It runs before the first turn.
-pub(crate) type Start<M> =
-    fn(Surroundings<M>, &mut Engine<M, Payload>) -> Result<Box<dyn Keeper<M>>, Stop>;
+pub(crate) type StartBackend<M> =
+    fn(BackendContext<M>, &mut Engine<M, Payload>) -> Result<Box<dyn Backend<M>>, Stop>;
 
 /// The parts of a node that a backend uses.
-pub(crate) struct Surroundings<M> {
+pub(crate) struct BackendContext<M> {
     pub(crate) id: u64,
     /// The directory of the store, or the parent directory if the store is a single file.
-    pub(crate) folder: Arc<Path>,
+    pub(crate) store_dir: Arc<Path>,
     pub(crate) peers: Arc<Peers>,
     pub(crate) inbox: Sender<Input<M>>,
 }
 
 /// Sends events from worker threads to a backend, and wakes the node's thread to handle them.
-pub(crate) struct Mail<M, T> {
-    news: Sender<T>,
+pub(crate) struct EventSender<M, T> {
+    events: Sender<T>,
     inbox: Sender<Input<M>>,
 }
 
-impl<M, T> Mail<M, T> {
+impl<M, T> EventSender<M, T> {
     pub(crate) fn new(inbox: Sender<Input<M>>) -> (Self, Receiver<T>) {
-        let (news, receiver) = channel();
-        (Self { news, inbox }, receiver)
+        let (events, receiver) = channel();
+        (Self { events, inbox }, receiver)
     }
 
     /// Sends an event. It is dropped if the node has stopped.
-    pub(crate) fn send(&self, news: T) {
-        let _ = self.news.send(news);
+    pub(crate) fn send(&self, event: T) {
+        let _ = self.events.send(event);
         self.send_input(Input::News);
     }
 
@@ -88,10 +88,10 @@ impl<M, T> Mail<M, T> {
     }
 }
 
-impl<M, T> Clone for Mail<M, T> {
+impl<M, T> Clone for EventSender<M, T> {
     fn clone(&self) -> Self {
         Self {
-            news: self.news.clone(),
+            events: self.events.clone(),
             inbox: self.inbox.clone(),
         }
     }

@@ -29,7 +29,7 @@ mod plan;
 #[must_use = "nothing happens until you call `start`"]
 pub struct Builder<M> {
     id: u64,
-    folder: PathBuf,
+    data_dir: PathBuf,
     first_nodes: Vec<(u64, String)>,
     allows_bootstrap: bool,
     witnesses: Vec<(u64, String)>,
@@ -51,16 +51,16 @@ impl<M: StateMachine + Send> Service<M> {
     ///
     /// Each node of a cluster needs a unique node ID, and keeps it for life. **Never start a node with an empty data
     /// directory under a node ID that was used before:** the node has forgotten its votes, and the cluster could lose data.
-    pub fn builder(id: u64, folder: impl Into<PathBuf>) -> Builder<M> {
-        Builder::new(id, folder.into())
+    pub fn builder(id: u64, data_dir: impl Into<PathBuf>) -> Builder<M> {
+        Builder::new(id, data_dir.into())
     }
 }
 
 impl<M: StateMachine + Send> Builder<M> {
-    fn new(id: u64, folder: PathBuf) -> Self {
+    fn new(id: u64, data_dir: PathBuf) -> Self {
         Self {
             id,
-            folder,
+            data_dir,
             first_nodes: Vec::new(),
             allows_bootstrap: true,
             witnesses: Vec::new(),
@@ -111,8 +111,8 @@ impl<M: StateMachine + Send> Builder<M> {
     ///
     /// **While one server is down, new writes are on one disk.** The other server cannot take over until it has them.
     #[doc(alias("arbiter", "tiebreaker"))]
-    pub fn witness(mut self, id: u64, place: impl Into<String>) -> Self {
-        self.witnesses.push((id, place.into()));
+    pub fn witness(mut self, id: u64, endpoint: impl Into<String>) -> Self {
+        self.witnesses.push((id, endpoint.into()));
         self
     }
 
@@ -282,19 +282,19 @@ impl<M: StateMachine + Send> Builder<M> {
     /// connects to it, its volume is probably missing, and it stops. That is best effort:
     /// [`allow_bootstrap`](Self::allow_bootstrap) is the guarantee.
     pub async fn start(self) -> Result<Service<M>, Stop> {
-        let (id, folder) = (self.id, self.folder.clone());
+        let (id, data_dir) = (self.id, self.data_dir.clone());
         let needs_data = !self.allows_bootstrap && self.join.is_none();
         let open = move || {
             // Check before `open`, which would create a store in the empty mount point.
-            if needs_data && matches!(LogStore::exists(&folder.join(STORE)), Ok(false)) {
-                return Err(bootstrap::forbidden(id, &folder));
+            if needs_data && matches!(LogStore::exists(&data_dir.join(STORE)), Ok(false)) {
+                return Err(bootstrap::forbidden(id, &data_dir));
             }
-            let (opened, store) = (open(id, &folder)?, folder.join(STORE));
+            let (opened, store) = (open(id, &data_dir)?, data_dir.join(STORE));
             let is_empty = opened.1.last_position().index.get() == 0;
             markers::check_kind(&store, M::EXTERNAL.is_some(), is_empty)?;
             markers::claim(&store, M::SERVICE_NAME).map(|()| opened)
         };
-        start(self.plan(deferred(open))?).await
+        start(self.into_config(deferred(open))?).await
     }
 
     /// As [`recover`](crate::recover), for a cluster with a witness. Call it instead of [`start`](Self::start).
@@ -305,12 +305,12 @@ impl<M: StateMachine + Send> Builder<M> {
     /// the witness again with a new node ID.
     #[doc(alias("force_new_cluster", "quorum_loss"))]
     pub async fn recover(self, others: &[u64]) -> Result<(), Stop> {
-        let places = self.places(&self.nodes()?)?;
-        let recovery = Recovery::prepare(self.id, &self.folder, others)?;
+        let witness_endpoints = self.witness_endpoints(&self.initial_cluster()?)?;
+        let recovery = Recovery::prepare(self.id, &self.data_dir, others)?;
         recovery.check_membership(self.tls.as_ref()).await?;
         let remedy = "call `recover_without_witness`";
         recovery
-            .dismiss_witnesses(&places, self.tls.as_ref(), remedy)
+            .dismiss_witnesses(&witness_endpoints, self.tls.as_ref(), remedy)
             .await?;
         recovery.finish()
     }
@@ -320,7 +320,7 @@ impl<M> fmt::Debug for Builder<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Builder")
             .field("id", &self.id)
-            .field("folder", &self.folder)
+            .field("folder", &self.data_dir)
             .finish_non_exhaustive()
     }
 }

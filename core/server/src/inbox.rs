@@ -13,7 +13,7 @@ use tokio::sync::oneshot;
 
 use crate::Stop;
 use crate::cluster::discovery;
-use crate::cluster::witness_links::Seen;
+use crate::cluster::witness_links::WitnessReport;
 use crate::net::handshake::Refusal;
 #[cfg(feature = "sqlite")]
 use crate::storage::database::SnapshotSender;
@@ -35,7 +35,7 @@ pub(crate) enum Input<M> {
     /// The scout has greeted the other nodes.
     Scouted(discovery::Report),
     /// The line to this witness has news.
-    Witnessed(u64, Seen),
+    Witnessed(u64, WitnessReport),
     /// The node that has asked for this change is gone.
     Withdraw(Change),
     /// The cluster refuses this node for good.

@@ -2,6 +2,8 @@
 //!
 //! May import `service` and the modules before it in `lib.rs`.
 
+mod calls;
+mod jobs;
 mod maintenance;
 pub(crate) mod network;
 mod panic_guard;
@@ -15,20 +17,20 @@ use std::time::{Duration, Instant};
 
 use raftbare::{NodeId, Role};
 use raftbare_service::StateMachine;
-use raftbare_service::driver::Leaving;
-use raftbare_service::engine::{Change, Engine, Explaining, Output, RequestId};
+use raftbare_service::driver::GracefulShutdown;
+use raftbare_service::engine::{Change, Diagnostics, Engine, Output, RequestId};
 use tokio::sync::watch;
 use tracing::info;
 
-use crate::backend::Keeper;
-use crate::cluster::address_book::Directory;
+use crate::backend::Backend;
+use crate::cluster::address_book::AddressBook;
 use crate::cluster::bootstrap::Bootstrap;
 use crate::cluster::problems;
-use crate::cluster::witness_links::Lines;
+use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::{Export, Input, Inside, LastStep, Then};
 use crate::net::frames::Frame;
 use crate::net::handshake::PeerInfo;
-use crate::node::maintenance::Upkeep;
+use crate::node::maintenance::LoggedMaintenance;
 use crate::node::network::Network;
 use crate::storage::disk::{Disk, Payload};
 use crate::storage::open::failure;
@@ -39,50 +41,47 @@ use crate::telemetry::watch_feed::Recorders;
 use crate::util::tasks::discard;
 use crate::{Problem, Status, Stop};
 
-mod calls;
-mod jobs;
-
 /// The most inputs between two turns, so that a busy leader still sends its heartbeats in time.
-const INPUTS_PER_ROUND: usize = 1_024;
+const INPUTS_PER_TURN: usize = 1_024;
 /// The most time for the inputs between two turns. An input can be expensive, and the thread can be preempted.
 pub(crate) const INPUT_TIME: Duration = Duration::from_millis(2);
 /// How often a node checks during a graceful shutdown whether it can stop.
-const LEAVING: Duration = Duration::from_millis(20);
+const SHUTDOWN_POLL: Duration = Duration::from_millis(20);
 /// An upper bound for the duration of an election while a majority is up.
 const ELECTION_MS: u64 = 1_000;
 
 /// The event loop of a node. Each iteration handles a batch of inputs and then runs one *turn* of the engine.
-pub(crate) struct Node<M> {
+struct Node<M> {
     /// Calls that were submitted to the engine and have no result yet.
-    pub(crate) waiting: HashMap<RequestId, (Kind, Then<M>)>,
+    pending_calls: HashMap<RequestId, (Kind, Then<M>)>,
     /// Stale reads. They complete after the next turn, unless the state is being rebuilt.
-    pub(crate) peeks: Vec<(Kind, Then<M>)>,
+    stale_reads: Vec<(Kind, Then<M>)>,
     /// Responses of completed calls, batched for the network thread. The batch is empty between turns.
-    pub(crate) last_steps: Vec<LastStep>,
+    last_steps: Vec<LastStep>,
     /// Counters of completed calls, for the metrics.
-    pub(crate) requests: RequestCounts,
-    pub(crate) engine: Engine<M, Payload>,
+    requests: RequestCounts,
+    engine: Engine<M, Payload>,
     /// The instant at which the engine's clock reads 0.
-    pub(crate) started: Instant,
-    pub(crate) inbox: Receiver<Input<M>>,
-    pub(crate) disk: Disk,
-    pub(crate) keeper: Box<dyn Keeper<M>>,
-    pub(crate) upkeep: Upkeep,
-    pub(crate) explaining: Explaining,
-    pub(crate) gauges: Gauges,
-    pub(crate) lines: Lines,
-    pub(crate) network: Network,
-    pub(crate) directory: Directory,
-    pub(crate) status: watch::Sender<Status>,
+    started: Instant,
+    inbox: Receiver<Input<M>>,
+    disk: Disk,
+    backend: Box<dyn Backend<M>>,
+    maintenance: LoggedMaintenance,
+    diagnostics: Diagnostics,
+    gauges: Gauges,
+    witness_links: WitnessLinks,
+    network: Network,
+    address_book: AddressBook,
+    status: watch::Sender<Status>,
     /// The leadership handover of a graceful shutdown. While it is set, the node accepts no new calls.
-    pub(crate) leaving: Option<Leaving>,
+    shutdown: Option<GracefulShutdown>,
     /// Backups and state transfers that are queued but not started.
-    pub(crate) exports: Vec<Export>,
-    pub(crate) bootstrap: Bootstrap,
+    exports: Vec<Export>,
+    bootstrap: Bootstrap,
     /// Problems found in the last round of peer discovery.
-    pub(crate) scouted: Vec<Problem>,
-    pub(crate) watching: Recorders,
-    pub(crate) work: Work,
+    discovery_problems: Vec<Problem>,
+    watching: Recorders,
+    work: Work,
 }
 
 impl<M> fmt::Debug for Node<M> {
@@ -93,41 +92,44 @@ impl<M> fmt::Debug for Node<M> {
 
 impl<M: StateMachine + Send> Node<M> {
     /// Runs until the node is shut down or hits a fatal error.
-    pub(crate) fn run(&mut self) -> Stop {
+    fn run(&mut self) -> Stop {
         loop {
-            if let Err(stop) = self.round() {
+            if let Err(stop) = self.run_once() {
                 return stop;
             }
         }
     }
 
     /// Waits for an input or the next deadline, handles a bounded batch of inputs, and runs a turn.
-    fn round(&mut self) -> Result<(), Stop> {
+    fn run_once(&mut self) -> Result<(), Stop> {
         let now_ms = self.now_ms();
-        let end_ms = self.engine.deadline(now_ms).min(self.explaining.deadline());
+        let end_ms = self
+            .engine
+            .deadline(now_ms)
+            .min(self.diagnostics.deadline());
         let mut wait = Duration::from_millis(end_ms.saturating_sub(now_ms));
-        if self.leaving.is_some() {
-            wait = wait.min(LEAVING);
+        if self.shutdown.is_some() {
+            wait = wait.min(SHUTDOWN_POLL);
         }
         let first = self.inbox.recv_timeout(wait);
         let begun = Instant::now();
         if let Ok(input) = first {
-            self.take(input)?;
+            self.handle_input(input)?;
         }
-        for _ in 1..INPUTS_PER_ROUND {
-            if begun.elapsed() >= INPUT_TIME && !self.misses_leader() {
+        for _ in 1..INPUTS_PER_TURN {
+            if begun.elapsed() >= INPUT_TIME && !self.is_election_due() {
                 break;
             }
             let Ok(input) = self.inbox.try_recv() else {
                 break;
             };
-            self.take(input)?;
+            self.handle_input(input)?;
         }
         // Timers fire only after the inputs, because a queued frame can be the heartbeat that resets the election timer.
         let now_ms = self.now_ms();
-        if let Some(leaving) = &mut self.leaving {
-            let is_free = leaving.hand_over(self.engine.replica_mut(), now_ms);
-            if is_free && self.waiting.is_empty() && self.peeks.is_empty() {
+        if let Some(shutdown) = &mut self.shutdown {
+            let is_free = shutdown.hand_over(self.engine.replica_mut(), now_ms);
+            if is_free && self.pending_calls.is_empty() && self.stale_reads.is_empty() {
                 return Err(Stop::shut_down());
             }
         }
@@ -140,31 +142,33 @@ impl<M: StateMachine + Send> Node<M> {
 
     /// Returns whether the next turn would start an election. If so, the inbox is drained beyond the time limit, because it
     /// can hold the leader's heartbeat.
-    fn misses_leader(&self) -> bool {
+    fn is_election_due(&self) -> bool {
         !self.engine.replica().node().role().is_leader() && self.engine.is_timer_due(self.now_ms())
     }
 
-    fn take(&mut self, input: Input<M>) -> Result<(), Stop> {
+    fn handle_input(&mut self, input: Input<M>) -> Result<(), Stop> {
         let now_ms = self.now_ms();
         match input {
             Input::Frame(..) | Input::Arriving(_) if self.watching.is_partitioned() => {}
-            Input::Frame(from, bytes, _) if !self.keeper.admits(&self.engine, &bytes) => {
-                self.explaining.hear(from, &bytes);
+            Input::Frame(from, bytes, _) if !self.backend.accepts_frame(&self.engine, &bytes) => {
+                self.diagnostics.on_packet(from, &bytes);
             }
-            Input::Frame(from, bytes, place) => {
-                self.explaining.hear(from, &bytes);
+            Input::Frame(from, bytes, permit) => {
+                self.diagnostics.on_packet(from, &bytes);
                 self.engine.receive(from, &bytes, now_ms);
                 let node = self.engine.replica().node();
                 self.watching.record(|it| it.note_receive(node, &bytes));
-                drop(place);
+                drop(permit);
             }
             Input::Arriving(from) => {
-                self.explaining.hear(from, &[]);
+                self.diagnostics.on_packet(from, &[]);
                 self.engine.replica_mut().handle_partial_envelope(from);
             }
-            Input::Call(call, then) if self.leaving.is_none() => self.begin(call, then, now_ms),
-            Input::Calls(calls) if self.leaving.is_none() => {
-                let begin = |(call, then)| self.begin(call, then, now_ms);
+            Input::Call(call, then) if self.shutdown.is_none() => {
+                self.submit_call(call, then, now_ms);
+            }
+            Input::Calls(calls) if self.shutdown.is_none() => {
+                let begin = |(call, then)| self.submit_call(call, then, now_ms);
                 calls.into_iter().for_each(begin);
             }
             // The node is shutting down. Callers get the reason once it has stopped.
@@ -174,14 +178,14 @@ impl<M: StateMachine + Send> Node<M> {
                 discard(self.engine.finish(done));
             }
             Input::Scouted(report) => {
-                if let Some(founders) = report.founders {
-                    self.found(founders, now_ms);
+                if let Some(initial_cluster) = report.initial_cluster {
+                    self.bootstrap_cluster(initial_cluster, now_ms);
                 }
-                self.scouted = report.problems;
+                self.discovery_problems = report.problems;
                 self.publish(true);
             }
-            Input::Witnessed(id, seen) => self.lines.note(id, seen),
-            Input::Withdraw(change) => self.engine.withdraw(&change),
+            Input::Witnessed(id, seen) => self.witness_links.set_report(id, seen),
+            Input::Withdraw(change) => self.engine.cancel_change(&change),
             Input::Refused(refusal) => return Err(Stop::store(refusal.to_string())),
             Input::Claimed(member) => {
                 let node = self.engine.replica().node();
@@ -191,7 +195,10 @@ impl<M: StateMachine + Send> Node<M> {
             Input::Spooled(spooled) => self.save(spooled.0, spooled.1)?,
             Input::Checked(checksum, time) => {
                 self.work.checksums += time;
-                self.upkeep.comparing.note(&mut self.engine, checksum);
+                self.maintenance
+                    .steps
+                    .consistency_check_mut()
+                    .record(&mut self.engine, checksum);
             }
             Input::News => {}
             Input::Failed(stop) => return Err(stop),
@@ -203,7 +210,7 @@ impl<M: StateMachine + Send> Node<M> {
                     self.disk.times(),
                     &self.work,
                     problems,
-                    self.explaining.history(),
+                    self.diagnostics.history(),
                 );
                 let _ = sender.send(metrics);
             }
@@ -214,9 +221,9 @@ impl<M: StateMachine + Send> Node<M> {
                 store_times: self.disk.times(),
             }),
             Input::ShutDown => {
-                self.explaining.note_shutdown();
-                self.leaving
-                    .get_or_insert_with(|| Leaving::new(now_ms, ELECTION_MS));
+                self.diagnostics.on_shutdown();
+                self.shutdown
+                    .get_or_insert_with(|| GracefulShutdown::new(now_ms, ELECTION_MS));
             }
             Input::End => return Err(Stop::shut_down()),
         }
@@ -224,12 +231,12 @@ impl<M: StateMachine + Send> Node<M> {
     }
 
     /// Bootstraps a cluster of these nodes, unless this node already has one.
-    fn found(&mut self, nodes: Vec<PeerInfo>, now_ms: u64) {
+    fn bootstrap_cluster(&mut self, nodes: Vec<PeerInfo>, now_ms: u64) {
         let voters: Vec<_> = nodes.iter().map(|it| NodeId::new(it.id)).collect();
-        if !self.engine.found(&voters) {
+        if !self.engine.bootstrap(&voters) {
             return;
         }
-        info!(?voters, "creates a cluster");
+        info!(?voters, "bootstrapping a cluster");
         // Each node also registers itself. But if a node lost its data before that, nobody would know its original store ID.
         let own = self.engine.replica().node().id().get();
         for PeerInfo {
@@ -245,11 +252,11 @@ impl<M: StateMachine + Send> Node<M> {
     /// Runs one turn of the engine: fires timers, sends messages, starts I/O jobs and completes calls.
     fn turn(&mut self, now_ms: u64) -> Result<(), Stop> {
         let times = self.gauges.read(now_ms);
-        let news = self.explaining.step(&mut self.engine, now_ms, times);
-        self.keeper.before_turn(&mut self.engine, now_ms)?;
-        self.upkeep.step(&mut self.engine, now_ms);
+        let leader_change = self.diagnostics.step(&mut self.engine, now_ms, times);
+        self.backend.before_turn(&mut self.engine, now_ms)?;
+        self.maintenance.step(&mut self.engine, now_ms);
         let send = |to: NodeId, frame: Frame| {
-            if !self.lines.send(to.get(), frame.content()) {
+            if !self.witness_links.send(to.get(), frame.content()) {
                 self.network.links.send(to.get(), frame);
             }
         };
@@ -273,7 +280,7 @@ impl<M: StateMachine + Send> Node<M> {
         let node = self.engine.replica().node();
         self.watching
             .record(|it| it.record_turn(node, is_timeout, &held));
-        if let Some(sentence) = news.map(|it| it.to_string()) {
+        if let Some(sentence) = leader_change.map(|it| it.to_string()) {
             info!("{sentence}");
             self.watching
                 .record(|it| it.note(node, Did::Note, Some(&sentence)));
@@ -281,37 +288,47 @@ impl<M: StateMachine + Send> Node<M> {
         if !self.watching.is_partitioned() {
             held.into_iter().for_each(|(to, frame)| send(to, frame));
         }
-        self.begin_jobs();
-        self.begin_exports();
-        self.keeper.after_turn(&self.engine, now_ms)?;
+        self.start_jobs();
+        self.start_exports();
+        self.backend.after_turn(&self.engine, now_ms)?;
         // Publish first, so that a caller who gets a result finds its effects in the status.
         self.publish(false);
-        self.end_calls(answers);
+        self.complete_calls(answers);
         Ok(())
     }
 
-    /// Updates the [`Status`]. `is_scouted` means that peer discovery may have changed addresses.
-    pub(crate) fn publish(&mut self, is_scouted: bool) {
-        let has_new_roster = self.directory.update(&self.engine, &self.network.peers);
-        if has_new_roster {
-            self.follow_roster();
+    /// Updates the [`Status`]. `has_discovered` means that peer discovery may have changed addresses.
+    fn publish(&mut self, has_discovered: bool) {
+        let has_new_membership = self.address_book.update(&self.engine, &self.network.peers);
+        if has_new_membership {
+            self.sync_witness_links();
         }
-        let (engine, links) = (&self.engine, (&self.network.links, &self.lines));
-        let has_new_addresses = has_new_roster || is_scouted;
-        let comparing = &self.upkeep.comparing;
+        let (engine, links) = (&self.engine, (&self.network.links, &self.witness_links));
+        let has_new_addresses = has_new_membership || has_discovered;
+        let consistency_check = self.maintenance.steps.consistency_check();
         let (node, bootstrap) = (engine.replica().node(), &mut self.bootstrap);
         bootstrap.update(node);
         let is_initial_member = bootstrap.initial_cluster().is_some();
-        let mut problems = problems::of(engine.replica(), is_initial_member, &self.scouted);
-        bootstrap.add_problems(node, self.directory.roster(), &mut problems);
-        problems.extend(engine.problems().chain(self.upkeep.problems(engine)));
-        problems.extend(self.explaining.problems());
-        self.lines.add_problems(engine.replica(), &mut problems);
-        self.keeper.add_problems(&mut problems);
+        let mut problems = problems::of(
+            engine.replica(),
+            is_initial_member,
+            &self.discovery_problems,
+        );
+        bootstrap.add_problems(node, self.address_book.membership(), &mut problems);
+        problems.extend(engine.problems().chain(self.maintenance.problems(engine)));
+        problems.extend(self.diagnostics.problems());
+        self.witness_links
+            .add_problems(engine.replica(), &mut problems);
+        self.backend.add_problems(&mut problems);
         self.status.send_if_modified(|status| {
             let (before, version) = ((status.role, status.term), status.version);
-            let is_changed = status.update(engine, comparing, links, has_new_addresses, problems)
-                | status.update_changes(self.explaining.history());
+            let is_changed = status.update(
+                engine,
+                consistency_check,
+                links,
+                has_new_addresses,
+                problems,
+            ) | status.update_changes(self.diagnostics.history());
             let (role, term) = (status.role, status.term);
             if before != (role, term) && (role == Role::Leader || before.0 == Role::Leader) {
                 info!(%role, term, "the role of this node has changed");
@@ -319,7 +336,7 @@ impl<M: StateMachine + Send> Node<M> {
             if status.version > version {
                 info!(
                     version = status.version,
-                    "the cluster has agreed on a version"
+                    "the cluster has finalized a version"
                 );
             }
             is_changed
@@ -327,9 +344,10 @@ impl<M: StateMachine + Send> Node<M> {
     }
 
     /// Tells the witness links and the replica which members are witnesses.
-    pub(crate) fn follow_roster(&mut self) {
-        let roster = self.directory.roster();
-        self.lines.follow(roster, self.engine.replica_mut());
+    fn sync_witness_links(&mut self) {
+        let membership = self.address_book.membership();
+        self.witness_links
+            .follow(membership, self.engine.replica_mut());
     }
 
     fn now_ms(&self) -> u64 {

@@ -54,9 +54,9 @@ pub use queries::Changes;
 pub struct Service<M: StateMachine + Send> {
     pub(crate) inbox: Sender<Input<M>>,
     /// Backpressure for all calls that run on the node's thread.
-    room: QueueLimit,
+    call_limit: QueueLimit,
     /// Backpressure for queries, which must not use up the permits for writes when they pile up behind a slow query.
-    queries: QueueLimit,
+    query_limit: QueueLimit,
     timeout: Duration,
     pub(crate) status: watch::Receiver<Status>,
     stop: watch::Receiver<Option<Stop>>,
@@ -71,8 +71,8 @@ impl<M: StateMachine + Send> Service<M> {
     ) -> Self {
         Self {
             inbox,
-            room: QueueLimit::new(),
-            queries: QueueLimit::new(),
+            call_limit: QueueLimit::new(),
+            query_limit: QueueLimit::new(),
             timeout,
             status,
             stop,
@@ -119,7 +119,7 @@ impl<M: StateMachine + Send> Service<M> {
         &self,
         read: impl FnOnce(&M) -> T + Send + 'static,
     ) -> Result<T, Error> {
-        self.look(Call::Read, |end| read(end.state)).await
+        self.call_read(Call::Read, |end| read(end.state)).await
     }
 
     /// Performs a stale read: calls `read` with this node's local state, which may lack recent writes. This works without a
@@ -129,7 +129,7 @@ impl<M: StateMachine + Send> Service<M> {
         &self,
         read: impl FnOnce(&M) -> T + Send + 'static,
     ) -> Result<T, Error> {
-        self.look(Call::Peek, |end| read(end.state)).await
+        self.call_read(Call::Peek, |end| read(end.state)).await
     }
 
     /// Returns the role of this node, its leader, and the members of the cluster.
@@ -170,7 +170,7 @@ impl<M: StateMachine + Send> Service<M> {
     }
 
     /// Submits a read. A database query is interrupted shortly before the timeout, so that the caller learns the cause.
-    async fn look<T: Send + 'static>(
+    async fn call_read<T: Send + 'static>(
         &self,
         call: Call,
         read: impl FnOnce(End<'_, M>) -> T + Send + 'static,
@@ -190,17 +190,17 @@ impl<M: StateMachine + Send> Service<M> {
         let (sender, answer) = oneshot::channel();
         let mut is_sent = false;
         let answer = async {
-            let room = match call {
-                Call::Query { .. } => &self.queries,
-                Call::Read | Call::Peek if M::EXTERNAL.is_some() => &self.queries,
-                _ => &self.room,
+            let limit = match call {
+                Call::Query { .. } => &self.query_limit,
+                Call::Read | Call::Peek if M::EXTERNAL.is_some() => &self.query_limit,
+                _ => &self.call_limit,
             };
-            let place = room.take(len).await;
+            let permit = limit.take(len).await;
             let then = move |result: Result<End<'_, M>, engine::Error>| {
                 // A panic in `then` must unwind the caller's task, not the node's thread.
                 let run = |end| catch_unwind(AssertUnwindSafe(|| then(end)));
                 let _ = sender.send(result.map(run));
-                drop(place);
+                drop(permit);
                 None
             };
             is_sent = true;

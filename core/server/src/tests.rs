@@ -117,8 +117,8 @@ async fn end_after(error: io::ErrorKind) -> Stop {
         Ok((store, Stored::default()))
     };
     let builder = Service::<Numbers>::builder(1, PathBuf::new()).timeout(TIMEOUT);
-    let plan = builder.plan(deferred(open)).unwrap();
-    let service = start::<Numbers>(plan).await.unwrap();
+    let config = builder.into_config(deferred(open)).unwrap();
+    let service = start::<Numbers>(config).await.unwrap();
     assert_eq!(service.write(1).await, Ok(()));
     is_broken.store(true, Ordering::SeqCst);
     let Err(Error::Stopped(stop)) = service.write(2).await else {
@@ -157,11 +157,11 @@ async fn nodes_continue_from_snapshots() {
             .timeout(TIMEOUT)
             .first_nodes(nodes.clone());
         let open = Box::new(move || open(id, &folder));
-        let mut plan = builder.plan(deferred(open)).unwrap();
-        let replica = &mut plan.options.driver.replica;
+        let mut config = builder.into_config(deferred(open)).unwrap();
+        let replica = &mut config.options.driver.replica;
         (replica.snapshot_after, replica.keep_bytes) = (50, 0);
         (replica.chunk_bytes, replica.max_snapshot_bytes_in_flight) = (100, 1_000);
-        start::<Numbers>(plan).await.unwrap()
+        start::<Numbers>(config).await.unwrap()
     };
     let [first, second, third] = [
         start_node(1).await,
@@ -242,9 +242,11 @@ async fn a_node_writes_and_restarts_while_a_snapshot_is_made() {
     let start_node = async || {
         let folder = folder.path().to_owned();
         let builder = Service::<Slow>::builder(1, &folder).timeout(TIMEOUT);
-        let mut plan = builder.plan(deferred(move || open(1, &folder))).unwrap();
-        plan.options.driver.replica.snapshot_after = 50;
-        start::<Slow>(plan).await.unwrap()
+        let mut config = builder
+            .into_config(deferred(move || open(1, &folder)))
+            .unwrap();
+        config.options.driver.replica.snapshot_after = 50;
+        start::<Slow>(config).await.unwrap()
     };
     let service = start_node().await;
     for sum in 1..=100 {

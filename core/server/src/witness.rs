@@ -23,7 +23,7 @@ mod files;
 mod join;
 mod voter;
 
-use join::Joining;
+use join::Joiner;
 use voter::Voter;
 
 /// A running witness: a voter that stores no commands, for a cluster of two servers. It works with any state machine.
@@ -49,7 +49,7 @@ pub struct Witness {
 #[must_use = "nothing happens until you call `start`"]
 pub struct WitnessBuilder {
     address: String,
-    folder: PathBuf,
+    data_dir: PathBuf,
     listen: Option<String>,
     join: Option<(u64, String)>,
     timeout: Duration,
@@ -61,10 +61,10 @@ impl Witness {
     ///
     /// **Never start a witness with an older copy of its data directory:** it could vote twice in a term. If the directory
     /// of a member is empty, the servers refuse the witness.
-    pub fn builder(address: impl Into<String>, folder: impl Into<PathBuf>) -> WitnessBuilder {
+    pub fn builder(address: impl Into<String>, data_dir: impl Into<PathBuf>) -> WitnessBuilder {
         WitnessBuilder {
             address: address.into(),
-            folder: folder.into(),
+            data_dir: data_dir.into(),
             listen: None,
             join: None,
             timeout: Duration::from_secs(10),
@@ -159,7 +159,7 @@ impl WitnessBuilder {
 
     /// Accepts the servers' links, and joins the cluster if so configured. Returns only on a fatal error.
     async fn run(self, started: oneshot::Sender<()>) -> Result<(), Stop> {
-        let voter = Arc::new(Voter::open(&self.folder, self.tls.clone())?);
+        let voter = Arc::new(Voter::open(&self.data_dir, self.tls.clone())?);
         let settings = Settings {
             id: "the address of this witness",
             listen: "`listen`",
@@ -171,8 +171,8 @@ impl WitnessBuilder {
                 info!(%address, "the witness listens");
             }
             let voter = voter.clone();
-            tasks.spawn(accept(listener, move |stream, place| {
-                voter.clone().serve(stream, place)
+            tasks.spawn(accept(listener, move |stream, permit| {
+                voter.clone().serve(stream, permit)
             }));
         }
         let join = async {
@@ -180,14 +180,14 @@ impl WitnessBuilder {
                 let _ = started.send(());
                 return Ok(());
             };
-            let joining = Joining {
+            let joiner = Joiner {
                 voter: &voter,
                 id: *id,
                 address: &self.address,
                 member,
                 tls: self.tls.as_ref(),
             };
-            joining.run(self.timeout, started).await
+            joiner.run(self.timeout, started).await
         };
         tokio::try_join!(join, voter.watch()).map(drop)
     }

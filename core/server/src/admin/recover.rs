@@ -6,10 +6,10 @@ use std::path::Path;
 
 use raftbare::NodeId;
 use raftbare::replica::{Replica, ReplicaOptions, Snapshot, Stored};
-use raftbare_service::engine::{Member, Roster, Standing, entry_of, roster_in_log};
+use raftbare_service::engine::{Member, MemberState, Membership, member_entry, membership_in_log};
 
 use crate::Stop;
-use crate::cluster::witness_links::{Place, is_of_cluster};
+use crate::cluster::witness_links::{WitnessEndpoint, is_of_cluster};
 use crate::net::handshake::{Details, Hello, dial};
 use crate::net::tls::Tls;
 use crate::storage::log::Payload;
@@ -49,8 +49,8 @@ use crate::storage::open::{MAX_ROSTER, STORE, open};
 /// # }
 /// ```
 #[doc(alias("force_new_cluster", "unsafe_recovery", "quorum_loss"))]
-pub fn recover(id: u64, folder: impl AsRef<Path>, others: &[u64]) -> Result<(), Stop> {
-    let recovery = Recovery::prepare(id, folder.as_ref(), others)?;
+pub fn recover(id: u64, data_dir: impl AsRef<Path>, others: &[u64]) -> Result<(), Stop> {
+    let recovery = Recovery::prepare(id, data_dir.as_ref(), others)?;
     match recovery.witnesses.first() {
         None => recovery.finish(),
         Some(witness) => Err(Stop::usage(format!(
@@ -66,10 +66,10 @@ pub fn recover(id: u64, folder: impl AsRef<Path>, others: &[u64]) -> Result<(), 
 /// running, and you have a split brain. If the witness responds, use [`Builder::recover`](crate::Builder::recover).
 pub fn recover_without_witness(
     id: u64,
-    folder: impl AsRef<Path>,
+    data_dir: impl AsRef<Path>,
     others: &[u64],
 ) -> Result<(), Stop> {
-    Recovery::prepare(id, folder.as_ref(), others)?.finish()
+    Recovery::prepare(id, data_dir.as_ref(), others)?.finish()
 }
 
 /// A recovery that is validated, but has written nothing yet.
@@ -80,17 +80,17 @@ pub(crate) struct Recovery {
     removed: Vec<Member>,
     /// The witnesses that must be dismissed first, to fence the other servers.
     witnesses: Vec<Member>,
-    roster: Roster,
+    membership: Membership,
     /// Whether the log has a membership. Stores of the key-value server from before 0.1.4 have none.
-    pub(crate) has_roster: bool,
+    pub(crate) has_membership: bool,
 }
 
 impl Recovery {
-    pub(crate) fn prepare(id: u64, folder: &Path, others: &[u64]) -> Result<Self, Stop> {
-        let (store, stored) = open_existing(id, folder)?;
+    pub(crate) fn prepare(id: u64, data_dir: &Path, others: &[u64]) -> Result<Self, Stop> {
+        let (store, stored) = open_existing(id, data_dir)?;
         #[cfg(feature = "sqlite")]
-        if crate::storage::markers::has_database(&folder.join(STORE)) {
-            crate::storage::database::check_recovery(folder, &stored)
+        if crate::storage::markers::has_database(&data_dir.join(STORE)) {
+            crate::storage::database::check_recovery(data_dir, &stored)
                 .map_err(|it| cannot(id, &it))?;
         }
         Self::of(id, (Box::new(store), stored), others)
@@ -105,12 +105,12 @@ impl Recovery {
         let len = usize::try_from(len).unwrap_or(usize::MAX).min(MAX_ROSTER);
         let snapshot = store.snapshot().and_then(|mut it| it.read(0, len));
         let snapshot = snapshot.map_err(|it| cannot(id, &it))?;
-        let numbers: Vec<_> = others.iter().copied().map(NodeId::new).collect();
-        let replica = Replica::recover(NodeId::new(id), options(), stored, &numbers);
+        let other_ids: Vec<_> = others.iter().copied().map(NodeId::new).collect();
+        let replica = Replica::recover(NodeId::new(id), options(), stored, &other_ids);
         let replica = replica.map_err(|error| cannot(id, &error))?;
-        let roster = roster_in_log(&replica, &snapshot);
+        let membership = membership_in_log(&replica, &snapshot);
         // A server that was down can have a witness in its membership, but not yet in its Raft configuration.
-        let witnesses = roster
+        let witnesses = membership
             .members()
             .iter()
             .filter(|it| it.witness_address().is_some());
@@ -122,13 +122,13 @@ impl Recovery {
         let removed = BTreeSet::from_iter(ids).into_iter().map(|id| Member {
             id,
             address: String::new(),
-            store: roster.get(id).map_or(0, |it| it.store),
-            standing: Standing::Removed,
+            store: membership.get(id).map_or(0, |it| it.store),
+            standing: MemberState::Removed,
         });
         Ok(Self {
             removed: removed.collect(),
-            has_roster: !roster.members().is_empty(),
-            roster,
+            has_membership: !membership.members().is_empty(),
+            membership,
             store,
             replica,
             witnesses,
@@ -138,15 +138,15 @@ impl Recovery {
     /// Fails if a running server no longer lists this node. The witness cannot detect that, because it stores no membership.
     pub(crate) async fn check_membership(&self, tls: Option<&Tls>) -> Result<(), Stop> {
         let own = self.replica.node().id().get();
-        let members = self.roster.members().iter();
+        let members = self.membership.members().iter();
         for server in members.filter(|it| it.id != own && it.witness_address().is_none()) {
-            let greeted = dial(&server.address, &Hello::Witness, &Details::default(), tls).await;
-            if let Ok((_, Ok(card), Some(details))) = greeted
-                && card.store == server.store
-                && details.nodes.contains_key(&card.id)
+            let dialed = dial(&server.address, &Hello::Witness, &Details::default(), tls).await;
+            if let Ok((_, Ok(peer), Some(details))) = dialed
+                && peer.store == server.store
+                && details.nodes.contains_key(&peer.id)
                 && !details.nodes.contains_key(&own)
             {
-                let id = card.id;
+                let id = peer.id;
                 return Err(Stop::failed(format!(
                     "node {own} cannot be recovered: node {id} is running and does not list it as a member. It was removed, \
                      or its cluster was already recovered on node {id}. Continue with node {id}, and keep the data \
@@ -160,22 +160,23 @@ impl Recovery {
     /// Makes each witness persist that this node has dismissed it. `endpoints` override the addresses in the membership.
     pub(crate) async fn dismiss_witnesses(
         &self,
-        places: &BTreeMap<u64, Place>,
+        endpoints: &BTreeMap<u64, WitnessEndpoint>,
         tls: Option<&Tls>,
         remedy: &str,
     ) -> Result<(), Stop> {
         let own = self.replica.node().id().get();
         for witness in &self.witnesses {
             let id = witness.id;
-            let listed = Place::of_roster(witness.witness_address().unwrap_or_default());
-            let place = places.get(&id).unwrap_or(&listed);
+            let listed =
+                WitnessEndpoint::from_member_address(witness.witness_address().unwrap_or_default());
+            let endpoint = endpoints.get(&id).unwrap_or(&listed);
             let has_not_left = |reason: &dyn std::fmt::Display| {
                 Stop::failed(format!(
                     "witness {id} has not left the cluster, so nothing is recovered: {reason}. If the witness and the \
                      other servers stay off forever, {remedy}"
                 ))
             };
-            let record = place.dismiss((witness.store, own), tls).await;
+            let record = endpoint.dismiss((witness.store, own), tls).await;
             let reason = match record.map_err(|error| has_not_left(&error))? {
                 Some(record) if record.seat.store == witness.store => match record.dismissed_by() {
                     Some(other) if other != own => format!(
@@ -184,7 +185,7 @@ impl Recovery {
                     ),
                     _ => continue,
                 },
-                Some(record) if is_of_cluster(record.seat, &self.roster) => format!(
+                Some(record) if is_of_cluster(record.seat, &self.membership) => format!(
                     "witness {} of the same cluster answers in place of witness {id}. Either the device or address is \
                      wrong, or another server has replaced the witness or was already recovered. Check the other \
                      servers, and keep the data directory of this node",
@@ -201,7 +202,8 @@ impl Recovery {
 
     pub(crate) fn finish(mut self) -> Result<(), Stop> {
         let id = self.replica.node().id().get();
-        lead_alone(self.replica, self.removed, &mut *self.store).map_err(|error| cannot(id, &error))
+        append_members(self.replica, self.removed, &mut *self.store)
+            .map_err(|error| cannot(id, &error))
     }
 }
 
@@ -213,20 +215,20 @@ fn cannot(id: u64, error: &dyn std::fmt::Display) -> Stop {
 ///
 /// The greatest pair marks the most up-to-date log: compare terms first, then indexes. See [`recover`].
 #[doc(alias("last_log_id", "last_index"))]
-pub fn last_entry(id: u64, folder: impl AsRef<Path>) -> Result<(u64, u64), Stop> {
-    let (_, stored) = open_existing(id, folder.as_ref())?;
+pub fn last_entry(id: u64, data_dir: impl AsRef<Path>) -> Result<(u64, u64), Stop> {
+    let (_, stored) = open_existing(id, data_dir.as_ref())?;
     let last = stored.last_position();
     Ok((last.term.get(), last.index.get()))
 }
 
-fn open_existing(id: u64, folder: &Path) -> Result<(LogStore, Stored<Payload>), Stop> {
-    let path = folder.join(STORE);
+fn open_existing(id: u64, data_dir: &Path) -> Result<(LogStore, Stored<Payload>), Stop> {
+    let path = data_dir.join(STORE);
     if fs::symlink_metadata(&path).is_err() {
         let path = path.display();
-        let text = format!("there is no store {path}: choose the folder of node {id}");
+        let text = format!("there is no store {path}: choose the data directory of node {id}");
         return Err(Stop::usage(text));
     }
-    open(id, folder)
+    open(id, data_dir)
 }
 
 /// Returns the options for an offline replica. It needs no limit on uncommitted entries, because it only works on its own
@@ -238,13 +240,13 @@ pub(crate) fn options() -> ReplicaOptions {
 }
 
 /// Appends a membership entry for each of `members` to the log of a replica that is the only voter, and persists the result.
-pub(crate) fn lead_alone(
+pub(crate) fn append_members(
     mut replica: Replica<Payload>,
     members: impl IntoIterator<Item = Member>,
     store: &mut dyn Store,
 ) -> Result<(), StoreError> {
     for member in members {
-        let entry = entry_of(member).map_err(|error| StoreError::other(error.to_string()))?;
+        let entry = member_entry(member).map_err(|error| StoreError::other(error.to_string()))?;
         let refused = replica.propose(entry.into()).err();
         if let Some(refused) = refused {
             return Err(StoreError::other(refused.reason.to_string()));

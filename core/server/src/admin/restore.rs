@@ -6,10 +6,10 @@ use std::path::Path;
 
 use raftbare::replica::{Replica, Snapshot, Stored};
 use raftbare::{LogPosition, NodeId};
-use raftbare_service::engine::{Member, Standing};
+use raftbare_service::engine::{Member, MemberState};
 
 use crate::Stop;
-use crate::admin::recover::{lead_alone, options};
+use crate::admin::recover::{append_members, options};
 use crate::storage::backup::read;
 use crate::storage::data_dir;
 #[cfg(feature = "sqlite")]
@@ -47,13 +47,13 @@ use crate::storage::open::{STORE, owner};
 /// With the feature `sqlite`, `file` can also be the `state.sqlite` of a node that was shut down. The file of a running or
 /// crashed node is refused, because it may lack acknowledged writes.
 #[doc(alias = "snapshot_restore")]
-pub fn restore(file: impl AsRef<Path>, id: u64, folder: impl AsRef<Path>) -> Result<(), Stop> {
+pub fn restore(file: impl AsRef<Path>, id: u64, data_dir: impl AsRef<Path>) -> Result<(), Stop> {
     let file = file.as_ref();
     #[cfg(feature = "sqlite")]
     if database::files::is_unsealed(file).map_err(|error| cannot(file, &error))? {
         return Err(cannot(file, &UNSEALED));
     }
-    restore_any(file, id, folder.as_ref())
+    restore_any(file, id, data_dir.as_ref())
 }
 
 #[cfg(feature = "sqlite")]
@@ -69,9 +69,9 @@ const UNSEALED: &str = "it is the database of a node that is running or was not 
 pub fn restore_unsealed(
     file: impl AsRef<Path>,
     id: u64,
-    folder: impl AsRef<Path>,
+    data_dir: impl AsRef<Path>,
 ) -> Result<(), Stop> {
-    restore_any(file.as_ref(), id, folder.as_ref())
+    restore_any(file.as_ref(), id, data_dir.as_ref())
 }
 
 fn cannot(file: &Path, reason: &dyn Display) -> Stop {
@@ -79,20 +79,20 @@ fn cannot(file: &Path, reason: &dyn Display) -> Stop {
     Stop::store(format!("cannot restore the backup {file}: {reason}"))
 }
 
-fn restore_any(file: &Path, id: u64, folder: &Path) -> Result<(), Stop> {
+fn restore_any(file: &Path, id: u64, data_dir: &Path) -> Result<(), Stop> {
     let cannot = |reason: &dyn Display| cannot(file, reason);
-    let path = folder.join(STORE);
+    let path = data_dir.join(STORE);
     if fs::symlink_metadata(&path).is_ok() {
         let path = path.display();
-        let reason = format!("there is a store already, {path}: choose an empty folder");
+        let reason = format!("there is a store already, {path}: choose an empty data directory");
         return Err(cannot(&reason));
     }
     let unfinished = LogStore::unfinished(&path);
     #[cfg(feature = "sqlite")]
     if database::is_one(file) {
-        data_dir::make(folder).map_err(|error| cannot(&error))?;
+        data_dir::make(data_dir).map_err(|error| cannot(&error))?;
         let made = LogStore::make(&path, owner(id), |store| {
-            let restored = database::restore(file, folder)?;
+            let restored = database::restore(file, data_dir)?;
             markers::mark_database(&unfinished)?;
             markers::write(&unfinished, &restored.service)?;
             fill(store, id, restored.position, &restored.marker)
@@ -101,7 +101,7 @@ fn restore_any(file: &Path, id: u64, folder: &Path) -> Result<(), Stop> {
     }
     let bytes = fs::read(file).map_err(|error| cannot(&error))?;
     let (position, state, service) = read(&bytes).map_err(|reason| cannot(&reason))?;
-    data_dir::make(folder).map_err(|error| cannot(&error))?;
+    data_dir::make(data_dir).map_err(|error| cannot(&error))?;
     let made = LogStore::make(&path, owner(id), |store| {
         markers::write(&unfinished, service)?;
         fill(store, id, position, state)
@@ -129,7 +129,7 @@ fn fill(
         id,
         address: String::new(),
         store: store.identity(),
-        standing: Standing::Member,
+        standing: MemberState::Member,
     };
-    lead_alone(replica.map_err(StoreError::damaged)?, [own], store)
+    append_members(replica.map_err(StoreError::damaged)?, [own], store)
 }

@@ -21,7 +21,7 @@ use crate::protocol::Request;
 use crate::storage::spool::Spool;
 
 /// The timeout for each frame. It is long because the first frame waits until the state is serialized.
-const PATIENCE: Duration = Duration::from_secs(120);
+const FRAME_TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(crate) async fn send(to: &mut BufReader<Stream>, state: Exported) -> io::Result<()> {
     match state {
@@ -37,18 +37,18 @@ async fn send_snapshot(to: &mut BufReader<Stream>, index: u64, spool: Spool) -> 
     while offset < spool.len() {
         let spool = spool.clone();
         let part = spawn_blocking(move || spool.part(offset)).await??;
-        timeout(PATIENCE, write_frame(to, &part, Spool::PART)).await??;
+        timeout(FRAME_TIMEOUT, write_frame(to, &part, Spool::PART)).await??;
         offset += part.len() as u64;
     }
     Ok(())
 }
 
 /// Requests the state of a member. Returns the connection on which the state will arrive.
-pub(crate) async fn ask(peers: &Peers, id: u64) -> io::Result<Stream> {
+pub(crate) async fn request(peers: &Peers, id: u64) -> io::Result<Stream> {
     let address = peers.links.address(id).unwrap_or_default();
     let (mut stream, welcome, _) = peers.dial(&address, &Hello::Client).await?;
-    let card = welcome.and_then(|card| peers.identity.check(&card).map(|()| card));
-    if card
+    let peer = welcome.and_then(|peer| peers.identity.check(&peer).map(|()| peer));
+    if peer
         .map_err(|refusal| io::Error::other(refusal.to_string()))?
         .id
         != id
@@ -61,10 +61,10 @@ pub(crate) async fn ask(peers: &Peers, id: u64) -> io::Result<Stream> {
 
 /// Downloads the state of a member into `spool`. Returns the index of the state, too.
 pub(crate) async fn fetch(peers: &Peers, id: u64, mut spool: Spool) -> io::Result<(u64, Spool)> {
-    let mut stream = ask(peers, id).await?;
-    let (index, len) = timeout(PATIENCE, read_value(&mut stream, Spool::PART)).await??;
+    let mut stream = request(peers, id).await?;
+    let (index, len) = timeout(FRAME_TIMEOUT, read_value(&mut stream, Spool::PART)).await??;
     while spool.len() < len {
-        let part = timeout(PATIENCE, read_frame(&mut stream, Spool::PART)).await??;
+        let part = timeout(FRAME_TIMEOUT, read_frame(&mut stream, Spool::PART)).await??;
         spool = spawn_blocking(move || spool.write_all(&part).map(|()| spool)).await??;
     }
     Ok((index, spool))

@@ -1,4 +1,4 @@
-//! Validates a [`Builder`], and turns it into a [`Plan`].
+//! Validates a [`Builder`], and turns it into a [`NodeConfig`].
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
@@ -10,19 +10,19 @@ use raftbare_service::engine::Options;
 
 use super::Builder;
 use crate::Stop;
-use crate::cluster::witness_links::Place;
+use crate::cluster::witness_links::WitnessEndpoint;
 use crate::net::handshake::check_address;
-use crate::node::network::Addresses;
-use crate::node::start::Plan;
+use crate::node::network::NetworkConfig;
+use crate::node::start::NodeConfig;
 use crate::protocol::MAX_FRAME;
-use crate::rpc::read_sharing::Readers;
+use crate::rpc::read_sharing::ReadSharing;
 use crate::storage::open::{Open, STORE};
 use crate::telemetry::watch_feed::Recorders;
 use crate::util::queue_limit::QueueLimit;
 
 impl<M: StateMachine + Send> Builder<M> {
     /// Validates the settings. The node gets its store from `open`.
-    pub(crate) fn plan(self, open: Open) -> Result<Plan<M>, Stop> {
+    pub(crate) fn into_config(self, open: Open) -> Result<NodeConfig<M>, Stop> {
         let mut options = Options::new(RandomState::new().hash_one(()));
         options.set_max_command(self.max_command);
         // The caller times out before the engine does. So a call that got no permit by then was certainly never submitted.
@@ -44,8 +44,8 @@ impl<M: StateMachine + Send> Builder<M> {
         let silent_timeouts = 60;
         options.driver.replica.node.stable_leadership = Some(StableLeadership { silent_timeouts });
         let max_frame = options.driver.replica.max_envelope_bytes().max(MAX_FRAME);
-        let nodes = self.nodes()?;
-        let witnesses = self.places(&nodes)?;
+        let nodes = self.initial_cluster()?;
+        let witnesses = self.witness_endpoints(&nodes)?;
         let own = self.address.or_else(|| nodes.get(&self.id).cloned());
         if self.join.is_some() && (own.is_none() || !nodes.is_empty()) {
             let text = "`join` needs `address`, and replaces `first_nodes`";
@@ -58,10 +58,10 @@ impl<M: StateMachine + Send> Builder<M> {
         if let Some(tls) = &self.tls {
             tls.check().map_err(Stop::usage)?;
         }
-        let addresses = Addresses {
+        let network = NetworkConfig {
             id: self.id,
-            own: own.unwrap_or_default(),
-            nodes,
+            address: own.unwrap_or_default(),
+            initial_cluster: nodes,
             routes: BTreeMap::new(),
             witnesses,
             join: self.join,
@@ -71,9 +71,9 @@ impl<M: StateMachine + Send> Builder<M> {
             #[cfg(feature = "web")]
             web: self.web,
         };
-        Ok(Plan {
-            readers: Readers::new(self.find, self.read_share),
-            addresses,
+        Ok(NodeConfig {
+            readers: ReadSharing::new(self.find, self.read_share),
+            network,
             timeout: self.timeout,
             options,
             open,
@@ -81,42 +81,41 @@ impl<M: StateMachine + Send> Builder<M> {
             dialect: None,
             record: self.record,
             watching: Recorders::default(),
-            folder: self.folder.join(STORE),
+            store_dir: self.data_dir.join(STORE),
         })
     }
 
     /// Parses the configured witnesses, and checks that their node IDs and endpoints are unique.
-    pub(super) fn places(
+    pub(super) fn witness_endpoints(
         &self,
         nodes: &BTreeMap<u64, String>,
-    ) -> Result<BTreeMap<u64, Place>, Stop> {
-        let mut places = BTreeMap::new();
+    ) -> Result<BTreeMap<u64, WitnessEndpoint>, Stop> {
+        let mut witness_endpoints = BTreeMap::new();
         for (id, text) in &self.witnesses {
-            let place = Place::parse(text).map_err(Stop::usage)?;
-            let is_twice = places.values().any(|it| *it == place);
+            let endpoint = WitnessEndpoint::parse(text).map_err(Stop::usage)?;
+            let is_twice = witness_endpoints.values().any(|it| *it == endpoint);
             if is_twice
                 || *id == self.id
                 || nodes.contains_key(id)
-                || places.insert(*id, place).is_some()
+                || witness_endpoints.insert(*id, endpoint).is_some()
             {
                 return Err(Stop::usage(format!(
-                    "witness {id} shares its number or place with another node: give it its own, and leave it out of \
+                    "witness {id} shares its node ID or endpoint with another node: give it its own, and leave it out of \
                      `first_nodes`"
                 )));
             }
         }
-        Ok(places)
+        Ok(witness_endpoints)
     }
 
     /// Returns the initial cluster, after checking that its node IDs are unique and include this node's.
-    pub(super) fn nodes(&self) -> Result<BTreeMap<u64, String>, Stop> {
+    pub(super) fn initial_cluster(&self) -> Result<BTreeMap<u64, String>, Stop> {
         let id = self.id;
         let mut nodes = BTreeMap::new();
         for (id, address) in &self.first_nodes {
             if nodes.insert(*id, address.clone()).is_some() {
-                let text = format!(
-                    "`first_nodes` contains node {id} twice: give each node its own number"
-                );
+                let text =
+                    format!("`first_nodes` contains node {id} twice: give each node its own ID");
                 return Err(Stop::usage(text));
             }
         }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use raftbare::replica::{Problem, Trouble};
 use raftbare::{Node, NodeId};
-use raftbare_service::engine::Roster;
+use raftbare_service::engine::Membership;
 
 use crate::cluster::join;
 use crate::{Status, Stop};
@@ -51,7 +51,7 @@ impl Bootstrap {
     pub(crate) fn new(
         nodes: BTreeMap<u64, String>,
         has_join: bool,
-        store: &Path,
+        store_dir: &Path,
         node: &Node,
         may_bootstrap: bool,
     ) -> Self {
@@ -61,7 +61,7 @@ impl Bootstrap {
             initial_cluster: may_bootstrap.then_some(nodes),
             has_ignored_join: has_join
                 && node.config().voters.contains(&node.id())
-                && !join::has_begun(store),
+                && !join::has_started(store_dir),
             last_claim: None,
         }
     }
@@ -98,7 +98,12 @@ impl Bootstrap {
         }
     }
 
-    pub(crate) fn add_problems(&self, node: &Node, roster: &Roster, problems: &mut Vec<Problem>) {
+    pub(crate) fn add_problems(
+        &self,
+        node: &Node,
+        membership: &Membership,
+        problems: &mut Vec<Problem>,
+    ) {
         let config = node.config();
         if !config.voters.contains(&node.id()) {
             return;
@@ -113,11 +118,11 @@ impl Bootstrap {
         let unlisted = self
             .configured
             .iter()
-            .filter(|id| roster.get(**id).is_none());
-        let strangers = unlisted
+            .filter(|id| membership.get(**id).is_none());
+        let never_members = unlisted
             .map(|id| NodeId::new(*id))
             .filter(|id| !config.contains(*id));
-        problems.extend(strangers.map(|id| troubled(id, NOT_A_MEMBER)));
+        problems.extend(never_members.map(|id| troubled(id, NOT_A_MEMBER)));
     }
 }
 
@@ -129,10 +134,10 @@ pub(crate) fn may_lack_volume(status: &Status) -> bool {
 }
 
 /// The error of a node that has no data and must not bootstrap.
-pub(crate) fn forbidden(id: u64, store: &Path) -> Stop {
+pub(crate) fn forbidden(id: u64, store_dir: &Path) -> Stop {
     Stop::store(format!(
         "node {id} has no data in {}, and `allow_bootstrap` is off: mount its volume, or correct the path. A new node needs \
          `join`. Allow bootstrapping only for the first start of a new cluster",
-        store.display()
+        store_dir.display()
     ))
 }

@@ -1,4 +1,4 @@
-//! [`Scout`]: periodic handshakes with all peers, to find peers that have moved, report unreachable peers, and decide when
+//! [`Discovery`]: periodic handshakes with all peers, to find peers that have moved, report unreachable peers, and decide when
 //! to bootstrap.
 //!
 //! Raft's own messages are not enough for this: followers send each other nothing, and nobody contacts a removed node.
@@ -19,13 +19,13 @@ use crate::net::peers::Peers;
 use crate::{Problem, Status};
 
 /// How long a node waits for the handshakes of an existing cluster before it bootstraps alone.
-const LISTEN: Duration = Duration::from_secs(1);
+const CLAIM_WINDOW: Duration = Duration::from_secs(1);
 /// The interval between rounds until the cluster is bootstrapped, and the shortest interval afterwards.
-const FOUNDING: Duration = Duration::from_millis(100);
+const BOOTSTRAP_INTERVAL: Duration = Duration::from_millis(100);
 /// The interval while this node has a problem.
-const TROUBLED: Duration = Duration::from_millis(500);
+const PROBLEM_INTERVAL: Duration = Duration::from_millis(500);
 /// The interval while this node is healthy.
-const CALM: Duration = Duration::from_secs(10);
+const HEALTHY_INTERVAL: Duration = Duration::from_secs(10);
 /// A peer is reported only after it has been unreachable for this long, because it may just be restarting.
 const GRACE: Duration = Duration::from_secs(3);
 
@@ -34,19 +34,19 @@ const GRACE: Duration = Duration::from_secs(3);
 pub(crate) struct Report {
     pub(crate) problems: Vec<Problem>,
     /// The members of the initial cluster, if this node must bootstrap it now.
-    pub(crate) founders: Option<Vec<PeerInfo>>,
+    pub(crate) initial_cluster: Option<Vec<PeerInfo>>,
 }
 
 #[derive(Debug)]
-pub(crate) struct Scout {
+pub(crate) struct Discovery {
     peers: Arc<Peers>,
     status: watch::Receiver<Status>,
     /// The addresses in `first_nodes`.
-    given: BTreeMap<u64, String>,
+    configured: BTreeMap<u64, String>,
     /// The addresses that peers reported in the last round, by node ID.
-    heard: Vec<(u64, String)>,
+    gossip: Vec<(u64, String)>,
     /// For each unreachable peer: since when it is unreachable, and the reasons that were already logged.
-    missing: BTreeMap<u64, (Instant, BTreeSet<String>)>,
+    unreachable: BTreeMap<u64, (Instant, BTreeSet<String>)>,
 }
 
 /// A peer's identity, and the member addresses that it knows.
@@ -54,42 +54,44 @@ type Found = (PeerInfo, BTreeMap<u64, String>);
 
 /// A failed handshake.
 #[derive(Debug)]
-struct Missed {
+struct Failure {
     problem: Problem,
     address: String,
     reason: String,
 }
 
-impl Scout {
+impl Discovery {
     pub(crate) fn new(
         peers: Arc<Peers>,
         status: watch::Receiver<Status>,
-        given: BTreeMap<u64, String>,
+        configured: BTreeMap<u64, String>,
     ) -> Self {
         Self {
             peers,
             status,
-            given,
-            heard: Vec::new(),
-            missing: BTreeMap::new(),
+            configured,
+            gossip: Vec::new(),
+            unreachable: BTreeMap::new(),
         }
     }
 
     pub(crate) async fn run(mut self, report: impl Fn(Report)) {
         if self.peers.identity.waits_to_bootstrap_alone() {
-            sleep(LISTEN).await;
+            sleep(CLAIM_WINDOW).await;
         }
         loop {
             let begun = Instant::now();
             report(self.round().await);
             // Back off if the round was slow: more handshakes would not help an overloaded machine.
-            sleep(FOUNDING.max(begun.elapsed())).await;
-            let end = Instant::now() + CALM;
+            sleep(BOOTSTRAP_INTERVAL.max(begun.elapsed())).await;
+            let end = Instant::now() + HEALTHY_INTERVAL;
             while self.peers.identity.info().first_nodes.is_none() && Instant::now() < end {
-                let is_woken = timeout(TROUBLED, self.peers.changed.notified())
+                let is_woken = timeout(PROBLEM_INTERVAL, self.peers.changed.notified())
                     .await
                     .is_ok();
-                if is_woken || !self.missing.is_empty() || !self.status.borrow().problems.is_empty()
+                if is_woken
+                    || !self.unreachable.is_empty()
+                    || !self.status.borrow().problems.is_empty()
                 {
                     break;
                 }
@@ -103,22 +105,22 @@ impl Scout {
     /// data. If fewer were enough, a node that has lost its data could bootstrap a second cluster while others are down.
     async fn round(&mut self) -> Report {
         let own = self.peers.identity.info();
-        let others = self.others(&own);
-        self.missing.retain(|id, _| others.contains(id));
+        let peer_ids = self.peer_ids(&own);
+        self.unreachable.retain(|id, _| peer_ids.contains(id));
         let mut searches = JoinSet::new();
-        for id in others {
+        for id in peer_ids {
             let (peers, hints) = (self.peers.clone(), self.hints(id));
             searches.spawn(async move { (id, search(&peers, id, hints).await) });
         }
-        self.heard.clear();
-        let (mut problems, mut cards, mut are_new) =
+        self.gossip.clear();
+        let (mut problems, mut members, mut are_new) =
             (Vec::new(), vec![own.clone()], own.first_nodes.is_some());
         for (id, result) in BTreeMap::from_iter(searches.join_all().await) {
             are_new &= result.as_ref().is_ok_and(|it| it.0.first_nodes.is_some());
             match result {
-                Ok((card, nodes)) => {
+                Ok((peer, nodes)) => {
                     // The cluster exists without this node, as after `restore`.
-                    let is_left_out = card.cluster.is_some()
+                    let is_left_out = peer.cluster.is_some()
                         && !(nodes.is_empty() || nodes.contains_key(&own.id));
                     if is_left_out
                         && own.first_nodes.is_some()
@@ -126,18 +128,24 @@ impl Scout {
                     {
                         problems.push(Problem::NotJoined);
                     }
-                    cards.push(card);
-                    self.missing.remove(&id);
-                    self.heard.extend(nodes);
+                    members.push(peer);
+                    self.unreachable.remove(&id);
+                    self.gossip.extend(nodes);
                 }
-                Err(missed) => problems.extend(self.miss(id, missed, own.first_nodes.is_some())),
+                Err(failure) => {
+                    problems.extend(self.on_failure(id, failure, own.first_nodes.is_some()));
+                }
             }
         }
-        let founders = (are_new && cards.iter().all(|it| it.id >= own.id)).then_some(cards);
-        Report { problems, founders }
+        let initial_cluster =
+            (are_new && members.iter().all(|it| it.id >= own.id)).then_some(members);
+        Report {
+            problems,
+            initial_cluster,
+        }
     }
 
-    fn others(&self, own: &PeerInfo) -> Vec<u64> {
+    fn peer_ids(&self, own: &PeerInfo) -> Vec<u64> {
         let mut ids: Vec<_> = match &own.first_nodes {
             Some(nodes) => nodes.keys().copied().collect(),
             None if !self.status.borrow().has_vote => self.peers.known_ids(),
@@ -156,31 +164,31 @@ impl Scout {
 
     /// Returns all candidate addresses of a peer.
     fn hints(&self, id: u64) -> BTreeSet<String> {
-        let heard = self.heard.iter().filter(|it| it.0 == id).map(|it| &it.1);
+        let gossip = self.gossip.iter().filter(|it| it.0 == id).map(|it| &it.1);
         let listed = self.peers.identity.listed().remove(&id);
-        heard
-            .chain(self.given.get(&id))
+        gossip
+            .chain(self.configured.get(&id))
             .cloned()
             .chain(listed)
             .collect()
     }
 
     /// Records a failed handshake, and logs each distinct reason once. Returns the problem once the grace period is over.
-    fn miss(&mut self, id: u64, missed: Missed, is_founding: bool) -> Option<Problem> {
-        let Missed {
+    fn on_failure(&mut self, id: u64, failure: Failure, is_bootstrapping: bool) -> Option<Problem> {
+        let Failure {
             problem,
             address,
             reason,
-        } = missed;
+        } = failure;
         let (since, logged) = self
-            .missing
+            .unreachable
             .entry(id)
             .or_insert_with(|| (Instant::now(), BTreeSet::new()));
         let has_lasted = since.elapsed() >= GRACE;
-        if (is_founding || has_lasted) && logged.insert(reason.clone()) {
-            match is_founding {
+        if (is_bootstrapping || has_lasted) && logged.insert(reason.clone()) {
+            match is_bootstrapping {
                 true => {
-                    info!(id, address, %reason, "waits for this node before the cluster can begin");
+                    info!(id, address, %reason, "waiting for this node before bootstrapping the cluster");
                 }
                 false => warn!(id, address, %reason, "cannot connect to this node"),
             }
@@ -190,46 +198,46 @@ impl Scout {
 }
 
 /// Tries a peer's current address, and then the other candidates.
-async fn search(peers: &Peers, id: u64, mut hints: BTreeSet<String>) -> Result<Found, Missed> {
-    let present = peers.links.address(id).unwrap_or_default();
-    hints.retain(|it| *it != present && !peers.routes.contains_key(&id));
-    let missed = match visit(peers, id, &present).await {
+async fn search(peers: &Peers, id: u64, mut hints: BTreeSet<String>) -> Result<Found, Failure> {
+    let current = peers.links.address(id).unwrap_or_default();
+    hints.retain(|it| *it != current && !peers.routes.contains_key(&id));
+    let failure = match probe(peers, id, &current).await {
         Ok(found) => return Ok(found),
-        Err(missed) => missed,
+        Err(failure) => failure,
     };
     for address in hints {
-        if let Ok(found) = visit(peers, id, &address).await {
-            info!(id, address, "has found this node at another address");
+        if let Ok(found) = probe(peers, id, &address).await {
+            info!(id, address, "found this node at another address");
             peers.confirm(id, address);
             return Ok(found);
         }
     }
-    Err(missed)
+    Err(failure)
 }
 
-async fn visit(peers: &Peers, to: u64, address: &str) -> Result<Found, Missed> {
+async fn probe(peers: &Peers, to: u64, address: &str) -> Result<Found, Failure> {
     let (identity, node) = (&peers.identity, NodeId::new(to));
-    let missed = |problem, reason: String| Missed {
+    let failure = |problem, reason: String| Failure {
         problem,
         address: address.to_owned(),
         reason,
     };
     if address.is_empty() {
-        return Err(missed(
+        return Err(failure(
             Problem::Unreachable { node },
             "the address is not known yet".to_owned(),
         ));
     }
-    let greeted = peers.probe(to, address).await;
-    let (welcome, details) = greeted.map_err(|error| match error.kind() {
-        ErrorKind::InvalidData => missed(Problem::RefusedBy { node }, error.to_string()),
-        _ => missed(Problem::Unreachable { node }, error.to_string()),
+    let dialed = peers.probe(to, address).await;
+    let (welcome, details) = dialed.map_err(|error| match error.kind() {
+        ErrorKind::InvalidData => failure(Problem::RefusedBy { node }, error.to_string()),
+        _ => failure(Problem::Unreachable { node }, error.to_string()),
     })?;
     // An unrelated node at an outdated address must not be able to stop this node with a refusal.
     if peers.links.address(to).as_deref() == Some(address) {
         identity.stop_if_refused(&welcome);
     }
-    let card = identity.check_welcome(to, welcome);
-    let card = card.map_err(|refusal| missed(Problem::RefusedBy { node }, refusal.to_string()))?;
-    Ok((card, details.unwrap_or_default().nodes))
+    let peer = identity.check_welcome(to, welcome);
+    let peer = peer.map_err(|refusal| failure(Problem::RefusedBy { node }, refusal.to_string()))?;
+    Ok((peer, details.unwrap_or_default().nodes))
 }

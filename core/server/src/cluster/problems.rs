@@ -15,19 +15,19 @@ use crate::net::handshake::verify_peer::Identity;
 pub(crate) fn of<P: Payload>(
     replica: &Replica<P>,
     is_initial_member: bool,
-    scouted: &[Problem],
+    discovered: &[Problem],
 ) -> Vec<Problem> {
     let mut problems: Vec<_> = replica.problems().collect();
     let node = replica.node();
     if is_initial_member && node.config().voters.is_empty() {
         // Members of the initial cluster normally start a few seconds apart, so this waits for discovery's grace period.
-        if !(scouted.is_empty() || scouted.contains(&Problem::NotJoined)) {
+        if !(discovered.is_empty() || discovered.contains(&Problem::NotJoined)) {
             problems.push(Problem::NotFounded);
         }
     } else if !node.config().voters.contains(&node.id()) {
         problems.push(Problem::NotJoined);
     }
-    problems.extend(scouted.iter().filter(|problem| match problem {
+    problems.extend(discovered.iter().filter(|problem| match problem {
         // A leader knows from replication which members are unreachable.
         Problem::Unreachable { .. } => !node.role().is_leader(),
         Problem::NotJoined => node.config().voters.is_empty(),
@@ -74,7 +74,7 @@ pub(crate) async fn log(identity: Arc<Identity>, status: watch::Receiver<Status>
         sleep(Duration::from_secs(1)).await;
         let now = status.borrow().problems.clone();
         for problem in logged.extract_if(.., |it| !now.contains(it)) {
-            info!(id, problem = %text(problem), "a problem is solved");
+            info!(id, problem = %text(problem), "a problem is resolved");
         }
         for &problem in now.iter().filter(|it| before.contains(*it)) {
             if !logged.contains(&problem) {

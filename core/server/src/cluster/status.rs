@@ -3,9 +3,9 @@
 use raftbare::replica::{Payload, Problem};
 use raftbare::{NodeId, Role};
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Comparing, Engine, History, LeaderChange};
+use raftbare_service::engine::{ConsistencyCheck, Engine, History, LeaderChange};
 
-use crate::cluster::witness_links::Lines;
+use crate::cluster::witness_links::WitnessLinks;
 use crate::net::links::Links;
 
 /// A node and its cluster, as this node sees them.
@@ -81,8 +81,8 @@ impl Status {
     pub(crate) fn update<M: StateMachine, P: Payload>(
         &mut self,
         engine: &Engine<M, P>,
-        comparing: &Comparing,
-        (links, lines): (&Links, &Lines),
+        consistency_check: &ConsistencyCheck,
+        (links, witness_links): (&Links, &WitnessLinks),
         has_new_addresses: bool,
         problems: Vec<Problem>,
     ) -> bool {
@@ -101,7 +101,7 @@ impl Status {
         let last = node.log().last_position().index.get();
         let is_witness = |id| engine.replica().is_witness(id);
         let is_voter = |id| node.config().voters.contains(&NodeId::new(id));
-        let writes_left = |id| lines.get(id).and_then(|it| it.1.writes_left);
+        let writes_left = |id| witness_links.get(id).and_then(|it| it.1.writes_left);
         let lag = |id| match id == node.id() {
             false if is_witness(id) => None,
             true => node.role().is_leader().then_some(0),
@@ -119,7 +119,7 @@ impl Status {
         }
         for member in &mut self.members {
             let lag = lag(NodeId::new(member.id));
-            member.equal_at = comparing.equal_at(NodeId::new(member.id));
+            member.equal_at = consistency_check.equal_at(NodeId::new(member.id));
             is_same &= std::mem::replace(&mut member.lag, lag) == lag;
             let (votes, left) = (is_voter(member.id), writes_left(member.id));
             is_same &= (member.is_voter, member.writes_left) == (votes, left);
@@ -128,12 +128,12 @@ impl Status {
         if has_new_members {
             let member = |id: NodeId| Member {
                 id: id.get(),
-                address: match lines.get(id.get()) {
-                    Some((place, _)) => place.to_string(),
+                address: match witness_links.get(id.get()) {
+                    Some((endpoint, _)) => endpoint.to_string(),
                     None => links.address(id.get()).unwrap_or_default(),
                 },
                 lag: lag(id),
-                equal_at: comparing.equal_at(id),
+                equal_at: consistency_check.equal_at(id),
                 is_voter: is_voter(id.get()),
                 is_witness: is_witness(id),
                 writes_left: writes_left(id.get()),

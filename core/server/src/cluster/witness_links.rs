@@ -1,4 +1,4 @@
-//! [`Lines`]: a server's links to its witnesses.
+//! [`WitnessLinks`]: a server's links to its witnesses.
 //!
 //! A witness only responds, so each server has one bidirectional link to it, over a serial port or TCP. The membership says
 //! which nodes are witnesses, and their store IDs. The leader adds a witness that is in its configuration but not yet a
@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use raftbare::NodeId;
 use raftbare::replica::{Payload, Problem, Replica};
-use raftbare_service::engine::{Roster, Standing};
+use raftbare_service::engine::{MemberState, Membership};
 use tokio::sync::mpsc::{self, Receiver, Sender};
 use tokio::task::AbortHandle;
 use tracing::warn;
@@ -17,69 +17,71 @@ use tracing::warn;
 mod endpoint;
 mod verify_witness;
 
-pub(crate) use endpoint::{Place, Wire};
+pub(crate) use endpoint::{WitnessEndpoint, WitnessStream};
 pub(crate) use verify_witness::{
-    RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED, Seen, Verdict, is_of_cluster,
+    RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED, Verdict, WitnessReport, is_of_cluster,
 };
 
 /// The most messages queued for a link. Further messages are dropped, and the next heartbeat makes up for them.
-const QUEUE: usize = 16;
+const MAX_QUEUED: usize = 16;
 
 /// Spawns the task of a link, given the witness's node ID, its endpoint, and the queue of messages for it.
-pub(crate) type Spawn = Arc<dyn Fn(u64, Place, Receiver<Vec<u8>>) -> AbortHandle + Send + Sync>;
+pub(crate) type SpawnTask =
+    Arc<dyn Fn(u64, WitnessEndpoint, Receiver<Vec<u8>>) -> AbortHandle + Send + Sync>;
 
 /// The node thread's side of the witness links.
-pub(crate) struct Lines {
+pub(crate) struct WitnessLinks {
     /// The configured endpoints. They override the endpoints in the membership.
-    given: BTreeMap<u64, Place>,
-    lines: BTreeMap<u64, Line>,
-    spawn: Spawn,
+    configured: BTreeMap<u64, WitnessEndpoint>,
+    links: BTreeMap<u64, Link>,
+    spawn: SpawnTask,
 }
 
 /// A handle to the task of one link. Dropping it closes the link.
-struct Line {
-    place: Place,
-    calls: Sender<Vec<u8>>,
+struct Link {
+    endpoint: WitnessEndpoint,
+    outgoing: Sender<Vec<u8>>,
     task: AbortHandle,
-    seen: Seen,
+    report: WitnessReport,
 }
 
-impl Drop for Line {
+impl Drop for Link {
     fn drop(&mut self) {
         self.task.abort();
     }
 }
 
-impl Lines {
-    pub(crate) fn new(given: BTreeMap<u64, Place>, spawn: Spawn) -> Self {
-        let lines = BTreeMap::new();
+impl WitnessLinks {
+    pub(crate) fn new(configured: BTreeMap<u64, WitnessEndpoint>, spawn: SpawnTask) -> Self {
+        let links = BTreeMap::new();
         Self {
-            given,
-            lines,
+            configured,
+            links,
             spawn,
         }
     }
 
     /// Opens and closes links to match the membership, and tells the replica which members are witnesses.
-    pub(crate) fn follow<P: Payload>(&mut self, roster: &Roster, replica: &mut Replica<P>) {
-        self.given.retain(|&id, _| is_free_for_witness(id, roster));
-        let listed = roster.members().iter().filter_map(|member| {
+    pub(crate) fn follow<P: Payload>(&mut self, membership: &Membership, replica: &mut Replica<P>) {
+        self.configured
+            .retain(|&id, _| is_free_for_witness(id, membership));
+        let listed = membership.members().iter().filter_map(|member| {
             let address = member.witness_address()?;
-            Some((member.id, Place::of_roster(address)))
+            Some((member.id, WitnessEndpoint::from_member_address(address)))
         });
-        let mut places: BTreeMap<_, _> = listed.collect();
-        replica.set_witnesses(places.keys().copied().map(NodeId::new));
-        places.extend(self.given.clone());
-        self.lines
-            .retain(|id, line| places.get(id) == Some(&line.place));
-        for (id, place) in places {
-            self.lines.entry(id).or_insert_with(|| {
-                let (calls, waiting) = mpsc::channel(QUEUE);
-                Line {
-                    task: (self.spawn)(id, place.clone(), waiting),
-                    seen: Seen::default(),
-                    place,
-                    calls,
+        let mut endpoints: BTreeMap<_, _> = listed.collect();
+        replica.set_witnesses(endpoints.keys().copied().map(NodeId::new));
+        endpoints.extend(self.configured.clone());
+        self.links
+            .retain(|id, link| endpoints.get(id) == Some(&link.endpoint));
+        for (id, endpoint) in endpoints {
+            self.links.entry(id).or_insert_with(|| {
+                let (outgoing, receiver) = mpsc::channel(MAX_QUEUED);
+                Link {
+                    task: (self.spawn)(id, endpoint.clone(), receiver),
+                    report: WitnessReport::default(),
+                    endpoint,
+                    outgoing,
                 }
             });
         }
@@ -87,21 +89,21 @@ impl Lines {
 
     /// Queues a message for a witness, or drops it if the queue is full. Returns `false` if `to` is not a witness.
     pub(crate) fn send(&self, to: u64, message: &[u8]) -> bool {
-        let line = self.lines.get(&to);
-        line.inspect(|it| drop(it.calls.try_send(message.to_vec())))
+        let link = self.links.get(&to);
+        link.inspect(|it| drop(it.outgoing.try_send(message.to_vec())))
             .is_some()
     }
 
     /// Stores the latest report from the task of a link.
-    pub(crate) fn note(&mut self, id: u64, seen: Seen) {
-        if let Some(line) = self.lines.get_mut(&id) {
-            line.seen = seen;
+    pub(crate) fn set_report(&mut self, id: u64, report: WitnessReport) {
+        if let Some(link) = self.links.get_mut(&id) {
+            link.report = report;
         }
     }
 
     /// Returns the endpoint of a witness, and the latest report about it.
-    pub(crate) fn get(&self, id: u64) -> Option<(&Place, &Seen)> {
-        self.lines.get(&id).map(|it| (&it.place, &it.seen))
+    pub(crate) fn get(&self, id: u64) -> Option<(&WitnessEndpoint, &WitnessReport)> {
+        self.links.get(&id).map(|it| (&it.endpoint, &it.report))
     }
 
     /// Appends the problems that concern witnesses.
@@ -111,19 +113,19 @@ impl Lines {
         problems: &mut Vec<Problem>,
     ) {
         let node = replica.node();
-        for (&id, Line { seen, .. }) in &self.lines {
-            if let Some(problem) = seen.problem {
+        for (&id, Link { report, .. }) in &self.links {
+            if let Some(problem) = report.problem {
                 // The link's diagnosis is more specific than the replica's.
                 problems
                     .retain(|it| ![problem, Problem::MemberSilent(NodeId::new(id))].contains(it));
                 problems.push(problem);
             }
         }
-        let is_ahead = |line: &Line| {
-            let needed = line.seen.record.map(|it| it.position_for(node.id()));
+        let is_ahead = |link: &Link| {
+            let needed = link.report.record.map(|it| it.position_for(node.id()));
             needed > Some(node.log().last_position())
         };
-        if node.leader_id().is_none() && self.lines.values().any(is_ahead) {
+        if node.leader_id().is_none() && self.links.values().any(is_ahead) {
             let is_only = replica.servers().count() == 1;
             let is_missing =
                 |&node: &NodeId| is_only || problems.contains(&Problem::Unreachable { node });
@@ -138,16 +140,19 @@ impl Lines {
 }
 
 /// Returns whether a witness can have this node ID, and logs a warning if not.
-fn is_free_for_witness(id: u64, roster: &Roster) -> bool {
-    let Some(other) = roster.get(id).filter(|it| it.witness_address().is_none()) else {
+fn is_free_for_witness(id: u64, membership: &Membership) -> bool {
+    let Some(other) = membership
+        .get(id)
+        .filter(|it| it.witness_address().is_none())
+    else {
         return true;
     };
     let reason = match other.standing {
-        Standing::Removed => "was removed",
+        MemberState::Removed => "was removed",
         _ => "is a server",
     };
     warn!(
-        "node {id} {reason}: take witness {id} out of the settings, or give it a number that was never used"
+        "node {id} {reason}: take witness {id} out of the settings, or give it a node ID that was never used"
     );
     false
 }

@@ -48,13 +48,13 @@ impl Custom {
         self,
         builder: Builder<M>,
     ) -> Result<(Service<M>, Access<M>), Stop> {
-        let mut plan = builder.plan(Box::new(|| Ok(self.store)))?;
-        plan.options.driver.replica.snapshot_after = self.snapshot_after;
-        plan.options.retires_numbers = false;
-        plan.addresses.routes = self.routes;
-        plan.dialect = Some(self.dialect);
-        plan.watching.recorders.extend(self.recorder);
-        let (service, connections) = launch(plan).await?;
+        let mut config = builder.into_config(Box::new(|| Ok(self.store)))?;
+        config.options.driver.replica.snapshot_after = self.snapshot_after;
+        config.options.retires_numbers = false;
+        config.network.routes = self.routes;
+        config.dialect = Some(self.dialect);
+        config.watching.recorders.extend(self.recorder);
+        let (service, connections) = launch(config).await?;
         Ok((service, Access(connections)))
     }
 }
@@ -75,14 +75,15 @@ pub async fn recover(
     witnesses: Witnesses,
 ) -> Result<(), Stop> {
     let recovery = Recovery::of(id, store, others)?;
-    if !recovery.has_roster {
+    if !recovery.has_membership {
         return Err(Stop::usage(format!(
             "node {id} cannot be recovered, because its cluster has a format from before version 0.1.4"
         )));
     }
     recovery.check_membership(None).await?;
     if let Witnesses::Dismiss(given) = witnesses {
-        let parse = |(id, text): (u64, String)| Ok((id, witness_links::Place::parse(&text)?));
+        let parse =
+            |(id, text): (u64, String)| Ok((id, witness_links::WitnessEndpoint::parse(&text)?));
         let places: Result<_, String> = given.into_iter().map(parse).collect();
         let (places, remedy) = (places.map_err(Stop::usage)?, "add --without-witness");
         recovery.dismiss_witnesses(&places, None, remedy).await?;
@@ -92,7 +93,7 @@ pub async fn recover(
 
 /// Checks the place of a witness, as [`Builder::witness`] takes it.
 pub fn check_place(text: &str) -> Result<(), String> {
-    witness_links::Place::parse(text).map(drop)
+    witness_links::WitnessEndpoint::parse(text).map(drop)
 }
 
 /// Returns whether this answer to a greeting comes from a witness.
@@ -106,7 +107,7 @@ pub fn is_from_witness(answer: &[u8]) -> bool {
 
 /// Returns the record of the witness at this address, if it has one. You must set a timeout.
 pub async fn record_of_witness(address: &str) -> io::Result<Option<Record>> {
-    let mut wire = witness_links::Place::Address(address.to_owned())
+    let mut wire = witness_links::WitnessEndpoint::Address(address.to_owned())
         .open(None)
         .await?;
     // No cluster has the store 0, so the witness does not count this as a server.
@@ -152,7 +153,7 @@ impl<M: StateMachine + Send> Access<M> {
             let (connections, serve) = (connections.clone(), serve.clone());
             async move {
                 let from = stream.peer_addr()?.ip();
-                let (stream, hello) = connections.greet(stream).await?;
+                let (stream, hello) = connections.read_hello(stream).await?;
                 drop(place);
                 serve(Incoming { stream, from }, hello).await
             }
@@ -185,7 +186,7 @@ impl<M: StateMachine + Send> Access<M> {
     /// Serves a connection as every service does.
     pub async fn serve(&self, incoming: Incoming, hello: &[u8]) -> io::Result<()> {
         self.0
-            .welcome_and_serve(incoming.stream, decode(hello)?, incoming.from)
+            .finish_handshake_and_serve(incoming.stream, decode(hello)?, incoming.from)
             .await
     }
 
@@ -199,7 +200,7 @@ impl<M: StateMachine + Send> Access<M> {
     /// Passes on the frames of a node that has shown no card, until the roster lists its number.
     pub async fn serve_without_card(&self, incoming: Incoming, from: u64) -> io::Result<()> {
         self.0
-            .take_frames(incoming.stream, PeerInfo::legacy(from))
+            .forward_frames(incoming.stream, PeerInfo::legacy(from))
             .await
     }
 

@@ -10,36 +10,38 @@ use crate::util::tasks::task;
 
 impl<M: StateMachine + Send> Node<M> {
     /// Submits a call to the engine. Stale reads bypass the engine, and complete after the next turn.
-    pub(super) fn begin(&mut self, call: Call, then: Then<M>, now_ms: u64) {
+    pub(super) fn submit_call(&mut self, call: Call, then: Then<M>, now_ms: u64) {
         let kind = Kind::of(&call);
         let begun = match call {
             Call::Write(command) => self.engine.write(command, now_ms),
             Call::ClientWrite(write) => self.engine.write_for_client(write, now_ms),
             Call::Read | Call::Query { is_fresh: true } => self.engine.read(now_ms),
             Call::Change(change) => self.engine.change_members(change, now_ms),
-            Call::Peek | Call::Query { is_fresh: false } => return self.peeks.push((kind, then)),
+            Call::Peek | Call::Query { is_fresh: false } => {
+                return self.stale_reads.push((kind, then));
+            }
         };
         match begun {
-            Ok(id) => drop(self.waiting.insert(id, (kind, then))),
+            Ok(id) => drop(self.pending_calls.insert(id, (kind, then))),
             Err(error) => {
                 self.requests.record(kind, false);
-                self.end(kind, then, Err(error));
+                self.complete_call(kind, then, Err(error));
             }
         }
     }
 
     /// Completes the calls that the engine has answered, and the stale reads.
-    pub(super) fn end_calls(&mut self, answers: Vec<(RequestId, Result<Vec<u8>, Error>)>) {
+    pub(super) fn complete_calls(&mut self, answers: Vec<(RequestId, Result<Vec<u8>, Error>)>) {
         for (id, answer) in answers {
-            if let Some((kind, then)) = self.waiting.remove(&id) {
+            if let Some((kind, then)) = self.pending_calls.remove(&id) {
                 self.requests.record(kind, answer.is_ok());
-                self.end(kind, then, answer);
+                self.complete_call(kind, then, answer);
             }
         }
-        let has_state = self.engine.check_program();
+        let has_state = self.engine.check_version();
         if has_state.is_err() || !self.engine.is_rebuilding() {
-            for (kind, then) in std::mem::take(&mut self.peeks) {
-                self.end(kind, then, has_state.map(|()| Vec::new()));
+            for (kind, then) in std::mem::take(&mut self.stale_reads) {
+                self.complete_call(kind, then, has_state.map(|()| Vec::new()));
             }
         }
         if !self.last_steps.is_empty() {
@@ -49,11 +51,11 @@ impl<M: StateMachine + Send> Node<M> {
         }
     }
 
-    fn end(&mut self, kind: Kind, then: Then<M>, answer: Result<Vec<u8>, Error>) {
+    fn complete_call(&mut self, kind: Kind, then: Then<M>, answer: Result<Vec<u8>, Error>) {
         // Any read of a database can be slow, so it must leave the node's thread, as queries do.
         let is_read = matches!(kind, Kind::Read) && M::EXTERNAL.is_some();
         if (is_read || matches!(kind, Kind::Query)) && answer.is_ok() {
-            return self.keeper.show(&self.engine, then);
+            return self.backend.read(&self.engine, then);
         }
         let (state, applied) = (self.engine.machine(), self.engine.applied());
         self.last_steps.extend(then(answer.map(|answer| End {

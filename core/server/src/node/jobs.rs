@@ -13,13 +13,18 @@ use crate::storage::open::failure;
 use crate::storage::spool::Spool;
 
 impl<M: StateMachine + Send> Node<M> {
-    pub(super) fn begin_jobs(&mut self) {
+    pub(super) fn start_jobs(&mut self) {
         while let Some(job) = self.engine.next_job() {
             match job {
                 Job::Store(batch) => self.disk.begin(Task::Store(batch)),
                 Job::SendChunk(to, chunk) => self.disk.begin(Task::SendChunk(to, chunk)),
-                Job::SaveCopy(new) | Job::Save(new, _) => self.keeper.save(&mut self.engine, new),
-                Job::Load(snapshot) => self.keeper.load(&self.engine, snapshot, &self.disk),
+                Job::SaveCopy(new) | Job::Save(new, _) => {
+                    self.backend.save_snapshot(&mut self.engine, new);
+                }
+                Job::Load(snapshot) => {
+                    self.backend
+                        .load_snapshot(&self.engine, snapshot, &self.disk);
+                }
             }
         }
     }
@@ -35,13 +40,13 @@ impl<M: StateMachine + Send> Node<M> {
     }
 
     /// Starts the queued backups and state transfers once the state is current, or fails them if apply is halted.
-    pub(super) fn begin_exports(&mut self) {
+    pub(super) fn start_exports(&mut self) {
         let (engine, replica) = (&self.engine, self.engine.replica());
         let is_decided = engine.is_current() || engine.stall().is_some();
         while let Some(export) = self.exports.pop_if(|_| is_decided) {
             let log = replica.node().log();
             match log.get_position_and_config(replica.applied()) {
-                Some((end, _)) if engine.is_current() => self.keeper.export(engine, end, export),
+                Some((end, _)) if engine.is_current() => self.backend.export(engine, end, export),
                 _ => {
                     let error = io::Error::other("this node applies no commands: see its status");
                     let _ = export.sender.send(Err(error));

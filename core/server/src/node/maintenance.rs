@@ -1,10 +1,10 @@
-//! [`Upkeep`]: runs the engine's maintenance steps between turns, and logs poison commands.
-
-use std::ops::{Deref, DerefMut};
+//! [`LoggedMaintenance`]: runs the engine's maintenance steps between turns, and logs poison commands.
 
 use raftbare::replica::{Problem, Trouble};
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Engine, Healing, Maintenance, Stall, describe, read_command};
+use raftbare_service::engine::{
+    Engine, Maintenance, PoisonRecovery, Stall, describe, read_command,
+};
 use tracing::error;
 
 use crate::storage::log::Payload;
@@ -16,17 +16,17 @@ const MAY_BE_ACKNOWLEDGED: Trouble = Trouble::new(
 );
 
 /// [`Maintenance`] with logging. New steps belong there, so that the simulator runs them too.
-pub(crate) struct Upkeep {
-    maintenance: Maintenance,
+pub(crate) struct LoggedMaintenance {
+    pub(super) steps: Maintenance,
     /// The halted apply that was logged last, so that each is logged once.
-    named: Option<Stall>,
+    logged_stall: Option<Stall>,
 }
 
-impl Upkeep {
-    pub(crate) fn new(healing: Healing) -> Self {
+impl LoggedMaintenance {
+    pub(crate) fn new(poison_recovery: PoisonRecovery) -> Self {
         Self {
-            maintenance: Maintenance::new(healing),
-            named: None,
+            steps: Maintenance::new(poison_recovery),
+            logged_stall: None,
         }
     }
 
@@ -36,8 +36,8 @@ impl Upkeep {
         engine: &mut Engine<M, Payload>,
         now_ms: u64,
     ) {
-        self.name_command(engine);
-        discard(self.maintenance.step(engine, now_ms));
+        self.log_poison_command(engine);
+        discard(self.steps.step(engine, now_ms));
     }
 
     pub(crate) fn problems<M: StateMachine>(
@@ -45,34 +45,20 @@ impl Upkeep {
         engine: &Engine<M, Payload>,
     ) -> impl Iterator<Item = Problem> {
         let trouble = MAY_BE_ACKNOWLEDGED;
-        let doubter = self.healing.doubter(engine);
-        let doubt = doubter.map(|node| Problem::Troubled { node, trouble });
-        self.comparing.problems().chain(doubt)
+        let skip_blocker = self.steps.poison_recovery().skip_blocker(engine);
+        let doubt = skip_blocker.map(|node| Problem::Troubled { node, trouble });
+        self.steps.consistency_check().problems().chain(doubt)
     }
 
     /// Logs the command at which apply has halted, if that is news.
-    fn name_command<M: StateMachine>(&mut self, engine: &Engine<M, Payload>) {
-        if std::mem::replace(&mut self.named, engine.stall()) != self.named
+    fn log_poison_command<M: StateMachine>(&mut self, engine: &Engine<M, Payload>) {
+        if std::mem::replace(&mut self.logged_stall, engine.stall()) != self.logged_stall
             && let Some((Stall { index, .. }, (session, bytes))) =
-                self.named.zip(engine.stalled_command())
+                self.logged_stall.zip(engine.stalled_command())
         {
             let command =
                 read_command::<M>(bytes).map_or_else(|_| describe(&bytes), |it| describe(&it));
             error!(index, session, %command, "cannot apply a command");
         }
-    }
-}
-
-impl Deref for Upkeep {
-    type Target = Maintenance;
-
-    fn deref(&self) -> &Maintenance {
-        &self.maintenance
-    }
-}
-
-impl DerefMut for Upkeep {
-    fn deref_mut(&mut self) -> &mut Maintenance {
-        &mut self.maintenance
     }
 }

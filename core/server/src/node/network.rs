@@ -13,9 +13,9 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 use tracing::info;
 
-use crate::cluster::discovery::Scout;
+use crate::cluster::discovery::Discovery;
 use crate::cluster::problems;
-use crate::cluster::witness_links::Place;
+use crate::cluster::witness_links::WitnessEndpoint;
 use crate::inbox::Input;
 use crate::net::accept::accept;
 use crate::net::handshake::verify_peer::Identity;
@@ -24,28 +24,28 @@ use crate::net::listen::{Settings, listen};
 use crate::net::peers::Peers;
 use crate::net::tls::Tls;
 use crate::rpc::connection::Connections;
-use crate::rpc::read_sharing::Readers;
+use crate::rpc::read_sharing::ReadSharing;
 use crate::util::tasks::{job, task};
 use crate::{Status, Stop};
 
 const SETTINGS: Settings = Settings {
-    id: "the number of this node",
+    id: "the ID of this node",
     listen: "`listen`",
     has_tls: false,
 };
 
 /// The network settings of a node.
 #[derive(Debug, Clone)]
-pub(crate) struct Addresses {
+pub(crate) struct NetworkConfig {
     pub(crate) id: u64,
     /// The address that this node advertises to its peers. It is empty if no peer needs to reach the node.
-    pub(crate) own: String,
+    pub(crate) address: String,
     /// The initial cluster, including this node. It is empty for a single node, and for a node that joins.
-    pub(crate) nodes: BTreeMap<u64, String>,
+    pub(crate) initial_cluster: BTreeMap<u64, String>,
     /// See [`Peers::routes`].
     pub(crate) routes: BTreeMap<u64, String>,
     /// The configured witnesses, by node ID.
-    pub(crate) witnesses: BTreeMap<u64, Place>,
+    pub(crate) witnesses: BTreeMap<u64, WitnessEndpoint>,
     /// The address of the member through which a new node joins.
     pub(crate) join: Option<String>,
     /// The address to bind, if it does not follow from the advertised address.
@@ -75,36 +75,40 @@ impl Drop for Network {
 impl Network {
     /// Starts the thread, and waits until its listeners are bound. Incoming frames go to the inbox.
     pub(crate) fn start<M: StateMachine + Send>(
-        addresses: Addresses,
+        config: NetworkConfig,
         identity: Arc<Identity>,
         inbox: Sender<Input<M>>,
         status: watch::Receiver<Status>,
-        readers: Readers<M>,
+        readers: ReadSharing<M>,
     ) -> Result<(Self, Connections<M>), Stop> {
         let cannot = |error: io::Error| Stop::failed(format!("cannot start the network: {error}"));
         let runtime = Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(cannot)?;
-        let (max_frame, tls) = (addresses.max_frame, addresses.tls.clone());
+        let (max_frame, tls) = (config.max_frame, config.tls.clone());
         let options = LinkOptions {
             max_frame,
             tls: tls.clone(),
         };
         let links = Links::new(runtime.handle().clone(), options, identity.clone());
-        let nodes = addresses.nodes.clone().into_iter().chain(identity.listed());
+        let nodes = config
+            .initial_cluster
+            .clone()
+            .into_iter()
+            .chain(identity.listed());
         let peers = Arc::new(Peers::new(
             identity,
             links.clone(),
             tls.clone(),
-            addresses.routes.clone(),
+            config.routes.clone(),
         ));
         nodes.for_each(|(id, address)| peers.suggest(id, address));
         let (end, ended) = oneshot::channel();
         let (opened, is_open) = channel();
-        let thread = thread::Builder::new().name(format!("raft-net-{}", addresses.id));
+        let thread = thread::Builder::new().name(format!("raft-net-{}", config.id));
         let connections = Connections::new(peers.clone(), inbox, status, max_frame, tls, readers);
         let shared = connections.clone();
         let run = move || {
-            run(runtime, &addresses, &connections, ended, |result| {
+            run(runtime, &config, &connections, ended, |result| {
                 let _ = opened.send(result);
             });
         };
@@ -124,44 +128,44 @@ impl Network {
 /// The body of the network thread: accepts connections and runs peer discovery until the node stops.
 fn run<M: StateMachine + Send>(
     runtime: Runtime,
-    addresses: &Addresses,
+    config: &NetworkConfig,
     connections: &Connections<M>,
     ended: oneshot::Receiver<()>,
     opened: impl FnOnce(Result<(), Stop>),
 ) {
     runtime.block_on(async {
-        let listeners = match open(addresses).await {
+        let listeners = match open(config).await {
             Ok(listeners) => listeners,
             Err(stop) => return opened(Err(stop)),
         };
         let mut tasks = JoinSet::new();
         for listener in listeners {
             let connections = connections.clone();
-            let serve = move |stream, place| connections.clone().serve(stream, place);
+            let serve = move |stream, permit| connections.clone().serve(stream, permit);
             tasks.spawn(accept(listener, serve));
         }
         #[cfg(feature = "web")]
-        if let Some(web) = &addresses.web {
+        if let Some(web) = &config.web {
             let listener = match crate::rpc::web::listen(web).await {
                 Ok(listener) => listener,
                 Err(stop) => return opened(Err(stop)),
             };
             let (connections, origins) = (connections.clone(), web.origins.clone());
-            let serve = move |stream, place| {
+            let serve = move |stream, permit| {
                 connections
                     .clone()
-                    .serve_web(stream, place, origins.clone())
+                    .serve_web(stream, permit, origins.clone())
             };
             tasks.spawn(accept(listener, serve));
         }
         let (inbox, status) = (connections.inbox.clone(), connections.status.clone());
-        let scout = Scout::new(
+        let discovery = Discovery::new(
             connections.peers.clone(),
             status.clone(),
-            addresses.nodes.clone(),
+            config.initial_cluster.clone(),
         );
         let report = move |report| drop(inbox.send(Input::Scouted(report)));
-        tasks.spawn(task(scout.run(report)));
+        tasks.spawn(task(discovery.run(report)));
         tasks.spawn(task(problems::log(connections.identity.clone(), status)));
         opened(Ok(()));
         let _ = ended.await;
@@ -170,21 +174,21 @@ fn run<M: StateMachine + Send>(
     runtime.shutdown_background();
 }
 
-async fn open(addresses: &Addresses) -> Result<Vec<TcpListener>, Stop> {
-    let Addresses {
+async fn open(config: &NetworkConfig) -> Result<Vec<TcpListener>, Stop> {
+    let NetworkConfig {
         id,
-        own,
+        address,
         listen: at,
         tls,
         ..
-    } = addresses;
+    } = config;
     let settings = Settings {
         has_tls: tls.is_some(),
         ..SETTINGS
     };
-    let listeners = match (own.is_empty(), at) {
+    let listeners = match (address.is_empty(), at) {
         (true, None) => Vec::new(),
-        _ => listen(own, at.as_deref(), settings).await?,
+        _ => listen(address, at.as_deref(), settings).await?,
     };
     for address in listeners.iter().flat_map(TcpListener::local_addr) {
         info!(id, %address, "listens");

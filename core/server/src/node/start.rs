@@ -1,8 +1,8 @@
-//! [`start`]: starts the threads of a node, and ends them.
+//! Starts a node in three steps: opens the store, decides whether to bootstrap, and starts the threads.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
@@ -12,27 +12,29 @@ use raftbare::NodeId;
 use raftbare::replica::Snapshot;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{
-    About, Engine, Explaining, Healing, Options, Replicated, roster_in_log,
+    Diagnostics, Engine, Membership, NodeInfo, Options, PoisonRecovery, Replicated,
+    membership_in_log,
 };
 use tokio::sync::{oneshot, watch};
 use tracing::info;
 
-use crate::backend::memory::Memory;
-use crate::backend::{Start, Surroundings};
-use crate::cluster::address_book::Directory;
+use crate::backend::memory::MemoryBackend;
+use crate::backend::{Backend, BackendContext, StartBackend};
+use crate::cluster::address_book::AddressBook;
 use crate::cluster::bootstrap::{self, Bootstrap};
 use crate::cluster::join::{self, join};
-use crate::cluster::witness_links::Lines;
+use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::Input;
 use crate::net::handshake::verify_peer::{Dialect, Identity};
 use crate::node::Node;
-use crate::node::maintenance::Upkeep;
-use crate::node::network::{Addresses, Network};
+use crate::node::maintenance::LoggedMaintenance;
+use crate::node::network::{Network, NetworkConfig};
 use crate::node::panic_guard;
 use crate::node::witness_task;
 use crate::rpc::connection::Connections;
-use crate::rpc::read_sharing::Readers;
+use crate::rpc::read_sharing::ReadSharing;
 use crate::storage::disk::Disk;
+use crate::storage::log::{Payload, Store};
 use crate::storage::open::{DAMAGED, MAX_ROSTER, Open, failure};
 use crate::telemetry::gauges::Gauges;
 use crate::telemetry::metrics::{RequestCounts, Work};
@@ -42,147 +44,280 @@ use crate::util::panics::text_of;
 use crate::util::tasks::job;
 use crate::{Service, Status, Stop};
 
-/// Everything that a node needs to start.
-pub(crate) struct Plan<M> {
-    pub(crate) readers: Readers<M>,
-    pub(crate) addresses: Addresses,
+/// The validated configuration of a node.
+pub(crate) struct NodeConfig<M> {
+    pub(crate) readers: ReadSharing<M>,
+    pub(crate) network: NetworkConfig,
+    /// How long a call waits for its result, and a join for a member that works on it.
     pub(crate) timeout: Duration,
     pub(crate) options: Options,
+    /// Opens the store. It runs on the node's thread.
     pub(crate) open: Open,
     pub(crate) allows_bootstrap: bool,
-    /// The folder of the store.
-    pub(crate) folder: PathBuf,
-    /// Only a [custom](crate::custom) node has one.
+    /// The directory of the store, inside the data directory.
+    pub(crate) store_dir: PathBuf,
+    /// The legacy protocol of a [custom](crate::custom) node. Other nodes have none.
     pub(crate) dialect: Option<Arc<dyn Dialect>>,
-    /// The file for a recording.
+    /// The file to which the node records for the visualizer.
     pub(crate) record: Option<PathBuf>,
     pub(crate) watching: Recorders,
 }
 
-/// Starts a node on threads of its own.
+/// Starts a node on its own threads, and returns once it is running.
 pub(crate) async fn launch<M: StateMachine + Send>(
-    plan: Plan<M>,
+    config: NodeConfig<M>,
 ) -> Result<(Service<M>, Connections<M>), Stop> {
     let (started, service) = oneshot::channel();
-    let thread = thread::Builder::new().name(format!("raft-{}", plan.addresses.id));
+    let thread = thread::Builder::new().name(format!("raft-{}", config.network.id));
     let run = move || {
         let (inbox, inputs) = channel();
         let (status, status_receiver) = watch::channel(Status::new());
         let (stop, stop_receiver) = watch::channel(None);
-        let timeout = plan.timeout;
-        let (mut node, connections) = match begin::<M>(plan, inbox.clone(), inputs, status) {
-            Ok(begun) => begun,
+        let timeout = config.timeout;
+        let channels = Channels {
+            inbox: inbox.clone(),
+            inputs,
+            status,
+        };
+        let (mut node, connections) = match create_node(config, channels) {
+            Ok(created) => created,
             Err(error) => return drop(started.send(Err(error))),
         };
         let service = Service::new(inbox, timeout, status_receiver, stop_receiver);
-        node.follow_roster();
+        node.sync_witness_links();
         node.publish(false);
-        // If nobody waits for the service, this drops it, and the node ends.
+        // If the caller has gone, this drops the service, which stops the node.
         drop(started.send(Ok((service, connections))));
-        stop.send_replace(Some(run_to_its_end(node)));
+        stop.send_replace(Some(run_until_stopped(node)));
     };
     thread
         .spawn(job(run))
         .map_err(|error| Stop::no_thread(&error))?;
     let started = service.await;
-    started.unwrap_or_else(|_| Err(Stop::failed("the start has panicked: this is a bug")))
+    started.unwrap_or_else(|_| {
+        Err(Stop::failed(
+            "the node has panicked during startup: this is a bug",
+        ))
+    })
 }
 
-/// Starts a node, and lets it join its cluster if it must.
-pub(crate) async fn start<M: StateMachine + Send>(plan: Plan<M>) -> Result<Service<M>, Stop> {
-    let (member, patience) = (plan.addresses.join.clone(), plan.timeout);
-    let folder = plan.folder.clone();
-    let (service, Connections { peers, .. }) = launch(plan).await?;
+/// Starts a node, and waits until it has bootstrapped alone or joined its cluster, if it must do either.
+pub(crate) async fn start<M: StateMachine + Send>(
+    config: NodeConfig<M>,
+) -> Result<Service<M>, Stop> {
+    let (member, patience) = (config.network.join.clone(), config.timeout);
+    let store_dir = config.store_dir.clone();
+    let (service, Connections { peers, .. }) = launch(config).await?;
     if peers.identity.waits_to_bootstrap_alone() {
         let mut status = service.status.clone();
         if status.wait_for(|it| it.has_vote).await.is_err() {
             return Err(service.stopped().await);
         }
     }
-    // A node can have the whole log and no vote, if its last process ended while it joined.
+    // A node can have the whole log and still be a learner, if its previous process died while it was joining.
     let Some(member) = member.filter(|_| !service.status().has_vote) else {
         return Ok(service);
     };
     let joined = tokio::select! {
-        joined = join(&peers, &service.status, &folder, &member, patience) => joined,
+        joined = join(&peers, &service.status, &store_dir, &member, patience) => joined,
         stop = service.stopped() => Err(stop),
     };
     if joined.is_err() {
-        // The caller may try again at once, with the same folder and port.
+        // Release the data directory and the port, because the caller may retry at once.
         let _ = service.inbox.send(Input::End);
         service.stopped().await;
     }
     joined.map(|()| service)
 }
 
-fn begin<M: StateMachine + Send>(
-    plan: Plan<M>,
+/// The channels between a node and the rest of the process.
+struct Channels<M> {
     inbox: Sender<Input<M>>,
     inputs: Receiver<Input<M>>,
     status: watch::Sender<Status>,
+}
+
+/// An open store, and the engine that has restarted from it.
+struct Restarted<M> {
+    store: Box<dyn Store>,
+    engine: Engine<M, Payload>,
+    poison_recovery: PoisonRecovery,
+    /// The membership at the end of the log, including entries that may not be committed.
+    membership: Membership,
+    last_index: u64,
+}
+
+/// The handles to a node's other threads.
+struct Threads<M> {
+    network: Network,
+    connections: Connections<M>,
+    backend: Box<dyn Backend<M>>,
+    disk: Disk,
+}
+
+fn create_node<M: StateMachine + Send>(
+    config: NodeConfig<M>,
+    channels: Channels<M>,
 ) -> Result<(Node<M>, Connections<M>), Stop> {
-    let Plan {
-        mut addresses,
-        mut options,
-        open,
-        allows_bootstrap,
-        folder,
-        dialect,
-        record,
-        mut watching,
-        readers,
-        ..
-    } = plan;
-    let (id, nodes) = (addresses.id, addresses.nodes.clone());
-    let (store, stored) = open()?;
-    let damaged = |error: &dyn std::fmt::Display| {
-        let text = format!("the store of node {id} cannot be used: {error}. {DAMAGED}");
-        Stop::store(text)
+    let (mut network, mut watching) = (config.network, config.watching);
+    let (id, store_dir, is_custom) = (network.id, config.store_dir, config.dialect.is_some());
+    let mut restarted = open_store(id, config.open, config.options, &store_dir)?;
+    advertise_address(&mut network, is_custom, &mut restarted)?;
+    let Restarted {
+        store,
+        mut engine,
+        poison_recovery,
+        membership,
+        last_index,
+    } = restarted;
+    let node = engine.replica().node();
+    start_recording(&mut watching, config.record, &network, node)?;
+    // Before the bootstrap, so that the history shows a single node taking the lead.
+    let diagnostics = Diagnostics::new(node, 0);
+
+    let bootstrap = decide_bootstrap(
+        &network,
+        &store_dir,
+        node,
+        is_custom,
+        config.allows_bootstrap,
+    )?;
+    let initial_cluster = bootstrap_if_isolated(&bootstrap, &network, &mut engine);
+
+    let own = (id, network.address.clone(), store.identity());
+    let inbox = channels.inbox.clone();
+    let on_refusal = move |refusal| drop(inbox.send(Input::Refused(refusal)));
+    let mut identity = Identity::new(
+        own,
+        M::SERVICE_NAME,
+        membership.clone(),
+        initial_cluster,
+        on_refusal,
+    );
+    identity.dialect = config.dialect;
+    let witnesses = network.witnesses.clone();
+    let Threads {
+        network,
+        connections,
+        backend,
+        disk,
+    } = start_threads(
+        network,
+        identity,
+        config.readers,
+        store,
+        &store_dir,
+        &mut engine,
+        &channels,
+    )?;
+
+    let node = Node {
+        engine,
+        started: Instant::now(),
+        inbox: channels.inputs,
+        disk,
+        backend,
+        maintenance: LoggedMaintenance::new(poison_recovery),
+        diagnostics,
+        gauges: Gauges::start(network.links.runtime()),
+        witness_links: WitnessLinks::new(witnesses, witness_task::spawner(connections.clone())),
+        network,
+        address_book: AddressBook::new(membership, last_index),
+        status: channels.status,
+        pending_calls: HashMap::new(),
+        last_steps: Vec::new(),
+        requests: RequestCounts::default(),
+        shutdown: None,
+        stale_reads: Vec::new(),
+        exports: Vec::new(),
+        bootstrap,
+        discovery_problems: Vec::new(),
+        watching,
+        work: Work::default(),
     };
-    let identity = store.identity();
+    Ok((node, connections))
+}
+
+/// Opens the store, and restarts the engine from it.
+fn open_store<M: StateMachine>(
+    id: u64,
+    open: Open,
+    mut options: Options,
+    store_dir: &Path,
+) -> Result<Restarted<M>, Stop> {
+    let (store, stored) = open()?;
     options.driver.has_copy = true;
     options.driver.guard = Some(panic_guard::guard);
     let engine = Engine::restart(NodeId::new(id), M::default(), options, stored, 0);
-    let mut engine = engine.map_err(|error| damaged(&error))?;
-    let log = engine.replica().node().log();
-    let [first, last] = [log.snapshot_position(), log.last_position()].map(|it| it.index.get());
-    let notes = panic_guard::prepare(&folder, first, last);
-    let notes = notes.map_err(|error| Stop::store(failure(&error.into())))?;
-    let healing =
-        Healing::new(&mut engine, &notes.panicked).with_never_applied(notes.never_applied);
+    let mut engine = engine.map_err(|error| {
+        Stop::store(format!(
+            "the store of node {id} cannot be used: {error}. {DAMAGED}"
+        ))
+    })?;
 
+    let log = engine.replica().node().log();
+    let [snapshot_index, last_index] =
+        [log.snapshot_position(), log.last_position()].map(|it| it.index.get());
+    let panics = panic_guard::prepare(store_dir, snapshot_index, last_index);
+    let panics = panics.map_err(|error| Stop::store(failure(&error.into())))?;
+    let poison_recovery =
+        PoisonRecovery::new(&mut engine, &panics.panicked).with_never_applied(panics.never_applied);
+
+    // The membership is at the start of a snapshot.
     let len = engine.replica().snapshot().map_or(0, Snapshot::len);
     let len = usize::try_from(len).unwrap_or(usize::MAX).min(MAX_ROSTER);
-    let snapshot = store.snapshot().and_then(|mut it| it.read(0, len));
-    let roster = roster_in_log(
-        engine.replica(),
-        &snapshot.map_err(|error| Stop::store(failure(&error)))?,
-    );
-    let has_peers = engine.replica().node().peers().next().is_some();
-    if addresses.own.is_empty() && has_peers && dialect.is_none() {
-        addresses.own = roster
-            .get(id)
-            .map(|it| it.address.clone())
-            .unwrap_or_default();
-        if addresses.own.is_empty() && addresses.listen.is_none() {
+    let head = store.snapshot().and_then(|mut it| it.read(0, len));
+    let head = head.map_err(|error| Stop::store(failure(&error)))?;
+    let membership = membership_in_log(engine.replica(), &head);
+    Ok(Restarted {
+        store,
+        engine,
+        poison_recovery,
+        membership,
+        last_index,
+    })
+}
+
+/// Tells the engine which address to advertise. A member without a configured address keeps the one in the membership.
+fn advertise_address<M: StateMachine>(
+    network: &mut NetworkConfig,
+    is_custom: bool,
+    restarted: &mut Restarted<M>,
+) -> Result<(), Stop> {
+    let id = network.id;
+    let has_peers = restarted.engine.replica().node().peers().next().is_some();
+    if network.address.is_empty() && has_peers && !is_custom {
+        let member = restarted.membership.get(id);
+        network.address = member.map(|it| it.address.clone()).unwrap_or_default();
+        if network.address.is_empty() && network.listen.is_none() {
             return Err(Stop::usage(format!(
                 "the other nodes cannot reach node {id}: start it with `address`"
             )));
         }
     }
-    if !addresses.own.is_empty() {
-        engine.set_about(About {
-            address: addresses.own.clone(),
-            store: identity,
+    if !network.address.is_empty() {
+        restarted.engine.set_node_info(NodeInfo {
+            address: network.address.clone(),
+            store: restarted.store.identity(),
         });
     }
-    let node = engine.replica().node();
-    if let Some(file) = record {
-        // A node that joins does not know yet how many recordings must fit together.
-        let count = nodes
+    Ok(())
+}
+
+/// Opens the recordings for the visualizer, if any, and records the node's start.
+fn start_recording(
+    watching: &mut Recorders,
+    file: Option<PathBuf>,
+    network: &NetworkConfig,
+    node: &raftbare::Node,
+) -> Result<(), Stop> {
+    if let Some(file) = file {
+        // The recordings of all nodes share one size limit. A joining node does not know the size of its cluster yet.
+        let count = network
+            .initial_cluster
             .len()
             .max(node.config().voters.len())
-            .max(addresses.join.as_ref().map_or(1, |_| 5));
+            .max(network.join.as_ref().map_or(1, |_| 5));
         let cannot = |error| Stop::usage(format!("cannot record to {}: {error}", file.display()));
         watching
             .recorders
@@ -190,99 +325,109 @@ fn begin<M: StateMachine + Send>(
     }
     watching.find_watcher()?;
     watching.record(|it| it.note(node, Did::Start, None));
-    let is_new = node.config().unique_nodes().next().is_none() && !join::has_begun(&folder);
-    // Before a node that is alone takes the lead.
-    let explaining = Explaining::new(node, 0);
-    // A custom node without `first_nodes` waits until it is added.
-    let may_bootstrap =
-        is_new && addresses.join.is_none() && (dialect.is_none() || !nodes.is_empty());
-    if may_bootstrap && !allows_bootstrap {
-        return Err(bootstrap::forbidden(id, &folder));
-    }
-    let mut configured = addresses.nodes.clone();
-    configured
-        .entry(addresses.id)
-        .or_insert_with(|| addresses.own.clone());
-    let has_join = addresses.join.is_some();
-    let bootstrap = Bootstrap::new(configured, has_join, &folder, node, may_bootstrap);
-    let mut first_nodes = bootstrap.initial_cluster().cloned();
-    // No other node can reach a node without a port.
-    if nodes.is_empty()
-        && addresses.own.is_empty()
-        && addresses.listen.is_none()
-        && first_nodes.take().is_some()
-    {
-        engine.found(&[NodeId::new(id)]);
-        info!("creates a cluster of this node alone");
-    }
-    let card = (id, addresses.own.clone(), identity);
-    let refused = inbox.clone();
-    let refuse = move |refusal| drop(refused.send(Input::Refused(refusal)));
-    let mut identity = Identity::new(card, M::SERVICE_NAME, roster.clone(), first_nodes, refuse);
-    identity.dialect = dialect;
+    Ok(())
+}
 
-    let witnesses = addresses.witnesses.clone();
+/// Decides whether this node may take part in bootstrapping a cluster. Fails if it would, but that is not allowed.
+fn decide_bootstrap(
+    network: &NetworkConfig,
+    store_dir: &Path,
+    node: &raftbare::Node,
+    is_custom: bool,
+    is_allowed: bool,
+) -> Result<Bootstrap, Stop> {
+    let is_new = node.config().unique_nodes().next().is_none() && !join::has_started(store_dir);
+    let has_join = network.join.is_some();
+    // A custom node without `first_nodes` waits until an operator adds it.
+    let waits_for_operator = is_custom && network.initial_cluster.is_empty();
+    let may_bootstrap = is_new && !has_join && !waits_for_operator;
+    if may_bootstrap && !is_allowed {
+        return Err(bootstrap::forbidden(network.id, store_dir));
+    }
+    let mut configured = network.initial_cluster.clone();
+    configured
+        .entry(network.id)
+        .or_insert_with(|| network.address.clone());
+    Ok(Bootstrap::new(
+        configured,
+        has_join,
+        store_dir,
+        node,
+        may_bootstrap,
+    ))
+}
+
+/// Bootstraps at once if this node has no listener, because then no existing cluster can claim it.
+///
+/// Returns the initial cluster if its bootstrap is left to peer discovery.
+fn bootstrap_if_isolated<M: StateMachine>(
+    bootstrap: &Bootstrap,
+    network: &NetworkConfig,
+    engine: &mut Engine<M, Payload>,
+) -> Option<BTreeMap<u64, String>> {
+    let initial_cluster = bootstrap.initial_cluster()?;
+    if network.initial_cluster.is_empty() && network.address.is_empty() && network.listen.is_none()
+    {
+        engine.bootstrap(&[NodeId::new(network.id)]);
+        info!("bootstrapping a single-node cluster");
+        return None;
+    }
+    Some(initial_cluster.clone())
+}
+
+/// Starts the network thread, the backend and the disk thread, in this order.
+fn start_threads<M: StateMachine + Send>(
+    config: NetworkConfig,
+    identity: Identity,
+    readers: ReadSharing<M>,
+    store: Box<dyn Store>,
+    store_dir: &Path,
+    engine: &mut Engine<M, Payload>,
+    Channels { inbox, status, .. }: &Channels<M>,
+) -> Result<Threads<M>, Stop> {
+    let id = config.id;
     let (network, connections) = Network::start(
-        addresses,
+        config,
         Arc::new(identity),
         inbox.clone(),
         status.subscribe(),
         readers,
     )?;
-    // A custom store need not be a folder.
-    let scratch = folder
-        .parent()
-        .filter(|_| !folder.is_dir())
-        .unwrap_or(&folder);
-    let around = Surroundings {
+    // A custom store can be a single file.
+    let parent = store_dir.parent().filter(|_| !store_dir.is_dir());
+    let context = BackendContext {
         id,
-        folder: scratch.into(),
+        store_dir: parent.unwrap_or(store_dir).into(),
         peers: network.peers.clone(),
         inbox: inbox.clone(),
     };
-    let keeper = keeper_of::<M>()(around, &mut engine)?;
+    let backend = backend_of::<M>()(context, engine)?;
+    let inbox = inbox.clone();
     let report = move |done| drop(inbox.send(Input::Done(Box::new(done))));
     let disk = Disk::start::<Replicated<M>>(id, store, network.links.clone(), report);
-    let node = Node {
-        engine,
-        started: Instant::now(),
-        inbox: inputs,
-        disk: disk.map_err(|error| Stop::no_thread(&error))?,
-        keeper,
-        upkeep: Upkeep::new(healing),
-        explaining,
-        gauges: Gauges::start(network.links.runtime()),
-        lines: Lines::new(witnesses, witness_task::spawner(connections.clone())),
+    let disk = disk.map_err(|error| Stop::no_thread(&error))?;
+    Ok(Threads {
         network,
-        directory: Directory::new(roster, last),
-        status,
-        waiting: HashMap::new(),
-        last_steps: Vec::new(),
-        requests: RequestCounts::default(),
-        leaving: None,
-        peeks: Vec::new(),
-        exports: Vec::new(),
-        bootstrap,
-        scouted: Vec::new(),
-        watching,
-        work: Work::default(),
-    };
-    Ok((node, connections))
+        connections,
+        backend,
+        disk,
+    })
 }
 
-fn keeper_of<M: StateMachine + Send>() -> Start<M> {
+/// Returns the constructor of the backend that `M` names, or else that of the memory backend.
+fn backend_of<M: StateMachine + Send>() -> StartBackend<M> {
     let external = M::EXTERNAL.and_then(|it| (it.keeper)().downcast().ok());
-    external.map_or(Memory::start, |it| *it)
+    external.map_or(MemoryBackend::start, |it| *it)
 }
 
-/// Runs a node. When this returns, its store and its port are closed.
-fn run_to_its_end<M: StateMachine + Send>(mut node: Node<M>) -> Stop {
+/// Runs a node until it stops. On return, its store and its listeners are closed.
+fn run_until_stopped<M: StateMachine + Send>(mut node: Node<M>) -> Stop {
     let stop = catch_unwind(AssertUnwindSafe(|| node.run())).unwrap_or_else(|panic| {
         let text = text_of(&*panic);
         Stop::failed(format!("the state machine has panicked: {text}"))
     });
     node.status.send_modify(Status::stop);
-    node.keeper.close(&mut node.engine);
+    node.backend.close(&mut node.engine);
     drop(node);
     info!(reason = %stop, "the node has stopped");
     stop

@@ -1,4 +1,4 @@
-//! [`Line`]: the task that carries the messages of one witness, monitors its health, and adds it to the cluster.
+//! [`WitnessTask`]: the task that carries the messages of one witness, monitors its health, and adds it to the cluster.
 
 use std::collections::BTreeSet;
 use std::future::pending;
@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use raftbare::NodeId;
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Change, Standing};
+use raftbare_service::engine::{Change, MemberState};
 use raftbare_service::witness::{Card, Engine, Frame, Seat};
 use tokio::sync::mpsc::Receiver;
 use tokio::task::JoinSet;
@@ -17,7 +17,8 @@ use tokio::time::{MissedTickBehavior, interval, sleep};
 use tracing::{info, warn};
 
 use crate::cluster::witness_links::{
-    Place, RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED, Seen, Spawn, Verdict, Wire,
+    RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED, SpawnTask, Verdict, WitnessEndpoint,
+    WitnessReport, WitnessStream,
 };
 use crate::inbox::Input;
 use crate::rpc::connection::Connections;
@@ -25,36 +26,36 @@ use crate::util::tasks::task;
 use crate::{Problem, Role};
 
 /// A witness that answers no ping for this long is unreachable, and its link is reopened.
-const SILENCE: Duration = Duration::from_secs(3);
-const PAUSE: Duration = Duration::from_millis(100);
+const PING_TIMEOUT: Duration = Duration::from_secs(3);
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// Returns the function that spawns witness tasks on the network thread.
-pub(crate) fn spawner<M: StateMachine + Send>(node: Connections<M>) -> Spawn {
-    Arc::new(move |id, place, calls| {
-        let line = Line {
+pub(crate) fn spawner<M: StateMachine + Send>(node: Connections<M>) -> SpawnTask {
+    Arc::new(move |id, endpoint, outgoing| {
+        let link = WitnessTask {
             node: node.clone(),
             id,
-            place,
-            calls,
-            heard: Instant::now(),
+            endpoint,
+            outgoing,
+            last_heard: Instant::now(),
             waiting_since: None,
             adding: JoinSet::new(),
             waits_for: None,
             logged: BTreeSet::new(),
         };
         let runtime = node.peers.links.runtime();
-        runtime.spawn(task(line.run())).abort_handle()
+        runtime.spawn(task(link.run())).abort_handle()
     })
 }
 
-struct Line<M> {
+struct WitnessTask<M> {
     node: Connections<M>,
     id: u64,
-    place: Place,
+    endpoint: WitnessEndpoint,
     /// Raft messages from the node to the witness.
-    calls: Receiver<Vec<u8>>,
+    outgoing: Receiver<Vec<u8>>,
     /// When the witness last answered a ping.
-    heard: Instant,
+    last_heard: Instant,
     /// When the witness first answered without being a member.
     waiting_since: Option<Instant>,
     /// The attempt to add the witness, if one is running. Its error is the ID of a server that may not support witnesses.
@@ -65,44 +66,44 @@ struct Line<M> {
     logged: BTreeSet<String>,
 }
 
-impl<M: StateMachine + Send> Line<M> {
+impl<M: StateMachine + Send> WitnessTask<M> {
     async fn run(mut self) {
         loop {
-            let Err(error) = self.talk().await;
+            let Err(error) = self.run_link().await;
             self.log(error.to_string());
-            if self.heard.elapsed() >= SILENCE {
+            if self.last_heard.elapsed() >= PING_TIMEOUT {
                 let node = NodeId::new(self.id);
-                self.report(Seen {
+                self.report(WitnessReport {
                     problem: Some(Problem::Unreachable { node }),
-                    ..Seen::default()
+                    ..WitnessReport::default()
                 });
             }
-            sleep(PAUSE).await;
+            sleep(RETRY_PAUSE).await;
         }
     }
 
     /// Opens the link, and uses it until it fails.
-    async fn talk(&mut self) -> io::Result<std::convert::Infallible> {
-        let mut wire = self.place.open(self.node.tls.as_ref()).await?;
-        while self.calls.try_recv().is_ok() {}
+    async fn run_link(&mut self) -> io::Result<std::convert::Infallible> {
+        let mut stream = self.endpoint.open(self.node.tls.as_ref()).await?;
+        while self.outgoing.try_recv().is_ok() {}
         let (server, opened) = (self.node.identity.id(), Instant::now());
         let mut pings = interval(Duration::from_millis(Engine::PING_MS));
         pings.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
-                Some(call) = self.calls.recv() => {
-                    wire.send(&Frame::Call(call).encode(self.store(), server)).await?;
+                Some(message) = self.outgoing.recv() => {
+                    stream.send(&Frame::Call(message).encode(self.store(), server)).await?;
                 }
                 _ = pings.tick() => {
-                    if self.heard.max(opened).elapsed() >= SILENCE {
-                        return Err(self.place.silence());
+                    if self.last_heard.max(opened).elapsed() >= PING_TIMEOUT {
+                        return Err(self.endpoint.timeout_error());
                     }
                     let store = self.store();
-                    wire.send(&Frame::Ping { server, store }.encode(store, server)).await?;
+                    stream.send(&Frame::Ping { server, store }.encode(store, server)).await?;
                 }
-                frame = wire.receive() => match frame?.open(self.store(), server) {
-                    Some(Frame::Reply(reply)) => self.node.pass_on(self.id, reply).await,
-                    Some(Frame::Card(card)) => self.take_card(card, &mut wire).await?,
+                frame = stream.receive() => match frame?.open(self.store(), server) {
+                    Some(Frame::Reply(reply)) => self.node.forward_witness_response(self.id, reply).await,
+                    Some(Frame::Card(card)) => self.on_card(card, &mut stream).await?,
                     _ => {}
                 },
             }
@@ -116,20 +117,20 @@ impl<M: StateMachine + Send> Line<M> {
     }
 
     /// Handles the witness's answer to a ping: checks its identity, and reports its health to the node.
-    async fn take_card(&mut self, card: Card, wire: &mut Wire) -> io::Result<()> {
-        self.heard = Instant::now();
+    async fn on_card(&mut self, card: Card, stream: &mut WitnessStream) -> io::Result<()> {
+        self.last_heard = Instant::now();
         let (id, witness) = (self.id, NodeId::new(self.id));
-        let (verdict, standing, cluster) = self.node.identity.with_roster(|roster| {
-            let standing = roster.get(id).map(|it| it.standing);
+        let (verdict, state, cluster) = self.node.identity.with_roster(|membership| {
+            let state = membership.get(id).map(|it| it.standing);
             (
-                Verdict::of(id, card.record, roster),
-                standing,
-                roster.cluster(),
+                Verdict::of(id, card.record, membership),
+                state,
+                membership.cluster(),
             )
         });
-        let mut seen = Seen {
+        let mut report = WitnessReport {
             writes_left: card.writes_left,
-            ..Seen::default()
+            ..WitnessReport::default()
         };
         let troubled = |trouble| {
             Some(Problem::Troubled {
@@ -137,12 +138,12 @@ impl<M: StateMachine + Send> Line<M> {
                 trouble,
             })
         };
-        seen.problem = match verdict {
+        report.problem = match verdict {
             _ if (card.record, card.writes_left) == (None, Some(0)) => {
                 self.log("the board cannot use its flash: type `status` at its console".into());
                 Some(Problem::RefusedBy { node: witness })
             }
-            Verdict::Seated(_) if standing == Some(Standing::Member) => None,
+            Verdict::Seated(_) if state == Some(MemberState::Member) => None,
             Verdict::Erased => {
                 self.log("the witness has no record: it was erased, or this is another one".into());
                 Some(Problem::MemberLostData(witness))
@@ -167,15 +168,15 @@ impl<M: StateMachine + Send> Line<M> {
                 ));
                 Some(Problem::WitnessForeign { witness })
             }
-            _ => self.add(verdict, cluster, wire).await?,
+            _ => self.add(verdict, cluster, stream).await?,
         };
-        if let (Verdict::Seated(_), Some(standing)) = (verdict, standing) {
-            seen.record = card.record.map(|it| it.promises());
-            if standing == Standing::Member && !std::mem::take(&mut self.logged).is_empty() {
-                info!(id, place = %self.place, "the witness answers");
+        if let (Verdict::Seated(_), Some(state)) = (verdict, state) {
+            report.record = card.record.map(|it| it.promises());
+            if state == MemberState::Member && !std::mem::take(&mut self.logged).is_empty() {
+                info!(id, place = %self.endpoint, "the witness answers");
             }
         }
-        self.report(seen);
+        self.report(report);
         Ok(())
     }
 
@@ -184,7 +185,7 @@ impl<M: StateMachine + Send> Line<M> {
         &mut self,
         verdict: Verdict,
         cluster: Option<u64>,
-        wire: &mut Wire,
+        stream: &mut WitnessStream,
     ) -> io::Result<Option<Problem>> {
         let (role, leader) = {
             let status = self.node.status.borrow();
@@ -196,16 +197,17 @@ impl<M: StateMachine + Send> Line<M> {
         let id = self.id;
         match (verdict, cluster) {
             _ if role != Role::Leader => self.waits_for = leader,
-            (Verdict::Former(store), _) => wire.send(&Frame::Leave.encode(store, 0)).await?,
+            (Verdict::Former(store), _) => stream.send(&Frame::Leave.encode(store, 0)).await?,
             (Verdict::Free, Some(cluster)) => {
                 let store = RandomState::new().hash_one(()).max(1);
-                wire.send(&Frame::Offer(Seat { cluster, id, store }).encode(0, 0))
+                stream
+                    .send(&Frame::Offer(Seat { cluster, id, store }).encode(0, 0))
                     .await?;
             }
             (Verdict::Seated(store), _) if self.adding.is_empty() => {
-                let (node, address) = (self.node.clone(), self.place.for_roster());
+                let (node, address) = (self.node.clone(), self.endpoint.member_address());
                 self.adding.spawn(task(async move {
-                    node.check_servers().await?;
+                    node.check_witness_support().await?;
                     match node
                         .change(Change::Add { id, address, store }, pending::<()>())
                         .await
@@ -219,18 +221,19 @@ impl<M: StateMachine + Send> Line<M> {
             }
             _ => {}
         }
-        let has_lasted = self.waiting_since.get_or_insert(self.heard).elapsed() >= SILENCE;
+        let has_lasted =
+            self.waiting_since.get_or_insert(self.last_heard).elapsed() >= PING_TIMEOUT;
         let node = self.waits_for.filter(|_| has_lasted).map(NodeId::new);
         Ok(node.map(|node| Problem::WitnessWaits { node }))
     }
 
-    fn report(&self, seen: Seen) {
-        let _ = self.node.inbox.send(Input::Witnessed(self.id, seen));
+    fn report(&self, report: WitnessReport) {
+        let _ = self.node.inbox.send(Input::Witnessed(self.id, report));
     }
 
     fn log(&mut self, reason: String) {
         if !self.logged.contains(&reason) {
-            warn!(id = self.id, place = %self.place, %reason, "cannot use the witness");
+            warn!(id = self.id, place = %self.endpoint, %reason, "cannot use the witness");
             self.logged.insert(reason);
         }
     }

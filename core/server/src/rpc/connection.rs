@@ -33,7 +33,7 @@ use crate::net::stream::Stream;
 use crate::net::tls::Tls;
 use crate::protocol::format::Format;
 use crate::protocol::{Members, Request};
-use crate::rpc::read_sharing::Readers;
+use crate::rpc::read_sharing::ReadSharing;
 use crate::util::queue_limit::QueueLimit;
 
 mod membership;
@@ -49,13 +49,14 @@ pub(crate) struct Connections<M> {
     pub(crate) inbox: Sender<Input<M>>,
     pub(crate) status: watch::Receiver<Status>,
     /// Backpressure for frames from peers.
-    room: QueueLimit,
+    frame_limit: QueueLimit,
+    /// Batches the calls of clients on their way to the inbox.
     pub(crate) calls: Batcher<(Call, Then<M>)>,
     /// Backpressure for client requests other than queries.
-    pub(crate) questions: QueueLimit,
+    pub(crate) request_limit: QueueLimit,
     /// Backpressure for queries.
-    pub(crate) queries: QueueLimit,
-    pub(crate) readers: Arc<Readers<M>>,
+    pub(crate) query_limit: QueueLimit,
+    pub(crate) readers: Arc<ReadSharing<M>>,
     pub(crate) max_frame: usize,
     pub(crate) tls: Option<Tls>,
     pub(crate) refusals: RefusalLog,
@@ -70,10 +71,10 @@ impl<M> Clone for Connections<M> {
             peers: self.peers.clone(),
             inbox: self.inbox.clone(),
             status: self.status.clone(),
-            room: self.room.clone(),
+            frame_limit: self.frame_limit.clone(),
             calls: self.calls.clone(),
-            questions: self.questions.clone(),
-            queries: self.queries.clone(),
+            request_limit: self.request_limit.clone(),
+            query_limit: self.query_limit.clone(),
             readers: self.readers.clone(),
             max_frame: self.max_frame,
             tls: self.tls.clone(),
@@ -90,7 +91,7 @@ impl<M: StateMachine + Send> Connections<M> {
         status: watch::Receiver<Status>,
         max_frame: usize,
         tls: Option<Tls>,
-        readers: Readers<M>,
+        readers: ReadSharing<M>,
     ) -> Self {
         let calls = inbox.clone();
         Self {
@@ -100,9 +101,9 @@ impl<M: StateMachine + Send> Connections<M> {
             calls: Batcher::new(move |all| drop(calls.send(Input::Calls(all)))),
             inbox,
             status,
-            room: QueueLimit::new(),
-            questions: QueueLimit::new(),
-            queries: QueueLimit::new(),
+            frame_limit: QueueLimit::new(),
+            request_limit: QueueLimit::new(),
+            query_limit: QueueLimit::new(),
             readers: Arc::new(readers),
             max_frame,
             tls,
@@ -115,22 +116,22 @@ impl<M: StateMachine + Send> Connections<M> {
     pub(crate) async fn serve(
         self,
         stream: TcpStream,
-        greeting: ConnectionPermit,
+        handshake_permit: ConnectionPermit,
     ) -> io::Result<()> {
         let from = stream.peer_addr()?.ip();
-        let greeted = self.greet(stream).await;
-        let greeted = greeted.and_then(|(stream, hello)| Ok((stream, decode(&hello)?)));
-        let (stream, hello) = greeted.inspect_err(|error| {
+        let handshake = self.read_hello(stream).await;
+        let handshake = handshake.and_then(|(stream, hello)| Ok((stream, decode(&hello)?)));
+        let (stream, hello) = handshake.inspect_err(|error| {
             if error.kind() == io::ErrorKind::InvalidData {
                 self.refusals.log(from, error);
             }
         })?;
-        drop(greeting);
-        self.welcome_and_serve(stream, hello, from).await
+        drop(handshake_permit);
+        self.finish_handshake_and_serve(stream, hello, from).await
     }
 
     /// Responds to the handshake, and serves the connection unless it is refused.
-    pub(crate) async fn welcome_and_serve(
+    pub(crate) async fn finish_handshake_and_serve(
         &self,
         mut stream: BufReader<Stream>,
         (hello, details): (Hello, Option<Details>),
@@ -138,12 +139,12 @@ impl<M: StateMachine + Send> Connections<M> {
     ) -> io::Result<()> {
         self.report_claim(&hello, details.as_ref());
         // Peers need no connection permit, so clients cannot lock them out.
-        let place = match hello {
+        let permit = match hello {
             Hello::Client => self.clients.take(),
             _ => None,
         };
         let welcome = match hello {
-            Hello::Client if place.is_none() => Err(Refusal::Full(self.identity.id())),
+            Hello::Client if permit.is_none() => Err(Refusal::Full(self.identity.id())),
             _ => self.welcome(&hello, details.as_ref()),
         };
         let (mut own, is_old) = (self.identity.details(), details.is_none());
@@ -159,9 +160,9 @@ impl<M: StateMachine + Send> Connections<M> {
         }
         write_value(&mut stream, &(&welcome, own), MAX_GREETING).await?;
         match (welcome, hello) {
-            (Ok(_), Hello::Node { card, .. }) => self.take_frames(stream, card).await,
-            (Ok(_), Hello::Join(card)) => self.add(stream, card, is_old).await,
-            (Ok(_), Hello::Client) => self.take_questions(stream, is_old).await,
+            (Ok(_), Hello::Node { card: peer, .. }) => self.forward_frames(stream, peer).await,
+            (Ok(_), Hello::Join(peer)) => self.add(stream, peer, is_old).await,
+            (Ok(_), Hello::Client) => self.serve_requests(stream, is_old).await,
             (Ok(_), Hello::Reserved | Hello::Witness) => Ok(()),
             (Err(refusal), _) => {
                 self.refusals.log(from, &refusal);
@@ -173,21 +174,21 @@ impl<M: StateMachine + Send> Connections<M> {
     /// Notifies the node if this handshake shows that another cluster of its service lists it as a member.
     pub(crate) fn report_claim(&self, hello: &Hello, details: Option<&Details>) {
         let service = details.map_or("", |it| &it.service);
-        if let Hello::Node { to, card } = hello
+        if let Hello::Node { to, card: peer } = hello
             && *to == self.identity.id()
-            && card.cluster.is_some()
+            && peer.cluster.is_some()
             && match self.identity.info().cluster {
                 None => self.identity.waits_to_bootstrap_alone(),
-                own => own != card.cluster,
+                own => own != peer.cluster,
             }
             && self.identity.check_service(service).is_ok()
         {
-            let _ = self.inbox.send(Input::Claimed(card.id));
+            let _ = self.inbox.send(Input::Claimed(peer.id));
         }
     }
 
     /// Reads the first frame of the handshake.
-    pub(crate) async fn greet(
+    pub(crate) async fn read_hello(
         &self,
         stream: TcpStream,
     ) -> io::Result<(BufReader<Stream>, Vec<u8>)> {
@@ -205,12 +206,12 @@ impl<M: StateMachine + Send> Connections<M> {
                 return Err(Refusal::OtherNode { expected, found });
             }
             // A witness never connects to a server, so it can join a server that has no address.
-            Hello::Join(card)
-                if own.address.is_empty() && !card.address.starts_with(Member::WITNESS) =>
+            Hello::Join(peer)
+                if own.address.is_empty() && !peer.address.starts_with(Member::WITNESS) =>
             {
                 return Err(Refusal::NoAddress(own.id));
             }
-            Hello::Node { card, .. } | Hello::Join(card) => self.identity.check(card)?,
+            Hello::Node { card: peer, .. } | Hello::Join(peer) => self.identity.check(peer)?,
             Hello::Client | Hello::Reserved | Hello::Witness => {}
         }
         Ok(own)
@@ -226,68 +227,70 @@ impl<M: StateMachine + Send> Connections<M> {
     }
 
     /// Forwards a peer's frames to the node, until the connection closes or the membership no longer admits the peer.
-    pub(crate) async fn take_frames(
+    pub(crate) async fn forward_frames(
         &self,
         mut stream: BufReader<Stream>,
-        card: PeerInfo,
+        peer: PeerInfo,
     ) -> io::Result<()> {
         // A peer's own statement of its address overrides all others.
-        self.peers.confirm(card.id, card.address.clone());
+        self.peers.confirm(peer.id, peer.address.clone());
         let mut version = self.identity.version();
         loop {
-            let report = || drop(self.inbox.send(Input::Arriving(NodeId::new(card.id))));
+            let report = || drop(self.inbox.send(Input::Arriving(NodeId::new(peer.id))));
             let mut stream = ProgressReader::new(&mut stream, report);
             let frame = timeout(IDLE, read_frame(&mut stream, self.max_frame)).await??;
-            let place = self.room.take(frame.len()).await;
-            let present = self.identity.version();
-            if version != present {
-                version = present;
-                if let Err(refusal) = self.identity.check(&card) {
+            let permit = self.frame_limit.take(frame.len()).await;
+            let current = self.identity.version();
+            if version != current {
+                version = current;
+                if let Err(refusal) = self.identity.check(&peer) {
                     // The peer learns the reason from its next handshake.
-                    info!(%refusal, "a connection is closed");
+                    info!(%refusal, "closing the connection of a refused peer");
                     return Ok(());
                 }
             }
-            let from = NodeId::new(card.id);
-            if self.inbox.send(Input::Frame(from, frame, place)).is_err() {
+            let from = NodeId::new(peer.id);
+            if self.inbox.send(Input::Frame(from, frame, permit)).is_err() {
                 return Ok(());
             }
         }
     }
 
     /// Forwards the response of a witness to the node.
-    pub(crate) async fn pass_on(&self, from: u64, reply: Vec<u8>) {
-        let place = self.room.take(reply.len()).await;
+    pub(crate) async fn forward_witness_response(&self, from: u64, response: Vec<u8>) {
+        let permit = self.frame_limit.take(response.len()).await;
         let _ = self
             .inbox
-            .send(Input::Frame(NodeId::new(from), reply, place));
+            .send(Input::Frame(NodeId::new(from), response, permit));
     }
 
     /// Serves the requests of a client, one at a time. `is_old` marks a client from before 0.1.4.
-    async fn take_questions(&self, mut stream: BufReader<Stream>, is_old: bool) -> io::Result<()> {
+    async fn serve_requests(&self, mut stream: BufReader<Stream>, is_old: bool) -> io::Result<()> {
         let (mut sent, max) = (None, self.max_frame);
         loop {
-            let question = timeout(IDLE, read_value(&mut stream, max)).await??;
-            if let Request::Transfer = question {
+            let request = timeout(IDLE, read_value(&mut stream, max)).await??;
+            if let Request::Transfer = request {
                 let state = export(&self.inbox, false).await;
                 return state_transfer::send(&mut stream, state.ok_or(io::ErrorKind::BrokenPipe)??)
                     .await;
             }
-            let reply = self.answer(question, Format::Postcard).await;
-            let reply = if is_old {
-                reply.for_old_client()
+            let response = self.handle_request(request, Format::Postcard).await;
+            let response = if is_old {
+                response.for_old_client()
             } else {
-                reply
+                response
             };
             let version = self.identity.version();
             let members =
                 (!is_old && sent.replace(version) != Some(version)).then(|| self.members());
-            match (reply.head_if_long(), members) {
-                (None, None) => write_value(&mut stream, &reply, max).await?,
-                (None, Some(members)) => write_value(&mut stream, &(reply, members), max).await?,
+            match (response.head_if_long(), members) {
+                (None, None) => write_value(&mut stream, &response, max).await?,
+                (None, Some(members)) => {
+                    write_value(&mut stream, &(response, members), max).await?;
+                }
                 (Some(head), members) => {
                     let members = members.as_ref().map(encode).unwrap_or_default();
-                    write_long(&mut stream, [&head, reply.content(), &members]).await?;
+                    write_long(&mut stream, [&head, response.content(), &members]).await?;
                 }
             }
         }

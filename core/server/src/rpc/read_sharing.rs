@@ -1,4 +1,4 @@
-//! [`Readers`]: the cache and the throttles that all reading clients share, so that reads cost the writes little.
+//! [`ReadSharing`]: the cache and the throttles that all reading clients share, so that reads cost the writes little.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -10,7 +10,7 @@ use crate::protocol::format::{Find, Format};
 use crate::util::lock::lock;
 
 #[derive(Debug)]
-pub(crate) struct Readers<M> {
+pub(crate) struct ReadSharing<M> {
     pub(crate) find: Find<M>,
     /// The budget for queries. It is separate, so that reads of a large state cannot use it up.
     pub(crate) queries: Budget,
@@ -27,9 +27,9 @@ struct Encoded {
     bytes: Result<Arc<Vec<u8>>, String>,
 }
 
-impl<M: Serialize> Readers<M> {
+impl<M: Serialize> ReadSharing<M> {
     /// How long a failure to encode the state, such as an excessive size, stays cached.
-    const REFUSED: Duration = Duration::from_secs(2);
+    const FAILURE_TTL: Duration = Duration::from_secs(2);
 
     pub(crate) fn new(find: Find<M>, percent: u32) -> Self {
         Self {
@@ -43,18 +43,18 @@ impl<M: Serialize> Readers<M> {
     }
 
     /// Returns the cached response, if its state has at least this index or it is a recent failure.
-    pub(crate) fn recall(&self, format: Format, at_least: u64) -> Option<Response> {
+    pub(crate) fn cached(&self, format: Format, at_least: u64) -> Option<Response> {
         let encoded = lock(&self.encoded[format as usize]);
-        let holds = |it: &&Encoded| {
-            it.index >= at_least || (it.bytes.is_err() && it.at.elapsed() < Self::REFUSED)
+        let is_usable = |it: &&Encoded| {
+            it.index >= at_least || (it.bytes.is_err() && it.at.elapsed() < Self::FAILURE_TTL)
         };
-        encoded.as_ref().filter(holds).map(Encoded::reply)
+        encoded.as_ref().filter(is_usable).map(Encoded::response)
     }
 
     /// Encodes the state at this index, and caches the response for other clients.
     pub(crate) fn encode(&self, format: Format, state: &M, index: u64) -> Response {
-        let place = &self.encoded[format as usize];
-        let (old, begun) = (lock(place).take(), Instant::now());
+        let slot = &self.encoded[format as usize];
+        let (old, begun) = (lock(slot).take(), Instant::now());
         drop(old);
         let bytes = format.encode(
             state,
@@ -67,12 +67,12 @@ impl<M: Serialize> Readers<M> {
             at: Instant::now(),
             bytes: bytes.map(Arc::new),
         };
-        lock(place).insert(encoded).reply()
+        lock(slot).insert(encoded).response()
     }
 }
 
 impl Encoded {
-    fn reply(&self) -> Response {
+    fn response(&self) -> Response {
         let index = self.index;
         self.bytes
             .clone()
@@ -85,7 +85,7 @@ impl Encoded {
 pub(crate) struct Budget {
     percent: u32,
     /// The writes per second above which the throttle applies.
-    busy: f64,
+    busy_rate: f64,
     account: Mutex<Account>,
 }
 
@@ -105,7 +105,7 @@ impl Budget {
     const HOLD: Duration = Duration::from_secs(3);
     const SAMPLE: Duration = Duration::from_millis(500);
 
-    fn new(percent: u32, busy: f64) -> Self {
+    fn new(percent: u32, busy_rate: f64) -> Self {
         let at = Instant::now();
         let account = Account {
             debt: Duration::ZERO,
@@ -115,7 +115,7 @@ impl Budget {
         };
         Self {
             percent: percent.max(1),
-            busy,
+            busy_rate,
             account: Mutex::new(account),
         }
     }
@@ -130,7 +130,8 @@ impl Budget {
         let mut account = lock(&self.account);
         let (since, before) = account.sample;
         if now - since >= Self::SAMPLE || applied < before {
-            if applied.saturating_sub(before) as f64 > self.busy * (now - since).as_secs_f64() {
+            if applied.saturating_sub(before) as f64 > self.busy_rate * (now - since).as_secs_f64()
+            {
                 account.busy_until = now + Self::HOLD;
             }
             account.sample = (now, applied);
@@ -175,10 +176,10 @@ mod tests {
 
     #[test]
     fn clients_share_a_state_that_is_new_enough() {
-        let readers = Readers::<u8>::new(find_nothing, 1);
+        let readers = ReadSharing::<u8>::new(find_nothing, 1);
         let first = readers.encode(Format::Postcard, &1, 7);
-        let second = readers.recall(Format::Postcard, 7).unwrap();
+        let second = readers.cached(Format::Postcard, 7).unwrap();
         assert!(std::ptr::eq(first.content(), second.content()));
-        assert!(readers.recall(Format::Postcard, 8).is_none());
+        assert!(readers.cached(Format::Postcard, 8).is_none());
     }
 }

@@ -19,15 +19,15 @@ const MAX_DELAY: Duration = Duration::from_secs(1);
 /// The debt below which reads are not throttled.
 const CREDIT: Duration = Duration::from_secs(1);
 /// The estimated cost of a request, apart from the work on the read copy.
-const PER_QUESTION: Duration = Duration::from_micros(200);
+const PER_REQUEST: Duration = Duration::from_micros(200);
 /// The estimated cost of sending one byte of a response.
 const PER_BYTE: Duration = Duration::from_nanos(3);
 
 impl<M: StateMachine + Send> Connections<M> {
     /// Serves a linearizable read of the whole state. The state is left out if the client already has its index, `known`.
-    pub(crate) async fn fresh_state(&self, known: u64, format: Format) -> Response {
-        if let Some(refusal) = self.refusal(format).await {
-            return refusal;
+    pub(crate) async fn read_state(&self, known: u64, format: Format) -> Response {
+        if let Some(cached_failure) = self.cached_failure(format).await {
+            return cached_failure;
         }
         match self.call(Call::Read, |end| end.applied).await {
             Some(Ok(index)) if index == known => Response::Known,
@@ -38,13 +38,13 @@ impl<M: StateMachine + Send> Connections<M> {
     }
 
     /// Serves a watch of the whole state, by long polling for a state after the index `known`.
-    pub(crate) async fn next_state(&self, known: u64, format: Format) -> Response {
-        if let Some(refusal) = self.refusal(format).await {
-            return refusal;
+    pub(crate) async fn watch_state(&self, known: u64, format: Format) -> Response {
+        if let Some(cached_failure) = self.cached_failure(format).await {
+            return cached_failure;
         }
         // Either this node lags, or the client's state predates a restore. A linearizable read is right in both cases.
         if self.status.borrow().applied < known {
-            return self.fresh_state(known, format).await;
+            return self.read_state(known, format).await;
         }
         let begun = Instant::now();
         match timeout(WATCH, self.index_after(known)).await {
@@ -59,31 +59,31 @@ impl<M: StateMachine + Send> Connections<M> {
     }
 
     /// Repeats a recent failure to encode the state, without any work for the node.
-    async fn refusal(&self, format: Format) -> Option<Response> {
-        let refusal = self.readers.recall(format, u64::MAX)?;
-        self.readers.states.spend(10 * PER_QUESTION);
-        self.pause(&self.readers.states, MAX_DELAY / 10).await;
-        Some(refusal)
+    async fn cached_failure(&self, format: Format) -> Option<Response> {
+        let cached_failure = self.readers.cached(format, u64::MAX)?;
+        self.readers.states.spend(10 * PER_REQUEST);
+        self.throttle(&self.readers.states, MAX_DELAY / 10).await;
+        Some(cached_failure)
     }
 
     /// Returns a state of at least this index.
     async fn state(&self, index: u64, format: Format, max_delay: Duration) -> Response {
-        self.pause(&self.readers.states, max_delay).await;
+        self.throttle(&self.readers.states, max_delay).await;
         // Clients that were throttled together share one encoded state.
         let (readers, index) = (
             self.readers.clone(),
             index.max(self.status.borrow().applied),
         );
         let encode = move |end: End<'_, M>| {
-            let recalled = readers.recall(format, index);
-            recalled.unwrap_or_else(|| readers.encode(format, end.state, end.applied))
+            let cached = readers.cached(format, index);
+            cached.unwrap_or_else(|| readers.encode(format, end.state, end.applied))
         };
-        let reply = match self.readers.recall(format, index) {
-            Some(reply) => reply,
-            None => self.reply(Call::Query { is_fresh: false }, encode).await,
+        let response = match self.readers.cached(format, index) {
+            Some(response) => response,
+            None => self.respond(Call::Query { is_fresh: false }, encode).await,
         };
-        self.readers.states.spend(transport(&reply));
-        reply
+        self.readers.states.spend(transfer_cost(&response));
+        response
     }
 
     pub(crate) async fn query(&self, query: Arc<Vec<u8>>, when: When, format: Format) -> Response {
@@ -95,11 +95,11 @@ impl<M: StateMachine + Send> Connections<M> {
         };
         let mut seen = self.status.borrow().applied;
         // A watch starts with a linearizable read, so that a lagging node cannot go back to an older result.
-        let mut reply = self
+        let mut response = self
             .find(&query, when != When::Old, format, max_delay)
             .await;
-        while matches!(reply, Response::Found { digest, .. } if when == When::Changed(digest)) {
-            drop(reply);
+        while matches!(response, Response::Found { digest, .. } if when == When::Changed(digest)) {
+            drop(response);
             sleep(WATCH_PAUSE).await;
             let left = || WATCH.saturating_sub(begun.elapsed());
             seen = match timeout(left(), self.index_after(seen)).await {
@@ -107,10 +107,10 @@ impl<M: StateMachine + Send> Connections<M> {
                 Ok(None) => return Response::Failed,
                 _ => return self.unchanged(),
             };
-            reply = self.find(&query, false, format, left()).await;
+            response = self.find(&query, false, format, left()).await;
         }
-        self.readers.queries.spend(transport(&reply));
-        reply
+        self.readers.queries.spend(transfer_cost(&response));
+        response
     }
 
     async fn find(
@@ -120,16 +120,16 @@ impl<M: StateMachine + Send> Connections<M> {
         format: Format,
         max_delay: Duration,
     ) -> Response {
-        self.pause(&self.readers.queries, max_delay).await;
+        self.throttle(&self.readers.queries, max_delay).await;
         let (readers, query) = (self.readers.clone(), query.clone());
         let find = move |end: End<'_, M>| {
             let begun = Instant::now();
-            let reply =
+            let response =
                 (readers.find)(end.state, format, &query).map_or_else(Response::Invalid, found);
-            readers.queries.spend(begun.elapsed() + PER_QUESTION);
-            reply
+            readers.queries.spend(begun.elapsed() + PER_REQUEST);
+            response
         };
-        self.reply(Call::Query { is_fresh }, find).await
+        self.respond(Call::Query { is_fresh }, find).await
     }
 
     /// Waits until the applied index exceeds `known`. Returns `None` if this node has stopped or is excluded from its
@@ -152,7 +152,7 @@ impl<M: StateMachine + Send> Connections<M> {
             .map_or(Response::Failed, |_| Response::Known)
     }
 
-    async fn pause(&self, budget: &Budget, max: Duration) {
+    async fn throttle(&self, budget: &Budget, max: Duration) {
         // Watches are throttled earlier and for longer, which leaves budget for occasional reads.
         let credit = if max > MAX_DELAY { CREDIT / 10 } else { CREDIT };
         let debt = budget.debt(self.status.borrow().applied, Instant::now());
@@ -172,6 +172,6 @@ fn found(bytes: Vec<u8>) -> Response {
     }
 }
 
-fn transport(reply: &Response) -> Duration {
-    PER_BYTE * u32::try_from(reply.content().len()).unwrap_or(u32::MAX)
+fn transfer_cost(response: &Response) -> Duration {
+    PER_BYTE * u32::try_from(response.content().len()).unwrap_or(u32::MAX)
 }

@@ -12,11 +12,11 @@ use crate::protocol::{MAX_CONTENT, Request, Response};
 use crate::rpc::connection::Connections;
 
 impl<M: StateMachine + Send> Connections<M> {
-    pub(crate) async fn answer(&self, question: Request, format: Format) -> Response {
+    pub(crate) async fn handle_request(&self, request: Request, format: Format) -> Response {
         if let Some(problem) = exclusion(&self.status.borrow()) {
             return Response::Excluded(problem.to_string());
         }
-        match question {
+        match request {
             Request::Write {
                 session,
                 number,
@@ -30,21 +30,21 @@ impl<M: StateMachine + Send> Connections<M> {
                     command,
                 };
                 let answer = |end: End<'_, M>| failed_command::open::<M>(end.answer);
-                let reply =
+                let response =
                     move |end: End<'_, M>| answer(end).map_or_else(Response::Invalid, written);
-                self.reply(Call::ClientWrite(write), reply).await
+                self.respond(Call::ClientWrite(write), response).await
             }
             Request::Read { .. } | Request::Watch { .. } if M::EXTERNAL.is_some() => {
                 Response::Invalid(
                     "the state is a database, and is not sent as a whole: use a query".into(),
                 )
             }
-            Request::Read { known } => self.fresh_state(known, format).await,
-            Request::Watch { known } => self.next_state(known, format).await,
+            Request::Read { known } => self.read_state(known, format).await,
+            Request::Watch { known } => self.watch_state(known, format).await,
             Request::Query { when, query } => self.query(query, when, format).await,
             Request::End { session, open_from } => {
                 visit(&self.inbox, move |it| {
-                    it.engine.drop_answers(session, open_from, it.now_ms);
+                    it.engine.acknowledge(session, open_from, it.now_ms);
                 })
                 .await;
                 Response::Known
@@ -54,7 +54,7 @@ impl<M: StateMachine + Send> Connections<M> {
         }
     }
 
-    pub(crate) async fn reply(
+    pub(crate) async fn respond(
         &self,
         call: Call,
         then: impl FnOnce(End<'_, M>) -> Response + Send + 'static,
@@ -70,19 +70,19 @@ impl<M: StateMachine + Send> Connections<M> {
         then: impl FnOnce(End<'_, M>) -> T + Send + 'static,
     ) -> Option<Result<T, Error>> {
         // Queries that pile up behind a slow query must not use up the permits for writes.
-        let room = if matches!(call, Call::Query { .. }) {
-            &self.queries
+        let limit = if matches!(call, Call::Query { .. }) {
+            &self.query_limit
         } else {
-            &self.questions
+            &self.request_limit
         };
-        let place = room.take(0).await;
+        let permit = limit.take(0).await;
         let (sender, answer) = oneshot::channel();
         let then = move |end: Result<End<'_, M>, Error>| {
             let end = end.map(then);
             let last_step = move || {
                 // The client may have disconnected.
                 let _ = sender.send(end);
-                drop(place);
+                drop(permit);
             };
             Some(Box::new(last_step) as LastStep)
         };

@@ -29,7 +29,7 @@ use origins::Origins;
 use whole_frames::WholeFrames;
 
 /// The most requests in flight on one connection. Further requests wait.
-const QUESTIONS: usize = 64;
+const MAX_IN_FLIGHT: usize = 64;
 /// The most bytes of a response in one message, if the client accepts parts.
 const PART: usize = 16 << 10;
 
@@ -42,7 +42,7 @@ pub(crate) struct Web {
 
 /// A request, and the ID that its response echoes. The field names are part of the wire format.
 #[derive(Debug, Deserialize)]
-struct Numbered<A> {
+struct Envelope<A> {
     id: u64,
     ask: A,
     /// Whether a long response may be split into [`parts`].
@@ -50,10 +50,10 @@ struct Numbered<A> {
     parts: bool,
 }
 
-/// See [`Request`].
+/// The JSON form of a [`Request`].
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
-enum Ask<C> {
+enum JsonRequest<C> {
     Write {
         session: u64,
         number: u64,
@@ -93,15 +93,15 @@ impl<M: StateMachine + Send> Connections<M> {
     pub(crate) async fn serve_web(
         self,
         mut stream: TcpStream,
-        greeting: ConnectionPermit,
+        handshake_permit: ConnectionPermit,
         origins: Origins,
     ) -> io::Result<()> {
         stream.set_nodelay(true)?;
         if !timeout(PATIENCE, origins.admit(&mut stream)).await?? {
             return Ok(());
         }
-        drop(greeting);
-        let Some(_place) = self.clients.take() else {
+        drop(handshake_permit);
+        let Some(_permit) = self.clients.take() else {
             return Ok(());
         };
         let max = Some(self.max_frame);
@@ -112,11 +112,11 @@ impl<M: StateMachine + Send> Connections<M> {
         let stream = tokio::io::join(WholeFrames::new(reader, self.max_frame), writer);
         let mut socket = WebSocketStream::from_raw_socket(stream, Role::Server, Some(config)).await;
         // Dropping the set aborts the requests in flight when the connection closes.
-        let mut answers = JoinSet::<Vec<String>>::new();
+        let mut in_flight = JoinSet::<Vec<String>>::new();
         loop {
-            let is_free = answers.len() < QUESTIONS;
+            let is_free = in_flight.len() < MAX_IN_FLIGHT;
             tokio::select! {
-                Some(answer) = answers.join_next() => {
+                Some(answer) = in_flight.join_next() => {
                     for part in answer.map_err(io::Error::other)? {
                         let sent = timeout(IDLE, socket.send(Message::text(part))).await?;
                         sent.map_err(io::Error::other)?;
@@ -126,7 +126,7 @@ impl<M: StateMachine + Send> Connections<M> {
                 message = timeout(IDLE, socket.next()), if is_free => match message? {
                     Some(Ok(Message::Text(text))) => {
                         let this = self.clone();
-                        answers.spawn(task(async move { this.answer_json(&text).await }));
+                        in_flight.spawn(task(async move { this.handle_json(&text).await }));
                         // Let the task start before the next read can close the connection, so that a client's last message
                         // takes effect.
                         yield_now().await;
@@ -141,14 +141,18 @@ impl<M: StateMachine + Send> Connections<M> {
     }
 
     /// Handles a request, and returns the messages of its response.
-    async fn answer_json(&self, text: &str) -> Vec<String> {
-        let (id, in_parts, reply) = match read::<M>(text) {
-            Ok(it) => (it.id, it.parts, self.answer(it.ask, Format::Json).await),
+    async fn handle_json(&self, text: &str) -> Vec<String> {
+        let (id, in_parts, response) = match read::<M>(text) {
+            Ok(it) => (
+                it.id,
+                it.parts,
+                self.handle_request(it.ask, Format::Json).await,
+            ),
             Err((id, reason)) => (id, false, Response::Invalid(reason)),
         };
-        let is_long = reply.content().len() > PART;
+        let is_long = response.content().len() > PART;
         let write = move || {
-            let (kind, value) = to_json::<M>(reply);
+            let (kind, value) = to_json::<M>(response);
             let answer = format!(r#"{{"id":{id},"reply":{{"{kind}":{value}}}}}"#);
             match in_parts {
                 true => parts(&answer),
@@ -180,15 +184,16 @@ fn parts(mut rest: &str) -> Vec<String> {
 }
 
 /// Returns the tag of a response, and its value as JSON.
-fn to_json<M: StateMachine>(reply: Response) -> (&'static str, String) {
+fn to_json<M: StateMachine>(response: Response) -> (&'static str, String) {
     let text = |value: &str| serde_json::Value::from(value).to_string();
-    match reply {
+    match response {
         Response::Written(answer) => match read_answer::<M>(&answer) {
             Ok(answer) => match serde_json::to_string(&answer) {
                 Ok(answer) => ("written", answer),
                 Err(error) => {
-                    let reason =
-                        format!("the command was applied, but its answer is no JSON: {error}");
+                    let reason = format!(
+                        "the command was applied, but its answer cannot be encoded as JSON: {error}"
+                    );
                     ("invalid", text(&reason))
                 }
             },
@@ -213,26 +218,26 @@ fn to_json<M: StateMachine>(reply: Response) -> (&'static str, String) {
 }
 
 /// Parses a request, and encodes its command as in the log. An error comes with the request ID.
-fn read<M: StateMachine>(text: &str) -> Result<Numbered<Request>, (u64, String)> {
-    let read = serde_json::from_str::<Numbered<Ask<M::Command>>>(text);
-    let Numbered { id, ask, parts } = read.map_err(|error| {
+fn read<M: StateMachine>(text: &str) -> Result<Envelope<Request>, (u64, String)> {
+    let read = serde_json::from_str::<Envelope<JsonRequest<M::Command>>>(text);
+    let Envelope { id, ask, parts } = read.map_err(|error| {
         // The client must learn which request was invalid.
-        let number = serde_json::from_str::<Number>(text);
-        let id = number.map_or(0, |it| it.id);
+        let envelope = serde_json::from_str::<EnvelopeId>(text);
+        let id = envelope.map_or(0, |it| it.id);
         (
             id,
             format!("this cluster does not know such a command: {error}"),
         )
     })?;
     let ask = match ask {
-        Ask::Read { known } => Request::Read { known },
-        Ask::Watch { known } => Request::Watch { known },
-        Ask::Query { when, query } => Request::Query {
+        JsonRequest::Read { known } => Request::Read { known },
+        JsonRequest::Watch { known } => Request::Watch { known },
+        JsonRequest::Query { when, query } => Request::Query {
             when,
             query: query.to_string().into_bytes().into(),
         },
-        Ask::End { session, open_from } => Request::End { session, open_from },
-        Ask::Write {
+        JsonRequest::End { session, open_from } => Request::End { session, open_from },
+        JsonRequest::Write {
             session,
             number,
             open_from,
@@ -244,10 +249,10 @@ fn read<M: StateMachine>(text: &str) -> Result<Numbered<Request>, (u64, String)>
             command: encode_command::<M>(&command).map_err(|it| (id, it.to_string()))?,
         },
     };
-    Ok(Numbered { id, ask, parts })
+    Ok(Envelope { id, ask, parts })
 }
 
 #[derive(Debug, Deserialize)]
-struct Number {
+struct EnvelopeId {
     id: u64,
 }

@@ -118,7 +118,7 @@ impl<M: StateMachine + Send> Service<M> {
                     .map_err(|refusal| refusal.to_string()),
             }
         };
-        self.order(transfer, |status| status.leader == Some(to))
+        self.start_and_wait(transfer, |status| status.leader == Some(to))
             .await
     }
 
@@ -146,19 +146,20 @@ impl<M: StateMachine + Send> Service<M> {
                      that client: install a binary that applies or ignores this command"
                 ));
             }
-            match it.engine.order_skip(index) {
+            match it.engine.request_skip(index) {
                 true => Ok(()),
                 false => Err(format!(
                     "this node does not wait before a command with the index {index}: take the index from its status. If \
-                     `wake` panics, correct the program"
+                     `wake` panics, correct the binary"
                 )),
             }
         };
-        self.order(skip, |status| status.applied >= index).await
+        self.start_and_wait(skip, |status| status.applied >= index)
+            .await
     }
 
     /// Starts an operation on the node's thread, and waits until the status shows that it is done.
-    async fn order(
+    async fn start_and_wait(
         &self,
         begin: impl FnOnce(Inside<'_, M>) -> Result<(), String> + Send + 'static,
         is_done: impl FnMut(&Status) -> bool,

@@ -29,7 +29,7 @@ impl<M: Queries<Query: Send, Found: Send> + Send> Service<M> {
 
     async fn find(&self, query: M::Query, is_fresh: bool) -> Result<M::Found, Error> {
         let call = Call::Query { is_fresh };
-        let found = self.look(call, |end| end.state.find_or_explain(query));
+        let found = self.call_read(call, |end| end.state.find_or_explain(query));
         found.await?.map_err(Error::Invalid)
     }
 
@@ -92,9 +92,11 @@ impl<M: StateMachine + Send, T: PartialEq + Send + 'static> Changes<'_, M, T> {
                     .wait_for(|it| it.applied > index || exclusion(it).is_some())
                     .await;
             }
-            let call = self.service.look(Call::Query { is_fresh }, move |end| {
-                (end.applied, read(end.state))
-            });
+            let call = self
+                .service
+                .call_read(Call::Query { is_fresh }, move |end| {
+                    (end.applied, read(end.state))
+                });
             let (index, value) = call.await?;
             let value = value.map_err(Error::Invalid)?;
             self.index = index;

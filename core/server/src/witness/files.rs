@@ -36,16 +36,16 @@ impl Files {
         })?;
         data_dir::sync(path)?;
         let mut found = None;
-        for (place, file) in files.iter_mut().enumerate().rev() {
-            found = read(file)?.map(|it| (place, it)).or(found);
+        for (copy, file) in files.iter_mut().enumerate().rev() {
+            found = read(file)?.map(|it| (copy, it)).or(found);
         }
         match found {
             // The good copy is synced first, because an earlier process may have crashed before its fsync. That copy is
             // rewritten last: after a failed fsync, the page cache serves bytes that no later fsync writes.
-            Some((place, record)) => {
-                files[place].sync_data()?;
-                write(&mut files[1 - place], &record)?;
-                write(&mut files[place], &record)?;
+            Some((copy, record)) => {
+                files[copy].sync_data()?;
+                write(&mut files[1 - copy], &record)?;
+                write(&mut files[copy], &record)?;
             }
             // If the second file is empty, the first record was never completed, so the witness has promised nothing.
             None if files[1].metadata()?.len() > 0 => {
@@ -110,25 +110,25 @@ mod tests {
 
     /// Returns the content of a file with this record.
     fn image(term: u64) -> Vec<u8> {
-        let folder = tempfile::tempdir().unwrap();
-        Files::open(folder.path())
+        let dir = tempfile::tempdir().unwrap();
+        Files::open(dir.path())
             .unwrap()
             .0
             .save(&record(term))
             .unwrap();
-        let [first, second] = NAMES.map(|it| fs::read(folder.path().join(it)).unwrap());
+        let [first, second] = NAMES.map(|it| fs::read(dir.path().join(it)).unwrap());
         assert_eq!(first, second);
         first
     }
 
     /// Opens two files, and returns the term. Checks that both have it afterwards.
     fn open(contents: [&[u8]; 2]) -> io::Result<Option<u64>> {
-        let folder = tempfile::tempdir().unwrap();
-        let paths = NAMES.map(|it| folder.path().join(it));
+        let dir = tempfile::tempdir().unwrap();
+        let paths = NAMES.map(|it| dir.path().join(it));
         for (path, content) in paths.iter().zip(contents) {
             fs::write(path, content).unwrap();
         }
-        let term = Files::open(folder.path())?.1.map(|it| it.term);
+        let term = Files::open(dir.path())?.1.map(|it| it.term);
         if let Some(term) = term {
             assert_eq!(
                 paths.map(|it| fs::read(it).unwrap()),
@@ -155,14 +155,14 @@ mod tests {
     #[test]
     fn both_copies_are_written_again_at_each_start() {
         for contents in [[image(2), image(1)], [Vec::new(), image(1)]] {
-            let folder = tempfile::tempdir().unwrap();
-            let paths = NAMES.map(|it| folder.path().join(it));
+            let dir = tempfile::tempdir().unwrap();
+            let paths = NAMES.map(|it| dir.path().join(it));
             for (path, content) in paths.iter().zip(contents) {
                 let mut file = File::create(path).unwrap();
                 file.write_all(&content).unwrap();
                 file.set_modified(UNIX_EPOCH).unwrap();
             }
-            Files::open(folder.path()).unwrap();
+            Files::open(dir.path()).unwrap();
             let is_written = |path| fs::metadata(path).unwrap().modified().unwrap() > UNIX_EPOCH;
             assert_eq!(paths.map(is_written), [true, true]);
         }
@@ -178,10 +178,10 @@ mod tests {
     }
 
     #[test]
-    fn one_process_has_the_folder() {
-        let folder = tempfile::tempdir().unwrap();
-        let _first = Files::open(folder.path()).unwrap();
-        let text = Files::open(folder.path()).unwrap_err().to_string();
+    fn the_data_directory_is_locked() {
+        let dir = tempfile::tempdir().unwrap();
+        let _first = Files::open(dir.path()).unwrap();
+        let text = Files::open(dir.path()).unwrap_err().to_string();
         assert_eq!(text, "another process has it open");
     }
 }

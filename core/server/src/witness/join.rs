@@ -1,4 +1,4 @@
-//! [`Joining`]: a witness asks a server to add it to the cluster.
+//! [`Joiner`]: a witness asks a server to add it to the cluster.
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::io;
@@ -11,14 +11,14 @@ use tracing::{info, warn};
 
 use super::voter::Voter;
 use crate::Stop;
-use crate::cluster::join::{SILENCE, read_result};
-use crate::cluster::witness_links::Place;
+use crate::cluster::join::{KEEPALIVE_TIMEOUT, read_result};
+use crate::cluster::witness_links::WitnessEndpoint;
 use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, dial};
 use crate::net::tls::Tls;
 
-const PAUSE: Duration = Duration::from_millis(500);
+const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
-pub(super) struct Joining<'a> {
+pub(super) struct Joiner<'a> {
     pub(super) voter: &'a Voter,
     pub(super) id: u64,
     pub(super) address: &'a str,
@@ -26,7 +26,7 @@ pub(super) struct Joining<'a> {
     pub(super) tls: Option<&'a Tls>,
 }
 
-impl Joining<'_> {
+impl Joiner<'_> {
     /// Repeats the request until the witness is a member. A new witness signals `started` only then, and gives up after
     /// `patience`.
     pub(super) async fn run(
@@ -40,7 +40,7 @@ impl Joining<'_> {
             started.take().map(|it| it.send(()));
         }
         let mut logged = None;
-        while let Err(error) = self.ask().await? {
+        while let Err(error) = self.attempt().await? {
             if started.is_some() && begun.elapsed() >= patience {
                 return Err(Stop::failed(format!(
                     "cannot join the cluster at {member}: {error}"
@@ -51,7 +51,7 @@ impl Joining<'_> {
                 warn!(member, %error, "cannot join yet");
                 logged = reason;
             }
-            sleep(PAUSE).await;
+            sleep(RETRY_PAUSE).await;
         }
         info!(id, "the witness is a member");
         started.map(|it| it.send(()));
@@ -75,7 +75,7 @@ impl Joining<'_> {
     }
 
     /// Makes one attempt. The outer error is fatal, and the inner error is retryable.
-    async fn ask(&self) -> Result<io::Result<()>, Stop> {
+    async fn attempt(&self) -> Result<io::Result<()>, Stop> {
         // The seat must be durable before the cluster learns of it.
         let seat = match (self.cluster().await, self.seat()?) {
             (Err(error), _) => return Ok(Err(error)),
@@ -104,31 +104,31 @@ impl Joining<'_> {
 
     /// Returns the server's cluster ID. A server too old to support witnesses closes the connection.
     async fn cluster(&self) -> io::Result<u64> {
-        let greeted = dial(self.member, &Hello::Witness, &Details::default(), self.tls).await;
-        let (_, welcome, _) = greeted.map_err(|error| {
+        let dialed = dial(self.member, &Hello::Witness, &Details::default(), self.tls).await;
+        let (_, welcome, _) = dialed.map_err(|error| {
             io::Error::other(format!(
                 "{error}. Give `join` the address of a running server with raftbare 0.1.4 or newer"
             ))
         })?;
-        let card = welcome.map_err(|it| io::Error::other(it.to_string()))?;
+        let info = welcome.map_err(|it| io::Error::other(it.to_string()))?;
         let unknown = || {
             io::Error::other(
                 "the server has no working cluster: start the other servers, or read its log",
             )
         };
-        card.cluster.ok_or_else(unknown)
+        info.cluster.ok_or_else(unknown)
     }
 
     async fn request(&self, seat: Seat) -> io::Result<Result<(), Refusal>> {
-        let card = PeerInfo {
-            address: Place::Address(self.address.to_owned()).for_roster(),
+        let info = PeerInfo {
+            address: WitnessEndpoint::Address(self.address.to_owned()).member_address(),
             store: seat.store,
             cluster: Some(seat.cluster),
             ..PeerInfo::legacy(seat.id)
         };
         let (mut stream, welcome, _) = dial(
             self.member,
-            &Hello::Join(card),
+            &Hello::Join(info),
             &Details::default(),
             self.tls,
         )
@@ -136,7 +136,7 @@ impl Joining<'_> {
         if let Err(refusal) = welcome {
             return Ok(Err(refusal));
         }
-        let joined = read_result(&mut stream, SILENCE, |_| {}).await?;
+        let joined = read_result(&mut stream, KEEPALIVE_TIMEOUT, |_| {}).await?;
         joined.map(Ok).map_err(io::Error::other)
     }
 }

@@ -14,7 +14,7 @@ use tracing::{info, warn};
 
 use super::files::Files;
 use crate::Stop;
-use crate::cluster::witness_links::Wire;
+use crate::cluster::witness_links::WitnessStream;
 use crate::net::accept::{Clients, ConnectionPermit};
 use crate::net::frames::write_value;
 use crate::net::handshake::refusal_log::RefusalLog;
@@ -34,7 +34,7 @@ pub(super) struct Voter {
     started: Instant,
     tls: Option<Tls>,
     /// The limit on open links.
-    lines: Clients,
+    links: Clients,
     refusals: RefusalLog,
 }
 
@@ -46,11 +46,11 @@ struct State {
 }
 
 impl Voter {
-    pub(super) fn open(folder: &Path, tls: Option<Tls>) -> Result<Self, Stop> {
-        let (files, record) = Files::open(folder).map_err(|error| {
+    pub(super) fn open(data_dir: &Path, tls: Option<Tls>) -> Result<Self, Stop> {
+        let (files, record) = Files::open(data_dir).map_err(|error| {
             Stop::store(format!(
-                "the folder {} cannot be used: {error}",
-                folder.display()
+                "the data directory {} cannot be used: {error}",
+                data_dir.display()
             ))
         })?;
         let mut state = State {
@@ -59,12 +59,12 @@ impl Voter {
             watching: Recorders::default(),
         };
         state.watching.find_watcher()?;
-        state.note_start();
+        state.record_start();
         Ok(Self {
             state: Mutex::new(Ok(state)),
             started: Instant::now(),
             tls,
-            lines: Clients::new(),
+            links: Clients::new(),
             refusals: RefusalLog::default(),
         })
     }
@@ -78,7 +78,7 @@ impl Voter {
         self.with(|state| {
             state.files.save(&record)?;
             state.engine = Engine::restart(Some(record));
-            state.note_start();
+            state.record_start();
             Ok(())
         })
     }
@@ -87,29 +87,29 @@ impl Voter {
     pub(super) async fn serve(
         self: Arc<Self>,
         stream: TcpStream,
-        greeting: ConnectionPermit,
+        handshake_permit: ConnectionPermit,
     ) -> io::Result<()> {
         let from = stream.peer_addr()?.ip();
-        let greeted = read_hello(stream, self.tls.as_ref()).await;
-        let greeted =
-            greeted.and_then(|(stream, hello)| Ok((stream, decode::<_, Details>(&hello)?.0)));
-        let (mut stream, hello) = greeted.inspect_err(|error| {
+        let handshake = read_hello(stream, self.tls.as_ref()).await;
+        let handshake =
+            handshake.and_then(|(stream, hello)| Ok((stream, decode::<_, Details>(&hello)?.0)));
+        let (mut stream, hello) = handshake.inspect_err(|error| {
             if error.kind() == io::ErrorKind::InvalidData {
                 self.refusals.log(from, error);
             }
         })?;
-        let place = self.lines.take();
-        drop(greeting);
+        let permit = self.links.take();
+        drop(handshake_permit);
         write_value(&mut stream, &Welcome::Err(Refusal::Witness), MAX_GREETING).await?;
-        if !matches!((hello, &place), (Hello::Witness, Some(_))) {
+        if !matches!((hello, &permit), (Hello::Witness, Some(_))) {
             self.refusals.log(from, &Refusal::Witness);
             return Ok(());
         }
-        let mut wire = Wire::new(stream);
+        let mut link = WitnessStream::new(stream);
         loop {
-            let frame = timeout(IDLE, wire.receive()).await??;
-            let reply = self.with(|state| state.answer(frame, self.now_ms()));
-            wire.send(&reply.map_err(io::Error::other)?).await?;
+            let frame = timeout(IDLE, link.receive()).await??;
+            let reply = self.with(|state| state.handle_frame(frame, self.now_ms()));
+            link.send(&reply.map_err(io::Error::other)?).await?;
         }
     }
 
@@ -133,19 +133,19 @@ impl Voter {
                 _ if logged.as_ref() == Some(&now) => {}
                 ((None, _), _) => {
                     info!(
-                        "the witness waits for a cluster: name it to the servers, or let it join"
+                        "the witness waits for a cluster: configure it on the servers, or let it join"
                     );
                 }
                 ((Some(id), _), 0) => warn!(
                     id,
-                    "no server is there: start them, or end this witness if it was removed"
+                    "no server is connected: start the servers, or stop this witness if it was removed"
                 ),
                 ((Some(id), servers), 1) => warn!(
                     id,
                     ?servers,
-                    "only one server is there: start the other one"
+                    "only one server is connected: start the other server"
                 ),
-                ((Some(id), servers), _) => info!(id, ?servers, "the servers are there"),
+                ((Some(id), servers), _) => info!(id, ?servers, "the servers are connected"),
             }
             logged = Some(now);
         }
@@ -170,7 +170,7 @@ impl Voter {
 
 impl State {
     /// Handles a frame. Returns the encoded response only after the record on which it depends is durable.
-    fn answer(&mut self, frame: Sealed, now_ms: u64) -> io::Result<Vec<u8>> {
+    fn handle_frame(&mut self, frame: Sealed, now_ms: u64) -> io::Result<Vec<u8>> {
         if self.watching.is_partitioned() {
             return Ok(Vec::new());
         }
@@ -181,15 +181,15 @@ impl State {
             self.files.save(record)?;
         }
         if !had_seat {
-            self.note_start();
+            self.record_start();
         }
         if let Some(frame) = watched {
-            self.note_exchange(frame, &step.reply);
+            self.record_exchange(frame, &step.reply);
         }
         Ok(step.reply)
     }
 
-    fn note_start(&mut self) {
+    fn record_start(&mut self) {
         if let Some((node, record)) = self.engine.node().zip(self.engine.record()) {
             self.watching.record(|it| {
                 it.set_alone(record.alone);
@@ -200,7 +200,7 @@ impl State {
     }
 
     /// Adds a request and its response to the visualizer's recording.
-    fn note_exchange(&mut self, call: Sealed, reply: &[u8]) -> Option<()> {
+    fn record_exchange(&mut self, call: Sealed, reply: &[u8]) -> Option<()> {
         let (node, record) = (self.engine.node()?, self.engine.record()?);
         let store = record.seat.store;
         let Frame::Call(call) = call.open(store, 0)? else {

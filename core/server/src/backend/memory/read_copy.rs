@@ -1,4 +1,4 @@
-//! [`SecondCopy`]: a second copy of the state on its own thread, for slow work: queries, reads of the whole state, checksums
+//! [`ReadCopy`]: a second copy of the state on its own thread, for slow work: queries, reads of the whole state, checksums
 //! and snapshots. It only replays commands that the node has already applied.
 
 use std::io;
@@ -22,31 +22,35 @@ use crate::util::tasks::job;
 
 mod checksums;
 
-use checksums::Checks;
+use checksums::Checksums;
 
 type Task<M> = Box<dyn FnOnce(&mut Worker<M>) -> Result<(), Stop> + Send>;
 
 /// The node's handle to the thread. The thread holds no part of the store, so a stopping node does not wait for it.
-pub(crate) struct SecondCopy<M> {
+pub(crate) struct ReadCopy<M> {
     tasks: Sender<Task<M>>,
-    folder: Arc<Path>,
+    spool_dir: Arc<Path>,
     /// The index that the copy will have applied after the tasks queued so far.
-    fed: u64,
+    forwarded: u64,
     /// When [`follow`](Self::follow) last forwarded commands.
-    fed_ms: u64,
+    forwarded_ms: u64,
 }
 
-impl<M: StateMachine + Send> SecondCopy<M> {
+impl<M: StateMachine + Send> ReadCopy<M> {
     /// Waking the thread costs more than applying a command, so commands are batched for this long unless a read needs them.
-    const FEED_MS: u64 = 20;
+    const BATCH_MS: u64 = 20;
 
     /// Starts the thread. [Spool](Spool) files are created in `spool_dir`.
-    pub(crate) fn start(id: u64, folder: Arc<Path>, inbox: Sender<Input<M>>) -> io::Result<Self> {
+    pub(crate) fn start(
+        id: u64,
+        spool_dir: Arc<Path>,
+        inbox: Sender<Input<M>>,
+    ) -> io::Result<Self> {
         let (tasks, queue) = channel::<Task<M>>();
         let mut worker = Worker {
             state: Some(Replicated::default()),
             index: 0,
-            checks: Checks::new(),
+            checksums: Checksums::new(),
             inbox,
         };
         let work = job(move || {
@@ -54,16 +58,16 @@ impl<M: StateMachine + Send> SecondCopy<M> {
             if let Err(stop) =
                 catch_unwind(run).unwrap_or_else(|panic| Err(failed(text_of(&*panic))))
             {
-                worker.tell(Input::Failed(stop));
+                worker.send_input(Input::Failed(stop));
             }
         });
         let thread = thread::Builder::new().name(format!("raft-copy-{id}"));
         thread.spawn(work)?;
         Ok(Self {
             tasks,
-            folder,
-            fed: 0,
-            fed_ms: 0,
+            spool_dir,
+            forwarded: 0,
+            forwarded_ms: 0,
         })
     }
 
@@ -73,27 +77,27 @@ impl<M: StateMachine + Send> SecondCopy<M> {
     }
 
     pub(crate) fn new_spool(&self) -> Spool {
-        Spool::new(self.folder.clone())
+        Spool::new(self.spool_dir.clone())
     }
 
     /// Forwards the commands that the node has applied, if a batch is due. Call this after each turn.
     pub(crate) fn follow(&mut self, engine: &Engine<M, Payload>, now_ms: u64) {
-        if now_ms >= self.fed_ms + Self::FEED_MS {
-            self.fed_ms = now_ms;
-            self.feed(engine);
+        if now_ms >= self.forwarded_ms + Self::BATCH_MS {
+            self.forwarded_ms = now_ms;
+            self.forward(engine);
         }
     }
 
-    fn feed(&mut self, engine: &Engine<M, Payload>) {
-        if let Some(replay) = engine.replay(self.fed) {
-            self.fed = replay.end();
+    fn forward(&mut self, engine: &Engine<M, Payload>) {
+        if let Some(replay) = engine.replay(self.forwarded) {
+            self.forwarded = replay.end();
             self.run(|worker| worker.apply(replay));
         }
     }
 
     /// Completes a read against the copy, once the copy has caught up with the node.
-    pub(crate) fn show(&mut self, engine: &Engine<M, Payload>, then: Then<M>) {
-        self.feed(engine);
+    pub(crate) fn read(&mut self, engine: &Engine<M, Payload>, then: Then<M>) {
+        self.forward(engine);
         self.run(|worker| {
             let state = worker.state.as_ref().map(Replicated::machine);
             let end = state.map(|state| End {
@@ -115,7 +119,7 @@ impl<M: StateMachine + Send> SecondCopy<M> {
         is_for_new_cluster: bool,
         then: impl FnOnce(io::Result<Spool>) -> Option<Input<M>> + Send + 'static,
     ) {
-        self.feed(engine);
+        self.forward(engine);
         let (mut spool, index) = (self.new_spool(), engine.applied());
         self.run(move |worker| {
             let state = worker.state.as_ref().filter(|_| worker.index == index);
@@ -123,7 +127,7 @@ impl<M: StateMachine + Send> SecondCopy<M> {
             let written = write_snapshot(state, is_for_new_cluster, &mut spool);
             then(written.map(|()| spool))
                 .into_iter()
-                .for_each(|it| worker.tell(it));
+                .for_each(|it| worker.send_input(it));
             Ok(())
         });
     }
@@ -135,8 +139,8 @@ impl<M: StateMachine + Send> SecondCopy<M> {
         wait: impl FnOnce() -> Option<Spool> + Send + 'static,
         then: impl FnOnce(Result<Replicated<M>, Fault>) -> Input<M> + Send + 'static,
     ) {
-        let is_older = self.fed < index;
-        self.fed = self.fed.max(index);
+        let is_older = self.forwarded < index;
+        self.forwarded = self.forwarded.max(index);
         self.run(move |worker| {
             // Drop the outdated copy first, to lower the peak of memory.
             worker.state.take_if(|_| is_older);
@@ -146,7 +150,7 @@ impl<M: StateMachine + Send> SecondCopy<M> {
                 || read_snapshot(&spool).map_err(|error| Stop::store(failure(&error.into())));
             let state = on_new_thread(read)?;
             let is_needed = is_older && state.is_ok();
-            worker.tell(then(state));
+            worker.send_input(then(state));
             if is_needed {
                 (worker.state, worker.index) = (read()?.ok(), index);
             }
@@ -160,12 +164,12 @@ struct Worker<M> {
     /// The copy, or `None` if this binary cannot deserialize the last snapshot.
     state: Option<Replicated<M>>,
     index: u64,
-    checks: Checks,
+    checksums: Checksums,
     inbox: Sender<Input<M>>,
 }
 
 impl<M: StateMachine> Worker<M> {
-    fn tell(&self, input: Input<M>) {
+    fn send_input(&self, input: Input<M>) {
         let _ = self.inbox.send(input);
     }
 
@@ -176,7 +180,7 @@ impl<M: StateMachine> Worker<M> {
             .ok_or_else(|| failed("it lacks a snapshot"))?;
         self.index = replay.end();
         let applied = replay.run(state, |state, index| {
-            if let Some((checksum, time)) = self.checks.after(state, index) {
+            if let Some((checksum, time)) = self.checksums.after_entry(state, index) {
                 let _ = self.inbox.send(Input::Checked(checksum, time));
             }
         });

@@ -1,4 +1,4 @@
-//! [`Rules`]: the SQLite authorizer that limits the statements of commands and migration steps.
+//! [`Authorizer`]: the SQLite authorizer that limits the statements of commands and migration steps.
 
 use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
@@ -20,20 +20,20 @@ pub(super) enum Mode {
 
 /// The mode of a connection, shared with its hooks.
 #[derive(Debug, Default, Clone)]
-pub(super) struct Rules {
+pub(super) struct Authorizer {
     mode: Arc<AtomicU8>,
     /// The table of the last `DROP TABLE` that was prepared.
     dropped: Arc<Mutex<Option<String>>>,
 }
 
-impl Rules {
+impl Authorizer {
     pub(super) fn enforce(connection: &mut Connection) -> rusqlite::Result<Self> {
-        let rules = Self::default();
-        let (statements, commits) = (rules.clone(), rules.clone());
+        let authorizer = Self::default();
+        let (statements, commits) = (authorizer.clone(), authorizer.clone());
         connection.authorizer(Some(move |it: AuthContext<'_>| statements.authorize(&it)))?;
         // After a rollback of the whole transaction, each further statement would commit on its own.
         connection.commit_hook(Some(move || !commits.is(Mode::Runtime)))?;
-        Ok(rules)
+        Ok(authorizer)
     }
 
     fn authorize(&self, context: &AuthContext<'_>) -> Authorization {

@@ -13,25 +13,25 @@ use crate::storage::database::error::{DatabaseError, Result};
 use crate::storage::database::wal::Wal;
 
 /// The size at which a WAL is checkpointed, in bytes.
-const FULL: u64 = 32 << 20;
+const FULL_WAL: u64 = 32 << 20;
 /// The thread tries to get the pending bytes down to this number before it pauses apply.
-const REST: u64 = 4 << 20;
+const MAX_PENDING: u64 = 4 << 20;
 /// The most checkpoints before a pause. A writer can outrun the disk, and a long read holds pages back.
 const ATTEMPTS: usize = 3;
-const PAUSE: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The least time between two pauses of apply.
-const BETWEEN: Duration = Duration::from_millis(500);
+const MIN_PAUSE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// An event from the checkpoint thread to the node.
 #[derive(Debug)]
-pub(super) enum News {
+pub(super) enum Event {
     /// The node must commit, pause apply, and call [`Checkpoints::restart`].
     WantsPause,
     PauseOver,
     Failed(DatabaseError),
 }
 
-enum Order {
+enum Job {
     Sync(Box<dyn FnOnce() + Send>),
     Restart,
 }
@@ -40,66 +40,67 @@ enum Order {
 #[derive(Debug)]
 pub(super) struct Checkpoints {
     /// The thread's queue. It is `None` only during the drop.
-    orders: Option<Sender<Order>>,
+    jobs: Option<Sender<Job>>,
     thread: Option<JoinHandle<()>>,
 }
 
 impl Checkpoints {
     pub(super) fn start(
         journal: Arc<Wal>,
-        tell: impl Fn(News) + Send + 'static,
+        notify: impl Fn(Event) + Send + 'static,
     ) -> io::Result<Self> {
-        let (orders, inbox) = channel();
-        let run =
-            move || run(&journal, &inbox, &tell).unwrap_or_else(|error| tell(News::Failed(error)));
+        let (jobs, inbox) = channel();
+        let run = move || {
+            run(&journal, &inbox, &notify).unwrap_or_else(|error| notify(Event::Failed(error)));
+        };
         let thread = thread::Builder::new()
             .name("raft-checkpoint".into())
             .spawn(run)?;
         Ok(Self {
-            orders: Some(orders),
+            jobs: Some(jobs),
             thread: Some(thread),
         })
     }
 
     /// Calls `then` when the transactions so far are durable.
     pub(super) fn sync(&self, then: impl FnOnce() + Send + 'static) {
-        self.order(Order::Sync(Box::new(then)));
+        self.submit(Job::Sync(Box::new(then)));
     }
 
     pub(super) fn restart(&self) {
-        self.order(Order::Restart);
+        self.submit(Job::Restart);
     }
 
-    fn order(&self, order: Order) {
+    fn submit(&self, job: Job) {
         // If the thread has failed, it has already reported that to the node.
-        let _ = self.orders.as_ref().map(|it| it.send(order));
+        let _ = self.jobs.as_ref().map(|it| it.send(job));
     }
 }
 
 impl Drop for Checkpoints {
     fn drop(&mut self) {
-        drop(self.orders.take());
+        drop(self.jobs.take());
         let _ = self.thread.take().map(JoinHandle::join);
     }
 }
 
-fn run(journal: &Wal, orders: &Receiver<Order>, tell: &impl Fn(News)) -> Result<()> {
+fn run(journal: &Wal, jobs: &Receiver<Job>, notify: &impl Fn(Event)) -> Result<()> {
     // The earliest time for the next checkpoint, or `None` while a pause is requested.
     let mut next = Some(Instant::now());
     loop {
-        match orders.recv_timeout(PAUSE) {
-            Ok(Order::Sync(then)) => journal.sync().map(|()| then())?,
-            Ok(Order::Restart) => {
+        match jobs.recv_timeout(POLL_INTERVAL) {
+            Ok(Job::Sync(then)) => journal.sync().map(|()| then())?,
+            Ok(Job::Restart) => {
                 journal.restart()?;
-                tell(News::PauseOver);
-                next = Some(Instant::now() + BETWEEN);
+                notify(Event::PauseOver);
+                next = Some(Instant::now() + MIN_PAUSE_INTERVAL);
             }
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return Ok(()),
         }
         journal.check_linked()?;
         if next.is_some_and(|it| it <= Instant::now()) && copy_most(journal)? {
-            tell(News::WantsPause);
+            notify(Event::WantsPause);
             next = None;
         }
     }
@@ -108,15 +109,18 @@ fn run(journal: &Wal, orders: &Receiver<Order>, tell: &impl Fn(News)) -> Result<
 /// Returns whether the WAL is full, and a pause would let it be reused.
 fn copy_most(journal: &Wal) -> Result<bool> {
     let fill = journal.fill()?;
-    if fill.len < FULL || fill.pending == 0 {
+    if fill.len < FULL_WAL || fill.pending == 0 {
         return Ok(false);
     }
     for _ in 0..ATTEMPTS {
         // A reader holds back all transactions since it began: a few for a short read, and many for a long read.
-        if journal.checkpoint()?.is_none_or(|it| it.pending > FULL / 2) {
+        if journal
+            .checkpoint()?
+            .is_none_or(|it| it.pending > FULL_WAL / 2)
+        {
             return Ok(false);
         }
-        if journal.fill()?.pending <= REST {
+        if journal.fill()?.pending <= MAX_PENDING {
             break;
         }
     }

@@ -42,7 +42,7 @@ impl<D: Database> Sqlite<D> {
         }: Dump,
     ) -> rusqlite::Result<Self> {
         let mut this = Self::default();
-        this.agree(version, false);
+        this.migrate(version, false);
         let switch = |this: &Self, is_on| {
             this.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_TRIGGER, is_on)?;
             this.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_FKEY, is_on)
@@ -53,7 +53,7 @@ impl<D: Database> Sqlite<D> {
             Table::find(&this, &name)?.fill(&this, &rows)?;
         }
         switch(&this, true)?;
-        this.look_ahead();
+        this.update_wake_time();
         Ok(this)
     }
 }

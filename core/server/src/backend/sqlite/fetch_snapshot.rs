@@ -1,4 +1,4 @@
-//! [`Fetching`]: downloads another member's database into the staging file, verifies it, and retries with backoff.
+//! [`Fetcher`]: downloads another member's database into the staging file, verifies it, and retries with backoff.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -18,11 +18,11 @@ use crate::storage::database::files;
 use crate::storage::database::receive_snapshot::{self, Part};
 
 /// The bounds of the exponential backoff after a failure.
-const PAUSE_MS: (u64, u64) = (500, 30_000);
+const BACKOFF_MS: (u64, u64) = (500, 30_000);
 /// The number of frames buffered between the network and the disk.
 const BUFFERED: usize = 8;
 
-pub(super) struct Fetching {
+pub(super) struct Fetcher {
     peers: Arc<Peers>,
     path: PathBuf,
     running: Option<Transfer>,
@@ -41,7 +41,7 @@ struct Transfer {
     is_cancelled: Arc<AtomicBool>,
 }
 
-impl Fetching {
+impl Fetcher {
     pub(super) fn new(peers: Arc<Peers>, path: PathBuf) -> Self {
         Self {
             peers,
@@ -66,14 +66,14 @@ impl Fetching {
     /// Starts a transfer from one of these members, unless a transfer is running or the backoff has not expired.
     pub(super) fn begin(&mut self, donors: &[NodeId], now_ms: u64) {
         self.damaged.retain(|it| donors.contains(it));
-        if donors.is_empty() && now_ms > self.not_before_ms + PAUSE_MS.1 {
+        if donors.is_empty() && now_ms > self.not_before_ms + BACKOFF_MS.1 {
             self.attempts = 0;
         }
         if self.running.is_some() || now_ms < self.not_before_ms || donors.is_empty() {
             return;
         }
         let from = donors[self.attempts as usize % donors.len()];
-        info!(%from, "fetches the database of another member");
+        info!(%from, "fetching the database of another member");
         let ((sender, parts), peers, path) =
             (channel(BUFFERED), self.peers.clone(), self.path.clone());
         let is_cancelled = Arc::new(AtomicBool::new(false));
@@ -92,7 +92,7 @@ impl Fetching {
         let network = self.peers.links.runtime().spawn(async move {
             let receive = async {
                 receive_snapshot::receive(
-                    &mut state_transfer::ask(&peers, from.get()).await?,
+                    &mut state_transfer::request(&peers, from.get()).await?,
                     &sender,
                 )
                 .await
@@ -145,7 +145,7 @@ impl Fetching {
     }
 
     fn back_off(&mut self, now_ms: u64) {
-        self.not_before_ms = now_ms + (PAUSE_MS.0 << self.attempts.min(6)).min(PAUSE_MS.1);
+        self.not_before_ms = now_ms + (BACKOFF_MS.0 << self.attempts.min(6)).min(BACKOFF_MS.1);
         self.attempts += 1;
     }
 

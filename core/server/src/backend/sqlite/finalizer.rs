@@ -8,7 +8,7 @@ use tracing::warn;
 
 use super::cascades::Cascade;
 use super::database::Database;
-use super::open::Host;
+use super::open::SqliteEngine;
 use crate::{Problem, Trouble};
 
 const CASCADES: Trouble = Trouble::new(
@@ -49,9 +49,13 @@ impl Finalizer {
     }
 
     /// Call this before each turn.
-    pub(super) fn step<D: Database>(&mut self, engine: &mut Host<D>, now_ms: u64) -> Finalization {
+    pub(super) fn step<D: Database>(
+        &mut self,
+        engine: &mut SqliteEngine<D>,
+        now_ms: u64,
+    ) -> Finalization {
         let (version, (shared, mismatch)) = (engine.replicated().version(), engine.compare_steps());
-        self.note_mismatch(mismatch, version);
+        self.set_mismatch(mismatch, version);
         let is_due = shared > version && engine.is_drained();
         self.check_rows(engine, is_due, now_ms);
         if self.cascade.is_some() || (shared <= version && mismatch.is_some()) {
@@ -74,7 +78,7 @@ impl Finalizer {
     }
 
     /// Looks for rows that the next step would change. If the step `is_due`, a cached result cannot permit it.
-    fn check_rows<D: Database>(&mut self, engine: &Host<D>, is_due: bool, now_ms: u64) {
+    fn check_rows<D: Database>(&mut self, engine: &SqliteEngine<D>, is_due: bool, now_ms: u64) {
         let step = engine.replicated().version() + 1;
         if step == 1 || step != self.checked.0 || engine.stall().is_some() {
             (self.checked, self.cascade) = ((0, 0), None);
@@ -96,7 +100,7 @@ impl Finalizer {
         (self.checked, self.cascade) = ((step, now_ms), found);
     }
 
-    fn note_mismatch(&mut self, mismatch: Option<Mismatch>, version: u32) {
+    fn set_mismatch(&mut self, mismatch: Option<Mismatch>, version: u32) {
         if std::mem::replace(&mut self.mismatch, mismatch) != mismatch
             && let Some(Mismatch::Differs { node, step }) = mismatch
         {

@@ -47,9 +47,9 @@ pub(super) fn replace(connection: &Connection) -> Result<()> {
             Err::<Value, _>(differs(name, "", remedy))
         })?;
     }
-    for &(name, place) in DATES {
+    for &(name, position) in DATES {
         let flags = flags | FunctionFlags::SQLITE_DETERMINISTIC;
-        connection.create_scalar_function(name, -1, flags, move |it| date(name, place, it))?;
+        connection.create_scalar_function(name, -1, flags, move |it| date(name, position, it))?;
     }
     Ok(())
 }
@@ -58,17 +58,17 @@ fn differs(name: &str, argument: &str, remedy: &str) -> Error {
     Error::UserFunctionError(format!("{name}({argument}) differs between nodes: {remedy}").into())
 }
 
-fn date(name: &str, place: usize, call: &Context<'_>) -> Result<Value> {
-    if call.len() <= place {
+fn date(name: &str, position: usize, call: &Context<'_>) -> Result<Value> {
+    if call.len() <= position {
         return Err(differs(name, "", TIME));
     }
-    for at in place..call.len() {
+    for at in position..call.len() {
         let (ValueRef::Text(text) | ValueRef::Blob(text)) = call.get_raw(at) else {
             continue;
         };
         let text = text.split(|it| *it == 0).next().unwrap_or_default();
         let text = String::from_utf8_lossy(text).to_ascii_lowercase();
-        let is_time = at == place || name == "timediff";
+        let is_time = at == position || name == "timediff";
         let remedy = match &*text {
             "now" => TIME,
             "subsec" | "subsecond" if is_time => TIME,

@@ -4,9 +4,9 @@ use raftbare_service::engine::External;
 use raftbare_service::{Context, Queries, StateMachine};
 
 use super::database::{Database, DatabaseQueries};
-use super::on_disk::OnDisk;
+use super::on_disk::SqliteBackend;
 use super::state::Sqlite;
-use crate::backend::Start;
+use crate::backend::StartBackend;
 
 impl<D: Database> StateMachine for Sqlite<D> {
     type Command = D::Command;
@@ -19,8 +19,8 @@ impl<D: Database> StateMachine for Sqlite<D> {
     };
     const EXTERNAL: Option<External<Self>> = Some(External {
         apply: Self::apply_bytes,
-        agree: Self::agree,
-        keeper: || Box::new(OnDisk::<D>::start as Start<Self>),
+        agree: Self::migrate,
+        keeper: || Box::new(SqliteBackend::<D>::start as StartBackend<Self>),
     });
 
     /// # Panics

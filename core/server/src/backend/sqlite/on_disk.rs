@@ -1,4 +1,4 @@
-//! [`OnDisk`]: the backend for a state in a SQLite file.
+//! [`SqliteBackend`]: the backend for a state in a SQLite file.
 //!
 //! A Raft snapshot is only a marker here, so a node needs a database that reaches the snapshot's index before it accepts the
 //! snapshot. The node fetches that database first, from a *donor*: another member whose database is new enough.
@@ -13,14 +13,14 @@ use raftbare::{LogPosition, NodeId};
 use raftbare_service::engine::{Done, Finalization, marker};
 
 use super::database::Database;
-use super::fetch_snapshot::Fetching;
+use super::fetch_snapshot::Fetcher;
 use super::finalizer::Finalizer;
 use super::hash::hash;
-use super::open::{self, Host, Open};
+use super::open::{self, OpenDatabase, SqliteEngine};
 use super::retention::Retention;
 use super::schema;
 use super::state::Sqlite;
-use crate::backend::{Keeper, Surroundings};
+use crate::backend::{Backend, BackendContext};
 use crate::inbox::{Export, Exported, Input, Then};
 use crate::storage::database::SnapshotSender;
 use crate::storage::database::error::{DatabaseError, Result};
@@ -45,66 +45,66 @@ const DAMAGED: Trouble = Trouble::new(
      and repair its database. Keep all files `state.sqlite*`, because this node may have the last healthy copy",
 );
 
-pub(super) struct OnDisk<D> {
+pub(super) struct SqliteBackend<D> {
     id: NodeId,
     files: Files,
     store: Arc<Path>,
     inbox: Sender<Input<Sqlite<D>>>,
     /// The open database, or `None` once the node is stopping.
-    open: Option<Open<D>>,
+    open: Option<OpenDatabase<D>>,
     /// When the last periodic commit was due.
     committed_ms: u64,
     retention: Retention,
     /// When this node was last sending a copy of its database, if that was within [`SETTLE_MS`].
-    gave_ms: Option<u64>,
+    sent_copy_ms: Option<u64>,
     finalizer: Finalizer,
-    fetching: Fetching,
+    fetcher: Fetcher,
     /// Whether this node needs a newer database, and no member reports having one.
     lacks_donor: bool,
     /// The last snapshot that was held back until the database reaches its index: its sender, that index, and the frame.
-    offer: Option<(NodeId, u64, Vec<u8>)>,
+    held_snapshot: Option<(NodeId, u64, Vec<u8>)>,
     /// Reads that wait until the tables exist and the state is not being rebuilt.
-    waiting: Vec<Then<Sqlite<D>>>,
+    pending_reads: Vec<Then<Sqlite<D>>>,
 }
 
-impl<D: Database> OnDisk<D> {
+impl<D: Database> SqliteBackend<D> {
     pub(super) fn start(
-        around: Surroundings<Sqlite<D>>,
-        engine: &mut Host<D>,
-    ) -> Result<Box<dyn Keeper<Sqlite<D>>>, Stop> {
+        context: BackendContext<Sqlite<D>>,
+        engine: &mut SqliteEngine<D>,
+    ) -> Result<Box<dyn Backend<Sqlite<D>>>, Stop> {
         check_library(rusqlite::version_number()).map_err(|it| Stop::failed(it.to_string()))?;
-        let finalizer = Finalizer::new(NodeId::new(around.id), schema::rehearse(D::SCHEMA)?);
+        let finalizer = Finalizer::new(NodeId::new(context.id), schema::dry_run(D::SCHEMA)?);
         engine.set_step_hashes(D::SCHEMA.iter().map(|it| hash(it)).collect());
-        let files = Files::of(around.folder.parent().unwrap_or(Path::new("")));
-        claim(&around.folder, &files).map_err(stop)?;
-        let open = Open::start(&files, engine, around.inbox.clone()).map_err(stop)?;
+        let files = Files::of(context.store_dir.parent().unwrap_or(Path::new("")));
+        claim(&context.store_dir, &files).map_err(stop)?;
+        let open = OpenDatabase::start(&files, engine, context.inbox.clone()).map_err(stop)?;
         Ok(Box::new(Self {
-            id: NodeId::new(around.id),
+            id: NodeId::new(context.id),
             finalizer,
             lacks_donor: false,
-            fetching: Fetching::new(around.peers, files.staged()),
+            fetcher: Fetcher::new(context.peers, files.staged()),
             files,
-            store: around.folder,
-            inbox: around.inbox,
+            store: context.store_dir,
+            inbox: context.inbox,
             open: Some(open),
             committed_ms: 0,
             retention: Retention::default(),
-            gave_ms: None,
-            offer: None,
-            waiting: Vec::new(),
+            sent_copy_ms: None,
+            held_snapshot: None,
+            pending_reads: Vec::new(),
         }))
     }
 
-    fn step(&mut self, engine: &mut Host<D>, now_ms: u64) -> Result<()> {
+    fn step(&mut self, engine: &mut SqliteEngine<D>, now_ms: u64) -> Result<()> {
         let Some(open) = &mut self.open else {
             return Ok(());
         };
-        if engine.is_spoiled() {
-            open.go_back(&self.files, engine)?;
+        if engine.is_poisoned() {
+            open.roll_back(&self.files, engine)?;
         }
-        open.read_news(engine)?;
-        let lately = self.gave_ms.filter(|it| now_ms < it + SETTLE_MS);
-        self.gave_ms = open.journal.has_copy().then_some(now_ms).or(lately);
+        open.handle_events(engine)?;
+        let recently = self.sent_copy_ms.filter(|it| now_ms < it + SETTLE_MS);
+        self.sent_copy_ms = open.journal.has_copy().then_some(now_ms).or(recently);
         let first = engine
             .replica()
             .node()
@@ -113,16 +113,16 @@ impl<D: Database> OnDisk<D> {
             .index
             .get();
         if self
-            .fetching
+            .fetcher
             .has_newer(engine.applied().max(first.saturating_sub(1)), now_ms)?
         {
             self.replace(engine)?;
         }
-        if let Some((from, _, frame)) = self.offer.take_if(|it| it.1 <= engine.applied()) {
+        if let Some((from, _, frame)) = self.held_snapshot.take_if(|it| it.1 <= engine.applied()) {
             engine.receive(from, &frame, now_ms);
         }
         let mut donors: Vec<_> = self
-            .offer
+            .held_snapshot
             .iter()
             .map(|it| it.0)
             .chain(engine.donors())
@@ -136,13 +136,16 @@ impl<D: Database> OnDisk<D> {
                 ));
             }
         }
-        if self.offer.is_some() && !self.fetching.damaged().is_empty() {
+        if self.held_snapshot.is_some() && !self.fetcher.damaged().is_empty() {
             // Only the leader offers a snapshot, but the database of a follower can reach its index, too.
             let others = engine.replica().servers().filter(|it| !donors.contains(it));
             donors.extend(others.collect::<Vec<_>>());
         }
-        self.fetching.begin(&donors, now_ms);
-        let needed = self.offer.as_ref().map_or(first, |it| it.1.max(first));
+        self.fetcher.begin(&donors, now_ms);
+        let needed = self
+            .held_snapshot
+            .as_ref()
+            .map_or(first, |it| it.1.max(first));
         let needs_copy = engine.applied() < needed;
         self.lacks_donor = needs_copy && engine.lacks_donor(needed);
         let finalization = self.finalizer.step(engine, now_ms);
@@ -154,25 +157,29 @@ impl<D: Database> OnDisk<D> {
     }
 
     /// Replaces the database with the staged copy, and resumes from that copy.
-    fn replace(&mut self, engine: &mut Host<D>) -> Result<()> {
+    fn replace(&mut self, engine: &mut SqliteEngine<D>) -> Result<()> {
         open::take_writer(engine);
-        self.waiting
-            .extend(self.open.take().into_iter().flat_map(Open::close));
+        self.pending_reads
+            .extend(self.open.take().into_iter().flat_map(OpenDatabase::close));
         self.files.replace()?;
-        self.open = Some(Open::start(&self.files, engine, self.inbox.clone())?);
+        self.open = Some(OpenDatabase::start(
+            &self.files,
+            engine,
+            self.inbox.clone(),
+        )?);
         engine.set_paused(false);
         Ok(())
     }
 
     /// Commits all applied commands, and returns the database unless it has failed.
-    fn committed(&mut self, engine: &Host<D>) -> Option<&mut Open<D>> {
+    fn committed(&mut self, engine: &SqliteEngine<D>) -> Option<&mut OpenDatabase<D>> {
         let open = self.open.as_mut()?;
         open.commit(engine).map(|()| open)
     }
 }
 
-impl<D: Database> Keeper<Sqlite<D>> for OnDisk<D> {
-    fn admits(&mut self, engine: &Host<D>, frame: &[u8]) -> bool {
+impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
+    fn accepts_frame(&mut self, engine: &SqliteEngine<D>, frame: &[u8]) -> bool {
         let Some((from, snapshot)) = engine.replica().snapshot_in(frame) else {
             return true;
         };
@@ -180,22 +187,22 @@ impl<D: Database> Keeper<Sqlite<D>> for OnDisk<D> {
         // Entries that were applied since the last sync are in the log, and then the replica needs no snapshot.
         let has_it = index <= engine.applied();
         if !has_it {
-            self.offer = Some((from, index, frame.to_vec()));
+            self.held_snapshot = Some((from, index, frame.to_vec()));
         }
         has_it
     }
 
-    fn before_turn(&mut self, engine: &mut Host<D>, now_ms: u64) -> Result<(), Stop> {
+    fn before_turn(&mut self, engine: &mut SqliteEngine<D>, now_ms: u64) -> Result<(), Stop> {
         self.step(engine, now_ms).map_err(stop)
     }
 
-    fn after_turn(&mut self, engine: &Host<D>, now_ms: u64) -> Result<(), Stop> {
+    fn after_turn(&mut self, engine: &SqliteEngine<D>, now_ms: u64) -> Result<(), Stop> {
         if now_ms >= self.committed_ms + COMMIT_MS {
             self.committed_ms = now_ms;
             self.committed(engine);
         }
-        for then in std::mem::take(&mut self.waiting) {
-            self.show(engine, then);
+        for then in std::mem::take(&mut self.pending_reads) {
+            self.read(engine, then);
         }
         let writer = &engine.machine().writer;
         if let Some(checksum) = writer.checksum.take() {
@@ -206,19 +213,19 @@ impl<D: Database> Keeper<Sqlite<D>> for OnDisk<D> {
         writer.failure().cloned().map_or(Ok(()), |it| Err(stop(it)))
     }
 
-    fn show(&mut self, engine: &Host<D>, then: Then<Sqlite<D>>) {
+    fn read(&mut self, engine: &SqliteEngine<D>, then: Then<Sqlite<D>>) {
         let has_tables = engine.replicated().version() > 0 && !engine.is_rebuilding();
         match self.committed(engine).filter(|_| has_tables) {
-            Some(open) => open.readers.show(then),
-            None => self.waiting.push(then),
+            Some(open) => open.read_pool.read(then),
+            None => self.pending_reads.push(then),
         }
     }
 
-    fn save(&mut self, engine: &mut Host<D>, new: NewSnapshot) {
-        let holds = |it: &Open<D>| self.retention.holds(engine.replica(), &it.journal);
+    fn save_snapshot(&mut self, engine: &mut SqliteEngine<D>, new: NewSnapshot) {
+        let holds = |it: &OpenDatabase<D>| self.retention.holds(engine.replica(), &it.journal);
         let (holds, inbox) = (self.open.as_ref().is_none_or(holds), self.inbox.clone());
         let mut spool = Spool::new(self.store.clone());
-        let bytes = marker(engine.replicated().roster()).unwrap_or_default();
+        let bytes = marker(engine.replicated().membership()).unwrap_or_default();
         let spool = spool.write_all(&bytes).map(|()| spool);
         match self.committed(engine).filter(|_| !holds) {
             Some(open) => open
@@ -229,9 +236,9 @@ impl<D: Database> Keeper<Sqlite<D>> for OnDisk<D> {
     }
 
     /// Does nothing: the database is older than the snapshot, and [`step`](Self::step) detects that and fetches a copy.
-    fn load(&mut self, _: &Host<D>, _: Snapshot, _: &Disk) {}
+    fn load_snapshot(&mut self, _: &SqliteEngine<D>, _: Snapshot, _: &Disk) {}
 
-    fn export(&mut self, engine: &Host<D>, _: LogPosition, export: Export) {
+    fn export(&mut self, engine: &SqliteEngine<D>, _: LogPosition, export: Export) {
         if let Some(open) = self.committed(engine) {
             let _ = export
                 .sender
@@ -243,22 +250,22 @@ impl<D: Database> Keeper<Sqlite<D>> for OnDisk<D> {
 
     fn add_problems(&self, problems: &mut Vec<Problem>) {
         problems.extend(self.finalizer.problems());
-        let (damaged, trouble) = (self.fetching.damaged().iter(), DAMAGED);
+        let (damaged, trouble) = (self.fetcher.damaged().iter(), DAMAGED);
         problems.extend(damaged.map(|&node| Problem::Troubled { node, trouble }));
         if self.lacks_donor {
             let (node, trouble) = (self.id, NO_DONOR);
             problems.push(Problem::Troubled { node, trouble });
-        } else if let Some(node) = self.fetching.donor() {
+        } else if let Some(node) = self.fetcher.donor() {
             problems.retain(|it| *it != Problem::NotJoined);
             problems.push(Problem::FetchingDatabase { node });
         }
-        if self.gave_ms.is_some() {
+        if self.sent_copy_ms.is_some() {
             problems.retain(|it| !matches!(it, Problem::MemberTakesNothing(_)));
         }
     }
 
-    fn close(&mut self, engine: &mut Host<D>) {
-        self.fetching.cancel();
+    fn close(&mut self, engine: &mut SqliteEngine<D>) {
+        self.fetcher.cancel();
         if let Some(open) = self.open.take() {
             open::seal(open, &self.files, engine);
         }

@@ -1,4 +1,4 @@
-//! [`Open`]: the database of a running node, with its threads.
+//! [`OpenDatabase`]: the database of a running node, with its threads.
 
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender};
@@ -8,14 +8,14 @@ use raftbare_service::{FormatError, decode};
 use rusqlite::Connection;
 use tracing::warn;
 
-use super::checkpoints::{Checkpoints, News};
+use super::checkpoints::{Checkpoints, Event};
 use super::database::Database;
-use super::read_pool::Readers;
+use super::read_pool::ReadPool;
 use super::schema;
-use super::scrub::Sweep;
+use super::scrub::Scrub;
 use super::state::Sqlite;
 use super::writer::Writer;
-use crate::backend::Mail;
+use crate::backend::EventSender;
 use crate::inbox::{Input, Then};
 use crate::storage::database::error::{DatabaseError, Result};
 use crate::storage::database::files::{self, Files};
@@ -24,22 +24,22 @@ use crate::storage::database::wal::Wal;
 use crate::storage::log::Payload;
 
 /// The engine of a node with a database. Its state machine owns the write connection.
-pub(super) type Host<D> = Engine<Sqlite<D>, Payload>;
+pub(super) type SqliteEngine<D> = Engine<Sqlite<D>, Payload>;
 
-pub(super) struct Open<D> {
-    pub(super) readers: Readers<D>,
+pub(super) struct OpenDatabase<D> {
+    pub(super) read_pool: ReadPool<D>,
     pub(super) checkpoints: Checkpoints,
     pub(super) journal: Arc<Wal>,
-    news: Receiver<News>,
+    events: Receiver<Event>,
     /// The bookmark of the last commit.
     bookmark: Bookmark,
 }
 
-impl<D: Database> Open<D> {
+impl<D: Database> OpenDatabase<D> {
     /// Opens the database, and resumes the engine from it.
     pub(super) fn start(
         files: &Files,
-        engine: &mut Host<D>,
+        engine: &mut SqliteEngine<D>,
         inbox: Sender<Input<Sqlite<D>>>,
     ) -> Result<Self> {
         let (connection, path) = (files.open()?, files.database());
@@ -49,18 +49,19 @@ impl<D: Database> Open<D> {
             &Replicated::<Sqlite<D>>::default(),
         )?;
         check::<D>(&connection)?;
-        let (journal, (mail, news)) = (Arc::new(Wal::open(&path)?), Mail::new(inbox));
+        let (journal, (event_sender, events)) =
+            (Arc::new(Wal::open(&path)?), EventSender::new(inbox));
         Ok(Self {
-            readers: Readers::new(&path),
-            checkpoints: Checkpoints::start(journal.clone(), move |it| mail.send(it))?,
+            read_pool: ReadPool::new(&path),
+            checkpoints: Checkpoints::start(journal.clone(), move |it| event_sender.send(it))?,
             journal,
-            news,
+            events,
             bookmark: resume(connection, engine)?,
         })
     }
 
     /// Rolls back to the last commit, after a command has failed halfway.
-    pub(super) fn go_back(&mut self, files: &Files, engine: &mut Host<D>) -> Result<()> {
+    pub(super) fn roll_back(&mut self, files: &Files, engine: &mut SqliteEngine<D>) -> Result<()> {
         take_writer(engine);
         self.bookmark = resume(files::connect(&files.database())?, engine)?;
         Ok(())
@@ -68,7 +69,7 @@ impl<D: Database> Open<D> {
 
     /// Commits the applied commands together with their index and the session table. Returns `None` if the database has
     /// failed.
-    pub(super) fn commit(&mut self, engine: &Host<D>) -> Option<()> {
+    pub(super) fn commit(&mut self, engine: &SqliteEngine<D>) -> Option<()> {
         let (applied, writer) = (engine.applied(), &engine.machine().writer);
         // This also skips a state that a panic has invalidated, because such a state reports the index 0.
         if applied <= self.bookmark.applied {
@@ -77,22 +78,22 @@ impl<D: Database> Open<D> {
         writer.begin()?;
         writer.attempt(|it| {
             self.bookmark
-                .write(it, applied, engine.replicated(), &writer.sweep)
+                .write(it, applied, engine.replicated(), &writer.scrub)
         })?;
         writer.commit()
     }
 
     /// Handles the events of the checkpoint thread.
-    pub(super) fn read_news(&mut self, engine: &mut Host<D>) -> Result<()> {
-        while let Ok(news) = self.news.try_recv() {
-            match news {
-                News::WantsPause => {
+    pub(super) fn handle_events(&mut self, engine: &mut SqliteEngine<D>) -> Result<()> {
+        while let Ok(event) = self.events.try_recv() {
+            match event {
+                Event::WantsPause => {
                     self.commit(engine);
                     engine.set_paused(true);
                     self.checkpoints.restart();
                 }
-                News::PauseOver => engine.set_paused(false),
-                News::Failed(error) => return Err(error),
+                Event::PauseOver => engine.set_paused(false),
+                Event::Failed(error) => return Err(error),
             }
         }
         Ok(())
@@ -101,18 +102,22 @@ impl<D: Database> Open<D> {
     /// Closes all connections except the engine's. Returns the reads that have not started.
     pub(super) fn close(self) -> impl IntoIterator<Item = Then<Sqlite<D>>> {
         self.journal.close();
-        self.readers.close()
+        self.read_pool.close()
     }
 }
 
 /// Takes the write connection out of the engine and drops it, which rolls back its transaction.
-pub(super) fn take_writer<D: Database>(engine: &mut Host<D>) {
+pub(super) fn take_writer<D: Database>(engine: &mut SqliteEngine<D>) {
     drop(engine.continue_at(0, Replicated::default()));
 }
 
 /// Closes the database of a stopping node, and marks it as cleanly shut down if everything is committed.
-pub(super) fn seal<D: Database>(mut open: Open<D>, files: &Files, engine: &mut Host<D>) {
-    let (is_whole, journal) = (open.commit(engine).is_some(), open.journal.clone());
+pub(super) fn seal<D: Database>(
+    mut open: OpenDatabase<D>,
+    files: &Files,
+    engine: &mut SqliteEngine<D>,
+) {
+    let (is_committed, journal) = (open.commit(engine).is_some(), open.journal.clone());
     take_writer(engine);
     drop(open.close());
     // The next connection would not find the commits in an unlinked WAL.
@@ -121,7 +126,7 @@ pub(super) fn seal<D: Database>(mut open: Open<D>, files: &Files, engine: &mut H
     }
     drop(journal);
     let connection = files::connect(&files.database()).map_err(DatabaseError::from);
-    if is_whole && let Err(error) = connection.and_then(|it| files.seal(it)) {
+    if is_committed && let Err(error) = connection.and_then(|it| files.seal(it)) {
         warn!(%error, "the database keeps its WAL, which belongs to it");
     }
 }
@@ -131,8 +136,8 @@ fn check<D: Database>(connection: &Connection) -> Result<()> {
     let (found, own) = (metadata::service(connection)?, D::SERVICE_NAME);
     if !found.is_empty() && found != own {
         return Err(DatabaseError::new(format!(
-            "the database has the data of the service {found:?}, but the `SERVICE_NAME` of this program is {own:?}: choose \
-             the folder of this service"
+            "the database has the data of the service {found:?}, but the `SERVICE_NAME` of this binary is {own:?}: choose \
+             the data directory of this service"
         )));
     }
     if found != own {
@@ -149,19 +154,19 @@ fn check<D: Database>(connection: &Connection) -> Result<()> {
 }
 
 /// Loads the replicated metadata from the database, and makes the engine continue at its applied index.
-fn resume<D: Database>(connection: Connection, engine: &mut Host<D>) -> Result<Bookmark> {
-    let (applied, (rows, sweep)) = (
+fn resume<D: Database>(connection: Connection, engine: &mut SqliteEngine<D>) -> Result<Bookmark> {
+    let (applied, (rows, scrub)) = (
         metadata::applied(&connection)?,
         metadata::read(&connection)?,
     );
-    let sweep: Option<Sweep> = decode(&sweep).ok_or(FormatError)?;
+    let scrub: Option<Scrub> = decode(&scrub).ok_or(FormatError)?;
     let version = schema::version(&connection)?;
     let mut machine = Sqlite::new(Writer::new(
         connection,
         version,
-        Some(sweep.unwrap_or_default()),
+        Some(scrub.unwrap_or_default()),
     )?);
-    machine.look_ahead();
+    machine.update_wake_time();
     let state = Replicated::from_rows(machine, rows)?;
     let bookmark = Bookmark::new(applied, state.time_ms());
     engine.continue_at(applied, state);

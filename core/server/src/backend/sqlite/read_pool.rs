@@ -1,4 +1,4 @@
-//! [`Readers`]: the thread pool that reads a database. Each read runs in its own transaction.
+//! [`ReadPool`]: the thread pool that reads a database. Each read runs in its own transaction.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -25,7 +25,7 @@ const MAX_THREADS: usize = 16;
 const INSTRUCTIONS: i32 = 2_000;
 
 /// Dropping the pool interrupts the running reads, and closes their connections.
-pub(super) struct Readers<D> {
+pub(super) struct ReadPool<D> {
     shared: Arc<Shared<D>>,
     threads: Vec<JoinHandle<()>>,
 }
@@ -33,7 +33,7 @@ pub(super) struct Readers<D> {
 struct Shared<D> {
     path: PathBuf,
     queue: Mutex<Queue<D>>,
-    has_news: Condvar,
+    wakeup: Condvar,
     is_closed: Arc<AtomicBool>,
 }
 
@@ -43,7 +43,7 @@ struct Queue<D> {
     idle: usize,
 }
 
-impl<D: Database> Readers<D> {
+impl<D: Database> ReadPool<D> {
     pub(super) fn new(path: &Path) -> Self {
         let shared = Shared {
             path: path.to_owned(),
@@ -51,7 +51,7 @@ impl<D: Database> Readers<D> {
                 reads: VecDeque::new(),
                 idle: 0,
             }),
-            has_news: Condvar::new(),
+            wakeup: Condvar::new(),
             is_closed: Arc::default(),
         };
         Self {
@@ -61,7 +61,7 @@ impl<D: Database> Readers<D> {
     }
 
     /// Queues a read. It sees the last transaction that is committed when a thread picks it up.
-    pub(super) fn show(&mut self, then: Then<Sqlite<D>>) {
+    pub(super) fn read(&mut self, then: Then<Sqlite<D>>) {
         let mut queue = lock(&self.shared.queue);
         queue.reads.push_back(then);
         if queue.reads.len() > queue.idle && self.threads.len() < MAX_THREADS {
@@ -74,7 +74,7 @@ impl<D: Database> Readers<D> {
             self.threads.extend(thread);
         }
         drop(queue);
-        self.shared.has_news.notify_one();
+        self.shared.wakeup.notify_one();
     }
 
     /// Closes the pool, and returns the reads that have not started.
@@ -83,12 +83,12 @@ impl<D: Database> Readers<D> {
     }
 }
 
-impl<D> Drop for Readers<D> {
+impl<D> Drop for ReadPool<D> {
     fn drop(&mut self) {
         let queue = lock(&self.shared.queue);
         self.shared.is_closed.store(true, Relaxed);
         drop(queue);
-        self.shared.has_news.notify_all();
+        self.shared.wakeup.notify_all();
         self.threads.drain(..).for_each(|it| drop(it.join()));
     }
 }
@@ -116,7 +116,7 @@ impl<D: Database> Shared<D> {
 
     fn next(&self) -> Option<Then<Sqlite<D>>> {
         let waits = |it: &mut Queue<D>| it.reads.is_empty() && !self.is_closed.load(Relaxed);
-        let queue = self.has_news.wait_while(lock(&self.queue), waits);
+        let queue = self.wakeup.wait_while(lock(&self.queue), waits);
         let mut queue = queue.unwrap_or_else(PoisonError::into_inner);
         queue.idle -= 1;
         queue

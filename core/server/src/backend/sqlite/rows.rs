@@ -82,7 +82,7 @@ impl Table {
         };
         let condition = match after.len() {
             0 => String::new(),
-            len => format!("WHERE ({key}) > ({})", places(len)),
+            len => format!("WHERE ({key}) > ({})", placeholders(len)),
         };
         let mut statement = connection.prepare(&format!(
             "SELECT {columns} FROM {name} {condition} ORDER BY {key}"
@@ -105,7 +105,7 @@ impl Table {
         connection.execute(&format!("DELETE FROM {name}"), [])?;
         let sql = format!(
             "INSERT INTO {name} ({columns}) VALUES ({})",
-            places(self.columns.len())
+            placeholders(self.columns.len())
         );
         let mut insert = connection.prepare(&sql)?;
         rows.iter()
@@ -117,7 +117,7 @@ fn quote(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
-fn places(count: usize) -> String {
+fn placeholders(count: usize) -> String {
     vec!["?"; count].join(",")
 }
 

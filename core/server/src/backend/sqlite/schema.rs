@@ -4,7 +4,7 @@ use rusqlite::config::DbConfig::{SQLITE_DBCONFIG_DQS_DML, SQLITE_DBCONFIG_ENABLE
 use rusqlite::fallible_iterator::FallibleIterator as _;
 use rusqlite::{Batch, Connection, Error, ErrorCode, OptionalExtension as _};
 
-use super::authorizer::{self, Mode, Rules};
+use super::authorizer::{self, Authorizer, Mode};
 use super::cascades::Cascade;
 use super::writer::Writer;
 use crate::Stop;
@@ -17,7 +17,7 @@ pub(super) fn run(
 ) -> Option<rusqlite::Result<()>> {
     run_with(writer, step, |it| {
         match forbids_cascades && it.changes_rows && it.has_rows(&writer.connection)? {
-            true => Err(mistake(it.to_string())),
+            true => Err(user_error(it.to_string())),
             false => Ok(()),
         }
     })
@@ -29,45 +29,46 @@ fn run_with(
     step: &str,
     mut before_cascade: impl FnMut(Cascade) -> rusqlite::Result<()>,
 ) -> Option<rusqlite::Result<()>> {
-    let rules = &writer.rules;
+    let authorizer = &writer.authorizer;
     writer.run(Mode::Schema, |connection| {
         if turns_foreign_keys_off(step) {
-            rebuild(connection, rules, step)?;
+            rebuild(connection, authorizer, step)?;
             return check_not_deferred(connection);
         }
         let mut statements = Batch::new(connection, step);
-        rules.take_dropped();
+        authorizer.take_dropped();
         while let Some(mut statement) = statements.next()? {
-            if let Some(table) = rules.take_dropped() {
-                let cascades = rules.during(Mode::Runtime, || Cascade::of(connection, &table))?;
+            if let Some(table) = authorizer.take_dropped() {
+                let cascades =
+                    authorizer.during(Mode::Runtime, || Cascade::of(connection, &table))?;
                 cascades.into_iter().try_for_each(&mut before_cascade)?;
             }
             statement.raw_query().next()?;
             // While it runs, a statement can be prepared again, or drop the tables of a full-text index.
-            rules.take_dropped();
+            authorizer.take_dropped();
         }
         check_not_deferred(connection)
     })
 }
 
 /// Runs a step with foreign keys off, and checks them afterwards.
-fn rebuild(connection: &Connection, rules: &Rules, step: &str) -> rusqlite::Result<()> {
+fn rebuild(connection: &Connection, authorizer: &Authorizer, step: &str) -> rusqlite::Result<()> {
     // Other steps can reference a table that does not exist.
-    let before = rules.during(Mode::Runtime, || dangling_references(connection))?;
+    let before = authorizer.during(Mode::Runtime, || dangling_references(connection))?;
     // A misspelt column in double quotes would be a string, and replace the value in every copied row.
     let allows_strings = connection.db_config(SQLITE_DBCONFIG_DQS_DML)?;
     connection.set_db_config(SQLITE_DBCONFIG_DQS_DML, false)?;
     // Unlike the PRAGMA, this works within a transaction.
     connection.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, false)?;
-    let result = rules.during(Mode::Rebuild, || connection.execute_batch(step));
+    let result = authorizer.during(Mode::Rebuild, || connection.execute_batch(step));
     connection.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, true)?;
     connection.set_db_config(SQLITE_DBCONFIG_DQS_DML, allows_strings)?;
     result?;
-    rules.during(Mode::Runtime, || {
+    authorizer.during(Mode::Runtime, || {
         let after = dangling_references(connection)?;
         match after.iter().find(|it| !before.contains(it)) {
             None => check_foreign_keys(connection),
-            Some((child, parent)) => Err(mistake(format!(
+            Some((child, parent)) => Err(user_error(format!(
                 "`{child}` references the missing table `{parent}`. References follow a renamed table, so create the new \
                  table under another name, copy the rows, drop the old table, and then rename the new table"
             ))),
@@ -108,7 +109,7 @@ fn check_foreign_keys(connection: &Connection) -> rusqlite::Result<()> {
         Ok((row.get::<_, String>(0)?, row.get::<_, String>(2)?))
     });
     orphan.optional()?.map_or(Ok(()), |(child, parent)| {
-        Err(mistake(format!(
+        Err(user_error(format!(
             "a row of `{child}` references a row that `{parent}` lacks. With foreign keys off, DELETE does not cascade"
         )))
     })
@@ -118,18 +119,22 @@ fn check_foreign_keys(connection: &Connection) -> rusqlite::Result<()> {
 fn check_not_deferred(connection: &Connection) -> rusqlite::Result<()> {
     let deferred = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND sql LIKE '%DEFERRABLE%INITIALLY%DEFERRED%'";
     match connection.prepare(deferred)?.exists([])? {
-        true => Err(mistake(
+        true => Err(user_error(
             "a foreign key cannot be deferred: remove INITIALLY DEFERRED".into(),
         )),
         false => Ok(()),
     }
 }
 
-fn mistake(text: String) -> Error {
+fn user_error(text: String) -> Error {
     Error::UserFunctionError(text.into())
 }
 
-pub(super) fn note(connection: &Connection, number: u32, step: &str) -> rusqlite::Result<usize> {
+pub(super) fn record_step(
+    connection: &Connection,
+    number: u32,
+    step: &str,
+) -> rusqlite::Result<usize> {
     connection.execute("INSERT INTO raftbare_schema VALUES (?, ?)", (number, step))
 }
 
@@ -153,7 +158,7 @@ pub(super) fn failure(number: u32, error: &Error) -> String {
 
 /// Dry-runs all steps on an empty database, so that a bug is found before the cluster finalizes the version. Returns the
 /// cascades that each step starts.
-pub(super) fn rehearse(steps: &[&str]) -> Result<Vec<Vec<Cascade>>, Stop> {
+pub(super) fn dry_run(steps: &[&str]) -> Result<Vec<Vec<Cascade>>, Stop> {
     let writer = Writer::in_memory().map_err(|it| Stop::failed(it.to_string()))?;
     let mut all = vec![Vec::new(); steps.len()];
     for ((number, step), cascades) in (1..).zip(steps).zip(&mut all) {

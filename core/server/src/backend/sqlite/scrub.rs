@@ -1,4 +1,4 @@
-//! [`Sweep`]: a rolling checksum for the consistency check of a database that is too large to read at once.
+//! [`Scrub`]: a rolling checksum for the consistency check of a database that is too large to read at once.
 //!
 //! The checksum covers every answer, and the next slice of rows after the first command in each second of cluster time. So
 //! all nodes read the same rows at the same index. Once two checksums diverge, they stay different.
@@ -19,7 +19,7 @@ const TABLE: usize = 16 << 10;
 
 /// The checksum and the position of the scan. They are replicated state, and are stored with each transaction.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(super) struct Sweep {
+pub(super) struct Scrub {
     value: u32,
     period: u64,
     /// The table in which the scan resumes.
@@ -28,7 +28,7 @@ pub(super) struct Sweep {
     after: Vec<Value>,
 }
 
-impl Sweep {
+impl Scrub {
     /// Call this after each command. Returns a checksum if one is due.
     pub(super) fn step(
         &mut self,

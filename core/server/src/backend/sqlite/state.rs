@@ -35,7 +35,7 @@ impl<D: Database> Sqlite<D> {
 
     /// Runs the migration steps up to this version. A failed step cannot be skipped, so apply halts as after a panic, until
     /// the node gets a corrected binary or the database of a member on which the step has succeeded.
-    pub(super) fn agree(&mut self, version: u32, forbids_cascades: bool) {
+    pub(super) fn migrate(&mut self, version: u32, forbids_cascades: bool) {
         let steps = (1..=version)
             .zip(D::SCHEMA)
             .skip(self.writer.version as usize);
@@ -43,10 +43,13 @@ impl<D: Database> Sqlite<D> {
             match schema::run(&self.writer, step, forbids_cascades) {
                 None => return,
                 Some(Err(error)) => panic!("{}", schema::failure(number, &error)),
-                Some(Ok(())) => drop(self.writer.attempt(|it| schema::note(it, number, step))),
+                Some(Ok(())) => drop(
+                    self.writer
+                        .attempt(|it| schema::record_step(it, number, step)),
+                ),
             }
             self.writer.version = number;
-            self.look_ahead();
+            self.update_wake_time();
         }
     }
 
@@ -59,22 +62,19 @@ impl<D: Database> Sqlite<D> {
     ) -> Option<Result<T, String>> {
         if context.version > self.writer.version {
             // `check` has no log, and so no entry that finalizes the version.
-            self.agree(context.version, false);
+            self.migrate(context.version, false);
         }
         let result = self.writer.run(Mode::Command, |it| {
             D::apply(it, command, context).and_then(finish)
         })?;
-        self.look_ahead();
+        self.update_wake_time();
         Some(result.map_err(|error| {
             let text = format!(
                 "the command has failed, and has changed nothing: {}",
                 authorizer::explain(&error)
             );
             // In a test, a bug in the application must not pass for a rejected command.
-            assert!(
-                !(self.writer.is_in_memory() && is_mistake(&error)),
-                "{text}"
-            );
+            assert!(!(self.writer.is_in_memory() && is_bug(&error)), "{text}");
             text
         }))
     }
@@ -90,7 +90,7 @@ impl<D: Database> Sqlite<D> {
             .command(command, context, |it| encode(&it))
             .ok_or(FormatError)?;
         self.writer
-            .sweep(context, result.as_deref().unwrap_or(MARK))
+            .scrub(context, result.as_deref().unwrap_or(MARK))
             .ok_or(FormatError)?;
         answer.extend(result.unwrap_or_else(|reason| [MARK, reason.as_bytes()].concat()));
         Ok(())
@@ -104,11 +104,11 @@ impl<D: Database> Sqlite<D> {
         if let Some(Err(error)) = self.writer.run(Mode::Command, |it| D::wake(it, context)) {
             panic!("`wake` has failed: {}", authorizer::explain(&error));
         }
-        self.look_ahead();
+        self.update_wake_time();
     }
 
     /// Recomputes when `wake` is due. Call this after each change to the tables.
-    pub(super) fn look_ahead(&mut self) {
+    pub(super) fn update_wake_time(&mut self) {
         let version = self.writer.version;
         if (1..=D::SCHEMA.len()).contains(&(version as usize)) {
             let at = self
@@ -132,7 +132,7 @@ fn encode(answer: &impl serde::Serialize) -> rusqlite::Result<Vec<u8>> {
 }
 
 /// Returns whether an error is a bug rather than a matter of the data: invalid SQL, a forbidden function, or a wrong type.
-fn is_mistake(error: &rusqlite::Error) -> bool {
+fn is_bug(error: &rusqlite::Error) -> bool {
     let is_constraint = error.sqlite_error_code() == Some(ErrorCode::ConstraintViolation);
     !(is_constraint || *error == rusqlite::Error::QueryReturnedNoRows)
 }

@@ -6,9 +6,9 @@ use raftbare_service::Context;
 use raftbare_service::engine::Checksum;
 use rusqlite::Connection;
 
-use super::authorizer::{Mode, Rules};
+use super::authorizer::{Authorizer, Mode};
 use super::functions;
-use super::scrub::Sweep;
+use super::scrub::Scrub;
 use crate::storage::database::error::{DatabaseError, Result, is_local};
 use crate::storage::database::metadata;
 
@@ -24,11 +24,11 @@ const SETTINGS: &str =
 
 pub(super) struct Writer {
     pub(super) connection: Connection,
-    pub(super) rules: Rules,
+    pub(super) authorizer: Authorizer,
     /// The number of migration steps that have run.
     pub(super) version: u32,
     /// The rolling checksum, or `None` for an in-memory database.
-    pub(super) sweep: Option<Sweep>,
+    pub(super) scrub: Option<Scrub>,
     /// The newest checksum, until the node takes it.
     pub(super) checksum: Cell<Option<Checksum>>,
     /// Whether the transaction has the settings for steps.
@@ -49,18 +49,18 @@ impl Writer {
     pub(super) fn new(
         mut connection: Connection,
         version: u32,
-        sweep: Option<Sweep>,
+        scrub: Option<Scrub>,
     ) -> Result<Self> {
         connection.execute_batch(SETTINGS)?;
         connection.execute_batch(FOR_COMMANDS)?;
         functions::replace(&connection)?;
-        let rules = Rules::enforce(&mut connection)?;
+        let authorizer = Authorizer::enforce(&mut connection)?;
         let data_version = data_version(&connection)?;
         Ok(Self {
             version,
-            sweep,
+            scrub,
             data_version,
-            rules,
+            authorizer,
             ..Self::of_reader(connection)
         })
     }
@@ -70,9 +70,9 @@ impl Writer {
         connection.set_prepared_statement_cache_capacity(128);
         Self {
             connection,
-            rules: Rules::default(),
+            authorizer: Authorizer::default(),
             version: 0,
-            sweep: None,
+            scrub: None,
             checksum: Cell::new(None),
             can_spill: Cell::new(false),
             data_version: 0,
@@ -81,7 +81,7 @@ impl Writer {
     }
 
     pub(super) fn is_in_memory(&self) -> bool {
-        self.sweep.is_none()
+        self.scrub.is_none()
     }
 
     pub(super) fn failure(&self) -> Option<&DatabaseError> {
@@ -168,18 +168,18 @@ impl Writer {
         mode: Mode,
         work: impl FnOnce(&Connection) -> rusqlite::Result<T>,
     ) -> Option<rusqlite::Result<T>> {
-        self.attempt(|it| match self.rules.during(mode, || work(it)) {
+        self.attempt(|it| match self.authorizer.during(mode, || work(it)) {
             Err(error) if is_local(&error, self.can_spill.get()) => Err(error),
             result => Ok(result),
         })
     }
 
     /// Adds a command with this answer to the checksum.
-    pub(super) fn sweep(&mut self, context: &Context, answer: &[u8]) -> Option<()> {
-        let Some(sweep) = &mut self.sweep else {
+    pub(super) fn scrub(&mut self, context: &Context, answer: &[u8]) -> Option<()> {
+        let Some(scrub) = &mut self.scrub else {
             return Some(());
         };
-        let checksum = sweep.step(&self.connection, context, answer);
+        let checksum = scrub.step(&self.connection, context, answer);
         if let Some(checksum) = self.attempt(|_| checksum)? {
             self.checksum.set(Some(checksum));
         }

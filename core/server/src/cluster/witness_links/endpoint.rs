@@ -1,4 +1,4 @@
-//! [`Place`]: the address or serial device of a witness, and [`Wire`]: an open link to it.
+//! [`WitnessEndpoint`]: the address or serial device of a witness, and [`WitnessStream`]: an open link to it.
 
 use std::fs::File;
 use std::time::Duration;
@@ -17,17 +17,17 @@ use crate::net::tls::Tls;
 /// The baud rate of the witness firmware.
 const BAUD: u32 = 115_200;
 /// A link is broken if a write blocks for this long.
-const BLOCKED: Duration = Duration::from_secs(1);
+const IO_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Place {
+pub(crate) enum WitnessEndpoint {
     /// `HOST:PORT`.
     Address(String),
     /// The path of a serial port. It is empty if this server's configuration names none.
     Device(String),
 }
 
-impl Place {
+impl WitnessEndpoint {
     /// Parses the argument of [`Builder::witness`](crate::Builder::witness).
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let is_com = text
@@ -43,7 +43,7 @@ impl Place {
     }
 
     /// Converts a [`Member::witness_address`].
-    pub(crate) fn of_roster(address: &str) -> Self {
+    pub(crate) fn from_member_address(address: &str) -> Self {
         match address {
             "" => Self::Device(String::new()),
             _ => Self::Address(address.to_owned()),
@@ -51,14 +51,14 @@ impl Place {
     }
 
     /// Returns the address to store in the membership. A device path is left out, because it differs between servers.
-    pub(crate) fn for_roster(&self) -> String {
+    pub(crate) fn member_address(&self) -> String {
         match self {
             Self::Address(address) => [Member::WITNESS, address].concat(),
             Self::Device(_) => Member::WITNESS.to_owned(),
         }
     }
 
-    pub(crate) async fn open(&self, tls: Option<&Tls>) -> io::Result<Wire> {
+    pub(crate) async fn open(&self, tls: Option<&Tls>) -> io::Result<WitnessStream> {
         match self {
             Self::Device(path) => open_device(path),
             Self::Address(address) => connect(address, tls).await,
@@ -73,7 +73,7 @@ impl Place {
         (store, server): (u64, u64),
         tls: Option<&Tls>,
     ) -> io::Result<Option<Record>> {
-        let mut wire = self.open(tls).await?;
+        let mut stream = self.open(tls).await?;
         // A different witness ignores the dismissal, but answers the ping.
         let ping = Frame::Ping {
             server: 0,
@@ -81,8 +81,8 @@ impl Place {
         };
         let frames = [Frame::dismissal(store, server), ping.encode(0, 0)].concat();
         for _ in 0..3 {
-            wire.send(&frames).await?;
-            while let Ok(frame) = timeout(BLOCKED, wire.receive()).await {
+            stream.send(&frames).await?;
+            while let Ok(frame) = timeout(IO_TIMEOUT, stream.receive()).await {
                 let Some(Frame::Card(card)) = frame?.open(store, 0) else {
                     continue;
                 };
@@ -94,11 +94,11 @@ impl Place {
                 }
             }
         }
-        Err(self.silence())
+        Err(self.timeout_error())
     }
 
     /// Returns the error for a link that is open but silent.
-    pub(crate) fn silence(&self) -> io::Error {
+    pub(crate) fn timeout_error(&self) -> io::Error {
         io::Error::other(match self {
             Self::Address(_) => "the witness does not answer: check its machine and its disk",
             Self::Device(_) => {
@@ -109,25 +109,25 @@ impl Place {
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for WitnessEndpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (Self::Address(text) | Self::Device(text)) = self;
         f.write_str(text)
     }
 }
 
-async fn connect(address: &str, tls: Option<&Tls>) -> io::Result<Wire> {
+async fn connect(address: &str, tls: Option<&Tls>) -> io::Result<WitnessStream> {
     match dial(address, &Hello::Witness, &Details::default(), tls).await? {
-        (stream, Err(Refusal::Witness), _) => Ok(Wire::new(BufReader::new(stream))),
+        (stream, Err(Refusal::Witness), _) => Ok(WitnessStream::new(BufReader::new(stream))),
         _ => Err(io::Error::other(
             "a server answers at this address, not a witness: correct the address",
         )),
     }
 }
 
-fn open_device(path: &str) -> io::Result<Wire> {
+fn open_device(path: &str) -> io::Result<WitnessStream> {
     if path.is_empty() {
-        let text = "the witness is on serial lines: start this node with `witness` and the name of its device";
+        let text = "the witness is on a serial link: start this node with `witness` and the name of its device";
         return Err(io::Error::other(text));
     }
     let lock = lock_device(path).map_err(|error| explain(&error))?;
@@ -135,9 +135,9 @@ fn open_device(path: &str) -> io::Result<Wire> {
     port.discard_buffers()?;
     // A board on USB waits for DTR. Other devices may not support the signal.
     let _ = port.set_dtr(true);
-    Ok(Wire {
+    Ok(WitnessStream {
         _lock: lock,
-        ..Wire::new(BufReader::new(Box::new(port)))
+        ..WitnessStream::new(BufReader::new(Box::new(port)))
     })
 }
 
@@ -173,13 +173,13 @@ fn explain(error: &io::Error) -> io::Error {
 
 /// One end of an open witness link.
 #[derive(Debug)]
-pub(crate) struct Wire {
+pub(crate) struct WitnessStream {
     stream: BufReader<Stream>,
     reader: Reader,
     _lock: Option<File>,
 }
 
-impl Wire {
+impl WitnessStream {
     pub(crate) fn new(stream: BufReader<Stream>) -> Self {
         Self {
             stream,
@@ -192,7 +192,7 @@ impl Wire {
     pub(crate) async fn receive(&mut self) -> io::Result<Sealed> {
         loop {
             let byte = self.stream.read_u8().await.map_err(|error| {
-                io::Error::other(format!("the other end has closed the line ({error})"))
+                io::Error::other(format!("the other end has closed the link ({error})"))
             })?;
             if let Some(frame) = self.reader.push(byte) {
                 return Ok(frame);
@@ -205,8 +205,11 @@ impl Wire {
             self.stream.write_all(bytes).await?;
             self.stream.flush().await
         };
-        let blocked =
-            |_| io::Error::other("the other end takes no bytes: check that it is a witness");
-        timeout(BLOCKED, write).await.map_err(blocked)?
+        let blocked = |_| {
+            io::Error::other(
+                "the other end does not read from the link: check that it is a witness",
+            )
+        };
+        timeout(IO_TIMEOUT, write).await.map_err(blocked)?
     }
 }

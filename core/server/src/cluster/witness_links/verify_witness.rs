@@ -4,7 +4,7 @@
 
 use raftbare::replica::{Problem, Trouble};
 use raftbare::witness;
-use raftbare_service::engine::{Roster, Standing};
+use raftbare_service::engine::{MemberState, Membership};
 use raftbare_service::witness::{Record, Seat};
 
 // Each of these texts is displayed after the node ID of a witness.
@@ -23,7 +23,7 @@ pub(crate) const SUPERSEDED: Trouble = Trouble::new(
 
 /// What the task of a link reports about its witness.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Seen {
+pub(crate) struct WitnessReport {
     pub(crate) problem: Option<Problem>,
     /// The witness's persistent Raft state, if it is a member.
     pub(crate) record: Option<witness::Record>,
@@ -54,27 +54,30 @@ pub(crate) enum Verdict {
 
 /// Returns whether a seat belongs to the cluster with this membership. The cluster ID is the store ID of the first member,
 /// but a restarted node knows its members before it knows which was first, so any member matches.
-pub(crate) fn is_of_cluster(seat: Seat, roster: &Roster) -> bool {
-    roster.members().iter().any(|it| it.store == seat.cluster)
+pub(crate) fn is_of_cluster(seat: Seat, membership: &Membership) -> bool {
+    membership
+        .members()
+        .iter()
+        .any(|it| it.store == seat.cluster)
 }
 
 impl Verdict {
     /// Classifies the record of the witness that responds at the endpoint of node `id`.
-    pub(crate) fn of(id: u64, record: Option<Record>, roster: &Roster) -> Self {
-        let is_listed = |seat: Seat| roster.get(seat.id).filter(|it| it.store == seat.store);
+    pub(crate) fn of(id: u64, record: Option<Record>, membership: &Membership) -> Self {
+        let is_listed = |seat: Seat| membership.get(seat.id).filter(|it| it.store == seat.store);
         let Some(record @ Record { seat, has_left, .. }) = record else {
-            return roster.get(id).map_or(Self::Free, |_| Self::Erased);
+            return membership.get(id).map_or(Self::Free, |_| Self::Erased);
         };
-        match (roster.get(id), is_listed(seat)) {
+        match (membership.get(id), is_listed(seat)) {
             (Some(_), Some(_)) if seat.id == id && has_left => record
                 .dismissed_by()
                 .map_or(Self::Superseded, Self::Dismissed),
             (Some(_), Some(_)) if seat.id == id => Self::Seated(seat.store),
-            (Some(_), None) if is_of_cluster(seat, roster) => Self::Superseded,
+            (Some(_), None) if is_of_cluster(seat, membership) => Self::Superseded,
             (Some(_), _) => Self::Foreign(seat),
             (None, _) if has_left => Self::Free,
-            (None, Some(it)) if it.standing == Standing::Removed => Self::Former(seat.store),
-            (None, _) => match roster.cluster() {
+            (None, Some(it)) if it.standing == MemberState::Removed => Self::Former(seat.store),
+            (None, _) => match membership.cluster() {
                 None => Self::Unknown,
                 Some(cluster) if (cluster, id) == (seat.cluster, seat.id) => {
                     Self::Seated(seat.store)

@@ -10,7 +10,7 @@ use tracing::info;
 
 use super::Connections;
 use crate::Problem;
-use crate::cluster::join::{Joined, until_gone};
+use crate::cluster::join::{JoinResult, until_gone};
 use crate::inbox::{Call, Input};
 use crate::net::frames::write_value;
 use crate::net::handshake::PeerInfo;
@@ -22,15 +22,15 @@ impl<M: StateMachine + Send> Connections<M> {
     pub(super) async fn add(
         &self,
         mut stream: BufReader<Stream>,
-        card: PeerInfo,
+        peer: PeerInfo,
         is_old: bool,
     ) -> io::Result<()> {
         let PeerInfo {
             id, address, store, ..
-        } = card;
+        } = peer;
         info!(id, address, "a node wants to join");
         if let Some(reason) = self.conflict_with_witness(id, &address, is_old).await {
-            return write_value(&mut stream, &Joined::Err(reason), MAX_GREETING).await;
+            return write_value(&mut stream, &JoinResult::Err(reason), MAX_GREETING).await;
         }
         let change = Change::Add { id, address, store };
         let gone = async {
@@ -44,20 +44,20 @@ impl<M: StateMachine + Send> Connections<M> {
         let Some(end) = self.change(change, gone).await else {
             return Ok(());
         };
-        let joined: Joined = end.map_err(|error| error.to_string());
+        let joined: JoinResult = end.map_err(|error| error.to_string());
         write_value(&mut stream, &joined, MAX_GREETING).await
     }
 
     /// Fails with the ID of a server that may not support witnesses. A server that supports them sends details in its
     /// handshake.
-    pub(crate) async fn check_servers(&self) -> Result<(), u64> {
+    pub(crate) async fn check_witness_support(&self) -> Result<(), u64> {
         let members = self.status.borrow().members.clone();
         for member in members {
             if member.is_witness || member.id == self.identity.id() {
                 continue;
             }
-            let greeted = self.peers.probe(member.id, &member.address).await;
-            if !matches!(greeted, Ok((Ok(_), Some(_)))) {
+            let handshake = self.peers.probe(member.id, &member.address).await;
+            if !matches!(handshake, Ok((Ok(_), Some(_)))) {
                 return Err(member.id);
             }
         }
@@ -69,13 +69,13 @@ impl<M: StateMachine + Send> Connections<M> {
         let members = self.status.borrow().members.clone();
         if is_old && members.iter().any(|it| it.is_witness) {
             return Some(
-                "the cluster has a witness: upgrade this program to raftbare 0.1.4 or newer".into(),
+                "the cluster has a witness: upgrade this binary to raftbare 0.1.4 or newer".into(),
             );
         }
         if !address.starts_with(Member::WITNESS) || members.iter().any(|it| it.id == id) {
             return None;
         }
-        let node = NodeId::new(self.check_servers().await.err()?);
+        let node = NodeId::new(self.check_witness_support().await.err()?);
         Some(Problem::WitnessWaits { node }.to_string())
     }
 

@@ -10,14 +10,14 @@ use tokio::io::{AsyncRead, AsyncReadExt as _, ReadBuf};
 use tokio_tungstenite::tungstenite::protocol::frame::FrameHeader;
 
 /// The least spare capacity for a read, in bytes.
-const ROOM: usize = 4 << 10;
+const MIN_READ: usize = 4 << 10;
 
 pub(super) struct WholeFrames<R> {
     from: R,
     max_frame: usize,
     bytes: Vec<u8>,
     /// The length of the prefix of `bytes` that the reader has consumed. It never exceeds `whole`.
-    passed: usize,
+    consumed: usize,
     /// The length of the prefix of `bytes` that consists of complete frames.
     whole: usize,
 }
@@ -28,7 +28,7 @@ impl<R> WholeFrames<R> {
             from,
             max_frame,
             bytes: Vec::new(),
-            passed: 0,
+            consumed: 0,
             whole: 0,
         }
     }
@@ -55,24 +55,24 @@ impl<R: AsyncRead + Unpin> AsyncRead for WholeFrames<R> {
         to: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         let this = self.get_mut();
-        while this.passed == this.whole {
+        while this.consumed == this.whole {
             if let Some(len) = this.next_frame()? {
                 this.whole += len;
                 break;
             }
-            if this.passed > 0 {
-                this.bytes.drain(..this.passed);
-                this.bytes.shrink_to(ROOM);
-                (this.passed, this.whole) = (0, 0);
+            if this.consumed > 0 {
+                this.bytes.drain(..this.consumed);
+                this.bytes.shrink_to(MIN_READ);
+                (this.consumed, this.whole) = (0, 0);
             }
-            this.bytes.try_reserve(ROOM).map_err(io::Error::from)?;
+            this.bytes.try_reserve(MIN_READ).map_err(io::Error::from)?;
             if ready!(pin!(this.from.read_buf(&mut this.bytes)).poll(context))? == 0 {
                 return Poll::Ready(Ok(()));
             }
         }
-        let len = to.remaining().min(this.whole - this.passed);
-        to.put_slice(&this.bytes[this.passed..][..len]);
-        this.passed += len;
+        let len = to.remaining().min(this.whole - this.consumed);
+        to.put_slice(&this.bytes[this.consumed..][..len]);
+        this.consumed += len;
         Poll::Ready(Ok(()))
     }
 }
@@ -89,7 +89,7 @@ mod tests {
         let (mut frames, mut read) = (WholeFrames::new(&sent[..], 64 << 20), Vec::new());
         frames.read_to_end(&mut read).await.unwrap();
         assert_eq!(read, whole);
-        assert!(frames.bytes.capacity() <= 4 * ROOM);
+        assert!(frames.bytes.capacity() <= 4 * MIN_READ);
         let mut limited = WholeFrames::new(&sent[..], 1 << 20);
         assert!(limited.read_to_end(&mut read).await.is_err());
     }

@@ -1,4 +1,4 @@
-//! [`Checks`]: computes checksums of the state for the consistency check, at the same indexes as the other nodes, without
+//! [`Checksums`]: computes checksums of the state for the consistency check, at the same indexes as the other nodes, without
 //! coordination.
 //!
 //! A checksum is taken after the first entry in each period of the cluster time. Periods are powers of two, so nodes of
@@ -13,7 +13,7 @@ use crate::protocol::encoding::{Sink, write_snapshot};
 use crate::util::checksum::Hasher;
 
 #[derive(Debug)]
-pub(super) struct Checks {
+pub(super) struct Checksums {
     period_ms: u64,
     /// The cluster time of the last entry.
     time_ms: u64,
@@ -21,7 +21,7 @@ pub(super) struct Checks {
     not_before: Instant,
 }
 
-impl Checks {
+impl Checksums {
     pub(super) fn new() -> Self {
         Self {
             period_ms: period_ms(Duration::ZERO),
@@ -31,7 +31,7 @@ impl Checks {
     }
 
     /// Call this after each entry. Returns a checksum if one is due, and how long it took.
-    pub(super) fn after<M: StateMachine>(
+    pub(super) fn after_entry<M: StateMachine>(
         &mut self,
         state: &Replicated<M>,
         index: u64,
