@@ -220,6 +220,32 @@ fn a_transfer_ends_with_the_leadership() {
     assert_eq!(cluster.replica(1).snapshot_progress(id(3)), None);
 }
 
+/// Under steady writes a leader sends no heartbeats. If it waited for its next periodic probe, it could compact its log
+/// again first, and the follower would get one snapshot after another.
+#[test]
+fn the_entries_after_a_snapshot_follow_without_a_heartbeat() {
+    for writes in 0..=16 {
+        let mut cluster = Cluster::<Vec<u8>>::founded(3, &options());
+        cluster.silent.insert(3);
+        for number in 0..20_u8 {
+            cluster.propose(1, &[number]);
+            cluster.settle();
+        }
+        assert!(cluster.snapshot(1));
+        cluster.silent.clear();
+        play_until(&mut cluster, 8);
+        for number in 0..writes {
+            cluster.propose(1, &[number]);
+            cluster.run(1);
+        }
+        cluster.settle();
+        let last = cluster.propose(1, b"next").position().index;
+        cluster.settle();
+        let matched = cluster.replica(1).node().match_index(id(3));
+        assert_eq!(matched, Some(last), "{writes} writes during the transfer");
+    }
+}
+
 #[test]
 fn a_transfer_that_is_complete_ends_no_other() {
     let mut cluster = Cluster::<Vec<u8>>::founded(5, &options());

@@ -177,6 +177,19 @@ impl Flows {
         }
     }
 
+    /// §7: continues after `index`, because a follower has stored the whole snapshot up to there.
+    ///
+    /// The next periodic probe could come after the next compaction, and the follower would need another snapshot.
+    pub(crate) fn resume_after_snapshot(&mut self, id: NodeId, index: LogIndex) {
+        if let Some(row) = self.row_mut(id)
+            && let Some(sent) = row.sent.as_mut().filter(|sent| **sent < index)
+        {
+            *sent = index;
+            row.repair = Repair::None;
+            row.left_out = 0;
+        }
+    }
+
     /// Notes that a follower is up, although it does not answer.
     pub(crate) fn note_alive(&mut self, id: NodeId) {
         if let Some(row) = self.row_mut(id) {

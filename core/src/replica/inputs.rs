@@ -41,11 +41,12 @@ impl<P: Payload> Replica<P> {
                 self.receive_notice(reply);
             }
             Received::ChunkReply(reply) => {
-                let is_leader = self.node.role().is_leader();
-                if let Some(snapshot) = self.output.snapshot.as_ref().filter(|_| is_leader) {
-                    self.output
-                        .sending
-                        .note_reply(reply, snapshot, &self.output.options);
+                let (is_leader, output) = (self.node.role().is_leader(), &mut self.output);
+                if let Some(snapshot) = output.snapshot.as_ref().filter(|_| is_leader)
+                    && output.sending.note_reply(reply, snapshot, &output.options)
+                {
+                    let index = reply.position.index;
+                    output.flows.resume_after_snapshot(reply.from, index);
                 }
             }
         }

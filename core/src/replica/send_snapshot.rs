@@ -82,22 +82,22 @@ impl Sending {
             .retain(|transfer| transfer.pace.since_answer <= max_timeouts);
     }
 
-    /// Notes how much a follower has stored.
+    /// Records how much a follower has stored. Returns whether that is the whole snapshot.
     pub(crate) fn note_reply(
         &mut self,
         reply: ChunkReply,
         snapshot: &Snapshot,
         options: &ReplicaOptions,
-    ) {
+    ) -> bool {
         if reply.position != snapshot.position() || reply.checksum != snapshot.checksum() {
-            return;
+            return false;
         }
-        // A follower that has the complete snapshot gets its next entries by the node's own messages.
         self.0
             .retain(|it| it.to != reply.from || reply.next_offset < it.len);
         if let Some(transfer) = self.0.iter_mut().find(|it| it.to == reply.from) {
             transfer.note_reply(reply.next_offset, bytes(options.chunk_bytes));
         }
+        reply.next_offset >= snapshot.len()
     }
 
     /// Notes that the snapshot has arrived at this follower with a wrong checksum.

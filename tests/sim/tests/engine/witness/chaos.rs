@@ -114,22 +114,17 @@ fn heal(site: &mut Site) {
     assert!(pause_ms <= 2_500, "no other server takes over");
 }
 
-/// The seed of a known liveness fault. Under steady writes, a leader probes a follower that is behind only with every 16th
-/// broadcast. If the leader compacts its log faster than that, the follower gets one snapshot after another.
-const SNAPSHOT_LOOP: u64 = 133;
-
-/// Once the fault is fixed, this test and the exception for its seed can go.
+/// With this seed, the leader compacts its log more often than it probes a follower that is behind.
 #[test]
-#[should_panic = "the witness is not silent"]
-fn a_follower_stays_behind_if_compaction_outpaces_the_probes() {
-    run(SNAPSHOT_LOOP);
+fn a_follower_catches_up_although_compaction_outpaces_the_probes() {
+    run(133);
 }
 
 #[test]
 fn random_sites_lose_no_write_and_work_again_when_they_are_healed() {
     let seeds = std::env::var_os("RAFTBARE_LONG").map_or(60, |_| 600);
     let mut sums = [0; 6];
-    for seed in (0..seeds).filter(|it| *it != SNAPSHOT_LOOP) {
+    for seed in 0..seeds {
         let counts = catch_unwind(|| run(seed)).unwrap_or_else(|_| panic!("seed {seed}"));
         sums.iter_mut().zip(counts).for_each(|it| *it.0 += it.1);
     }
