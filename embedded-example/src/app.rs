@@ -1,4 +1,4 @@
-//! The application: settings that all nodes of the cluster agree on.
+//! The demo application: a replicated table of settings. It imports no other module of this crate.
 
 mod command;
 mod settings;

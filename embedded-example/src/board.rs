@@ -1,4 +1,6 @@
-//! The parts of a board except for its ports and flash.
+//! The [`Board`] trait: LED, watchdog, memory figures and crash notes. Serial ports and flash are passed separately.
+//!
+//! Imports only `note`.
 
 use core::cell::Cell;
 
@@ -9,12 +11,14 @@ use embassy_time::{Duration, Instant, Timer};
 
 use crate::note::Note;
 
-/// The board as seen by the loop. All methods are optional.
+/// The hardware services that the event loop uses. All methods are optional.
 pub trait Board {
-    /// Turns the lamp on or off.
+    /// Turns the status LED on or off.
+    #[doc(alias("led", "set_led"))]
     fn lamp(&self, _is_on: bool) {}
 
     /// Feeds the watchdog. Called at least four times a second, unless the executor is blocked.
+    #[doc(alias = "watchdog")]
     fn feed(&self) {}
 
     /// Number of free bytes in the heap.
@@ -27,21 +31,23 @@ pub trait Board {
         0
     }
 
-    /// The reason for the last start of the board: `power`, `watchdog`, `hardfault`, a text that begins with `panic`, or another one.
+    /// The reset reason: `power`, `watchdog`, `hardfault`, a text that begins with `panic`, or any other text.
+    #[doc(alias = "reset_reason")]
     fn start_reason(&self) -> &'static str {
         "power"
     }
 
-    /// Keeps a note in memory that a restart does not clear. A service calls this around each use of your state machine.
+    /// Writes a note to RAM that survives a reset. A service calls this before and after each use of your state
+    /// machine.
     ///
-    /// Without notes, a board that panics at a committed command does so after each restart.
+    /// Without notes, a board that panics at a committed command panics again after each restart.
     fn leave_note(_note: &Note)
     where
         Self: Sized,
     {
     }
 
-    /// Returns the note that was left last, in this life of the board or in the one before.
+    /// Returns the last note that was written, before or after the last reset.
     fn last_note(&self) -> Note {
         Note::EMPTY
     }
@@ -50,7 +56,8 @@ pub trait Board {
 /// The watchdog is fed at least this often.
 pub(crate) const FEED_MS: u64 = 250;
 
-/// Feeds the watchdog only while the clock runs. With a clock that has stopped, an old state would count as current forever.
+/// Feeds the watchdog only while the clock advances. With a stopped clock, a stale state would count as current
+/// forever.
 #[derive(Default)]
 pub(crate) struct Feeder(Option<Instant>);
 
@@ -63,8 +70,9 @@ impl Feeder {
     }
 }
 
-/// The states that the lamp shows.
+/// The states of a node that the status LED shows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[doc(alias("led", "LedPattern"))]
 pub enum Light {
     /// There is no store: two short flashes a second.
     NoStore,
@@ -79,7 +87,7 @@ pub enum Light {
 }
 
 impl Light {
-    /// Durations in milliseconds for which the lamp is on, off, on and so on.
+    /// Durations in milliseconds for which the LED is on, off, on and so on.
     #[must_use]
     pub const fn pattern(self) -> &'static [u64] {
         match self {
@@ -92,7 +100,7 @@ impl Light {
     }
 }
 
-/// The lamp of a board.
+/// The status LED of a board.
 pub(crate) struct Lamp<'a, B> {
     board: &'a B,
     light: Cell<Light>,
@@ -114,7 +122,7 @@ impl<'a, B: Board> Lamp<'a, B> {
         }
     }
 
-    /// Shows the light forever.
+    /// Blinks the current pattern forever.
     pub(crate) async fn shine(&self) {
         loop {
             select(self.blink(self.light.get()), self.change.wait()).await;
@@ -131,7 +139,7 @@ impl<'a, B: Board> Lamp<'a, B> {
     }
 }
 
-/// Milliseconds since the start of the board.
+/// Milliseconds since boot.
 pub(crate) fn now_ms() -> u64 {
     Instant::now().as_millis()
 }

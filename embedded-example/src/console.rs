@@ -1,7 +1,10 @@
-//! A console: lines in, one line out for each, and events in between, which begin with `*`.
+//! A text console: each request is one line, and gets one line as its response. Event lines, which begin with `*`, can
+//! come in between.
 //!
-//! For people it repeats what they type, as an event: `* > status`. Programs find their answers as they do among other
-//! events, or type `echo off` first.
+//! The console echoes input as an event: `* > status`. A script can skip the echo like any other event, or send `echo
+//! off` first.
+//!
+//! May import `app`, `link` and `options`, for their limits.
 
 mod draft;
 mod line;
@@ -26,22 +29,22 @@ use draft::{Draft, PROMPT};
 use line::Typed;
 use lines::{Lines, RESERVED};
 
-/// When no line was written for this long, nobody listens, and answers may get lost.
+/// If the writer has taken no line for this long, the console assumes that nobody reads, and may drop responses.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// The console between a reader, a writer and the node.
+/// A console that connects a reader and a writer to the node.
 #[expect(missing_debug_implementations, reason = "channels do not implement it")]
 pub struct Console {
     editor: RefCell<LineReader>,
-    /// The line in the editor has changed.
+    /// Signaled when the line in the editor changes.
     edited: Signal<NoopRawMutex, ()>,
-    /// A line that nobody has taken yet. Until that, no further one is read.
+    /// A complete input line that `request` has not taken yet. The reader waits while this channel is full.
     typed: Channel<NoopRawMutex, Typed, 1>,
     has_echo: Cell<bool>,
     lines: Lines,
-    /// A line was taken to be written.
+    /// Signaled when the writer takes a line from `output`.
     taken: Signal<NoopRawMutex, ()>,
-    /// When that happened last, or when the first line came that still waits.
+    /// When the writer last took a line, or when `output` last became non-empty.
     last_taken: Cell<Instant>,
 }
 
@@ -52,7 +55,7 @@ impl Default for Console {
 }
 
 impl Console {
-    /// Makes one on which nothing was typed yet.
+    /// Creates an empty console, with echo on.
     #[must_use]
     pub const fn new() -> Self {
         Self {
@@ -66,7 +69,7 @@ impl Console {
         }
     }
 
-    /// Waits for the next request, and until there is room for its answer.
+    /// Waits until the output buffer has space for a response, then for the next request.
     pub async fn request(&self) -> Result<Request, Usage> {
         self.wait_for_room().await;
         let Typed { text, fault } = self.typed.receive().await;
@@ -79,15 +82,16 @@ impl Console {
         }
     }
 
-    /// Says an event. The end of a line that is too long is cut off. If too many lines wait to be written, the event is
-    /// dropped.
+    /// Queues an event, truncated to [`MAX_ANSWER`] bytes. The event is dropped if the output buffer is nearly full.
+    #[doc(alias("print", "log"))]
     pub fn say(&self, text: fmt::Arguments<'_>) {
         self.push(text, RESERVED);
     }
 
-    /// Says the answer to a request. The end of a line that is too long is cut off.
+    /// Queues the response to a request, truncated to [`MAX_ANSWER`] bytes.
+    #[doc(alias = "respond")]
     pub fn answer(&self, text: fmt::Arguments<'_>) {
-        // There is room as long as somebody listens: see `request`.
+        // `request` has waited for space, unless nobody reads the output.
         self.push(text, 0);
     }
 
@@ -98,12 +102,12 @@ impl Console {
         self.lines.push(text, reserved);
     }
 
-    /// Repeats what is typed from now on, or stops to do so. A new console does.
+    /// Turns the echo of input on or off. It is on by default.
     pub fn set_echo(&self, is_on: bool) {
         self.has_echo.set(is_on);
     }
 
-    /// Reads what is typed, forever.
+    /// Reads input, forever.
     pub async fn read_from(&self, mut reader: impl Read) -> ! {
         let mut bytes = [0; 16];
         loop {
@@ -117,7 +121,7 @@ impl Console {
                     None => self.edited.signal(()),
                     Some(line) if is_said(&line.text) => {}
                     Some(line) => {
-                        // The line stays where it is until `request` repeats it.
+                        // The line stays on the terminal until `request` echoes it.
                         self.edited.reset();
                         self.typed.send(line).await;
                     }
@@ -126,7 +130,7 @@ impl Console {
         }
     }
 
-    /// Writes what is said and typed, forever.
+    /// Writes responses, events and the echo, forever.
     pub async fn write_to(&self, mut writer: impl Write) -> ! {
         let mut draft = Draft::default();
         loop {
@@ -147,7 +151,7 @@ impl Console {
         }
     }
 
-    /// Waits until answers have room, unless nobody listens.
+    /// Backpressure: waits until the output buffer has space for a response, unless nobody reads the output.
     async fn wait_for_room(&self) {
         while !self.lines.has_room() {
             let end = self.last_taken.get().saturating_add(PATIENCE);
@@ -159,16 +163,16 @@ impl Console {
     }
 }
 
-/// How the lines begin that a console says. A port that nobody has set up for it (`cat /dev/ttyACM0`) sends all of them
-/// back, as if they were typed; to answer them would never end.
+/// The prefixes of all output lines. A terminal device that is not in raw mode (`cat /dev/ttyACM0`) echoes output back
+/// as input, and responding to that echo would loop forever.
 const SAID: [&str; 3] = ["*", "ok ", "error "];
 
-/// Whether a line is one that a console has said.
+/// Returns whether an input line is the console's own output.
 fn is_said(line: &str) -> bool {
     SAID.iter().any(|start| line.starts_with(start))
 }
 
-/// The text, unless it may become a line that a console has said.
+/// Returns the text to echo: nothing while the line may still turn out to be the console's own output.
 fn typed_part(text: &str) -> &str {
     let may_be_said = is_said(text) || SAID.iter().any(|start| start.starts_with(text));
     if may_be_said { "" } else { text }

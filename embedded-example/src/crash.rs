@@ -1,4 +1,4 @@
-//! [`Crash`]: a panic, a HardFault or a hang that has restarted the board.
+//! [`Crash`]: a panic, a HardFault or a hang that has reset the board. Imports only `board`.
 
 use core::fmt;
 
@@ -9,12 +9,12 @@ use crate::board::Board;
 /// Long enough for a computer to enumerate a USB console and read from it.
 const BACKOFF_MS: u64 = 3_000;
 
-/// The [start reason](Board::start_reason) after a crash. It displays as an event of the console.
+/// The [reset reason](Board::start_reason) after a crash. It displays as a console event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Crash(&'static str);
 
 impl Crash {
-    /// Returns the crash that has caused this start, if one has.
+    /// Returns the crash that caused the last reset, if any.
     pub(crate) fn of(board: &impl Board) -> Option<Self> {
         let reason = board.start_reason();
         let is_crash =
@@ -30,7 +30,7 @@ impl fmt::Display for Crash {
 }
 
 /// Delays the opening of the store after a crash. A board that crashes at each boot would otherwise restart before its
-/// console can report that.
+/// console can report the crash.
 pub(crate) async fn back_off(crash: Option<Crash>) {
     if crash.is_some() {
         Timer::after_millis(BACKOFF_MS).await;

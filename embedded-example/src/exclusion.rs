@@ -1,4 +1,6 @@
-//! A node whose flash went back to an older content is excluded by the leader, and must say so.
+//! Detects that the leader has excluded this node, because its flash was rolled back to older content.
+//!
+//! Imports no other module of this crate.
 
 use raftbare::replica::{Payload, Problem, Replica};
 

@@ -1,7 +1,9 @@
-//! The flash, at work beside the loop of a node.
+//! The storage worker: a future that runs flash jobs concurrently with the event loop of a node.
 //!
-//! It owns the batch that it stores. Meanwhile, the loop handles inputs, and sends heartbeats and calls. Votes and
-//! acknowledgements wait until the batch is back.
+//! The worker owns the batch that it stores. Meanwhile, the event loop handles inputs, and sends heartbeats and RPC
+//! requests. Votes and acknowledgements wait until the batch is durable.
+//!
+//! May import `store`, `link`, `options` and `crash`.
 
 use alloc::vec::Vec;
 use core::cell::Cell;
@@ -24,9 +26,9 @@ use crate::store::{OpenError, Store, StoreError};
     reason = "a box would take memory for each commit"
 )]
 pub(crate) enum Job<P> {
-    /// Do this for the replica.
+    /// A storage job of the driver.
     Replica(driver::Job<P>),
-    /// Make an empty store, and open it.
+    /// Create an empty store, and open it.
     Format,
 }
 
@@ -36,12 +38,13 @@ pub(crate) enum Job<P> {
     reason = "a box would take memory for each commit"
 )]
 pub(crate) enum Done<P> {
-    /// The store was opened, or not: the first of all. The number differs in each life that has written something.
+    /// The result of opening the store, which is always the first result. The `u32` is the store's generation: it
+    /// differs after each boot in which something was written.
     Opened(Result<(Stored<P>, u32), OpenError>),
     Stored(Batch<P>, Result<(), StoreError>),
     Saved(NewSnapshot, Result<(), StoreError>),
     Loaded(Snapshot, Result<Vec<u8>, StoreError>),
-    /// The receiver and the envelope, which is empty if it could not be made.
+    /// The destination and the envelope of a snapshot chunk. The envelope is empty if reading or encoding failed.
     Chunk(NodeId, heapless::Vec<u8, MAX_PAYLOAD>),
 }
 
@@ -76,7 +79,7 @@ impl<P: Payload> Jobs<P> {
         self.done.receive().await
     }
 
-    /// Opens the store of a node, then executes jobs one after the other, forever.
+    /// Opens the store of a node, then executes jobs one at a time, forever.
     pub(crate) async fn work<F: NorFlash>(
         &self,
         id: NodeId,
@@ -99,7 +102,7 @@ impl<P: Payload> Jobs<P> {
                 }),
             };
             self.done.send(done).await;
-            // While others work on the answer, because an erase may stop all of the chip.
+            // Erase ahead while the peers process the response, because an erase may halt the whole chip.
             let _ = store.tidy().await;
         }
     }
@@ -130,7 +133,7 @@ async fn perform<P: Payload, F: NorFlash>(store: &mut Store<F>, job: driver::Job
             let bytes = load(store, &snapshot).await;
             Done::Loaded(snapshot, bytes)
         }
-        // There is one processor, so the loop makes its snapshots itself.
+        // There is only one core, so the event loop serializes snapshots itself.
         driver::Job::SaveCopy(new) => Done::Saved(new, Err(StoreError::NoSnapshot)),
     }
 }
@@ -148,7 +151,7 @@ async fn load<F: NorFlash>(
     Ok(bytes)
 }
 
-/// Returns the envelope of a chunk. It is empty, which nobody sends, if it is too long.
+/// Reads a snapshot chunk, and returns its envelope. An envelope that is too long is returned empty, and is not sent.
 async fn read<F: NorFlash>(
     store: &mut Store<F>,
     chunk: &ChunkToSend,

@@ -1,13 +1,13 @@
 //! A cluster of microcontrollers over UARTs, as a library for any board.
 //!
-//! - [`link`]: frames over serial lines, routed by destination, so that boards with two UARTs form a ring; or over UDP;
+//! - [`link`]: frames over serial links, routed by destination, so that boards with two UARTs form a ring; or over UDP;
 //! - [`store`]: the data of a replica in NOR flash, which survives any power cut;
 //! - [`service`]: runs an application of your own;
 //! - [`watchdog`]: how long a board must wait before it takes over an output;
 //! - [`node`]: runs a table of settings, which is in [`app`], with a [`console`];
 //! - [`witness`]: makes a board the third voter of two servers.
 //!
-//! A board provides readers and writers of bytes, a flash, a clock and a lamp, and calls [`node::run`] or
+//! A board provides byte readers and writers, a flash, a clock and an LED, and calls [`node::run`] or
 //! [`Service::run`](service::Service::run).
 #![no_std]
 #![deny(missing_docs)]
@@ -33,5 +33,5 @@ pub use board::{Board, Light};
 pub use note::Note;
 pub use raftbare_service::{Context, Difference, StateMachine, check, decode};
 
-/// The CRC-32 of Ethernet, with a table of 1 kB, for frames and the store.
+/// The CRC-32 of Ethernet, for frames and the store. Its table takes 1 kB.
 static CRC: crc::Crc<u32> = crc::Crc::<u32>::new(&crc::CRC_32_ISO_HDLC);

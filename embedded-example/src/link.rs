@@ -1,9 +1,11 @@
-//! Links: frames over serial lines, and their way through boards that stand between.
+//! The transport: frames over serial links, forwarded by the boards in between.
 //!
-//! [`frame`] makes bytes of frames and finds them again in a noisy stream. [`Router`] says which frame leaves by which
-//! port, without I/O. [`Link`] puts both between readers and writers.
+//! [`frame`] encodes frames, and finds them again in a noisy byte stream. [`Router`] chooses the port for each frame,
+//! and is sans-io. [`Link`] connects both to readers and writers.
 //!
 //! Ethernet and Wi-Fi are a [`Network`], too: `Udp`, with the feature `udp`.
+//!
+//! This module imports no other module of this crate.
 
 mod bus;
 pub mod frame;
@@ -25,5 +27,5 @@ pub use router::{Counters, Router};
 #[cfg(feature = "udp")]
 pub use udp::{Udp, UdpBuffers};
 
-/// The highest address of a node: they are 1 to 15, so that tables by address are small.
+/// The highest address of a node. An address is a node ID from 1 to 15, which keeps tables by address small.
 pub const MAX_ADDRESS: u8 = 15;

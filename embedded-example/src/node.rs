@@ -1,6 +1,8 @@
-//! The table of settings with its console: a node that handles frames, typed lines, timeouts and finished flash writes.
+//! The demo node: replicates the table of settings, and serves its console.
 //!
 //! For an application of your own, see [`service`](crate::service).
+//!
+//! This module may import every other module of this crate except `service` and `witness`.
 
 mod config;
 mod event_loop;
@@ -50,7 +52,7 @@ pub async fn run<const PORTS: usize, R: Read, W: Write>(
     let light = Lamp::new(&board);
     let mut event_loop = EventLoop::new(&config, &link, &lines, &jobs, &light, &board);
     let (reader, writer) = console;
-    // Pinned here, all of them stay where they are made: on the way they would take the stack several times.
+    // Pinned here, so that the futures are not moved: each move would put another copy on the stack.
     let wires = pin!(link.carry(ports));
     let lines = pin!(join(lines.read_from(reader), lines.write_to(writer)));
     let flash = pin!(jobs.work(config.id, store, crash));

@@ -1,24 +1,28 @@
-//! [`Note`]: what a node is doing with the state, in case the board panics meanwhile.
+//! [`Note`]: records what a node is doing with its state machine, so that the next boot knows what caused a panic.
+//!
+//! Imports no other module of this crate.
 
-/// The most bytes of a command.
+/// Maximum length of a command in bytes.
 const MAX_COMMAND: usize = 64;
 
 /// The bytes of a command.
 pub(crate) type Command = heapless::Vec<u8, MAX_COMMAND>;
 
-/// A message of a node to its next life: see [`Board::leave_note`](crate::Board::leave_note). Any bytes are a valid note.
+/// A crash record that survives a reset: see [`Board::leave_note`](crate::Board::leave_note). Any bytes are a valid
+/// note.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(transparent)]
+#[doc(alias = "breadcrumb")]
 pub struct Note(pub [u8; 2 + MAX_COMMAND]);
 
-/// The work during which a board has panicked.
+/// The operation during which a board has crashed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Work {
-    /// It made, saved or showed the state of this index.
+    /// Applying the entry at this index, or loading, saving or publishing the state at this index.
     State(u64),
-    /// It copied a state with this many bytes, to measure it or for a trial.
+    /// Copying a state of this many bytes, to measure it or for a dry run.
     Copy(usize),
-    /// It tried this command, which is not in the log.
+    /// The dry run of this command, which is not in the log.
     Trial(Command),
 }
 

@@ -44,10 +44,10 @@
 //! }
 //! ```
 //!
-//! # Pins, motors and lamps
+//! # Pins, motors and LEDs
 //!
-//! Commands are applied again after a restart, and a board that was cut off has an old state. So [`StateMachine::apply`]
-//! must change the state and nothing else. Let outputs follow from [`Service::watch`], and only from a state that is
+//! Commands are applied again after a restart, and a partitioned board has a stale state. So [`StateMachine::apply`]
+//! must change the state and nothing else. Derive outputs from [`Service::watch`], and only from a state that is
 //! [current](View::current):
 //!
 //! ```
@@ -70,7 +70,8 @@
 //! }
 //! ```
 //!
-//! Another board can act on the old state for up to [`STALE_MS`] after a command was committed. If it hangs, it keeps its
+//! Another board can act on a stale state for up to [`STALE_MS`] after a command was committed. If it hangs, it keeps
+//! its
 //! outputs until its watchdog resets it. If two boards must never do something at the same time, leave
 //! [`min_takeover_ms`](crate::watchdog::min_takeover_ms) between the end of the first and the start of the second. Count from the
 //! moment at which a board has *seen* the end: the time of a command in its [`Context`](crate::Context) can be long before its commit.
@@ -133,15 +134,15 @@ use start::live;
 use versions::Versions;
 use view::Shown;
 
-/// Calls end after this time, even if the node is still waiting for its cluster to begin.
+/// The timeout of a call. It also runs while the node waits for the bootstrap of its cluster.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A change of the nodes has several steps, and can send a snapshot to the new one.
+/// The timeout of a membership change, which has several steps and can send a snapshot to the new node.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A replicated state machine, for the tasks of a board.
 ///
-/// Make it a `static`, and let [`run`](Self::run) run in one task. See the [module](self) for an example.
+/// Make it a `static`, and await [`run`](Self::run) in one task. See the [module](self) for an example.
 pub struct Service<M> {
     calls: Calls<M>,
     shown: Shown<M>,
@@ -149,6 +150,7 @@ pub struct Service<M> {
     crash: Mutex<CriticalSectionRawMutex, Cell<Option<Crash>>>,
     versions: Mutex<CriticalSectionRawMutex, Cell<Versions>>,
     status: Mutex<CriticalSectionRawMutex, RefCell<Status>>,
+    /// The members that respond to heartbeats. `None` unless this node leads.
     heard: Mutex<CriticalSectionRawMutex, Cell<Option<Heard>>>,
 }
 
@@ -159,7 +161,7 @@ impl<M> Default for Service<M> {
 }
 
 impl<M> Service<M> {
-    /// Makes a service that is not running yet. Calls wait for it.
+    /// Creates a service that is not running yet. Calls wait until it runs.
     #[must_use]
     pub const fn new() -> Self {
         Self {
@@ -173,17 +175,17 @@ impl<M> Service<M> {
         }
     }
 
-    /// Returns the role of the node, how full its state and how worn its flash is, and its last panic.
+    /// Returns the role of the node, the size of its state, the wear of its flash, and its last panic.
     pub fn status(&self) -> Status {
         self.status.lock(|it| it.borrow().clone())
     }
 
-    /// Returns why the node has stopped, if it has. It must be restarted then, or needs help.
+    /// Returns why the node has stopped, if it has. It then needs a restart, or the remedy that the [`Stop`] names.
     pub fn stopped(&self) -> Option<Stop> {
         self.stop.lock(Cell::get)
     }
 
-    /// Returns the [version](StateMachine::VERSION) on which the cluster has agreed, as far as this node knows.
+    /// Returns the [version](StateMachine::VERSION) that the cluster has finalized, as far as this node knows.
     ///
     /// Returns `None` while the node has no state: it is loading a snapshot, is outdated, or is not running.
     pub fn version(&self) -> Option<u32> {
@@ -197,10 +199,11 @@ impl<M> Service<M> {
 }
 
 impl<M: StateMachine> Service<M> {
-    /// Applies a command on all nodes, and returns its answer. This works at every node, whichever one leads.
+    /// Applies a command on all nodes, and returns its answer. You can call this at any node, not only at the leader.
     ///
-    /// The command is applied once, even if the leader changes meanwhile. After an error it can have been applied or not:
-    /// see [`Error`]. The same holds if you drop the future.
+    /// The command is applied once, even if the leader changes meanwhile. After an error, it may or may not have been
+    /// applied: see [`Error`]. The same holds if you drop the future.
+    #[doc(alias = "propose")]
     pub async fn write(&self, command: M::Command) -> Result<M::Answer, Error> {
         let bytes = encode_command::<M>(&command)?;
         drop(command);
@@ -210,9 +213,10 @@ impl<M: StateMachine> Service<M> {
         }
     }
 
-    /// Calls `read` with the state, which contains every write that was acknowledged before, at any node.
+    /// A linearizable read: calls `read` with a state that contains every write that any node has acknowledged before.
     ///
     /// `read` runs in the task of the node: it should be short, and return a part of the state.
+    #[doc(alias = "linearizable")]
     pub async fn read<T: Send + 'static>(
         &self,
         read: impl FnOnce(&M) -> T + Send + 'static,
@@ -232,9 +236,10 @@ impl<M: StateMachine> Service<M> {
         self.calls.call(call, Instant::now() + TIMEOUT).await
     }
 
-    /// Adds a node with a number that was never used. Switch it on before; it runs the same program as the others.
+    /// Adds a node with an ID that was never used. Switch the node on first; it runs the same firmware as the others.
     ///
     /// Returns when the node belongs to the cluster. After [`Error::TimedOut`], a second call continues the change.
+    #[doc(alias("add_member", "join"))]
     pub async fn add_node(&self, id: u8) -> Result<(), Error> {
         let silent = Err(Error::Refused(Refused::Silent));
         let end = Instant::now() + TIMEOUT;
@@ -242,20 +247,21 @@ impl<M: StateMachine> Service<M> {
             let added = self.change(Change::Add {
                 id: u64::from(id),
                 address: String::new(),
-                // A board with an empty flash notices that.
+                // Boards need no store IDs: a board with an empty flash detects that itself.
                 store: 1,
             });
             let added = added.await;
-            // It can still be making its store.
+            // The new node may still be formatting its store.
             if added != silent || Instant::now() >= end {
                 return added;
             }
         }
     }
 
-    /// Removes a node, whether it is running or not. Its number can never be used again.
+    /// Removes a node, whether it is running or not. Its node ID can never be used again.
     ///
     /// Returns when the node can be switched off. After [`Error::TimedOut`], a second call continues the change.
+    #[doc(alias = "remove_member")]
     pub async fn remove_node(&self, id: u8) -> Result<(), Error> {
         self.change(Change::Remove(u64::from(id))).await
     }
@@ -268,6 +274,7 @@ impl<M: StateMachine> Service<M> {
     /// Watches the state, to drive outputs. Each [`View`] says whether the state is current.
     ///
     /// Act on every view at once. The state is copied while interrupts are off, so it should be small.
+    #[doc(alias = "subscribe")]
     pub fn watch(&self) -> Watcher<'_, M>
     where
         M: Clone,
@@ -277,8 +284,8 @@ impl<M: StateMachine> Service<M> {
 
     /// Runs the node forever: on these ports, with this store and board. Call this once.
     ///
-    /// An empty flash area automatically becomes a store when all [first nodes](Config::first_nodes) are running. If the node
-    /// must [stop](Self::stopped), this still forwards the frames of the others.
+    /// An empty flash area is formatted automatically when all nodes of the [initial cluster](Config::first_nodes) are
+    /// running. If the node must [stop](Self::stopped), it still forwards the frames of other nodes.
     pub async fn run<const PORTS: usize, R: Read, W: Write>(
         &self,
         config: Config,
@@ -287,7 +294,7 @@ impl<M: StateMachine> Service<M> {
         board: impl Board,
     ) -> ! {
         let link = Link::<PORTS>::new(config.id, config.first_frame());
-        // Pinned here, both stay where they are made: on the way they would take the stack several times.
+        // Pinned here, so that the futures are not moved: each move would put another copy on the stack.
         let wires = pin!(link.carry(ports));
         let node = pin!(self.run_on(config, &link, store, board));
         join(wires, node).await.1
@@ -314,12 +321,12 @@ impl<M: StateMachine> Service<M> {
             state: store.max_state(),
             snapshot: store.max_snapshot(),
         };
-        // Before the store is opened, which fills the log.
+        // Measured before the store is opened, which loads the log into the heap.
         let heap = board.heap_free();
         let crash = Crash::of(&board);
         self.crash.lock(|it| it.set(crash));
         let fatal = fatal_work(&board);
-        // A node that knows which work to avoid can start at once.
+        // A node that knows which operation to avoid needs no backoff.
         let unexplained = crash.filter(|_| fatal.is_none());
         let flash = pin!(jobs.work(id, store.for_service(), unexplained));
         let shining = pin!(lamp.shine());

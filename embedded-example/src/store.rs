@@ -1,13 +1,17 @@
-//! A store in NOR flash for the data of a replica. It survives any power cut, and wears all of its sectors evenly.
+//! A store in NOR flash for the data of a replica. It survives any power cut, and levels the wear over all of its
+//! sectors.
 //!
-//! The sectors form a ring. Votes, log entries and pieces of snapshots are items, which are appended to the newest sector.
-//! When that is full, the next one is erased and begun. If the ring gets close to items that are still needed, they are
-//! copied into the new sector first. No word is written twice between two erases, as flash with error correction requires.
+//! The sectors form a ring. Votes, log entries and pieces of snapshots are items, which are appended to the newest
+//! sector, the head. When the head is full, the next sector is erased and becomes the head. If the ring gets close to
+//! live items, they are first copied into the new head. No word is written twice between two erases, as flash with
+//! error correction requires.
 //!
-//! Each write is read back, and a sector that fails is left out of this lap. The first write after a start begins a new
-//! sector, so that nothing is ever appended after an incomplete item.
+//! Each write is read back, and a sector that fails is skipped in this lap. The first write after a boot opens a new
+//! sector, so that nothing is ever appended after a torn item.
 //!
 //! A store of version 0.1.3 or earlier is converted when it is opened. These versions cannot open it afterwards.
+//!
+//! This module imports no other module of this crate.
 
 mod area;
 mod banks;
@@ -50,9 +54,9 @@ pub struct Store<F> {
 }
 
 impl<F: NorFlash> Store<F> {
-    /// A store in this area of a flash. It is not open yet.
+    /// Creates a store in this area of a flash. It is not open yet.
     ///
-    /// A flash that cannot read single bytes does not compile.
+    /// This does not compile for a flash that cannot read single bytes.
     pub fn new(flash: F, layout: Layout) -> Self {
         const { assert!(F::READ_SIZE == 1, "reads must begin at any byte") };
         Self {
@@ -71,12 +75,14 @@ impl<F: NorFlash> Store<F> {
     ///
     /// If the range does not consist of whole sectors, or does not contain the [`Layout`].
     #[must_use]
+    #[doc(alias = "wear_leveling")]
     pub fn spread_over(mut self, addresses: Range<u32>) -> Self {
         self.ring.area.spread_over(addresses);
         self
     }
 
-    /// Takes the store for a service. The table of settings does not open it, nor the other way round.
+    /// Marks the store as that of a service. The table of settings cannot open a service's store, nor the other way
+    /// round.
     pub(crate) fn for_service(self) -> Self {
         Self {
             content: Content::Service,
@@ -84,12 +90,12 @@ impl<F: NorFlash> Store<F> {
         }
     }
 
-    /// The most bytes to which a command can make the state of a service grow.
+    /// The size in bytes up to which a command may grow the state of a service.
     pub(crate) fn max_state(&self) -> usize {
         self.ring.area.layout.max_snapshot() as usize
     }
 
-    /// The most bytes of a snapshot, which also has the sessions.
+    /// Maximum length of a snapshot, which holds the sessions besides the state.
     pub(crate) fn max_snapshot(&self) -> usize {
         self.ring.area.max_snapshot() as usize
     }
@@ -105,7 +111,7 @@ impl<F: NorFlash> Store<F> {
         self.is_open
     }
 
-    /// A number that rises with each sector that is begun, or 0 if the store is not open.
+    /// A counter that rises with each new head sector, or 0 if the store is not open.
     #[must_use]
     pub fn generation(&self) -> u32 {
         match self.is_open {
@@ -116,6 +122,7 @@ impl<F: NorFlash> Store<F> {
 
     /// Number of laps of the ring. Each sector was erased about this often.
     #[must_use]
+    #[doc(alias = "erase_count")]
     pub fn laps(&self) -> u32 {
         self.generation() / self.ring.area.sectors()
     }
@@ -130,14 +137,15 @@ impl<F: NorFlash> Store<F> {
     }
 
     /// Erases the area: the board forgets its terms, votes, log and snapshot, and is new. **Do this only to give up
-    /// a whole cluster, or after the other nodes have committed the removal of this one:** a member that forgets its vote can
+    /// a whole cluster, or after the other nodes have committed the removal of this node:** a member that forgets its
+    /// vote can
     /// vote twice, and its log may be the last copy.
     pub async fn erase(&mut self) -> Result<(), StoreError> {
         self.is_open = false;
         self.ring.format(Owner::NOBODY).await
     }
 
-    /// Returns whether the power has failed while this store was made for the first time. Nothing is in it.
+    /// Returns whether a power cut has interrupted the very first `format`. Such a store holds no data.
     pub(crate) async fn is_half_made(&mut self, id: NodeId) -> Result<bool, StoreError> {
         self.ring.is_half_made(Owner::new(id, self.content)).await
     }
@@ -170,8 +178,9 @@ impl<F: NorFlash> Store<F> {
         self.ring.read_snapshot(offset, bytes).await
     }
 
-    /// Erases the next sector, if it will be needed soon. Call this when no request is waiting, because an erase may stop
-    /// the whole chip. Returns whether it erased one.
+    /// Erases the next sector, if it will be needed soon. Call this when no request is waiting, because an erase may
+    /// halt the whole chip. Returns whether it erased a sector.
+    #[doc(alias("pre_erase", "erase_ahead"))]
     pub async fn tidy(&mut self) -> Result<bool, StoreError> {
         Ok(self.is_open && self.ring.erase_ahead().await)
     }

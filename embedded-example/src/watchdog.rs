@@ -18,6 +18,8 @@
 //! # use raftbare_embedded::watchdog::{DEFAULT_MS, min_takeover_ms};
 //! const _: () = assert!(4_000 >= min_takeover_ms(DEFAULT_MS));
 //! ```
+//!
+//! This module imports only constants, from `board` and `service`.
 
 use crate::board::FEED_MS;
 use crate::service::STALE_MS;
@@ -25,7 +27,7 @@ use crate::service::STALE_MS;
 /// The period that `take` and `take_all` of the boards use. It is also the longest: an RP2040 cannot count much further.
 pub const DEFAULT_MS: u32 = 8_000;
 
-/// The shortest period. A board whose executor is blocked for [`MAX_BLOCKING_MS`] still feeds such a watchdog in time.
+/// The shortest period. A board whose executor is blocked for [`MAX_BLOCKING_MS`] still feeds the watchdog in time.
 pub const MIN_MS: u32 = 1_000;
 
 /// The longest time for which a working board may block its executor. A sector erase takes up to 400 ms on a Pico.
@@ -43,7 +45,7 @@ pub const fn min_takeover_ms(watchdog_ms: u32) -> u64 {
     with_drift(STALE_MS + MAX_BLOCKING_MS + watchdog_ms as u64)
 }
 
-/// Returns `MS`, and fails to compile unless it is from [`MIN_MS`] to [`DEFAULT_MS`]. For the library of a board.
+/// Returns `MS`, and fails to compile unless it is from [`MIN_MS`] to [`DEFAULT_MS`]. For board crates.
 #[must_use]
 pub const fn checked_ms<const MS: u32>() -> u32 {
     const {

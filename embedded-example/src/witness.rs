@@ -1,14 +1,16 @@
 //! A board as the third voter of two servers. It stores its term, its vote and one position, but no data.
 //!
-//! The servers give it its number, so it has no configuration. They name it with `.witness(3, "/dev/ttyACM0")`.
+//! The servers assign its node ID, so it has no configuration. They name it with `.witness(3, "/dev/ttyACM0")`.
 //!
-//! | Lamp | Meaning |
+//! | LED | Meaning |
 //! |---|---|
-//! | on, with a short gap each second | two servers are there |
-//! | fast blinking | one server is there |
-//! | one short flash a second | no server is there |
-//! | two short flashes a second | it has no seat in a cluster |
+//! | on, with a short gap each second | two servers are connected |
+//! | fast blinking | one server is connected |
+//! | one short flash a second | no server is connected |
+//! | two short flashes a second | the witness belongs to no cluster |
 //! | slow blinking | the store cannot be used: `status` says why |
+//!
+//! This module may import `board`, `console`, `crash` and `store`.
 
 mod console;
 mod port;

@@ -1,12 +1,12 @@
-//! Commands, and the bytes that they are replicated as.
+//! Commands of the table of settings, and their encoding in the log.
 
 use core::fmt;
 
-/// The most bytes of a key.
+/// Maximum length of a key in bytes.
 pub const MAX_KEY: usize = 24;
-/// The most bytes of a value.
+/// Maximum length of a value in bytes.
 pub const MAX_VALUE: usize = 80;
-/// The most bytes of a command: two lengths in one byte, key and value.
+/// Maximum length of an encoded command: one byte for the key's length and the delete flag, the key, and the value.
 pub const MAX_COMMAND: usize = 1 + MAX_KEY + MAX_VALUE;
 
 /// The name of a setting.
@@ -48,7 +48,7 @@ pub enum Command<'a> {
 const DELETE: u8 = 0x80;
 
 impl<'a> Command<'a> {
-    /// The bytes of the command; `None` if key or value are too long.
+    /// Encodes the command. Returns `None` if the key or the value is too long.
     #[must_use]
     pub fn encode(&self) -> Option<Payload> {
         let (key, value, flag) = match self {

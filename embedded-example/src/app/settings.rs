@@ -94,7 +94,7 @@ impl Settings {
         self.table.is_empty()
     }
 
-    /// Encodes all settings. Each key, in order, is followed by its value, both with their length before them.
+    /// Encodes all settings, in the order of their keys. Each key and each value has a length prefix of one byte.
     #[must_use]
     pub fn snapshot(&self) -> Vec<u8> {
         let len = |(key, value): (&Key, &Value)| 2 + key.len() + value.len();
@@ -111,7 +111,7 @@ impl Settings {
         bytes
     }
 
-    /// Replaces all settings by a snapshot. Returns `false`, and changes nothing, if it is invalid.
+    /// Replaces all settings by a snapshot. Returns `false`, and changes nothing, if the snapshot is invalid.
     pub fn load(&mut self, snapshot: &[u8]) -> bool {
         let mut new = Self::new();
         let mut rest = snapshot;
@@ -146,7 +146,7 @@ impl Settings {
     }
 }
 
-/// Takes a text that follows its length.
+/// Takes a length-prefixed string from the front of `rest`.
 fn take<'a>(rest: &mut &'a [u8]) -> Option<&'a str> {
     let (&len, after) = rest.split_first()?;
     let (text, after) = after.split_at_checked(usize::from(len))?;
@@ -154,7 +154,7 @@ fn take<'a>(rest: &mut &'a [u8]) -> Option<&'a str> {
     str::from_utf8(text).ok()
 }
 
-/// FNV-1a: small, and the same in every run.
+/// FNV-1a: small and deterministic.
 #[derive(Debug, Clone, Copy)]
 struct Fnv(u64);
 

@@ -1,7 +1,7 @@
-//! The line that is being typed, as it stands on the terminal.
+//! Echoes the unfinished input line on the terminal.
 //!
-//! Programs read the same bytes. Everything written here ends up in lines of their own that begin with `*`, as events
-//! do, and has no carriage return within a line, which some programs take for its end.
+//! Scripts read the same bytes. So the echo forms lines of its own that begin with `*`, like events, and has no
+//! carriage return within a line, which some scripts take for the end of the line.
 
 use super::line::Line;
 
@@ -10,17 +10,17 @@ pub(super) const PROMPT: &str = "* > ";
 
 /// Clears the line of the terminal, and goes back to its start.
 const CLEAR: &str = "\x1b[2K\x1b[G";
-/// Clears the line of the terminal, and ends it such that the next one takes its place.
+/// Clears the line of the terminal, and ends it such that the next line takes its place.
 const VACATE: &str = "\x1b[2K\x1b[A\r\n";
 /// Removes the last character.
 const REMOVE: &str = "\x08 \x08";
 
-/// The text that the terminal shows behind the prompt of an unfinished line.
+/// The text that the terminal shows after the prompt of an unfinished line.
 #[derive(Debug, Default)]
 pub(super) struct Draft(Line);
 
 impl Draft {
-    /// Shows this text in its place. Returns what to write for that.
+    /// Replaces the draft by `text`. Returns the strings that update the terminal.
     pub(super) fn show(&mut self, text: &str) -> [&str; 3] {
         let before = core::mem::take(&mut self.0);
         self.0 = Line::try_from(text).unwrap_or_default();
@@ -36,13 +36,14 @@ impl Draft {
         }
     }
 
-    /// Makes way for another line. Returns what to write before it, and what is still to be written of it.
+    /// Clears the draft before `line` is written. Returns the control sequence for that, and the part of `line` that
+    /// the terminal does not show yet.
     pub(super) fn make_way<'a>(&mut self, line: &'a str) -> [&'a str; 2] {
         let draft = core::mem::take(&mut self.0);
         let typed = line.strip_prefix(PROMPT);
         match typed.and_then(|typed| typed.strip_prefix(draft.as_str())) {
             _ if draft.is_empty() => ["", line],
-            // This is the draft, or goes on where it ends.
+            // The line is the echo of the draft, and may be longer.
             Some(rest) => ["", rest],
             None => [VACATE, line],
         }

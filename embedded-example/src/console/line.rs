@@ -1,8 +1,8 @@
-//! Lines made of bytes, and the keys that edit them.
+//! The line editor: assembles input bytes into lines, and handles editing keys.
 
 use super::request::{MAX_LINE, Usage};
 
-/// A line that was typed.
+/// An input line.
 pub type Line = heapless::String<MAX_LINE>;
 
 const CTRL_C: u8 = 0x03;
@@ -11,7 +11,7 @@ const BACKSPACE: u8 = 0x08;
 const DELETE: u8 = 0x7f;
 const ESCAPE: u8 = 0x1b;
 
-/// Makes lines of bytes, as a terminal, a program or the clipboard sends them.
+/// Assembles lines from the bytes that a terminal, a script or the clipboard sends.
 ///
 /// A carriage return, a line feed, or both end a line. Empty lines are left out. Backspace and delete remove the last
 /// character, ctrl-c and ctrl-u all of them. Tabs and no-break spaces are spaces. Arrow keys and other escape
@@ -23,10 +23,10 @@ pub struct LineReader {
     escape: Escape,
 }
 
-/// A line that has ended.
+/// A complete input line.
 #[derive(Debug)]
 pub(super) struct Typed {
-    /// Its text, up to the first byte that does not fit or is no text.
+    /// The text of the line, up to the first byte that does not fit or is not UTF-8.
     pub(super) text: Line,
     pub(super) fault: Option<Usage>,
 }
@@ -40,13 +40,13 @@ impl LineReader {
         }
     }
 
-    /// Takes the next byte; returns the line that ends with it, or an error for a line that is too long or no text.
+    /// Takes the next byte. If it ends a line, returns the line, or an error if the line is too long or not UTF-8.
     pub fn push(&mut self, byte: u8) -> Option<Result<Line, Usage>> {
         let Typed { text, fault } = self.take(byte)?;
         Some(fault.map_or(Ok(text), Err))
     }
 
-    /// As [`push`](Self::push), with the text of a faulty line, too.
+    /// Like [`push`](Self::push), but also returns the text of an invalid line.
     pub(super) fn take(&mut self, byte: u8) -> Option<Typed> {
         if self.escape.takes(byte) {
             return None;
@@ -57,7 +57,7 @@ impl LineReader {
             CTRL_C | CTRL_U => *self = Self::default(),
             ESCAPE => self.escape = Escape::Begun,
             b'\t' => self.add(b' '),
-            // A file in UTF-16: this byte is in no UTF-8, so the line is refused.
+            // NUL suggests UTF-16. 0xff is never valid in UTF-8, so the line is rejected.
             0 => self.add(0xff),
             1..b' ' => {}
             byte => self.add(byte),
@@ -76,7 +76,7 @@ impl LineReader {
     }
 
     fn remove_char(&mut self) {
-        // Nothing was shown of the bytes that did not fit.
+        // The bytes that did not fit were never echoed.
         self.is_too_long = false;
         let is_inside = |byte| matches!(byte, 0x80..0xc0);
         while self.line.pop().is_some_and(is_inside) {}
@@ -91,7 +91,7 @@ impl LineReader {
         } else {
             None
         };
-        // Files from Windows begin with a byte-order mark, and pages have spaces that do not break.
+        // Windows files begin with a byte-order mark, and text from web pages has no-break spaces.
         let text = text.trim_start_matches('\u{feff}').chars();
         let text: Line = text
             .map(|char| if char.is_whitespace() { ' ' } else { char })
@@ -110,14 +110,14 @@ enum Escape {
     Outside,
     /// After the escape character.
     Begun,
-    /// After `ESC [`: parameters, and one byte that ends it.
+    /// After `ESC [`: parameters, then one final byte.
     Parameters,
     /// After `ESC O`: one byte.
     Last,
 }
 
 impl Escape {
-    /// Whether the byte belongs to a sequence. A control character belongs to none, and ends it.
+    /// Returns whether the byte belongs to an escape sequence. A control character never does, and aborts the sequence.
     fn takes(&mut self, byte: u8) -> bool {
         let is_char = (b' '..DELETE).contains(&byte);
         let (next, is_taken) = match (*self, byte) {
@@ -125,7 +125,7 @@ impl Escape {
             (Self::Outside, _) => (Self::Outside, false),
             (Self::Begun, b'[') => (Self::Parameters, true),
             (Self::Begun, b'O') => (Self::Last, true),
-            // The console of Linux has a second bracket in the sequences of its function keys.
+            // The Linux console has a second bracket in the sequences of its function keys.
             (Self::Parameters, b' '..b'@' | b'[') => (Self::Parameters, true),
             _ => (Self::Outside, true),
         };

@@ -1,4 +1,4 @@
-//! Lines that wait to be written, one behind the other in a buffer: a short one takes little of it.
+//! The output buffer of a console. Lines are packed, so a short line takes little space.
 
 use core::fmt::{self, Write as _};
 
@@ -7,16 +7,16 @@ use embassy_sync::pipe::Pipe;
 
 use super::request::MAX_LINE;
 
-/// The most bytes of a line that is answered.
+/// Maximum length of an output line in bytes.
 pub const MAX_ANSWER: usize = 320;
 
-/// How many bytes wait: some fifty events.
+/// Size of the buffer in bytes: about fifty events.
 const CAPACITY: usize = 3072;
 
-/// Room for a line that is repeated, its answer, and the answer to one that still waits.
+/// Space that events leave free: for the echo of a request, its response, and the response to a pending request.
 pub(super) const RESERVED: usize = MAX_LINE + 2 * MAX_ANSWER + 16;
 
-/// The lines, each with a line feed behind it.
+/// Queued output lines, each terminated by a line feed.
 pub(super) struct Lines(Pipe<NoopRawMutex, CAPACITY>);
 
 impl Lines {
@@ -28,13 +28,12 @@ impl Lines {
         self.0.is_empty()
     }
 
-    /// Whether requests can be taken, as there is room for all that follows.
+    /// Returns whether the output of another request is certain to fit.
     pub(super) fn has_room(&self) -> bool {
         self.0.free_capacity() >= RESERVED
     }
 
-    /// Adds a line, without the part of it that is too long. If it does not fit and leave this many bytes free, it is
-    /// dropped.
+    /// Queues a line, truncated to [`MAX_ANSWER`] bytes. Drops the line if it would not leave `reserved` bytes free.
     pub(super) fn push(&self, text: fmt::Arguments<'_>, reserved: usize) {
         let mut line = heapless::String::new();
         let _ = Cut(&mut line).write_fmt(text);
@@ -49,7 +48,7 @@ impl Lines {
         let mut line = heapless::Vec::new();
         let mut byte = [0];
         loop {
-            // Lines are added as a whole: this waits before the first byte or not at all, and so loses none.
+            // Cancel-safe: lines are queued whole, so this only ever waits before the first byte of a line.
             self.0.read(&mut byte).await;
             if byte == *b"\n" || line.push(byte[0]).is_err() {
                 return line;
@@ -58,14 +57,14 @@ impl Lines {
     }
 
     fn add(&self, mut bytes: &[u8]) {
-        // In two parts, where the buffer ends in between.
+        // Takes two writes if the ring buffer wraps around.
         while let Ok(len @ 1..) = self.0.try_write(bytes) {
             bytes = bytes.get(len..).unwrap_or_default();
         }
     }
 }
 
-/// Takes as much text as there is room for.
+/// Writes as much text as fits.
 struct Cut<'a>(&'a mut heapless::String<MAX_ANSWER>);
 
 impl fmt::Write for Cut<'_> {

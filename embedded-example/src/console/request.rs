@@ -5,7 +5,7 @@ use core::fmt;
 use crate::app::{Key, MAX_KEY, MAX_VALUE, Value};
 use crate::link::MAX_ADDRESS;
 
-/// The most bytes of a line that is typed.
+/// Maximum length of an input line in bytes.
 pub const MAX_LINE: usize = 128;
 
 pub use crate::options::MAX_VOTERS;
@@ -24,34 +24,34 @@ pub enum Request {
         /// The new value: the rest of the line.
         value: Value,
     },
-    /// Read a key, as it is now in the whole cluster.
+    /// Read a key, linearizably.
     Get(Key),
     /// Remove a key.
     Delete(Key),
-    /// How this node is.
+    /// Show the status of this node.
     Status,
     /// List the other nodes.
     Peers,
     /// Make a node a voter.
     Add(u8),
-    /// Let a node be a voter no longer.
+    /// Remove a voter.
     Remove(u8),
     /// Take a snapshot now.
     Snapshot,
-    /// Make an empty store.
+    /// Create an empty store.
     Format {
-        /// Even if there is one.
+        /// Whether to overwrite an existing store.
         is_certain: bool,
-        /// And found a cluster of these voters.
+        /// The voters with which to bootstrap a cluster afterwards. Empty if this node joins a cluster.
         voters: heapless::Vec<u8, MAX_VOTERS>,
     },
-    /// Repeat what is typed, or stop to do so.
+    /// Turn the echo of input on or off.
     Echo(bool),
     /// List all commands.
     Help,
 }
 
-/// Why a line is no request, and what to type.
+/// Why a line is not a valid request. The text says what to type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Usage {
     /// The first word is not a command.
@@ -64,18 +64,18 @@ pub enum Usage {
     KeyTooLong,
     /// The value is too long.
     ValueTooLong,
-    /// A node's number is no number, or too high.
+    /// A node ID is not a number, or is out of range.
     NoNode,
-    /// Too many voters at once.
+    /// The initial cluster has too many voters.
     TooManyVoters,
     /// The line is too long.
     LineTooLong,
-    /// The line is no text.
+    /// The line is not UTF-8.
     NoText,
 }
 
 impl Request {
-    /// Reads a line.
+    /// Parses a line.
     ///
     /// ```
     /// use raftbare_embedded::console::{Request, Usage};
@@ -133,7 +133,7 @@ fn key_of(word: &str, usage: &'static str) -> Result<Key, Usage> {
     Key::try_from(word).map_err(|_| Usage::KeyTooLong)
 }
 
-/// Whether this is the first word of several in quotation marks.
+/// Returns whether `word` opens a quotation that it does not close.
 fn is_cut_quotation(word: &str) -> bool {
     const OPENING: [char; 6] = ['"', '\'', '“', '„', '‘', '«'];
     const CLOSING: [char; 6] = ['"', '\'', '”', '“', '’', '»'];

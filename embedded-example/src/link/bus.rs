@@ -1,4 +1,4 @@
-//! [`Bus`]: one pair of wires that all boards share.
+//! [`Bus`]: collision avoidance on a half-duplex link that all boards share.
 
 use core::cell::Cell;
 
@@ -8,8 +8,8 @@ use embedded_io_async::{ErrorType, Read, Write};
 
 /// One pair of wires for all boards, such as RS-485 with a transceiver at each board.
 ///
-/// Only one board can send at a time. So a board waits until the wires are quiet, and for a random number of slots
-/// more. Two that still begin at the same moment damage each other's frames, which are sent again later.
+/// Only one board can send at a time. So a board waits until the bus is idle, and then for a random number of slots. If
+/// two boards still start at the same moment, their frames collide, and are retransmitted later.
 ///
 /// Give the port to a [`Link`](super::Link) or a [`Service`](crate::service::Service) with one port:
 ///
@@ -27,33 +27,34 @@ use embedded_io_async::{ErrorType, Read, Write};
 #[derive(Debug)]
 pub struct Bus {
     random: Cell<u64>,
-    /// When the last bytes were heard or sent.
+    /// When the last bytes were received or sent.
     busy: Cell<Instant>,
 }
 
-/// Longer than a board needs to hear that another one has begun: a few bytes at 115,200 baud.
+/// The backoff slot: longer than a board needs to detect that another board is sending, a few bytes at 115,200 baud.
 const SLOT: Duration = Duration::from_millis(1);
 
-/// Most slots that a board waits.
+/// Maximum number of slots that a board waits.
 const SLOTS: u64 = 8;
 
-/// Most frames in one turn. A leader sends about half of all frames, and would fall behind with one.
+/// Maximum number of frames in one turn. A leader sends about half of all frames, and would fall behind with one per
+/// turn.
 const FRAMES_PER_TURN: u8 = 8;
 
-/// A turn ends after a longer pause between two frames, since another board can begin soon.
+/// A turn ends after a longer gap between two frames, because another board may start sending.
 const MAX_GAP: Duration = Duration::from_micros(300);
 
-/// Microseconds of a byte at 115,200 baud, the lowest speed of a bus.
+/// Duration of a byte at 115,200 baud, the lowest speed of a bus, in microseconds.
 const BYTE_US: u32 = 87;
 
-/// Most bytes that are still in the chip when `flush` returns. A Pico has a FIFO of 32 bytes, and a shift register.
+/// Maximum number of bytes still in the UART when `flush` returns. A Pico has a FIFO of 32 bytes, and a shift register.
 const MAX_UNSENT: u32 = 33;
 
 /// See [`Bus::on_use`].
 static PREPARE: CriticalSectionMutex<Cell<fn()>> = CriticalSectionMutex::new(Cell::new(|| {}));
 
 impl Bus {
-    /// Makes the view that a board has of the wires. Each board needs another seed.
+    /// Creates this board's end of the bus. Each board needs a different seed.
     #[must_use]
     pub const fn new(seed: u64) -> Self {
         Self {
@@ -65,8 +66,8 @@ impl Bus {
 
     /// Returns the number of received bytes after which a `read` of the UART must return, at this speed.
     ///
-    /// Until then, a board does not know that the wires are busy. Most drivers wait longer by default; the packages of
-    /// the boards set this threshold.
+    /// Until the `read` returns, a board does not know that the bus is busy. Most drivers wait longer by default; the
+    /// board crates set this threshold.
     #[must_use]
     pub const fn read_threshold(baud: u32) -> u16 {
         // 0.35 ms.
@@ -75,7 +76,7 @@ impl Bus {
 
     /// Sets the function that each later [`port`](Self::port) calls.
     ///
-    /// This is for the package of a board. A low threshold costs processor time, which a program without a bus can save.
+    /// This is for board crates. A low threshold costs CPU time, which firmware without a bus can save.
     pub fn on_use(prepare: fn()) {
         PREPARE.lock(|it| it.set(prepare));
     }
@@ -115,14 +116,14 @@ impl Bus {
             let busy = self.busy.get();
             // Even if it was quiet for long: boards often want to send at the same moment.
             Timer::after(SLOT * self.next_slots()).await;
-            // Otherwise, another board was faster.
+            // Otherwise, another board has started first.
             if self.busy.get() == busy {
                 return;
             }
         }
     }
 
-    /// xorshift64*: no secret, but another row of numbers at each node.
+    /// xorshift64*: not cryptographic, but a different sequence at each node.
     fn next_slots(&self) -> u32 {
         let mut random = self.random.get();
         random ^= random >> 12;
@@ -148,7 +149,7 @@ impl<R: ErrorType> ErrorType for BusReader<'_, R> {
 impl<R: Read> Read for BusReader<'_, R> {
     async fn read(&mut self, bytes: &mut [u8]) -> Result<usize, R::Error> {
         let read = self.reader.read(bytes).await;
-        // An error means that something was heard, too.
+        // An error also means that the bus was busy.
         self.bus.note_bytes();
         read
     }
@@ -160,7 +161,7 @@ pub struct BusWriter<'a, W, D> {
     bus: &'a Bus,
     writer: W,
     set_sending: D,
-    /// An upper bound for the microseconds of a byte.
+    /// An upper bound for the duration of a byte, in microseconds.
     byte_us: u32,
     /// When the last frame has left the chip.
     end: Instant,

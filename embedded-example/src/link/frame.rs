@@ -4,34 +4,35 @@
 //! |---|---|
 //! | 1 | address of the destination |
 //! | 1 | address of the source |
-//! | 1 | how many boards may still hand it on; the highest bit: it can wait |
-//! | 2 | number of the frame, counted by the source, little-endian |
+//! | 1 | hop limit: how many boards may still forward the frame; the highest bit marks a bulk frame |
+//! | 2 | sequence number, counted by the source, little-endian |
 //! | 0 to 256 | payload |
-//! | 4 | CRC-32 of all before, little-endian |
+//! | 4 | CRC-32 of all preceding bytes, little-endian |
 
 use cobs::CobsEncoder;
 
 use crate::CRC;
 
-/// The most bytes that a frame carries.
+/// Maximum length of a frame's payload in bytes.
 pub const MAX_PAYLOAD: usize = 256;
 
 pub(super) const HEADER_LEN: usize = 5;
 const CRC_LEN: usize = 4;
 pub(super) const MAX_BODY: usize = HEADER_LEN + MAX_PAYLOAD + CRC_LEN;
 
-/// The most bytes of a frame on the wire, with the zeros around it.
+/// Maximum length of a frame on the wire, with its two zero delimiters.
 pub const MAX_WIRE: usize = cobs::max_encoding_length(MAX_BODY) + 2;
 
-/// The bit of the third byte that says that a frame can wait.
+/// The bit of the third byte that marks a bulk frame.
 const BULK: u8 = 0x80;
 
-/// How urgent a frame is.
+/// The priority of a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[doc(alias = "priority")]
 pub enum Kind {
-    /// A message of Raft: elections and commits wait for it.
+    /// A Raft message: elections and commits wait for it.
     Raft,
-    /// A part of a snapshot: it leaves when nothing else waits.
+    /// A snapshot chunk: it is sent only when no Raft message is queued.
     Bulk,
 }
 
@@ -42,30 +43,32 @@ pub struct Frame {
     pub to: u8,
     /// The address of the source.
     pub from: u8,
-    /// How many boards may still hand it on, 127 at most.
+    /// How many boards may still forward the frame, 127 at most.
+    #[doc(alias = "ttl")]
     pub hops_left: u8,
-    /// Whether it can wait.
+    /// The priority of the frame.
     pub kind: Kind,
-    /// The source's number of the frame.
+    /// The sequence number, counted by the source.
+    #[doc(alias("seq", "sequence"))]
     pub number: u16,
     /// The payload of the frame.
     pub payload: heapless::Vec<u8, MAX_PAYLOAD>,
 }
 
 impl Frame {
-    /// Writes the frame as it goes over the wire; returns how many bytes that are.
+    /// Encodes the frame for the wire, and returns its length there.
     ///
-    /// It stands between zeros: the first one ends what noise may have left in the receiver.
+    /// The frame is delimited by zeros. The leading zero terminates any noise that the receiver has buffered.
     pub fn encode(&self, wire: &mut [u8; MAX_WIRE]) -> usize {
         let (header, crc) = self.ends();
         wire[0] = 0;
         let mut encoder = CobsEncoder::new(&mut wire[1..]);
         for part in [header.as_slice(), &self.payload, &crc] {
-            // `MAX_WIRE` has room for the longest one.
+            // The longest frame fits into `MAX_WIRE`.
             let _ = encoder.push(part);
         }
         let end = encoder.finalize() + 1;
-        // Not before: the encoder may leave a byte behind its end.
+        // Written last, because the encoder may leave a byte after its end.
         wire[end] = 0;
         end + 1
     }
@@ -81,7 +84,7 @@ impl Frame {
         [self.to, self.from, hops | bulk, low, high]
     }
 
-    /// Makes a frame of its header and its payload.
+    /// Builds a frame from its header and its payload.
     pub(super) fn from_parts(
         [to, from, hops, low, high]: [u8; HEADER_LEN],
         payload: heapless::Vec<u8, MAX_PAYLOAD>,
@@ -109,7 +112,7 @@ impl Frame {
         (header, digest.finalize().to_le_bytes())
     }
 
-    /// Returns the bytes of the frame without COBS, for wires that keep frames apart.
+    /// Returns the bytes of the frame without COBS, for transports that preserve message boundaries.
     #[cfg(feature = "udp")]
     pub(super) fn body(&self) -> heapless::Vec<u8, MAX_BODY> {
         let (header, crc) = self.ends();
@@ -117,13 +120,13 @@ impl Frame {
         parts.into_iter().flatten().copied().collect()
     }
 
-    /// Reads the bytes between two zeros. `None` if they are no frame, or damaged.
+    /// Decodes the bytes between two zeros. Returns `None` unless they are an intact frame.
     fn decode(encoded: &mut [u8]) -> Option<Self> {
         let len = cobs::decode_in_place(encoded).ok()?;
         Self::read(encoded.get(..len)?)
     }
 
-    /// Reads a frame without COBS. `None` if the bytes are no frame, or damaged.
+    /// Decodes a frame without COBS. Returns `None` unless the bytes are an intact frame.
     pub(super) fn read(body: &[u8]) -> Option<Self> {
         let (body, crc) = body.split_last_chunk::<CRC_LEN>()?;
         if CRC.checksum(body) != u32::from_le_bytes(*crc) {
@@ -135,7 +138,7 @@ impl Frame {
     }
 }
 
-/// Finds frames in a stream of bytes. After noise it is back with the next frame.
+/// Finds frames in a byte stream. After noise, it resynchronizes at the next frame.
 #[derive(Debug, Default)]
 pub struct Receiver {
     bytes: heapless::Vec<u8, MAX_WIRE>,
@@ -144,7 +147,7 @@ pub struct Receiver {
 }
 
 impl Receiver {
-    /// Makes one that has seen nothing yet.
+    /// Creates an empty receiver.
     #[must_use]
     pub const fn new() -> Self {
         Self {
@@ -154,7 +157,7 @@ impl Receiver {
         }
     }
 
-    /// Takes the next byte; returns the frame that ends with it.
+    /// Takes the next byte, and returns the frame that the byte completes, if any.
     pub fn push(&mut self, byte: u8) -> Option<Frame> {
         if byte != 0 {
             self.is_too_long |= self.bytes.push(byte).is_err();
@@ -172,12 +175,12 @@ impl Receiver {
         frame
     }
 
-    /// Notes that bytes are missing here: the frame around them is lost.
+    /// Records that bytes were lost here, which invalidates the current frame.
     pub fn note_gap(&mut self) {
         self.is_too_long |= !self.bytes.is_empty();
     }
 
-    /// How many pieces between zeros were no frames.
+    /// Number of invalid frames so far.
     #[must_use]
     pub const fn damaged(&self) -> u32 {
         self.damaged

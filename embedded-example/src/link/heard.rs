@@ -1,20 +1,22 @@
-//! [`Heard`]: tells new frames of a node from duplicates.
+//! [`DedupWindow`]: tells the new frames of a node from duplicates.
 
 use embassy_time::{Duration, Instant};
 
-/// The numbers of a node expire this long after its newest frame, because a node that restarts can use them again.
+/// A window expires this long after its newest frame, because a node that restarts can reuse sequence numbers.
 ///
-/// A duplicate that is later than this passes, as [`Network`](super::Network) allows.
+/// A duplicate that arrives later is delivered, which [`Network`](super::Network) allows.
 const NUMBER_LIFE: Duration = Duration::from_millis(100);
 
-/// The newest frame of a node, and the numbers before it.
+/// A sliding window over the last 32 sequence numbers of one source.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Heard {
-    /// The port of its first copy, which came the shortest way.
+    /// The port on which the newest frame arrived first, which is the shortest route to the source.
     pub(super) port: u8,
+    /// When the newest frame arrived.
     pub(super) at: Instant,
+    /// The sequence number of the newest frame.
     number: u16,
-    /// Bit `n` is set if `number - n` has arrived.
+    /// Bit `n` is set if frame `seq - n` has arrived. Bit 0 is always set.
     seen: u32,
 }
 
@@ -40,13 +42,13 @@ impl Heard {
                 let seen = self.seen | 1 << -ahead;
                 (seen != self.seen).then_some(Self { seen, ..self })
             }
-            // The node has restarted, or many of its frames have taken another way.
+            // The node has restarted, or many of its frames have taken another route.
             _ => Some(next),
         }
     }
 }
 
-/// Returns the number of a node's first frame. Similar seeds give distant numbers.
+/// Returns the sequence number of a node's first frame. Similar seeds give distant results.
 pub(crate) const fn first_number(seed: u64) -> u16 {
     (seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 48) as u16
 }

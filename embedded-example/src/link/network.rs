@@ -1,19 +1,20 @@
-//! [`Network`]: the way from one node to the others.
+//! [`Network`]: the transport interface of a service.
 
 use core::future::Future;
 
 use super::frame::{Frame, Kind, MAX_PAYLOAD};
 use super::port::Link;
 
-/// Carries messages between nodes. They can get lost, be late, or come twice.
+/// Carries messages between nodes. Messages may be lost, delayed or duplicated.
 ///
-/// [`Link`] does so over UARTs. Implement this for other wires, such as a shared pair or UDP.
+/// [`Link`] does so over UARTs. Implement this for other media, such as a shared pair or UDP.
+#[doc(alias = "transport")]
 pub trait Network {
-    /// Sends a message to a node. If too many are waiting, drop the oldest. This must not block.
+    /// Sends a message to a node. If too many messages are queued, drop the oldest. This must not block.
     fn send(&self, to: u8, kind: Kind, payload: heapless::Vec<u8, MAX_PAYLOAD>);
 
-    /// Waits for the next message; returns the number of its sender, and its payload. No message may get lost when the
-    /// future is dropped.
+    /// Waits for the next message, and returns the node ID of its sender and its payload. The future must be
+    /// cancel-safe: dropping it loses no message.
     fn receive(&self) -> impl Future<Output = (u8, heapless::Vec<u8, MAX_PAYLOAD>)>;
 }
 
@@ -28,7 +29,7 @@ impl<const PORTS: usize> Network for Link<PORTS> {
     }
 }
 
-/// Returns the payload that `encode` writes, or an empty one if there is not enough room.
+/// Returns the payload that `encode` writes, or an empty payload if it does not fit.
 pub(crate) fn payload<E>(
     encode: impl FnOnce(&mut &mut [u8]) -> Result<usize, E>,
 ) -> heapless::Vec<u8, MAX_PAYLOAD> {

@@ -12,7 +12,8 @@ use super::frame::{Frame, Kind, MAX_PAYLOAD, MAX_WIRE};
 use super::queue::FrameQueue;
 use super::router::{Counters, Router};
 
-/// A link with a number of ports, for one task. Received frames are in an inbox, frames to send in the router's queues.
+/// A node's serial ports, for use within one task. Received frames wait in an inbox, outgoing frames in the router's
+/// queues.
 #[expect(
     missing_debug_implementations,
     reason = "signals and channels do not implement it"
@@ -25,8 +26,8 @@ pub struct Link<const PORTS: usize> {
 }
 
 impl<const PORTS: usize> Link<PORTS> {
-    /// Makes the link of a node; see [`Router::new`].
-    // Not inlined, it is made where it stays.
+    /// Creates the link of a node; see [`Router::new`].
+    // Not inlined, so that the value is built in place and not copied on the stack.
     #[inline(never)]
     #[must_use]
     pub const fn new(own: u8, first_number: u16) -> Self {
@@ -38,7 +39,7 @@ impl<const PORTS: usize> Link<PORTS> {
         }
     }
 
-    /// Sends a payload to a node. It may get lost.
+    /// Sends a payload to a node, on a best-effort basis.
     pub fn send(&self, to: u8, kind: Kind, payload: heapless::Vec<u8, MAX_PAYLOAD>) {
         let now = Instant::now();
         self.router.borrow_mut().send(to, kind, payload, now);
@@ -56,14 +57,15 @@ impl<const PORTS: usize> Link<PORTS> {
         }
     }
 
-    /// Numbers of frames so far.
+    /// Returns the frame counters.
     #[must_use]
     pub fn counters(&self) -> Counters {
         self.router.borrow().counters()
     }
 
-    /// The port by which frames to a node leave now, if its route is known.
+    /// Returns the port on which frames to a node are sent now, if its route is known.
     #[must_use]
+    #[doc(alias = "route")]
     pub fn way_to(&self, address: u8) -> Option<usize> {
         self.router.borrow().way_to(address, Instant::now())
     }
@@ -111,8 +113,8 @@ impl<const PORTS: usize> Link<PORTS> {
         }
     }
 
-    /// Takes the frame that leaves next; returns its length on the wire.
-    // Not inlined, the frame is on the stack for a moment only.
+    /// Encodes the next frame for a port, and returns its length on the wire.
+    // Not inlined, so that the frame is on the stack only during this call.
     #[inline(never)]
     fn encode_next(&self, port: usize, wire: &mut [u8; MAX_WIRE]) -> Option<usize> {
         let frame = self.router.borrow_mut().next(port)?;
@@ -126,7 +128,7 @@ impl<const PORTS: usize> Link<PORTS> {
         for &byte in bytes {
             let frame = self.router.borrow_mut().receive(port, byte, now);
             if let Some(frame) = frame {
-                // If nobody fetches them, the oldest get lost.
+                // If the inbox is full, the oldest frames are dropped.
                 self.inbox.borrow_mut().push(&frame);
                 self.arrived.signal(());
             }

@@ -1,20 +1,20 @@
-//! Frames that are waiting.
+//! Bounded queues of frames.
 
 use alloc::collections::VecDeque;
 
 use super::frame::{Frame, HEADER_LEN, Kind};
 
-/// The most bytes that wait in a queue: three of the longest frames, or some twenty heartbeats. More are a sign of a
-/// dead wire.
+/// Maximum size of a queue in bytes: three of the longest frames, or about twenty heartbeats. A longer backlog suggests
+/// a dead link.
 const MAX_BYTES: usize = 1024;
 
-/// The first memory of a queue. It doubles when that is not enough.
+/// The initial capacity of a queue in bytes. It doubles on demand.
 const MIN_BYTES: usize = 128;
 
-/// A queue of frames, which takes no more memory than they need.
+/// A queue of frames, packed to save memory.
 #[derive(Debug)]
 pub(super) struct FrameQueue {
-    /// The length of the payload, the header, and the payload of each.
+    /// For each frame: the length of its payload, its header, and its payload.
     bytes: VecDeque<u8>,
 }
 
@@ -25,7 +25,7 @@ impl FrameQueue {
         }
     }
 
-    /// Adds a frame. If there is not enough room, the oldest go. Returns how many frames are lost.
+    /// Adds a frame, and drops the oldest frames if it does not fit. Returns the number of dropped frames.
     pub(super) fn push(&mut self, frame: &Frame) -> u32 {
         let payload_len = u16::try_from(frame.payload.len())
             .unwrap_or(0)
@@ -69,7 +69,7 @@ impl FrameQueue {
     }
 }
 
-/// The frames for one port: own ones and those of others in turns, snapshots after both.
+/// The outgoing frames of one port. Own and forwarded frames alternate, and both have priority over snapshot chunks.
 #[derive(Debug)]
 pub(super) struct SendQueue {
     own: FrameQueue,
@@ -90,7 +90,7 @@ impl SendQueue {
         }
     }
 
-    /// Adds a frame; if there are too many of its sort, the oldest are dropped.
+    /// Adds a frame. If the queue of its class is full, the oldest frames there are dropped.
     pub(super) fn push(&mut self, frame: &Frame, is_own: bool) {
         let queue = match (frame.kind, is_own) {
             (Kind::Bulk, _) => &mut self.bulk,
@@ -100,7 +100,7 @@ impl SendQueue {
         self.dropped = self.dropped.wrapping_add(queue.push(frame));
     }
 
-    /// Takes the frame that leaves next.
+    /// Takes the next frame to send.
     pub(super) fn pop(&mut self) -> Option<Frame> {
         let (first, second) = match self.is_turn_of_others {
             true => (&mut self.others, &mut self.own),
@@ -113,7 +113,7 @@ impl SendQueue {
         second.pop().or_else(|| self.bulk.pop())
     }
 
-    /// How many frames had to go.
+    /// Number of frames that were dropped because a queue was full.
     pub(super) fn dropped(&self) -> u32 {
         self.dropped
     }

@@ -1,9 +1,9 @@
 //! Chooses the port for each frame.
 //!
-//! A frame leaves by the port on which its destination was last heard. If the destination was not heard for a while,
-//! and for every eighth frame, it leaves by all ports. So routes are found in a ring as well as in a triangle, and
-//! again after a wire breaks. Nodes forward frames that have hops left. The second copy of a frame is recognized by its
-//! number, and dropped.
+//! A frame is sent on the port on which its destination was last heard. If that route has expired, and for every eighth
+//! frame, the frame is flooded to all ports. So routes are learned in a ring as well as in a triangle, and again after
+//! a wire breaks. Nodes forward frames that have hops left. Duplicates are recognized by their sequence number, and
+//! dropped.
 
 use embassy_time::{Duration, Instant};
 
@@ -14,29 +14,29 @@ use super::{MAX_ADDRESS, Receiver};
 
 const TABLE: usize = MAX_ADDRESS as usize + 1;
 
-/// How often a frame may be handed on: enough for the long way round a ring of seven.
+/// The initial hop limit: enough for the long way round a ring of seven.
 const HOPS: u8 = 6;
 
 /// A route expires after this time without a frame from its node.
 const ROUTE_LIFE: Duration = Duration::from_millis(400);
 
-/// One in this many frames to a node leaves by all ports.
+/// One in this many frames to a node is flooded to all ports.
 const FLOOD_EVERY: u8 = 8;
 
-/// Numbers of frames that have passed a node.
+/// The frame counters of a node.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub struct Counters {
     /// Frames for this node.
     pub received: u32,
-    /// Frames of this node.
+    /// Frames that this node has originated.
     pub sent: u32,
-    /// Frames of others that were handed on.
+    /// Frames of other nodes that were forwarded.
     pub forwarded: u32,
-    /// Second copies.
+    /// Duplicates that were dropped.
     pub duplicates: u32,
-    /// Frames that were no frames, or damaged.
+    /// Frames that could not be decoded, or failed the checksum.
     pub damaged: u32,
-    /// Frames that had to go as too many waited for a port.
+    /// Frames that were dropped because the queue of a port was full.
     pub dropped: u32,
 }
 
@@ -51,11 +51,11 @@ impl Counters {
     };
 }
 
-/// The route to a node, and its frames.
+/// The routing state for one node.
 #[derive(Debug, Clone, Copy)]
 struct Peer {
     heard: Option<Heard>,
-    /// Frames to it since the last one that went out by all ports.
+    /// Number of frames to this peer since the last flood. Always below `FLOOD_EVERY`.
     since_flood: u8,
 }
 
@@ -78,8 +78,8 @@ pub struct Router<const PORTS: usize> {
 }
 
 impl<const PORTS: usize> Router<PORTS> {
-    /// Makes the router of the node with this address. The first number should differ after each start. Otherwise,
-    /// other nodes can drop its frames as duplicates for up to 100 ms.
+    /// Creates the router of the node with this address. `first_number`, the initial sequence number, should differ
+    /// after each boot. Otherwise, other nodes can drop this node's frames as duplicates for up to 100 ms.
     #[must_use]
     pub const fn new(own: u8, first_number: u16) -> Self {
         Self {
@@ -120,24 +120,24 @@ impl<const PORTS: usize> Router<PORTS> {
         self.enqueue(&frame, route.filter(|_| !is_flood), None);
     }
 
-    /// Takes a byte that came in by a port; returns the frame for this node that ends with it.
+    /// Takes a byte from a port, and returns the frame that the byte completes, if the frame is for this node.
     pub fn receive(&mut self, port: usize, byte: u8, now: Instant) -> Option<Frame> {
         let receiver = &mut self.receivers[port];
         let frame = receiver.push(byte)?;
         self.pass(port, frame, now)
     }
 
-    /// Notes that bytes got lost at a port.
+    /// Records that bytes were lost at a port.
     pub fn note_gap(&mut self, port: usize) {
         self.receivers[port].note_gap();
     }
 
-    /// The frame that is to leave by a port now.
+    /// Takes the next frame to send on a port.
     pub fn next(&mut self, port: usize) -> Option<Frame> {
         self.queues[port].pop()
     }
 
-    /// Numbers of frames so far.
+    /// Returns the frame counters.
     #[must_use]
     pub fn counters(&self) -> Counters {
         Counters {
@@ -147,14 +147,15 @@ impl<const PORTS: usize> Router<PORTS> {
         }
     }
 
-    /// The port at which a node was heard lately.
+    /// Returns the port on which a node was last heard, unless that route has expired.
     #[must_use]
+    #[doc(alias = "route")]
     pub fn way_to(&self, address: u8, now: Instant) -> Option<usize> {
         let Heard { port, at, .. } = self.peers.get(usize::from(address))?.heard?;
         (now.saturating_duration_since(at) < ROUTE_LIFE).then_some(usize::from(port))
     }
 
-    /// Keeps a frame for this node, hands on one for another.
+    /// Returns a frame that is for this node, and forwards a frame for another node.
     fn pass(&mut self, port: usize, frame: Frame, now: Instant) -> Option<Frame> {
         if frame.from == self.own || frame.from > MAX_ADDRESS || frame.to > MAX_ADDRESS {
             return None;
@@ -178,7 +179,8 @@ impl<const PORTS: usize> Router<PORTS> {
         None
     }
 
-    /// Lets a frame wait for one port, or for all but that by which it came.
+    /// Queues a frame at the port `route`. Without a route, floods the frame to all ports but `except`, on which it
+    /// arrived.
     fn enqueue(&mut self, frame: &Frame, route: Option<usize>, except: Option<usize>) {
         let is_own = except.is_none();
         for (port, queue) in self.queues.iter_mut().enumerate() {

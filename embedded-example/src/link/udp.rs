@@ -1,4 +1,4 @@
-//! [`Udp`]: a network of Ethernet or Wi-Fi between the nodes.
+//! [`Udp`]: the transport over Ethernet or Wi-Fi.
 
 use core::cell::{Cell, RefCell};
 
@@ -46,8 +46,8 @@ use super::network::Network;
 ///     service.run_on(config, &network, store, board).await
 /// }
 /// ```
-// A socket that waits for the hardware address of a node sends nothing to others, and the stack asks for one such address a
-// second. So each node has its own socket, and one that can be off gets broadcasts, which need no hardware address.
+// A socket that waits for ARP sends nothing to other nodes, and the stack sends one ARP request a second. So each peer
+// has its own socket, and a peer that may be off gets broadcasts, which need no ARP.
 #[expect(
     missing_debug_implementations,
     reason = "a socket does not implement it"
@@ -65,11 +65,11 @@ struct Peer<'a> {
     id: u8,
     address: IpAddress,
     heard: Cell<Option<Instant>>,
-    /// Sends to this node. Closed, and so empty, while the node is silent.
+    /// The socket that sends to this peer. It is closed, and so empty, while the peer is silent.
     socket: RefCell<UdpSocket<'a>>,
 }
 
-/// A node that was not heard for this long can be off.
+/// A peer that was not heard for this long may be off.
 const HEARD_LIFE: Duration = Duration::from_secs(1);
 
 /// Memory for the datagrams of a [`Udp`] with this number of nodes.
@@ -113,10 +113,10 @@ impl<const NODES: usize> Default for UdpBuffers<NODES> {
 }
 
 impl<'a, const NODES: usize> Udp<'a, NODES> {
-    /// Makes the network of the node `own`, with the address of each node. All nodes use the same UDP port.
+    /// Creates the network of the node `own`, with the address of each node. All nodes use the same UDP port.
     ///
-    /// List this node and all that you may add later, too. The `StackResources` of the stack need a place for each node
-    /// in the list, besides those for your own sockets.
+    /// List this node, and all nodes that you may add later. The `StackResources` of the stack need one socket for each
+    /// node in the list, besides your own sockets.
     pub fn new(
         stack: Stack<'a>,
         buffers: &'a mut UdpBuffers<NODES>,
@@ -162,7 +162,7 @@ impl<'a, const NODES: usize> Udp<'a, NODES> {
         }
     }
 
-    /// Reads a datagram for this node. `None`: it is damaged, or comes from somebody else.
+    /// Decodes a datagram. Returns `None` if it is damaged, not from a peer, or not for this node.
     fn read(
         &self,
         datagram: &[u8],
@@ -181,7 +181,7 @@ impl Peer<'_> {
         self.heard.get().is_none_or(|at| at.elapsed() > HEARD_LIFE)
     }
 
-    /// Sends a datagram to this node alone. Returns whether that was possible.
+    /// Sends a unicast datagram. Returns whether the socket has accepted it.
     fn send(&self, datagram: &[u8], port: u16) -> bool {
         let mut socket = self.socket.borrow_mut();
         // Any port will do.
@@ -189,7 +189,7 @@ impl Peer<'_> {
         is_open && poll_once(socket.send_to(datagram, (self.address, port))).is_ready()
     }
 
-    /// Drops what still waits for a node that is off, and would keep the stack from asking for others.
+    /// Drops the datagrams that are queued for a silent peer. Their ARP requests would starve those for other peers.
     fn close(&self) {
         let mut socket = self.socket.borrow_mut();
         if socket.is_open() {
@@ -215,7 +215,7 @@ impl<const NODES: usize> Network for Udp<'_, NODES> {
         };
         let datagram = frame.body();
         if peer.is_silent() || !peer.send(&datagram, self.port) {
-            // It may get lost.
+            // Best effort.
             let _ = poll_once(
                 self.socket
                     .send_to(&datagram, (Ipv4Address::BROADCAST, self.port)),
@@ -226,7 +226,7 @@ impl<const NODES: usize> Network for Udp<'_, NODES> {
     async fn receive(&self) -> (u8, heapless::Vec<u8, MAX_PAYLOAD>) {
         let mut bytes = [0; MAX_BODY];
         loop {
-            // One that is too long is not from a node.
+            // An oversized datagram is not from a node.
             let Ok((len, from)) = self.socket.recv_from(&mut bytes).await else {
                 continue;
             };

@@ -1,4 +1,4 @@
-//! Configuration of a node: its number and timeouts.
+//! Configuration of a node: its ID and timeouts.
 
 use raftbare::NodeId;
 use raftbare_service::driver::Options;
@@ -8,9 +8,10 @@ use crate::options::{OPTIONS, address};
 /// Configuration of a node.
 #[derive(Debug, Clone)]
 pub struct Config {
-    /// The number of the node, 1 to 15. Read it from number pins, so that one image serves all nodes.
+    /// The node ID, 1 to 15. Read it from pins, so that one image serves all nodes.
     pub id: NodeId,
-    /// A number that differs after each start, for random timeouts: from a source of noise, if there is one.
+    /// The seed for random timeouts. It should differ after each boot: take it from a hardware noise source, if there
+    /// is one.
     pub seed: u64,
     /// Timeouts.
     pub timing: Timing,
@@ -26,7 +27,7 @@ impl Config {
     /// Returns the settings of the driver.
     pub(super) fn driver(&self) -> Options {
         let (shortest, longest) = self.timing.election_ms;
-        // With the number, nodes differ even if their seeds do not.
+        // Mixing in the node ID makes nodes differ even if their seeds do not.
         let mut options = Options::new(self.seed ^ self.id.get() << 32);
         options.replica = OPTIONS;
         options.heartbeat_ms = self.timing.heartbeat_ms;
@@ -47,7 +48,7 @@ pub struct Timing {
     /// The shortest and the longest election timeout of a follower, in milliseconds. The actual time is random, so that
     /// nodes do not start elections at the same time (§5.2).
     pub election_ms: (u64, u64),
-    /// Number of milliseconds after which a request at the console is answered with an error.
+    /// The timeout of a console request, in milliseconds.
     pub answer_ms: u64,
 }
 

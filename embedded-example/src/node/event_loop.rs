@@ -21,36 +21,38 @@ use crate::link::{Frame, Kind, Link};
 use crate::options::address;
 use crate::store::{OpenError, StoreError};
 
-/// The error of a node until its store has been read. Until then, the flash can hold anything.
+/// The error that a node reports while its store is being opened. Until then, the content of the flash is unknown.
 const OPENING: OpenError = OpenError::Store(StoreError::NotOpen);
 
-/// Most frames that are taken in one turn.
+/// Maximum number of extra frames that are handled in one turn.
 const FRAMES_PER_TURN: usize = 8;
 
-/// The first members of a cluster; none, if others have it already.
+/// The voters of an initial cluster. Empty if the node joins an existing cluster.
 pub(super) type Founders = heapless::Vec<NodeId, MAX_VOTERS>;
 
-/// A node: the replica with its settings, if there is a store, and all around it.
+/// The state of a running node.
 pub(super) struct EventLoop<'a, const PORTS: usize, B> {
     pub(super) config: Config,
+    /// The driver of the replica, or the reason why the node has no store.
     pub(super) driver: Result<Driver<Settings, Payload>, OpenError>,
     pub(super) handler: EventHandler<'a, PORTS>,
-    /// The next request, while the one before it waits for its answer.
+    /// A request that cannot begin yet. No further request is read meanwhile.
     next_request: Option<Result<Request, Usage>>,
     flash: &'a Jobs<Payload>,
-    /// Whether the flash is at work. It begins with opening the store.
+    /// Whether a flash job is in progress. The first job is to open the store.
     is_busy: bool,
     /// Whether the store must be formatted.
     pub(super) must_format: bool,
-    /// The first members of the cluster that is created after that.
+    /// The cluster to bootstrap after the store is formatted.
     pub(super) founders: Founders,
     lamp: &'a Lamp<'a, B>,
     pub(super) board: &'a B,
+    /// The role, term and leader that the console has last reported.
     shown: (Role, Term, Option<NodeId>),
 }
 
 impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
-    // Not inlined, it is made where it stays.
+    // Not inlined, so that the value is built in place and not copied on the stack.
     #[inline(never)]
     pub(super) fn new(
         config: &Config,
@@ -86,7 +88,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             feeder.feed(self.board);
             let is_opening = matches!(self.driver, Err(OPENING));
             let may_begin = |request: &mut _| match request {
-                // Whether it needs a `yes` depends on the content of the flash.
+                // Whether `format` needs a `yes` depends on the content of the flash.
                 Ok(Request::Format { .. }) if is_opening => false,
                 request => self.handler.may_begin(request),
             };
@@ -102,7 +104,8 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
         }
     }
 
-    /// Waits for an input, and takes all frames that have arrived: one may be the heartbeat for which the timer waits.
+    /// Waits for an input, then drains the received frames: a heartbeat among them must be seen before the election
+    /// timeout.
     async fn take_inputs(&mut self) {
         let (link, console, flash) = (self.handler.link, self.handler.console, self.flash);
         let is_free = self.next_request.is_none();
@@ -141,7 +144,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
         }
     }
 
-    /// Goes on with what the flash has done.
+    /// Handles the result of a flash job.
     fn take_done(&mut self, done: Done<Payload>) {
         self.is_busy = false;
         let done = match done {
@@ -172,7 +175,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
         }
     }
 
-    /// Starts with what the store holds.
+    /// Starts the driver from the stored data.
     fn start(&mut self, stored: Result<Stored<Payload>, OpenError>) {
         let (id, options) = (self.config.id, self.config.driver());
         self.driver = stored.and_then(|stored| {
@@ -195,7 +198,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
         }
     }
 
-    /// Lets the driver do all that is due, and gives the flash its next job.
+    /// Runs one turn of the driver, and starts the next flash job.
     fn turn(&mut self, now_ms: u64) -> Result<(), Stop> {
         if self.must_format && !self.is_busy {
             (self.is_busy, self.must_format) = (true, false);
@@ -219,15 +222,15 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
         Ok(())
     }
 
-    /// Ends the work of a driver that cannot go on.
+    /// Handles a fatal error of the driver.
     fn stop(&mut self, stop: Stop) {
         if stop != Stop::StoreFailed {
-            // The checksum was right, so this is the snapshot of another version.
+            // The checksum was correct, so another firmware version has written the snapshot.
             self.driver = Err(OpenError::Snapshot);
         }
     }
 
-    /// Reports a new role, term or leader.
+    /// Updates the LED, and reports a new role, term or leader at the console.
     fn show(&mut self) {
         let Ok(driver) = &self.driver else {
             self.lamp.set(Light::NoStore);

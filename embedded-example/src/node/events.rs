@@ -1,4 +1,4 @@
-//! [`EventHandler`]: sends what the replica has for others, and answers the console.
+//! [`EventHandler`]: handles the events of the driver. It sends messages to peers, and responses to the console.
 
 use core::fmt;
 
@@ -12,7 +12,7 @@ use crate::console::{Console, Request, Usage};
 use crate::link::{Kind, Link, payload};
 use crate::options::address;
 
-/// Everything but the replica and its settings.
+/// The parts of the event loop that stay accessible while the driver is borrowed.
 pub(super) struct EventHandler<'a, const PORTS: usize> {
     pub(super) link: &'a Link<PORTS>,
     pub(super) console: &'a Console,
@@ -55,7 +55,7 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
         }
     }
 
-    /// Whether a request may begin now. Questions to this node alone are answered while another request waits.
+    /// Returns whether a request may begin now. Local requests are served even while another request is pending.
     pub(super) fn may_begin(&self, request: &Result<Request, Usage>) -> bool {
         self.waiting.is_empty()
             || matches!(
@@ -64,17 +64,17 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
             )
     }
 
-    /// Answers that something went well.
+    /// Responds with success.
     pub(super) fn ok(&self, text: fmt::Arguments<'_>) {
         self.console.answer(format_args!("ok {text}"));
     }
 
-    /// Answers what went wrong, and what to do.
+    /// Responds with an error, which says what to do.
     pub(super) fn error(&self, text: fmt::Arguments<'_>) {
         self.console.answer(format_args!("error {text}"));
     }
 
-    /// Answers a read whose answer is in these settings.
+    /// Completes a confirmed read. Precondition: `settings` is current.
     pub(super) fn answer_read(&mut self, settings: &Settings) {
         let read = self.waiting.take(|wish| matches!(wish, Wish::Answer(_)));
         let Some((Wish::Answer(key), ms)) = read else {
@@ -86,7 +86,7 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
         }
     }
 
-    /// Answers a request for a snapshot.
+    /// Completes a pending `snapshot` request.
     pub(super) fn answer_snapshot(&mut self, is_stored: bool) {
         match self.waiting.take(|wish| *wish == Wish::Snapshot) {
             None => {}
@@ -95,7 +95,7 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
         }
     }
 
-    /// Answers a request that has waited for this long.
+    /// Fails the pending request if it has waited for `ms` milliseconds.
     pub(super) fn tell_late(&mut self, ms: u64) {
         match self.waiting.take_late(ms) {
             None => {}
@@ -159,7 +159,7 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
     }
 }
 
-/// The voters of a configuration, with blanks between.
+/// Displays the voters of a configuration, separated by spaces.
 pub(super) struct Ids<'a>(pub(super) &'a ClusterConfig);
 
 impl fmt::Display for Ids<'_> {

@@ -40,7 +40,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         }
     }
 
-    /// Asks the replica for something, and waits for it. If it refuses, the answer says why.
+    /// Submits a request to the replica, and records it as pending. If the replica refuses, responds with the reason.
     fn begin(&mut self, ask: impl FnOnce(&mut Replica<Payload>) -> Result<Wish, Refusal>) {
         match &mut self.driver {
             Ok(driver) => match ask(driver.replica_mut()) {
@@ -84,7 +84,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
             if is_added {
                 return Ok(Wish::Add(replica.add_member(id)?, id));
             }
-            // Not by `remove_member`, with which a leader does not remove itself.
+            // `remove_member` does not let a leader remove itself.
             let next: ClusterConfig = replica.node().config().to_joint_consensus(&[], &[id]);
             replica.propose_config(next).map(Wish::Remove)
         });
@@ -100,7 +100,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         }
     }
 
-    /// Makes an empty store. A node that has one is asked to be certain: it forgets its vote.
+    /// Creates an empty store. Overwriting data needs a confirmation, because the node forgets its vote.
     fn format(&mut self, is_certain: bool, voters: &[u8]) {
         let is_blank = matches!(self.driver, Err(OpenError::Blank));
         if !is_blank && !is_certain {

@@ -8,11 +8,11 @@ use raftbare_service::driver::ReplicatedState;
 use crate::app::{Outcome, Payload, Settings};
 
 impl ReplicatedState for Settings {
-    /// The command, and what it has changed.
+    /// The command, and its result.
     type Outcome = (Payload, Outcome);
     type Error = FormatError;
 
-    /// Does nothing if the command is invalid: each node sees the same.
+    /// An invalid command changes nothing, on every node alike.
     fn apply(&mut self, _index: u64, command: &[u8]) -> Result<Self::Outcome, FormatError> {
         let outcome = Self::apply(self, command);
         let command = Payload::from_slice(command).map_err(|_| FormatError)?;

@@ -68,7 +68,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
     }
 }
 
-/// By which port each other node was heard lately.
+/// Displays the port on which each peer was last heard.
 struct Routes<'a, 'b, const PORTS: usize, B>(&'a EventLoop<'b, PORTS, B>);
 
 impl<const PORTS: usize, B> fmt::Display for Routes<'_, '_, PORTS, B> {

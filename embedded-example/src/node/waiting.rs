@@ -1,4 +1,4 @@
-//! The typed request that is not answered yet. One thing at a time, so that answers come in the order of the requests.
+//! The pending console request. There is at most one, so that responses keep the order of the requests.
 
 use embassy_time::Instant;
 use raftbare::NodeId;
@@ -11,19 +11,19 @@ use crate::app::Key;
 pub(super) enum Wish {
     /// A command is applied.
     Command(Ticket),
-    /// A node becomes a voter, or is found to be silent.
+    /// A node becomes a voter, or the leader gives up on it.
     Add(Ticket, NodeId),
     /// A configuration is committed, and then the final one that follows it.
     Remove(Ticket),
-    /// The replica says which state contains the answer.
+    /// The leader confirms a linearizable read.
     Read(ReadTicket, Key),
-    /// The answer is in the state as soon as that is current.
+    /// The read is confirmed, and can be served as soon as the state is current.
     Answer(Key),
     /// The snapshot is stored.
     Snapshot,
 }
 
-/// The wish, if there is one, and since when.
+/// What the pending request waits for, and when it began.
 #[derive(Debug, Default)]
 pub(super) struct Waiting(Option<(Wish, Instant)>);
 
@@ -32,18 +32,18 @@ impl Waiting {
         self.0.is_none()
     }
 
-    /// Precondition: nothing is waited for.
+    /// Precondition: no request is pending.
     pub(super) fn begin(&mut self, wish: Wish) {
         self.0 = Some((wish, Instant::now()));
     }
 
-    /// Takes the wish if it is of this kind. Returns how many milliseconds it has waited, too.
+    /// Takes the pending request if it matches. Also returns how many milliseconds it has waited.
     pub(super) fn take(&mut self, is_it: impl Fn(&Wish) -> bool) -> Option<(Wish, u64)> {
         let (wish, since) = self.0.take_if(|(wish, _)| is_it(wish))?;
         Some((wish, since.elapsed().as_millis()))
     }
 
-    /// Takes the wish with this ticket.
+    /// Takes the pending request if it has this ticket.
     pub(super) fn take_ticket(&mut self, ticket: Ticket) -> Option<(Wish, u64)> {
         self.take(|wish| match wish {
             Wish::Command(it) | Wish::Add(it, _) | Wish::Remove(it) => *it == ticket,
@@ -51,7 +51,7 @@ impl Waiting {
         })
     }
 
-    /// Notes that the state will contain the answer to this read.
+    /// Records that the leader has confirmed this read.
     pub(super) fn note_ready(&mut self, ticket: ReadTicket) {
         if let Some((wish, _)) = &mut self.0
             && let Wish::Read(it, key) = wish
@@ -61,7 +61,7 @@ impl Waiting {
         }
     }
 
-    /// Takes the wish if it has waited for this many milliseconds. The leader says itself when a new node is silent.
+    /// Takes the pending request if it has waited for `ms` milliseconds. An `add` is exempt: the leader times it out.
     pub(super) fn take_late(&mut self, ms: u64) -> Option<(Wish, u64)> {
         let (_, since) = self.0.as_ref()?;
         let is_late = since.elapsed().as_millis() >= ms;

@@ -1,4 +1,4 @@
-//! [`Calls`]: the way of a call from a task to the node, and of its answer back.
+//! [`Calls`]: passes calls from the application's tasks to the node's task, and responses back.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -17,28 +17,28 @@ use raftbare_service::engine::Change;
 
 use super::Error;
 
-/// Number of calls that wait for their answers. As many others wait for a place.
+/// Maximum number of calls in flight. As many further calls can wait for a permit.
 pub(super) const MAX_CALLS: usize = 8;
 
-/// A call of a task.
+/// A call that a task makes to the node.
 pub(super) enum Call<M> {
     /// Apply this command.
     Write(Vec<u8>),
     /// Add or remove a node.
     Change(Change),
-    /// Call this with the state when that is fresh.
+    /// A linearizable read.
     Read(Box<Read<M>>),
-    /// Call this with the state at once.
+    /// A stale read of the local state.
     Peek(Box<Read<M>>),
 }
 
-/// A part of the state, of any type.
+/// The type-erased result of a read.
 pub(super) type Part = Box<dyn Any + Send>;
 pub(super) type Read<M> = dyn FnOnce(&M) -> Part + Send;
 
-/// The answer to a call.
+/// The response to a call.
 pub(super) enum Answer {
-    /// The bytes of an answer; empty after a change of the nodes.
+    /// The encoded answer of the state machine; empty after a membership change.
     Written(Vec<u8>),
     Read(Part),
 }
@@ -49,6 +49,7 @@ pub(super) struct CallId(u32);
 
 /// The calls of all tasks to one node.
 pub(super) struct Calls<M> {
+    /// Backpressure: a call holds one permit for as long as it has a slot in `pending`.
     places: FairSemaphore<CriticalSectionRawMutex, MAX_CALLS>,
     /// Calls that the node has not taken yet.
     begun: Channel<CriticalSectionRawMutex, (CallId, Call<M>), MAX_CALLS>,
@@ -67,7 +68,7 @@ impl<M> Calls<M> {
         }
     }
 
-    /// Makes a call, and waits for its answer until this time.
+    /// Submits a call, and waits for its response until the deadline `end`.
     pub(super) async fn call(&self, call: Call<M>, end: Instant) -> Result<Answer, Error> {
         let place = with_deadline(end, self.places.acquire(1)).await;
         let Ok(Ok(_place)) = place else {
@@ -88,7 +89,7 @@ impl<M> Calls<M> {
         self.begun.receive().await
     }
 
-    /// Answers a call, unless nobody waits any longer.
+    /// Completes a call. Does nothing if the caller no longer waits.
     pub(super) fn end(&self, id: CallId, answer: Result<Answer, Error>) {
         self.waiting.0.lock(|rows| {
             let mut rows = rows.borrow_mut();
@@ -99,7 +100,7 @@ impl<M> Calls<M> {
         });
     }
 
-    /// Ends all calls that have no answer yet.
+    /// Fails all calls that have no response yet.
     pub(super) fn end_all(&self, error: Error) {
         self.waiting.0.lock(|rows| {
             for row in &mut rows.borrow_mut().rows {
@@ -110,7 +111,7 @@ impl<M> Calls<M> {
     }
 }
 
-/// The calls that wait for their answers.
+/// The calls that wait for their responses.
 struct Waiting(Mutex<CriticalSectionRawMutex, RefCell<Rows>>);
 
 struct Rows {
@@ -125,7 +126,7 @@ struct Row {
 }
 
 impl Waiting {
-    /// Adds a call. There is room: the caller has a place.
+    /// Allocates a slot for a call. A slot is free, because the caller holds a permit.
     fn add(&self) -> RowOf<'_> {
         let id = self.0.lock(|rows| {
             let mut rows = rows.borrow_mut();
@@ -143,7 +144,7 @@ impl Waiting {
     }
 }
 
-/// The row of a call, which ends with it.
+/// Frees the slot of a call when the call ends or is cancelled.
 struct RowOf<'a> {
     waiting: &'a Waiting,
     id: CallId,
@@ -174,7 +175,7 @@ impl Drop for RowOf<'_> {
             let place = rows.iter().position(|row| row.id == self.id)?;
             Some(rows.swap_remove(place))
         });
-        // Outside of the lock, since an answer can be of any type.
+        // Outside the lock, because the result of a read can have any destructor.
         drop(row);
     }
 }

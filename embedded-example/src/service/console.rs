@@ -1,4 +1,4 @@
-//! The console of a service: its status on request, and its problems when they begin.
+//! The console of a service: prints the status on request, and problems as they arise.
 
 use core::cell::Cell;
 use core::fmt::Debug;

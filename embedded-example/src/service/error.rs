@@ -1,4 +1,4 @@
-//! [`Error`]: the end of a call without an answer; [`Stop`]: the end of a node.
+//! [`Error`]: why a call has failed. [`Stop`]: why a node has stopped.
 
 use core::fmt;
 
@@ -6,7 +6,7 @@ use raftbare_service::engine;
 
 use crate::store::{OpenError, StoreError};
 
-/// The reason why a call has no answer.
+/// The reason why a call has failed.
 ///
 /// | Error | Was the command applied? | What you can do |
 /// |---|---|---|
@@ -25,23 +25,23 @@ use crate::store::{OpenError, StoreError};
 pub enum Error {
     /// The command has more bytes than this.
     TooLong(usize),
-    /// The command cannot be written as bytes.
+    /// The command cannot be serialized.
     Unwritable,
-    /// The nodes of the cluster cannot change in this way.
+    /// The membership change is not possible.
     Refused(Refused),
     /// Too many calls are waiting at this node, or its memory is nearly full.
     Busy,
     /// The command would make the state grow beyond its [limits](super::Usage). Other commands still work.
     StateTooLong,
-    /// No answer has arrived in time. Perhaps no majority of the nodes is up.
+    /// No response has arrived in time. Perhaps no majority of the nodes is up.
     TimedOut,
     /// This node has stopped.
     Stopped(Stop),
-    /// The leader cannot read the command: its firmware is older, or the command is nested too deeply.
+    /// The leader cannot deserialize the command: its firmware is older, or the command is nested too deeply.
     Unreadable,
-    /// The leader has excluded this node, because its flash went back to an older content.
+    /// The leader has excluded this node, because its flash was rolled back to older content.
     Excluded,
-    /// The command needs this version, on which the cluster has not agreed yet.
+    /// The command needs this version, which the cluster has not finalized yet.
     /// [`version_problem`](super::Service::version_problem) names the node that it waits for.
     NeedsVersion(u32),
     /// This node has no state, because its firmware is too old. It still votes.
@@ -93,11 +93,11 @@ impl From<engine::Error> for Error {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Refused {
-    /// The number belongs to a node that was removed.
+    /// The node ID belongs to a node that was removed.
     NumberUsed,
-    /// The new node has not answered, and was taken out again.
+    /// The new node has not responded, and was removed again.
     Silent,
-    /// Nobody would be left, or there would be too many nodes.
+    /// No node would be left, or there would be too many nodes.
     Impossible,
 }
 
@@ -128,20 +128,21 @@ impl From<engine::Refused> for Refused {
 /// The node still forwards the frames of the others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
+#[doc(alias = "fatal")]
 pub enum Stop {
-    /// The list of the first nodes is wrong.
+    /// The node ID or the [initial cluster](super::Config::first_nodes) is invalid.
     FirstNodes,
-    /// This node has another list of first nodes.
+    /// The node with this ID is configured with a different initial cluster.
     OtherFirstNodes(u8),
-    /// The cluster exists, as this node knows, but the store of the stopped one is empty.
+    /// The node with this ID belongs to a bootstrapped cluster, but the store of the stopped node is empty.
     Forgotten(u8),
     /// The store cannot be opened.
     Open(OpenError),
     /// The flash has failed.
     Flash(StoreError),
-    /// This program cannot read the committed command at this index, and no other node needs its vote.
+    /// This firmware cannot read the committed command at this index, and no other node needs its vote.
     Command(u64),
-    /// This program cannot read or write a snapshot of its state.
+    /// This firmware cannot read or write a snapshot of its state.
     Snapshot,
     /// The data is of this version, which is below [`OLDEST_VERSION`](crate::StateMachine::OLDEST_VERSION).
     Retired(u32),

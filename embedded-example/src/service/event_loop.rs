@@ -26,16 +26,16 @@ use crate::note::Note;
 use crate::options::address;
 use crate::store::StoreError;
 
-/// The pause after a snapshot that was too long for the flash.
+/// The delay before the next attempt, after a snapshot was too long for the flash.
 const SNAPSHOT_RETRY_MS: u64 = 1_000;
 
-/// Most messages that are taken in one turn.
+/// Maximum number of extra messages that are handled in one turn.
 const MESSAGES_PER_TURN: usize = 8;
 
-/// Number of requests that the engine has at once. A task can drop its call, but not the request.
+/// Maximum number of requests in the engine. It exceeds `MAX_CALLS`, because a request outlives a cancelled call.
 pub(super) const MAX_REQUESTS: usize = 2 * MAX_CALLS;
 
-/// The surroundings of a node.
+/// The I/O of a node, and the service through which tasks reach the node.
 pub(super) struct Parts<'a, M, N, B> {
     pub(super) service: &'a Service<M>,
     pub(super) network: &'a N,
@@ -48,34 +48,34 @@ pub(super) struct Parts<'a, M, N, B> {
 struct Request<M> {
     id: RequestId,
     call: CallId,
-    /// `None` for a write.
+    /// The closure of a read. `None` for a write or a membership change.
     read: Option<Box<Read<M>>>,
 }
 
-/// A node that has a store.
+/// The state of a node whose store is open.
 pub(super) struct EventLoop<'a, M, N, B> {
     pub(super) parts: Parts<'a, M, N, B>,
     pub(super) engine: Box<Engine<M, Payload>>,
-    /// One bit for each.
+    /// The initial cluster, with one bit per node ID.
     pub(super) first_nodes: u16,
-    /// Until the cluster begins, at the node that creates it.
+    /// `Some` only at the initial node with the lowest ID, until that node has bootstrapped the cluster.
     pub(super) roll_call: Option<RollCall>,
     requests: heapless::Vec<Request<M>, MAX_REQUESTS>,
     pub(super) freshness: Freshness,
-    /// When a new node has asked whether it belongs to the cluster.
+    /// When a joining node last asked whether it is a member.
     pub(super) asked_ms: Option<u64>,
     pub(super) limits: Limits<'a, B>,
-    /// The index at which the state was last measured, and when that can be done again.
+    /// The index at which the state was last measured, and the earliest time of the next measurement.
     pub(super) measured: (u64, u64),
     pub(super) hearing: Hearing,
-    /// Whether the flash is at work.
+    /// Whether a flash job is in progress.
     is_busy: bool,
-    /// A snapshot that was too long for the flash, and when to give it up and try the next one.
+    /// A snapshot that was too long for the flash, and when to discard it and try the next snapshot.
     too_long: Option<(NewSnapshot, u64)>,
 }
 
 impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
-    // Not inlined, it is made where it stays.
+    // Not inlined, so that the value is built in place and not copied on the stack.
     #[inline(never)]
     pub(super) fn new(
         parts: Parts<'a, M, N, B>,
@@ -103,7 +103,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         }
     }
 
-    /// Runs until the node cannot go on.
+    /// Runs until a fatal error.
     pub(super) async fn run(&mut self) -> Stop {
         let mut feeder = Feeder::default();
         loop {
@@ -117,7 +117,8 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         }
     }
 
-    /// Waits for an input, and takes all messages that have arrived: one may be the heartbeat for which the timer waits.
+    /// Waits for an input, then drains the received messages: a heartbeat among them must be seen before the election
+    /// timeout.
     async fn take_inputs(&mut self) -> Result<(), Stop> {
         let wake_up = Timer::at(Instant::from_millis(self.deadline(now_ms())));
         let Parts {
@@ -186,7 +187,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         }
     }
 
-    /// Goes on with what the flash has done.
+    /// Handles the result of a flash job.
     #[inline(never)]
     fn take_done(&mut self, done: Done<Payload>) -> Result<(), Stop> {
         self.is_busy = false;
@@ -222,7 +223,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         Ok(())
     }
 
-    /// Lets the engine do all that is due, answers calls, and gives the flash its next job.
+    /// Runs one turn of the engine, completes calls, and starts the next flash job.
     #[inline(never)]
     fn turn(&mut self, now_ms: u64) -> Result<(), Stop> {
         self.create_cluster();
@@ -243,7 +244,8 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             .outputs_with(&mut self.limits, now_ms, |output| match output {
                 Output::Send(to, packet) => {
                     let bytes = payload(|output| packet.encode(output));
-                    // One that is too long is the answer to a write. The other node finds the same answer itself.
+                    // Only the response to a forwarded write can be too long. Its receiver computes the same answer
+                    // when it applies the write.
                     if !bytes.is_empty() {
                         network.send(address(to), Kind::Raft, bytes);
                     }

@@ -1,4 +1,5 @@
-//! The part of a node in the first start of others: see [`RollCall`](super::roll_call::RollCall).
+//! The part that a node with an open store plays in the [bootstrap](super::bootstrap): it responds to probes, and
+//! creates the cluster if it has the lowest ID.
 
 use alloc::vec::Vec;
 
@@ -39,11 +40,12 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         }
     }
 
-    /// Returns what another node must know. `None`: it must ask again.
+    /// Returns the state to report to a probing node. `None`: this node's membership may be stale, so the probe must be
+    /// repeated.
     fn standing_for(&mut self, from: u8) -> Option<Standing> {
         let own = self.standing();
         let id = NodeId::new(u64::from(from));
-        // One that is being added has no vote to forget.
+        // A learner has no vote that it could have forgotten.
         let config = self.engine.replica().node().config();
         let row = self.engine.replicated().roster().get(id.get());
         let is_known = bit(from).is_none_or(|bit| self.first_nodes & bit != 0)
@@ -53,13 +55,13 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         if own == Standing::New || is_known {
             return Some(own);
         }
-        // It can have been added since this node has heard of the others.
+        // The probing node may have been added since this node last heard from the leader.
         self.asked_ms = Some(now_ms());
         let is_current = self.freshness.is_current(now_ms());
         is_current.then_some(Standing::Stranger)
     }
 
-    /// Returns whether somebody must know if the state is current.
+    /// Returns whether a watcher or a probing node needs to know if the state is current.
     pub(super) fn needs_freshness(&self, now_ms: u64) -> bool {
         // An outdated node refuses reads, so the next read would always be due.
         if self.engine.stall().is_some() {
@@ -69,8 +71,8 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         self.parts.service.shown.is_watched() || asked_ms.is_some_and(|end_ms| now_ms < end_ms)
     }
 
-    /// Returns how far this node is. It can have voted for itself before the power failed; the others know nothing of that,
-    /// unless its log has the first entry.
+    /// Returns this node's bootstrap state. With an empty log, the node counts as new even if it voted for itself
+    /// before a power cut: no other node depends on that vote.
     pub(super) fn standing(&self) -> Standing {
         let log = self.engine.replica().node().log();
         match log.last_position().index.get() {
@@ -79,7 +81,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         }
     }
 
-    /// Creates the cluster once all first nodes are ready, if that is the task of this node.
+    /// Bootstraps the cluster once all initial nodes have a store, if this node has the lowest ID.
     pub(super) fn create_cluster(&mut self) {
         let is_new = self.standing() == Standing::New;
         let Some(roll_call) = self.roll_call.as_mut().filter(|_| is_new) else {

@@ -1,14 +1,14 @@
-//! [`Freshness`]: how old the state of this node can be.
+//! [`Freshness`]: bounds the staleness of this node's state.
 
 use raftbare_service::engine::RequestId;
 
-/// A [current](super::View::current) state is not older than this number of milliseconds.
+/// The maximum staleness of a [current](super::View::current) state, in milliseconds.
 pub const STALE_MS: u64 = 1_500;
 
-/// Confirms the state again and again, by reads that need the leader, and the leader a majority.
+/// Confirms the state periodically with linearizable reads, each of which needs the leader and a majority.
 #[derive(Debug, Default)]
 pub(super) struct Freshness {
-    /// The read without an answer, and when it began.
+    /// The read in flight, and when it began.
     read: Option<(RequestId, u64)>,
     /// When the next read must begin.
     next_ms: u64,
@@ -17,10 +17,10 @@ pub(super) struct Freshness {
 }
 
 impl Freshness {
-    /// A few reads can get lost before the state counts as stale.
+    /// The interval between reads. A few reads can be lost before the state counts as stale.
     const PAUSE_MS: u64 = STALE_MS / 4;
 
-    /// When the next read must begin, or the state becomes stale.
+    /// Returns when the next read must begin, or the state becomes stale.
     pub(super) fn deadline(&self, has_leader: bool) -> u64 {
         let next_ms = match self.read {
             None if has_leader => self.next_ms,
@@ -38,7 +38,7 @@ impl Freshness {
         self.next_ms = now_ms.saturating_add(Self::PAUSE_MS);
     }
 
-    /// Takes the end of a request. Returns whether it was this read.
+    /// Handles the completion of a request. Returns whether the request was the read in flight.
     pub(super) fn finish(&mut self, id: RequestId, is_confirmed: bool) -> bool {
         let Some((_, began_ms)) = self.read.take_if(|(read, _)| *read == id) else {
             return false;

@@ -1,4 +1,4 @@
-//! [`Hearing`]: which members answer the heartbeats of this node, while it leads.
+//! [`FailureDetector`]: tracks which members respond to this node's heartbeats while it leads.
 
 use raftbare::{Node, Term};
 
@@ -6,7 +6,7 @@ use super::config::bit;
 use crate::link::MAX_ADDRESS;
 use crate::options::address;
 
-/// The findings of a leader, with one bit for each node. A member without a bit has not had the time to answer.
+/// A leader's view of the members, with one bit per node ID. A member in neither set has not had time to respond yet.
 #[derive(Clone, Copy)]
 pub(super) struct Heard {
     pub(super) present: u16,
@@ -18,7 +18,7 @@ pub(super) struct Hearing {
     silence_ms: u64,
     /// When the last message of each node arrived.
     heard_ms: [u64; MAX_ADDRESS as usize + 1],
-    /// The last term in which this node has led, and since when.
+    /// The last term in which this node has led, and when it became leader.
     lead: (Term, u64),
 }
 

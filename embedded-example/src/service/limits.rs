@@ -1,4 +1,6 @@
-//! [`Limits`]: keeps commands out of the log that would fill the flash or the heap, or that panic.
+//! [`AdmissionControl`]: keeps commands out of the log that would fill the flash or the heap, or that panic.
+//!
+//! The leader finds that out in a dry run, on a copy of the state.
 
 use alloc::vec::Vec;
 
@@ -15,19 +17,19 @@ use crate::note::{Command, Note};
 /// An entry of the log.
 pub(super) type Payload = Vec<u8>;
 
-/// With fewer free bytes in the heap, a node takes no calls.
+/// With fewer free bytes in the heap, a node rejects calls.
 pub(super) const HEAP_RESERVE: usize = 4096;
 
-/// Number of bytes of the heap for frames and requests that wait.
+/// Heap bytes that are set aside for queued frames and requests.
 const FRAMES: usize = 2048;
 
-/// Most bytes of the heap that the payload of an entry takes.
+/// Maximum heap bytes that the payload of an entry takes.
 const ENTRY: usize = 96;
 
-/// A command that has panicked is refused for this long after the restart. With a later state it can be harmless.
+/// A poison command is rejected for this long after the restart. With a later state, it may be harmless.
 const BAN_MS: u64 = 60_000;
 
-/// The room that a store has.
+/// The most bytes of a state, and of a whole snapshot, that a store can hold.
 #[derive(Clone, Copy)]
 pub(super) struct Room {
     pub(super) state: usize,
@@ -37,16 +39,18 @@ pub(super) struct Room {
 pub(super) struct Limits<'a, B> {
     board: &'a B,
     room: Room,
-    /// Number of entries at which a snapshot empties the log.
+    /// Number of log entries that triggers compaction.
     full_log: usize,
-    /// The index of the entry or snapshot at which the board has panicked. Until the state is past it, nothing is copied
-    /// or tried: another panic would replace that note.
+    /// The index of the entry or snapshot at which the board has panicked. Until the state is past that index, there
+    /// are no copies and no dry runs: another panic would overwrite the note.
     pub(super) avoided: Option<u64>,
-    /// The command in whose trial the board has panicked, and the end of its ban.
+    /// The poison command in whose dry run the board has panicked. It is rejected until `ban_end_ms`.
     pub(super) banned: Option<Command>,
     ban_end_ms: u64,
-    /// A longer state is not copied, because that has failed. Then commands pass untried, so that one can shorten it.
+    /// A longer state is not copied, because a copy has crashed the board. Commands are then admitted without a dry
+    /// run, so that a command can still shrink the state.
     pub(super) max_copy: usize,
+    /// Whether a watcher keeps a second copy of the state in the heap.
     pub(super) is_watched: bool,
 }
 
@@ -89,11 +93,12 @@ impl<'a, B: Board> Limits<'a, B> {
             return usage;
         };
         let heap = free.saturating_sub(self.board.heap_free());
-        // In the worst case, it is one `Vec`, which doubles.
+        // In the worst case, the state is one `Vec`, which doubles.
         self.usage(state, replica, free, [heap; 2])
     }
 
-    /// `free` is the free heap beside a state that takes `present` bytes there. A command adds `growth`.
+    /// Estimates the usage of a state that takes `present` bytes of the heap, while `free` bytes are free. A command
+    /// adds `growth` bytes.
     fn usage<M: StateMachine>(
         &self,
         state: &Replicated<M>,
@@ -103,8 +108,9 @@ impl<'a, B: Board> Limits<'a, B> {
     ) -> Usage {
         let (bytes, mut head) = (state.state_len(), Vec::new());
         let _ = state.save_head(false, &mut head);
-        // The state and its view stay. The flash can be writing a snapshot while a trial makes its copy from another one.
-        // Then a collection in the copy grows, and has its old and its new memory for a moment.
+        // The state and its view are resident. At the peak, the flash is writing one snapshot while a dry run decodes
+        // its copy from another. Then a collection in the copy grows, and briefly holds both its old and its new
+        // allocation.
         let (resident, snapshot) = (1 + usize::from(self.is_watched), head.len() + bytes);
         let passing = snapshot + present + snapshot.max(2 * growth);
         let heap_bytes = resident * present + growth + passing.max(HEAP_RESERVE - FRAMES);
@@ -125,7 +131,7 @@ impl<'a, B: Board> Limits<'a, B> {
         }
     }
 
-    /// Returns whether a command makes the state grow beyond a limit. `None`: it cannot be tried.
+    /// Returns whether a command makes the state grow beyond a limit, or `None` if the dry run is not possible.
     fn overflows<M: StateMachine>(&self, trial: &Trial<'_, M, Payload>) -> Option<bool> {
         let free = self.board.heap_free();
         let taken = || free.saturating_sub(self.board.heap_free());

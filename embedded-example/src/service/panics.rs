@@ -1,10 +1,11 @@
-//! A board restarts when it panics. With a [`Note`], it avoids the same panic in its next life.
+//! Crash recovery. A panic resets the board, and a [`Note`] lets the next boot avoid the same panic.
 
 use crate::board::Board;
 use crate::crash::Crash;
 use crate::note::{Note, Work};
 
-/// Runs code of the application, or code that needs memory in proportion to its state.
+/// Runs `work` while `note` is set. Use this for application code, and for code that needs memory in proportion to the
+/// state.
 pub(super) fn noted<B: Board, T>(note: &Note, work: impl FnOnce() -> T) -> T {
     B::leave_note(note);
     let result = work();
@@ -12,12 +13,13 @@ pub(super) fn noted<B: Board, T>(note: &Note, work: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Applies the entry at this index.
+/// The driver's guard: applies the entry at this index while a note is set.
 pub(super) fn guard<B: Board>(index: u64, apply: &mut dyn FnMut()) {
     noted::<B, _>(&Note::state(index), apply);
 }
 
-/// Returns the work that has ended the last life of the board. A new firmware or a power cycle gets another attempt.
+/// Returns the operation during which the board crashed before this boot. After a firmware update or a power cycle
+/// there is none, so the operation is tried again.
 pub(super) fn fatal_work<B: Board>(board: &B) -> Option<Work> {
     let note = board.last_note();
     B::leave_note(&Note::EMPTY);

@@ -1,4 +1,4 @@
-//! [`Presence`]: which boards are there, as a part of the replicated state.
+//! [`Presence`]: which boards are alive, as a part of the replicated state.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -14,10 +14,10 @@ use super::config::bit;
 use super::roll_call::nodes;
 use crate::board::now_ms;
 
-/// The boards that are there, and since when. Put it into your state, and run [`Service::track_presence`].
+/// The boards that are alive, and since when. Put this into your state, and run [`Service::track_presence`].
 ///
-/// The leader finds this out from its heartbeats, and writes a command only when a board comes or goes. So all boards see
-/// the same at each command, and the flash rests.
+/// The leader detects failures from its heartbeats, and writes a command only when a board comes or goes. So all boards
+/// see the same set at each command, and a stable cluster does not wear the flash.
 ///
 /// ```
 /// use raftbare_embedded::service::{Presence, Roll, Service};
@@ -54,14 +54,15 @@ use crate::board::now_ms;
 /// }
 /// ```
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[doc(alias("liveness", "failure_detector"))]
 pub struct Presence {
-    /// One bit for each board.
+    /// The boards that are present, with one bit per node ID.
     present: u16,
-    /// Each board that was ever there, with the time of its last change. The oldest change comes first.
+    /// Each board that was ever present, with the time of its last change. The oldest change comes first.
     changes: Vec<(u8, u64)>,
 }
 
-/// The boards that are there now, for [`Presence::apply`]. In tests, collect it from their numbers.
+/// The set of boards that are present now, for [`Presence::apply`]. In tests, collect it from node IDs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Roll(u16);
 
@@ -76,7 +77,7 @@ impl FromIterator<u8> for Roll {
 }
 
 impl Presence {
-    /// Takes note of the boards that have come or gone.
+    /// Records the boards that have come or gone.
     pub fn apply(&mut self, Roll(present): Roll, context: &Context) {
         for id in nodes(self.present ^ present) {
             self.changes.retain(|it| it.0 != id);
@@ -85,13 +86,14 @@ impl Presence {
         self.present = present;
     }
 
-    /// Returns whether a board is there.
+    /// Returns whether a board is present.
     #[must_use]
     pub fn contains(&self, id: u8) -> bool {
         bit(id).is_some_and(|bit| self.present & bit != 0)
     }
 
-    /// Returns the boards that are there, each with the [time](Context::time_ms) since when. The oldest comes first.
+    /// Returns the boards that are present, each with the [time](Context::time_ms) of its arrival. The oldest comes
+    /// first.
     pub fn present(&self) -> impl Iterator<Item = (u8, u64)> {
         self.changes
             .iter()
@@ -99,7 +101,7 @@ impl Presence {
             .filter(|it| self.contains(it.0))
     }
 
-    /// The same for the boards that have gone, or were removed.
+    /// Like [`present`](Self::present), for the boards that have gone or were removed.
     pub fn absent(&self) -> impl Iterator<Item = (u8, u64)> {
         self.changes
             .iter()
@@ -108,7 +110,8 @@ impl Presence {
     }
 }
 
-/// A loose wire must not wear out the flash. So after a burst of returns, a board can return only once a minute.
+/// Flap damping: a loose wire must not wear out the flash. After `BURST` returns, the leader accepts one return per
+/// minute.
 const RETURN_MS: u64 = 60_000;
 const BURST: u64 = 8;
 

@@ -1,10 +1,10 @@
-//! [`RollCall`]: the first start of a cluster.
+//! [`Bootstrap`]: the first start of a cluster.
 //!
-//! A node whose flash is empty is new, or has lost its data and could vote twice. So it makes its store only when all first
-//! nodes are running and none of them knows a cluster. When all of them have made their stores, the one with the lowest number
-//! creates the cluster.
+//! A node with an empty flash is either new, or has lost its data and could vote twice. So it probes the other nodes of
+//! the initial cluster, and formats its store only when all of them are running and none of them knows a cluster. When
+//! all of them have a store, the node with the lowest ID creates the cluster.
 //!
-//! A node that is not one of the first makes its store when a member says that the cluster does not have it.
+//! A node outside the initial cluster formats its store when a member confirms that its node ID was never a member's.
 
 use embassy_time::{Duration, Instant};
 
@@ -12,35 +12,35 @@ use super::Stop;
 use super::config::bit;
 use crate::link::{Kind, MAX_PAYLOAD, Network};
 
-/// The first byte of a card. No envelope of a replica and no packet of an engine begins with it.
+/// The first byte of a probe. No envelope of a replica and no packet of an engine begins with this byte.
 const TAG: u8 = 0x47;
 
-/// The bit of the second byte that asks for the card of the receiver.
+/// The bit of the second byte that marks a request.
 const QUESTION: u8 = 0x80;
 
-/// How often a node looks for the others.
+/// The interval between probes.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// How far a node is.
+/// How far a node is in the bootstrap. The discriminants are sent in probes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Standing {
-    /// Its flash is empty.
+    /// The node's flash is empty.
     Blank = 0,
-    /// It has a store, with nothing in it.
+    /// The node has a store, and its log is empty.
     New = 1,
-    /// It has entries in its log.
+    /// The node has entries in its log.
     Member = 2,
-    /// As `Member`, and the receiver does not belong to the cluster, nor has it before.
+    /// Like `Member`, and the receiver of the probe is not a member and never was.
     Stranger = 3,
 }
 
-/// The standing of a node, for another one.
+/// The bootstrap message, both request and response: the sender's state and configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Card {
     pub(super) standing: Standing,
-    /// One bit for each.
+    /// The sender's initial cluster, with one bit per node ID.
     pub(super) first_nodes: u16,
-    /// Whether the receiver must send its own card.
+    /// Whether the receiver must respond with a probe of its own.
     pub(super) is_question: bool,
 }
 
@@ -53,7 +53,7 @@ impl Card {
         network.send(to, Kind::Raft, payload.unwrap_or_default());
     }
 
-    /// Reads a card. `None`: the bytes are something else.
+    /// Decodes a probe. Returns `None` for any other message.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let &[TAG, second, low, high] = bytes else {
             return None;
@@ -73,15 +73,16 @@ impl Card {
     }
 }
 
-/// Waits until all other first nodes are as far as this one.
+/// Probes the other nodes of the initial cluster until all of them have reached this node's state.
 #[derive(Debug)]
 pub(super) struct RollCall {
     own: Card,
-    /// Those that have not answered. A later node needs the answer of one.
+    /// The initial nodes that are not known to be ready, with one bit per node ID. A joining node needs a response from
+    /// only one.
     missing: u16,
-    /// When to ask again.
+    /// When to send the next probes.
     pub(super) next: Instant,
-    /// This node is not one of the first.
+    /// Whether this node is outside the initial cluster.
     is_later: bool,
 }
 
@@ -104,7 +105,7 @@ impl RollCall {
         self.missing == 0
     }
 
-    /// Asks the missing nodes, if it is time.
+    /// Probes the missing nodes, if the interval has passed.
     pub(super) fn ask(&mut self, network: &impl Network) {
         let now = Instant::now();
         // The event loop wakes up at whole milliseconds.
@@ -115,7 +116,7 @@ impl RollCall {
         nodes(self.missing).for_each(|id| self.own.send(id, network));
     }
 
-    /// Answers another node that asks.
+    /// Responds to a probe, if it is a request.
     pub(super) fn answer(&self, to: u8, card: Card, network: &impl Network) {
         if card.is_question {
             let is_question = false;
@@ -127,7 +128,7 @@ impl RollCall {
         }
     }
 
-    /// Takes the card of another node.
+    /// Handles the probe of another node. Fails if this node may have lost its data, or if the initial clusters differ.
     pub(super) fn note(&mut self, from: u8, card: Card) -> Result<(), Stop> {
         match (self.own.standing, card.standing) {
             (Standing::Blank, Standing::Member) => return Err(Stop::Forgotten(from)),
@@ -149,7 +150,7 @@ impl RollCall {
     }
 }
 
-/// Returns the numbers of nodes, from one bit for each.
+/// Returns the node IDs in a bit set, in ascending order.
 pub(super) fn nodes(bits: u16) -> impl Iterator<Item = u8> {
     (0..16).filter(move |id| bits & 1 << id != 0)
 }

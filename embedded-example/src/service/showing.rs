@@ -1,4 +1,4 @@
-//! The end of a turn: the node shows its state, its status and its role.
+//! The end of a turn: publishes the state to watchers, the status to tasks, and the role on the LED.
 
 use raftbare::Role;
 use raftbare::replica::Problem;
@@ -62,7 +62,8 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         }
     }
 
-    /// A member that answers without a current state can do nothing for the application, so it is absent.
+    /// Returns the leader's view of the members. A member that responds but has no current state is of no use to the
+    /// application, so it counts as absent.
     fn heard(&mut self, now_ms: u64) -> Option<Heard> {
         let replica = self.engine.replica();
         let mut heard = self.hearing.findings(replica.node(), now_ms)?;
@@ -75,7 +76,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         self.engine.is_current().then_some(heard)
     }
 
-    /// Returns the index of the entry at which this board has panicked, while the state waits there.
+    /// Returns the index of the poison entry at which apply is halted, if any.
     pub(super) fn panicked_at(&self) -> Option<u64> {
         let stall = self.engine.stall()?;
         (stall.fault == Fault::Panicked).then_some(stall.index)

@@ -1,4 +1,4 @@
-//! The start of a node: its store, and the engine.
+//! Starts a node: opens or formats its store, and creates the engine.
 
 use alloc::boxed::Box;
 
@@ -22,16 +22,17 @@ use crate::note::Work;
 use crate::options::OPTIONS;
 use crate::store::OpenError;
 
-/// The engine ends its requests a little earlier, since it can say why.
+/// The engine's timeout. It is a little shorter than that of a call, because the engine's error is more specific.
 const REQUEST_MS: u64 = 9_500;
 
-/// The watchdog is fed between turns, so the replay of a whole log must not be one turn.
+/// The watchdog is fed between turns, so the replay of a whole log must be spread over several turns.
 const COMMANDS_PER_TURN: usize = 4;
 
-/// With less free heap at the start, a board keeps its log shorter.
+/// With less free heap at boot, a board compacts its log earlier.
 const LARGE_HEAP: usize = 32 * 1024;
 
-/// Starts a node, and runs it until it cannot go on. It avoids the `fatal` work, at which the board has crashed.
+/// Starts a node, and runs it until a fatal error. The node avoids the `fatal` operation, at which the board has
+/// crashed.
 pub(super) async fn live<M: StateMachine, N: Network, B: Board>(
     parts: Parts<'_, M, N, B>,
     config: Config,
@@ -60,7 +61,7 @@ pub(super) async fn live<M: StateMachine, N: Network, B: Board>(
         .await
 }
 
-/// Opens the store. If it is empty, and this is the first start of the whole cluster, makes it before.
+/// Opens the store. A blank flash is formatted first, once the bootstrap allows that.
 async fn start<M: StateMachine, N: Network, B: Board>(
     parts: &Parts<'_, M, N, B>,
     config: &Config,
@@ -91,7 +92,7 @@ async fn start<M: StateMachine, N: Network, B: Board>(
     }
 }
 
-/// Makes the engine, at the place where it stays.
+/// Creates the engine on the heap. Not inlined, so that its temporary copy leaves the stack on return.
 #[inline(never)]
 fn restart<M: StateMachine, B: Board>(
     config: &Config,
@@ -109,7 +110,7 @@ fn restart<M: StateMachine, B: Board>(
     Ok(engine)
 }
 
-/// Waits until all first nodes are running, and are as new as this one.
+/// Probes the initial cluster until this node may format its store.
 async fn wait_for_all<M, N: Network, B: Board>(
     parts: &Parts<'_, M, N, B>,
     roll_call: &mut RollCall,

@@ -12,15 +12,15 @@ use crate::note::Command;
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Status {
-    /// The role of the node, as its lamp shows it.
+    /// The role of the node, as its LED shows it.
     pub light: Light,
     /// The leader, if this node knows one.
     pub leader: Option<u8>,
-    /// The index of the last entry in the state.
+    /// The index of the last applied entry.
     pub applied: u64,
     /// The size of the state, at most two seconds old.
     pub usage: Usage,
-    /// How often each sector of the store was erased. A flash is rated for 10,000 or 100,000 times.
+    /// How often each sector of the store was erased. A flash is rated for 10,000 or 100,000 erase cycles.
     pub erases: u32,
     /// The panic of the application that has restarted this board.
     pub panic: Option<Panic>,
@@ -67,13 +67,14 @@ impl fmt::Display for Status {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Usage {
-    /// Its size in a snapshot.
+    /// The size of the state in a snapshot.
     pub bytes: usize,
     /// The limit of the [`Layout`](crate::store::Layout).
     pub max_bytes: usize,
-    /// The heap that it needs with all copies, if it is a `Vec` that doubles. A map needs less, and can exceed the limit.
+    /// The heap that the state needs with all its copies, if it is a `Vec` that doubles. A map needs less, and can
+    /// exceed the limit.
     pub heap_bytes: usize,
-    /// The heap that the node, a full log and your tasks leave for that.
+    /// The heap that the node, a full log and your tasks leave for the state.
     pub max_heap_bytes: usize,
 }
 
@@ -119,15 +120,15 @@ impl fmt::Display for Usage {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Panic {
-    /// The [reason for the start](crate::Board::start_reason), such as `panic:main.rs:31`.
+    /// The [reset reason](crate::Board::start_reason), such as `panic:main.rs:31`.
     pub place: &'static str,
-    /// The index of the entry before which the state waits. `None`: the command has not entered the log.
+    /// The index of the entry at which apply is halted. `None`: the command has not entered the log.
     pub index: Option<u64>,
     pub(super) command: Option<Command>,
 }
 
 impl Panic {
-    /// Returns the command. `None`: the board has panicked at something else, such as `wake` or `upgrade`.
+    /// Returns the poison command. `None`: the board has panicked at something else, such as `wake` or `upgrade`.
     #[must_use]
     pub fn command<M: StateMachine>(&self) -> Option<M::Command> {
         read_command::<M>(self.command.as_ref()?).ok()

@@ -12,14 +12,14 @@ use crate::options::address;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum VersionProblem {
-    /// The cluster cannot agree on the version of this firmware, because this node runs an older version or does not
-    /// answer.
+    /// The cluster cannot finalize the version of this firmware, because the node with this ID runs an older version or
+    /// does not respond.
     WaitsFor(u8),
     /// This board votes, but has no current state: it needs a firmware of this version.
     Outdated(u32),
     /// This board votes, but has no current state: its firmware cannot read the command at this index.
     Command(u64),
-    /// This other node has one of the two problems above, or has panicked.
+    /// The node with this ID has one of the two problems above, or has panicked.
     OtherOutdated(u8),
 }
 
@@ -47,7 +47,7 @@ impl fmt::Display for VersionProblem {
     }
 }
 
-/// The agreed version and the most urgent problem, after the last turn of the node.
+/// The finalized version and the most urgent problem, after the last turn of the node.
 #[derive(Clone, Copy)]
 pub(super) struct Versions {
     pub(super) agreed: Option<u32>,
@@ -67,7 +67,7 @@ impl Versions {
             Problem::Outdated { version } => Some(VersionProblem::Outdated(version)),
             Problem::CommandUnreadable { index } => Some(VersionProblem::Command(index)),
             Problem::MemberStalled { node } => Some(VersionProblem::OtherOutdated(address(node))),
-            // The status has panics.
+            // `Status` reports panics.
             _ => None,
         });
         Self {

@@ -1,4 +1,4 @@
-//! [`View`]: the state as this node knows it, and [`Watcher`], which waits for the next one.
+//! [`View`]: this node's copy of the state, and [`Watcher`], which waits for the next view.
 
 use core::cell::RefCell;
 use core::fmt;
@@ -17,7 +17,8 @@ pub struct View<M> {
 }
 
 impl<M> View<M> {
-    /// Returns the state if it is current: not older than [`STALE_MS`](super::STALE_MS). Let only this drive motors and lamps.
+    /// Returns the state if it is current: not older than [`STALE_MS`](super::STALE_MS). Drive motors and other outputs
+    /// only from this state.
     pub fn current(&self) -> Option<&M> {
         self.is_current.then_some(&self.state)
     }
@@ -27,24 +28,26 @@ impl<M> View<M> {
         self.is_current
     }
 
-    /// Returns the last state that this node knows. It can be as old as the last contact with the cluster.
+    /// Returns the last state that this node knows: a stale read. It can be as old as the last contact with the
+    /// cluster.
+    #[doc(alias = "stale")]
     pub fn last_known(&self) -> &M {
         &self.state
     }
 }
 
-/// The newest view, for the tasks that watch it.
+/// Publishes the newest view to the tasks that watch the state.
 pub(super) struct Shown<M>(Mutex<CriticalSectionRawMutex, RefCell<Showing<M>>>);
 
 struct Showing<M> {
-    /// Copies a state, as soon as somebody watches.
+    /// `M::clone`, once a watcher exists. Without watchers, the state is never copied and need not be `Clone`.
     copy: Option<fn(&M) -> M>,
     view: Option<View<M>>,
-    /// Number of the view.
+    /// Counts the views, and wraps around.
     number: u32,
-    /// Index of the last command in the state.
+    /// The index of the last applied entry in `view`.
     index: u64,
-    /// More tasks than these can watch, too.
+    /// More than four tasks can watch: an overflow only causes spurious wake-ups.
     wakers: MultiWakerRegistration<4>,
 }
 
@@ -59,12 +62,12 @@ impl<M> Shown<M> {
         })))
     }
 
-    /// Returns whether somebody has ever watched.
+    /// Returns whether a watcher was ever created.
     pub(super) fn is_watched(&self) -> bool {
         self.0.lock(|it| it.borrow().copy.is_some())
     }
 
-    /// Shows a state with all commands up to this index, unless it is shown already.
+    /// Publishes the state at this index, unless the view would not change.
     pub(super) fn show(&self, state: &M, index: u64, is_current: bool) {
         let copy = self.0.lock(|it| {
             let it = it.borrow();
@@ -75,7 +78,7 @@ impl<M> Shown<M> {
         let Some(copy) = copy else {
             return;
         };
-        // Not within the lock, which stops interrupts.
+        // Outside the lock, which disables interrupts.
         let state = copy(state);
         let old = self.0.lock(|it| {
             let mut it = it.borrow_mut();
@@ -85,7 +88,7 @@ impl<M> Shown<M> {
         drop(old);
     }
 
-    /// Ends the time in which the state was current.
+    /// Marks the view as no longer current.
     pub(super) fn end(&self) {
         self.0.lock(|it| {
             let mut it = it.borrow_mut();
@@ -98,7 +101,7 @@ impl<M> Shown<M> {
 }
 
 impl<M> Showing<M> {
-    /// Returns the view before.
+    /// Returns the previous view.
     fn replace(&mut self, view: View<M>) -> Option<View<M>> {
         self.number = self.number.wrapping_add(1);
         self.wakers.wake();
@@ -109,7 +112,7 @@ impl<M> Showing<M> {
 /// Waits for new views of the state; see [`Service::watch`](super::Service::watch).
 pub struct Watcher<'a, M> {
     shown: &'a Shown<M>,
-    /// Number of the last view that was returned.
+    /// The version of the last view that this watcher has returned.
     seen: Option<u32>,
 }
 
@@ -119,7 +122,7 @@ impl<'a, M: Clone> Watcher<'a, M> {
         Self { shown, seen: None }
     }
 
-    /// Waits for a view that this watcher has not returned yet. Views that are replaced before that are left out.
+    /// Waits for a view that this watcher has not returned yet. Views that are replaced in the meantime are skipped.
     pub async fn changed(&mut self) -> View<M> {
         poll_fn(|context| {
             self.shown.0.lock(|it| {

@@ -1,4 +1,4 @@
-//! [`Area`]: the sectors of a store, as a circle. The address of its first byte names a sector.
+//! [`Area`]: the sectors of a store, as a circle. A sector is identified by the address of its first byte.
 
 use core::ops::Range;
 
@@ -10,7 +10,7 @@ use super::header::{self, Header};
 use super::item::{Buffer, Item, PIECE};
 use super::layout::Layout;
 
-/// The flash has not stored what it was given.
+/// The error for a write that does not read back.
 pub(super) const WORN: StoreError = StoreError::Flash(NorFlashErrorKind::Other);
 
 /// The part of a flash that belongs to a store.
@@ -57,13 +57,13 @@ impl<F: NorFlash> Area<F> {
         address - (address - self.addresses.start) % self.layout.sector_len
     }
 
-    /// Returns the sector that comes this many steps after another one.
+    /// Returns the sector that comes `steps` after `sector`.
     pub(super) fn after(&self, sector: u32, steps: u32) -> u32 {
         let start = self.addresses.start;
         start + (sector - start + steps * self.layout.sector_len) % self.len()
     }
 
-    /// Returns the number of bytes from one address forwards to another one.
+    /// Returns the number of bytes from `from` forwards to `to`, wrapping around.
     pub(super) fn distance(&self, from: u32, to: u32) -> u32 {
         to.checked_sub(from)
             .unwrap_or_else(|| self.len() - (from - to))
@@ -74,14 +74,15 @@ impl<F: NorFlash> Area<F> {
         (self.layout.sector_len - header::LEN) / PIECE.next_power_of_two() as u32 * PIECE as u32
     }
 
-    /// The most bytes of a snapshot. It can exceed the layout: a state that is too long must be stored until it is shortened.
+    /// Maximum length of a snapshot. It can exceed the layout's limit: an oversized state must be stored until a
+    /// command shrinks it.
     pub(super) fn max_snapshot(&self) -> u32 {
         let sectors = self.sectors().saturating_sub(self.layout.log_sectors + 3) / 2;
         let planned = self.layout.max_snapshot();
         (sectors * self.snapshot_per_sector()).clamp(planned, 4 * planned)
     }
 
-    /// Number of sectors that are kept free. The ring can pass one less in a row that are worn.
+    /// Number of sectors that are kept free. The ring can skip `reserve - 1` consecutive worn sectors.
     pub(super) fn reserve(&self) -> u32 {
         let snapshots = 2 * self.max_snapshot().div_ceil(self.snapshot_per_sector());
         let needed = snapshots + self.layout.log_sectors;
@@ -93,7 +94,7 @@ impl<F: NorFlash> Area<F> {
         done.map_err(StoreError::flash)
     }
 
-    /// Writes whole words, and checks that the flash has them.
+    /// Writes whole words, and verifies them by reading back.
     pub(super) async fn write(&mut self, mut address: u32, bytes: &[u8]) -> Result<(), StoreError> {
         let done = self.flash.write(address, bytes).await;
         done.map_err(StoreError::flash)?;
@@ -109,7 +110,7 @@ impl<F: NorFlash> Area<F> {
         Ok(())
     }
 
-    /// Erases a sector; then it is the turn of other tasks.
+    /// Erases a sector, then yields to other tasks.
     pub(super) async fn erase(&mut self, sector: u32) -> Result<(), StoreError> {
         let done = self
             .flash
@@ -130,7 +131,7 @@ impl<F: NorFlash> Area<F> {
         Ok(Header::decode(&self.block(sector).await?))
     }
 
-    /// Reads the item at an address, if it is complete and belongs to the sector with this number.
+    /// Reads the item at an address, if the item is complete and belongs to the sector with this sequence number.
     pub(super) async fn item<'a>(
         &mut self,
         address: u32,
@@ -151,7 +152,7 @@ impl<F: NorFlash> Area<F> {
         Ok(Item::decode(bytes, sequence))
     }
 
-    /// Reads an item that must be there.
+    /// Reads an item that the table lists. A missing item is damage.
     pub(super) async fn known_item<'a>(
         &mut self,
         address: u32,

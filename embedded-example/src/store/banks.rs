@@ -1,9 +1,9 @@
-//! Converts a store of the versions up to 0.1.3. It stays valid until the ring has all of its data.
+//! Migrates a store of version 0.1.3 or earlier. The old store stays valid until the ring has all of its data.
 //!
 //! | Sectors | Content |
 //! |---|---|
-//! | 1 | label: `raftbare`, the format 1, node, both numbers of sectors, content, CRC-32 |
-//! | `log_sectors`, twice | banks: queues of sequential-storage. The newest complete one counts |
+//! | 1 | label: `raftbare`, the format 1, node ID, both sector counts, content, CRC-32 |
+//! | `log_sectors`, twice | banks: queues of sequential-storage. The newest complete bank is valid |
 //! | `snapshot_sectors`, twice | slots: the plain bytes of a snapshot |
 
 use alloc::vec::Vec;
@@ -45,7 +45,7 @@ pub(super) async fn has_label<F: NorFlash>(
     }
 }
 
-/// Ends the conversion. An earlier firmware must not take the area for an empty one.
+/// Commits the migration. The label is zeroed, so that an earlier firmware does not take the area for blank.
 pub(super) async fn remove_label<F: NorFlash>(area: &mut Area<F>) -> Result<(), StoreError> {
     area.erase(area.layout.start).await?;
     area.write(area.layout.start, &[0; header::LEN as usize])
@@ -71,7 +71,7 @@ pub(super) async fn copy<F: NorFlash>(ring: &mut Ring<F>, owner: Owner) -> Resul
     let slot = 1 + 2 * layout.log_sectors + bank.slot * layout.snapshot_sectors;
     let slot = sectors(slot, layout.snapshot_sectors);
 
-    // An interrupted conversion can have left headers.
+    // An interrupted migration may have left headers.
     ring.find_head().await?;
     (ring.head.owner, ring.head.sequence) = (owner, ring.head.sequence.max(newest));
     ring.go_before(banks[0].start);
@@ -139,7 +139,7 @@ impl Bank {
         }
     }
 
-    /// Takes the next item: a tag, a number in little-endian, and a value. `None`: it does not belong there.
+    /// Replays the next item: a tag, a little-endian number, and a value. Returns `None` if the item is invalid here.
     fn note(&mut self, item: &[u8], after: u64) -> Option<()> {
         match (self.generation, item) {
             (0, [Self::BEGIN, rest @ ..]) => {

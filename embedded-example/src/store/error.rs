@@ -12,7 +12,7 @@ const KEEP: &str = "keep this flash until the other nodes have committed the rem
 /// Why something could not be stored or read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StoreError {
-    /// The flash reports an error, or no longer keeps what is written.
+    /// The flash reports an error, or a write does not read back.
     Flash(NorFlashErrorKind),
     /// The current data is larger than the store.
     Full,
@@ -24,7 +24,7 @@ pub enum StoreError {
     NoSnapshot,
     /// The store is not open.
     NotOpen,
-    /// The flash returns other bytes than were written.
+    /// The flash returns different bytes than were written.
     Damaged,
 }
 
@@ -71,17 +71,17 @@ impl core::error::Error for StoreError {}
 /// Why a store cannot be opened. Nothing is repaired, nothing overwritten.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OpenError {
-    /// There is nothing yet.
+    /// The flash area is blank.
     Blank,
-    /// There is something, but no store of this form.
+    /// The flash area holds data, but no store of this format.
     Foreign,
     /// This is the store of another node.
     OtherNode(NodeId),
-    /// The store is laid out in another way.
+    /// The store has a different layout.
     OtherLayout,
     /// An item or a sector is damaged, in a way that a power cut does not explain.
     Damaged,
-    /// The bytes of the snapshot are not those that were written.
+    /// The snapshot fails its checksum, or cannot be decoded.
     Snapshot,
     /// The stored data is inconsistent.
     Stored(StoredError),

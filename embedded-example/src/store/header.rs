@@ -1,9 +1,9 @@
-//! [`Header`]: the beginning of a sector. A sector counts from the moment at which its header is complete.
+//! [`Header`]: the start of a sector. A sector is valid from the moment at which its header is complete.
 //!
 //! | Bytes | Content, in little-endian |
 //! |---|---|
 //! | 8, 1 | `raftbare`, and the format 2 |
-//! | 1, 2, 4 | [`Content`], number of sectors, node |
+//! | 1, 2, 4 | [`Content`], number of sectors, node ID |
 //! | 4, 4, 4 | sequence, previous, tail |
 //! | 4 | CRC-32 |
 
@@ -11,7 +11,7 @@ use raftbare::NodeId;
 
 use crate::CRC;
 
-/// A multiple of the size of every flash's words.
+/// A multiple of the word size of every flash.
 pub(super) const LEN: u32 = 32;
 
 pub(super) type Bytes = [u8; LEN as usize];
@@ -20,17 +20,17 @@ pub(super) const ERASED: Bytes = [0xff; LEN as usize];
 
 const START: &[u8; 9] = b"raftbare\x02";
 
-/// The form of the commands and snapshots in a store.
+/// The format of the commands and snapshots in a store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Content {
     Settings = 0,
     Service = 1,
 }
 
-/// The node and the kind of program to which a store belongs.
+/// The node and the kind of firmware to which a store belongs.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Owner {
-    /// The lower half of the number.
+    /// The low 32 bits of the node ID.
     pub(super) node: u32,
     content: u8,
 }
@@ -53,13 +53,13 @@ impl Owner {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Header {
     pub(super) owner: Owner,
-    /// The size of the ring.
+    /// Number of sectors in the ring.
     pub(super) sectors: u16,
-    /// Rises by one with each sector of the ring, also with one that is left out.
+    /// Rises by one with each sector of the ring, including skipped sectors.
     pub(super) sequence: u32,
-    /// The end of the last item in the sector before.
+    /// The end address of the last item in the previous sector.
     pub(super) previous: u32,
-    /// The oldest sector that is still needed.
+    /// The oldest sector with live items.
     pub(super) tail: u32,
 }
 

@@ -2,35 +2,36 @@
 //!
 //! | Bytes | Content, in little-endian |
 //! |---|---|
-//! | 2 | from the lowest bit on: length of the item (9 bits), length of the number less one (3), kind (3), whether it is a copy |
-//! | 1 to 8 | number |
+//! | 2 | from the lowest bit on: length of the item (9 bits), length of the key less one (3), kind (3), whether it is a copy |
+//! | 1 to 8 | key, whose meaning depends on the [`Kind`] |
 //! | any | value |
 //! | 4 | CRC-32, XOR the sequence of the sector: remains of an earlier lap are invalid |
 //! | to the end of a word | erased |
 
 use crate::CRC;
 
-/// The most bytes of a value.
+/// Maximum length of a value in bytes.
 pub(super) const MAX_VALUE: usize = 320;
 
-/// Number of bytes of a snapshot in one item, which then has at most 128.
+/// Number of snapshot bytes in one item, which then has at most 128 bytes.
 pub(super) const PIECE: usize = 120;
 
-/// Room for any item.
+/// A buffer that fits any item.
 pub(super) type Buffer = [u8; MAX_VALUE + 32];
 
 pub(super) const BUFFER: Buffer = [0; _];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// The piece with this number of the snapshot in slot 0. One slot holds the snapshot, the other receives the next.
+    /// A piece of the snapshot in slot 0; the key counts the pieces. One slot holds the snapshot, the other receives
+    /// the next.
     Slot0,
     Slot1,
-    /// The log entry at this index.
+    /// A log entry; the key is its index.
     Record,
-    /// Term, vote and snapshot. The number is twice the index of the snapshot, plus its slot.
+    /// Term, vote and snapshot metadata. The key is twice the index of the snapshot, plus its slot.
     State,
-    /// Entries at this index and above are gone.
+    /// Truncates the log: removes the entries whose index is the key or above.
     Cut,
 }
 
@@ -54,7 +55,7 @@ pub(super) struct Item<'a> {
     pub(super) kind: Kind,
     pub(super) number: u64,
     pub(super) value: &'a [u8],
-    /// It comes from an older sector, and was written before the header of its own.
+    /// Whether the item was copied from an older sector. Copies are written before the header of their new sector.
     pub(super) is_copy: bool,
 }
 
@@ -72,7 +73,7 @@ impl<'a> Item<'a> {
         (self.number | 1).ilog2() as usize / 8 + 1
     }
 
-    /// Number of bytes in a flash with words of this size.
+    /// Returns the padded length in a flash with words of this size.
     pub(super) fn len(&self, word: usize) -> u32 {
         (2 + self.number_len() + self.value.len() + 4).next_multiple_of(word) as u32
     }

@@ -1,11 +1,12 @@
-//! [`Layout`]: the place and the size of a store.
+//! [`Layout`]: the location and the size of a store.
 
-/// The sectors of a store: one, and twice each of the two numbers. Log and snapshots share all of them.
+/// The sectors of a store: `1 + 2 * log_sectors + 2 * snapshot_sectors`. Log and snapshots share all of them.
 ///
-/// Keep `start` and `sector_len` in later firmware. You can raise the numbers once version 0.1.4 has opened the store.
+/// Keep `start` and `sector_len` in later firmware. You can raise the sector counts once version 0.1.4 has opened the
+/// store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Layout {
-    /// The address of the first sector, as the flash counts.
+    /// The address of the first sector, in the address space of the flash driver.
     pub start: u32,
     /// The size of a sector, the smallest part that can be erased.
     pub sector_len: u32,
@@ -16,19 +17,19 @@ pub struct Layout {
 }
 
 impl Layout {
-    /// How many sectors there are in all.
+    /// Returns the total number of sectors.
     #[must_use]
     pub const fn sectors(&self) -> u32 {
         1 + 2 * self.log_sectors + 2 * self.snapshot_sectors
     }
 
-    /// How many bytes there are in all.
+    /// Returns the total size in bytes.
     #[must_use]
     pub const fn len(&self) -> u32 {
         self.sectors() * self.sector_len
     }
 
-    /// Whether there is nothing: never.
+    /// Always `false`.
     #[must_use]
     pub const fn is_empty(&self) -> bool {
         false

@@ -1,4 +1,4 @@
-//! Finds the ring in a flash and reads it, or makes a new one.
+//! Mounts the ring in a flash, or formats a new ring.
 
 use alloc::vec::Vec;
 
@@ -14,7 +14,8 @@ use super::table::Table;
 use crate::CRC;
 
 impl<F: NorFlash> Ring<F> {
-    /// Forgets everything, and goes to the sector with the newest header. Returns whether there is one.
+    /// Resets the state in memory, and finds the sector with the newest header. Returns whether any sector has a
+    /// header.
     pub(super) async fn find_head(&mut self) -> Result<bool, StoreError> {
         (self.table, self.head, self.phase) = (Table::default(), Header::default(), Phase::Unborn);
         self.spared = Default::default();
@@ -30,12 +31,12 @@ impl<F: NorFlash> Ring<F> {
         Ok(self.head.sequence > 0)
     }
 
-    /// Lets an unborn ring begin at this sector.
+    /// Makes an unstarted ring begin at this sector.
     pub(super) fn go_before(&mut self, sector: u32) {
         self.end = self.area.after(sector, self.area.sectors() - 1) + header::LEN;
     }
 
-    /// Replaces the store by an empty one in a single step, then erases the old data.
+    /// Atomically replaces the store by an empty store, then erases the old data.
     pub(super) async fn format(&mut self, owner: Owner) -> Result<(), StoreError> {
         self.find_head().await?;
         self.head.owner = owner;
@@ -46,14 +47,14 @@ impl<F: NorFlash> Ring<F> {
             let block = self.area.block(sector).await?;
             let is_in_layout = sector.wrapping_sub(layout.start) < layout.len();
             if (is_in_layout && block != ERASED) || Header::decode(&block).is_some() {
-                // A worn sector keeps data that no longer counts.
+                // A worn sector may keep its data, which the new header has superseded.
                 let _ = self.area.erase(sector).await;
             }
         }
         Ok(())
     }
 
-    /// Returns whether the flash has only some bits of the very first header.
+    /// Returns whether the flash holds nothing but a torn first header.
     pub(super) async fn is_half_made(&mut self, owner: Owner) -> Result<bool, StoreError> {
         let tail = self.area.layout.start;
         self.go_before(tail);
@@ -64,7 +65,7 @@ impl<F: NorFlash> Ring<F> {
             previous: self.end,
             tail,
         };
-        // To write is to clear bits.
+        // A write can only clear bits.
         let mut pairs = self.area.block(tail).await?.into_iter().zip(first.encode());
         let is_part = pairs.all(|(byte, whole)| byte & whole == whole);
         Ok(is_part && self.area.block(tail + header::LEN).await? == ERASED)
@@ -118,7 +119,7 @@ impl<F: NorFlash> Ring<F> {
         Ok(chain)
     }
 
-    /// Returns whether an item follows the invalid one in the head. Then a power cut does not explain that one.
+    /// Returns whether a valid item follows the first invalid item in the head. A power cut cannot explain that.
     async fn has_later_item(&mut self) -> Result<bool, StoreError> {
         let (mut buffer, sequence) = (BUFFER, self.head.sequence);
         let end = self.sector() + self.area.layout.sector_len;
@@ -137,7 +138,8 @@ impl<F: NorFlash> Ring<F> {
         Ok(false)
     }
 
-    /// Returns whether a sector after the head has items that were written after its header. Then that header is damaged.
+    /// Returns whether a sector after the head has items that were written after its header, which must then be
+    /// damaged.
     async fn has_later_sector(&mut self) -> Result<bool, StoreError> {
         let mut buffer = BUFFER;
         for steps in 1..=self.area.reserve() {

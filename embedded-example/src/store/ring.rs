@@ -1,4 +1,4 @@
-//! [`Ring`]: appends items, and begins one sector after the other.
+//! [`Ring`]: appends items, and advances from sector to sector.
 //!
 //! The sectors from the tail to the head hold the store. A new head gets its copies first and its header last, so a power
 //! cut never uses up a free sector without releasing an old one.
@@ -21,19 +21,20 @@ pub(super) struct Ring<F> {
     /// The end of the last item in the head.
     pub(super) end: u32,
     pub(super) phase: Phase,
-    /// Sectors that the ring leaves out, while it copies an earlier format.
+    /// Sectors that the ring skips while it migrates an earlier format. All three ranges are empty otherwise.
     pub(super) spared: [Range<u32>; 3],
 }
 
-/// The life of a head.
+/// The state of the head sector.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Phase {
-    /// The store has no sector yet, and the head belongs to the store before.
+    /// The store has no sector yet. The head, if any, belongs to the previous store.
     Unborn,
+    /// The head accepts items.
     Writing,
-    /// As `Writing`, and the next sector is erased.
+    /// Like `Writing`, and the next sector is already erased.
     Prepared,
-    /// An incomplete item can follow the last one.
+    /// The head accepts no more items, because a torn item may follow its last item.
     Closed,
 }
 
@@ -97,7 +98,7 @@ impl<F: NorFlash> Ring<F> {
         self.end += item.len(F::WRITE_SIZE);
     }
 
-    /// Takes note of the complete items of a sector that begin before `limit`. The end of the ring is after them.
+    /// Enters the complete items of a sector that begin before `limit` into the table, and sets `end` after them.
     pub(super) async fn replay(&mut self, sequence: u32, limit: u32) -> Result<(), StoreError> {
         let mut buffer = BUFFER;
         self.end = self.area.sector_of(limit - 1) + header::LEN;
@@ -109,7 +110,7 @@ impl<F: NorFlash> Ring<F> {
         Ok(())
     }
 
-    /// Makes the next free sector that works the head.
+    /// Makes the next free, working sector the head.
     pub(super) async fn advance(&mut self) -> Result<(), StoreError> {
         let mut failure = StoreError::Full;
         for steps in 1..self.area.sectors() {
@@ -129,7 +130,7 @@ impl<F: NorFlash> Ring<F> {
         Err(failure)
     }
 
-    /// Writes the beginning of a new head. Returns the end of its copies.
+    /// Writes the copies and the header of a new head. Returns the end address of the copies.
     async fn begin(&mut self, sector: u32, sequence: u32) -> Result<u32, StoreError> {
         match self.phase {
             Phase::Prepared => self.phase = Phase::Closed,
@@ -148,10 +149,11 @@ impl<F: NorFlash> Ring<F> {
         Ok(end)
     }
 
-    /// Copies the items that are in the reserve of a new head, as far as they fit. Returns their end, and the new tail.
+    /// Garbage collection: copies the live items within the reserve of a new head, as far as they fit. Returns the end
+    /// address of the copies, and the new tail.
     async fn copy_oldest(&mut self, sector: u32, sequence: u32) -> Result<(u32, u32), StoreError> {
         let sector_len = self.area.layout.sector_len;
-        // A conversion has no room for copies. The spared sectors become the reserve.
+        // A migration has no space for copies. The skipped sectors become the reserve.
         let reach = match self.spared[0].is_empty() {
             true => (1 + self.area.reserve()) * sector_len,
             false => 0,
@@ -166,7 +168,7 @@ impl<F: NorFlash> Ring<F> {
             item.is_copy = true;
             self.write(end, &item, sequence).await?;
             (end, done) = (next, distance);
-            // The flash of a chip that stops for each write never waits: other tasks have their turn here.
+            // A flash driver that blocks during writes never yields, so other tasks get their turn here.
             yield_now().await;
         }
         Ok((end, sector))

@@ -10,7 +10,7 @@ use super::item::{Item, Kind, MAX_VALUE, PIECE};
 
 /// A snapshot that is being written.
 ///
-/// Bytes that do not fill a piece stay in memory. That is safe: a snapshot counts only from its last chunk on, and an
+/// Bytes that do not fill a piece stay in memory. That is safe: a snapshot is valid only after its last chunk, and an
 /// interrupted transfer starts again.
 #[derive(Debug, Default)]
 pub(super) struct Pieces {
@@ -20,11 +20,12 @@ pub(super) struct Pieces {
 }
 
 impl<F: NorFlash> Store<F> {
-    /// Stores a batch: each change is durable before the next one. When this returns, all of it is.
+    /// Stores a batch. Each change is durable before the next is written, and the whole batch is durable on return.
     pub async fn save<P: Payload>(&mut self, batch: &Batch<P>) -> Result<(), StoreError> {
         self.check_open()?;
         let chunk = batch.chunk();
-        // A chunk may come together with an own snapshot, which stands in the spare slot. Then that comes first.
+        // A batch can have both a received chunk and a local snapshot, which occupies the spare slot. Then the local
+        // snapshot is committed first.
         let is_after = chunk.is_some_and(|chunk| {
             let marked = batch.snapshot();
             marked.is_some_and(|marked| marked != chunk.snapshot())
@@ -46,13 +47,13 @@ impl<F: NorFlash> Store<F> {
         Ok(())
     }
 
-    /// Writes the bytes of an own snapshot, to be marked by a batch that follows.
+    /// Writes the bytes of a local snapshot to the spare slot. A later batch makes it the current snapshot.
     pub async fn write_snapshot(&mut self, bytes: &[u8]) -> Result<(), StoreError> {
         self.check_open()?;
         self.write_chunk(0, bytes, bytes.len() as u64).await
     }
 
-    /// The offset is 0, or the end of the chunk before. `total` is the length of the snapshot.
+    /// `offset` is 0, or the end of the previous chunk. `total` is the length of the snapshot.
     async fn write_chunk(
         &mut self,
         offset: u64,
@@ -72,7 +73,7 @@ impl<F: NorFlash> Store<F> {
         }
         for &byte in bytes {
             let number = (pieces.len / PIECE) as u64;
-            // There is room: a full piece is written at once.
+            // The byte fits, because a full piece is written at once.
             let _ = pieces.rest.push(byte);
             pieces.len += 1;
             if pieces.rest.is_full() || pieces.len as u64 == total {
@@ -86,7 +87,7 @@ impl<F: NorFlash> Store<F> {
         Ok(())
     }
 
-    /// Makes a change. `snapshot` is the index of the snapshot in the spare slot, if the state must name that one.
+    /// Stores one change. `snapshot` is the index of the snapshot in the spare slot, if that snapshot becomes current.
     async fn apply<P: Payload>(
         &mut self,
         change: Change<'_, P>,
@@ -95,7 +96,8 @@ impl<F: NorFlash> Store<F> {
         let (table, mut buffer) = (&self.ring.table, [0; MAX_VALUE]);
         let (slot, records) = (table.slot(), table.numbers(Kind::Record));
         let item = match change {
-            // The state says which entries a snapshot has replaced.
+            // Compaction needs no item, because the state item has the snapshot's index. Nor does a truncation beyond
+            // the log.
             Change::Remove(keys) if *keys.end() < u64::MAX || *keys.start() >= records.end => {
                 return Ok(());
             }

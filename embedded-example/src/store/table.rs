@@ -1,4 +1,4 @@
-//! [`Table`]: the addresses of the items that are still needed.
+//! [`Table`]: the in-memory index of the live items.
 
 use alloc::collections::VecDeque;
 use core::ops::Range;
@@ -7,14 +7,14 @@ use super::item::{Item, Kind};
 
 #[derive(Debug, Default)]
 pub(super) struct Table {
-    /// One for each kind but `Cut`.
+    /// One run for each kind except `Truncate`, indexed by the kind.
     runs: [Run; 4],
-    /// The number of the newest [`Kind::State`].
+    /// The key of the newest [`Kind::State`] item.
     pub(super) state: u64,
 }
 
 impl Table {
-    /// Takes note of the newest item.
+    /// Enters the newest item.
     pub(super) fn note(&mut self, item: &Item<'_>, address: u32) {
         match item.kind {
             Kind::Cut => self.keep(Kind::Record, 0..item.number),
@@ -27,7 +27,7 @@ impl Table {
         }
     }
 
-    /// Forgets the items of this kind that have other numbers.
+    /// Forgets the items of this kind whose keys are outside the range.
     pub(super) fn keep(&mut self, kind: Kind, numbers: Range<u64>) {
         let run = &mut self.runs[kind as usize];
         while run.first < numbers.start && run.addresses.pop_front().is_some() {
@@ -51,7 +51,7 @@ impl Table {
         all.copied().filter(|&it| it != GAP)
     }
 
-    /// The slot with the snapshot.
+    /// The slot that holds the current snapshot.
     pub(super) fn slot(&self) -> Kind {
         Kind::slot(self.state)
     }
@@ -64,7 +64,7 @@ impl Table {
 /// No item has this address.
 const GAP: u32 = 0;
 
-/// Items with consecutive numbers. There are gaps while the store is opened, because copies come after newer items.
+/// The addresses of items with consecutive keys. There are gaps during a mount, because copies come after newer items.
 #[derive(Debug, Default)]
 struct Run {
     first: u64,

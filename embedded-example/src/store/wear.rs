@@ -1,10 +1,10 @@
-//! How long a flash lasts.
+//! Estimates the endurance of a store.
 
 use super::header;
 use super::item::{Item, Kind, PIECE};
 use super::layout::Layout;
 
-/// Number of bytes of a term, a vote and the description of a snapshot.
+/// Encoded length of a term, a vote and the metadata of a snapshot.
 const STATE_LEN: u32 = 40;
 
 impl Layout {

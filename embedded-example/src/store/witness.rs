@@ -1,7 +1,8 @@
-//! [`WitnessStore`]: the record of a witness, in a pair of sectors with the same content.
+//! [`WitnessStore`]: the record of a witness, mirrored in a pair of sectors.
 //!
-//! Each change is appended to one sector, then to the other. When the pair is full, and at each start, the record moves to the
-//! next two sectors, and the old pair is erased before any further change. So the flash has no older record to fall back to.
+//! Each change is appended to one sector, then to the other. When the pair is full, and at each boot, the record moves
+//! to the next two sectors, and the old pair is erased before any further change. So the flash has no older record to
+//! fall back to.
 
 mod item;
 mod mount;
@@ -15,7 +16,7 @@ use item::{Head, Item};
 
 pub use mount::WitnessError;
 
-/// Number of sectors that a move tries before it gives up.
+/// Number of sectors to try for a new pair before giving up.
 const TRIES: u32 = 16;
 
 /// The store of a witness. It survives any power cut, and the loss of one copy.
@@ -26,9 +27,9 @@ const TRIES: u32 = 16;
 pub struct WitnessStore<F> {
     area: Area<F>,
     rated_cycles: u32,
-    /// The head that a new pair would follow.
+    /// The current record and counters, from which the head of the next pair is made.
     head: Head,
-    /// The two sectors. They are the same if only one was found.
+    /// The two mirrored sectors. Both addresses are equal if only one copy was found.
     pair: Option<[u32; 2]>,
     /// The offset of the next item. `None`: the store is not open.
     end: Option<u32>,
@@ -48,7 +49,7 @@ impl<F: NorFlash> Store<F> {
 }
 
 impl<F: NorFlash> WitnessStore<F> {
-    /// Reads the newest record, and writes it to two new places. A blank flash gets an empty store.
+    /// Reads the newest record, and writes it to a new pair of sectors. A blank flash gets an empty store.
     pub async fn open(&mut self) -> Result<Option<Record>, WitnessError> {
         self.mount().await?;
         self.advance().await?;
@@ -62,7 +63,7 @@ impl<F: NorFlash> WitnessStore<F> {
         Ok(self.head.record)
     }
 
-    /// Erases the record and any foreign data. The counts stay, if they can be read. Open the store afterwards.
+    /// Erases the record and any foreign data. The wear counters stay, if they can be read. Open the store afterwards.
     ///
     /// This can take seconds, so it calls `progress` for each sector.
     pub async fn format(&mut self, mut progress: impl FnMut()) -> Result<(), StoreError> {
@@ -79,7 +80,7 @@ impl<F: NorFlash> WitnessStore<F> {
         Ok(())
     }
 
-    /// Writes a record to both places. After an error, the store is no longer open.
+    /// Writes a record to both sectors. After an error, the store is no longer open.
     pub async fn save(&mut self, record: Record) -> Result<(), StoreError> {
         let (end, pair) = self.end.take().zip(self.pair).ok_or(StoreError::NotOpen)?;
         let item = Item::change(self.head.record, record);
@@ -103,7 +104,8 @@ impl<F: NorFlash> WitnessStore<F> {
     }
 
     /// Moves to the next pair if the next record might not fit, so that [`save`](Self::save) needs no erase. Call this after
-    /// a reply has left.
+    /// a response was sent.
+    #[doc(alias("pre_erase", "rotate"))]
     pub async fn tidy(&mut self) -> Result<(), StoreError> {
         match self.is_nearly_full() {
             true => self.move_on().await,
@@ -117,7 +119,7 @@ impl<F: NorFlash> WitnessStore<F> {
         self.head.records
     }
 
-    /// Number of erases, of all sectors together: two for each pair that was left.
+    /// Total number of sector erases: two for each pair that was retired.
     #[must_use]
     pub fn erases(&self) -> u64 {
         2 * u64::from(self.head.generation.saturating_sub(1))
@@ -171,7 +173,7 @@ impl<F: NorFlash> WitnessStore<F> {
         Err(WORN)
     }
 
-    /// Writes the head of a sector, and returns whether that has worked.
+    /// Writes the head of a sector, and returns whether that succeeded.
     async fn begin(&mut self, sector: u32, head: &Item) -> bool {
         let is_erased = self.is_erased(sector, 0).await
             || (self.area.erase(sector).await.is_ok() && self.is_erased(sector, 0).await);
@@ -185,7 +187,7 @@ impl<F: NorFlash> WitnessStore<F> {
         }
     }
 
-    /// Erases a sector. Fails if its head stays, because a later start could take that for the newest.
+    /// Erases a sector. Fails if its head survives, because a later boot could take that head for the newest.
     async fn erase_head(&mut self, sector: u32) -> Result<(), StoreError> {
         let _ = self.area.erase(sector).await;
         self.head_of(sector).await.map_or(Ok(()), |_| Err(WORN))

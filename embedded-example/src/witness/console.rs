@@ -1,4 +1,4 @@
-//! A port for both a server and a person: frames stand between zeros, and all other bytes are text.
+//! A port that is both a server's link and a console: frames are delimited by zeros, and all other bytes are text.
 
 use embassy_futures::join::join4;
 use embassy_sync::blocking_mutex::raw::NoopRawMutex;
@@ -19,13 +19,14 @@ const HELP: &str = "status | format yes | echo on|off | help";
 const WARNING: &str =
     "this erases the record: remove this witness from its cluster first, then type `format yes`";
 
-/// After this silence, a frame that has begun counts as cut off, and text can follow.
+/// After this silence, an unfinished frame counts as truncated, and text can follow.
 const SILENCE_MS: u64 = 1000;
 
 /// Removes the text that was typed so far.
 const CTRL_U: u8 = 0x15;
 
-/// Answers the frames and the lines of a port, forever. It sends text only in response to text, and to report a crash.
+/// Serves the frames and the console requests of a port, forever. It sends text only in response to text, and to report
+/// a crash.
 pub(super) async fn serve(
     shared: &Shared<impl NorFlash>,
     (reader, writer): (impl Read, impl Write),
@@ -44,7 +45,7 @@ pub(super) async fn serve(
     .await;
 }
 
-/// Answers frames, and passes text on.
+/// Responds to frames, and forwards text to the console.
 async fn sort(
     shared: &Shared<impl NorFlash>,
     mut reader: impl Read,
@@ -103,7 +104,7 @@ async fn answer(shared: &Shared<impl NorFlash>, console: &Console, board: &impl 
     }
 }
 
-/// A writer that is shared. Each write is whole, so no text gets into a frame.
+/// A shared writer. Each write is atomic, so no text gets into a frame.
 struct InTurn<'a, W>(&'a Mutex<NoopRawMutex, W>);
 
 impl<W: Write> ErrorType for InTurn<'_, W> {

@@ -1,4 +1,4 @@
-//! The line to a server.
+//! The serial link to a server.
 
 use embassy_futures::yield_now;
 use embassy_time::Timer;
@@ -8,7 +8,7 @@ use raftbare_service::witness::Reader;
 
 use super::voter::Shared;
 
-/// Answers the frames of a port, forever.
+/// Responds to the frames of a port, forever.
 pub(super) async fn serve(
     shared: &Shared<impl NorFlash>,
     (mut reader, mut writer): (impl Read, impl Write),
@@ -17,14 +17,14 @@ pub(super) async fn serve(
     loop {
         for &byte in read(&mut reader, &mut buffer).await {
             if let Some(frame) = frames.push(byte) {
-                // A reply that cannot be written is lost, as on the wire.
+                // A response that cannot be written is lost, as on the wire.
                 let _ = writer.write_all(&shared.answer(frame).await).await;
             }
         }
     }
 }
 
-/// Waits for bytes. The other ports have their turn first, even if this one always has bytes or errors.
+/// Waits for bytes. It yields first, so that a port that always has bytes or errors cannot starve the others.
 pub(super) async fn read<'a>(reader: &mut impl Read, buffer: &'a mut [u8]) -> &'a [u8] {
     yield_now().await;
     // The checksum rejects a frame from which an overrun has taken bytes.

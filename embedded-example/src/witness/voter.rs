@@ -14,7 +14,7 @@ use super::{WitnessError, WitnessStore};
 use crate::board::{Light, now_ms};
 use crate::store::StoreError;
 
-/// Time for a reply to leave, before an erase stops the chip.
+/// Time for a response to be transmitted, before an erase halts the chip.
 const REPLY_MS: u64 = 2;
 
 /// The voter behind a lock. No port holds the lock while it reads or writes.
@@ -36,7 +36,7 @@ impl<F: NorFlash> Shared<F> {
         self.voter.lock().await
     }
 
-    /// Handles a frame, and returns the bytes of the reply when its promise is stored.
+    /// Handles a frame, and returns the encoded response once the record behind it is durable.
     pub(super) async fn answer(&self, frame: Sealed) -> Vec<u8> {
         let mut voter = self.lock().await;
         let reply = voter.answer(frame).await;
@@ -46,7 +46,7 @@ impl<F: NorFlash> Shared<F> {
         reply
     }
 
-    /// Makes room in the store between replies, forever.
+    /// Rotates the store's sectors between requests, forever.
     pub(super) async fn tidy(&self) {
         loop {
             self.is_nearly_full.wait().await;
@@ -83,7 +83,7 @@ impl<F: NorFlash> Voter<F> {
     async fn answer(&mut self, frame: Sealed) -> Vec<u8> {
         let engine = match &mut self.engine {
             Ok(engine) => engine,
-            // A restart may bring the record back, so a card without a record would be wrong.
+            // A restart may bring the record back, so it would be wrong to report that there is none.
             Err(WitnessError::Store(_)) => return Vec::new(),
             Err(_) => return answer_without_store(frame),
         };
@@ -98,7 +98,7 @@ impl<F: NorFlash> Voter<F> {
         step.reply
     }
 
-    /// The blinking of a node that stands for the state of this witness.
+    /// Returns the LED pattern for the state of this witness. The patterns are borrowed from the roles of a node.
     pub(super) fn light(&self) -> Light {
         let Ok(engine) = &self.engine else {
             return Light::Stopped;
@@ -112,7 +112,7 @@ impl<F: NorFlash> Voter<F> {
     }
 }
 
-/// Answers with a card that has no record, and no room for a record.
+/// Reports that this witness has no record, and cannot store a record.
 fn answer_without_store(frame: Sealed) -> Vec<u8> {
     let card = Frame::Card(Card {
         record: None,
@@ -124,7 +124,7 @@ fn answer_without_store(frame: Sealed) -> Vec<u8> {
     }
 }
 
-/// The answer to `status`.
+/// The response to `status`.
 impl<F: NorFlash> fmt::Display for Voter<F> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.engine.as_ref().map(|it| (it, it.record())) {

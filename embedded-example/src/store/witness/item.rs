@@ -13,10 +13,10 @@ use crate::CRC;
 
 pub(super) const MARK: &[u8; 8] = b"witness\x01";
 
-/// The most bytes of an item. A multiple of the size of every flash's words.
+/// Maximum length of an item. A multiple of the word size of every flash.
 pub(super) const MAX_LEN: usize = 128;
 
-/// The most bytes of an item that is no head.
+/// Maximum length of an item other than a head.
 pub(super) const MAX_CHANGE: u32 = 1 + Record::MAX_LEN as u32 + 4;
 
 /// Items are padded to a multiple of this, which is the length of a step.
@@ -25,7 +25,7 @@ pub(super) fn unit<F: NorFlash>() -> u32 {
     F::WRITE_SIZE.max(8) as u32
 }
 
-/// The beginning of a sector.
+/// The first item of a sector.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Head {
     /// Rises by one with each pair, from 1.
@@ -57,7 +57,7 @@ impl Item {
         Self::new(&[MARK, &generation, &records, &record])
     }
 
-    /// The shortest item that leads from one record to the next.
+    /// Returns the shortest item that turns `old` into `new`.
     pub(super) fn change(old: Option<Record>, new: Record) -> Self {
         let step = old.and_then(|old| {
             let step = new.last.1.checked_sub(old.last.1)?;
@@ -79,7 +79,7 @@ impl Item {
         &self.0[1..=usize::from(self.0[0])]
     }
 
-    /// Number of bytes in the flash.
+    /// Returns the padded length in the flash.
     pub(super) fn len<F: NorFlash>(&self) -> u32 {
         (1 + u32::from(self.0[0]) + 4).next_multiple_of(unit::<F>())
     }

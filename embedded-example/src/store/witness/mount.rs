@@ -8,7 +8,7 @@ use super::WitnessStore;
 use super::item::{Head, Item, MARK, MAX_LEN};
 use crate::store::StoreError;
 
-/// The beginning of a sector in every format of a node's store.
+/// The magic bytes at the start of a sector, in every format of a node's store.
 const NODE_MARK: &[u8] = b"raftbare";
 
 /// Why a witness cannot use its store.
@@ -75,7 +75,7 @@ impl<F: NorFlash> WitnessStore<F> {
         }
     }
 
-    /// Applies the changes, each from a copy that is whole.
+    /// Replays the changes, each from an intact copy.
     async fn replay(&mut self, [one, other]: [u32; 2]) -> Result<(), WitnessError> {
         let mut end = Item::head(&self.head).len::<F>();
         loop {
@@ -89,14 +89,14 @@ impl<F: NorFlash> WitnessStore<F> {
             self.head.records += 1;
             end += item.len::<F>();
         }
-        // A change was answered only if it was written to both sectors.
+        // A change was acknowledged only after it was written to both sectors.
         match self.is_erased(one, end).await || self.is_erased(other, end).await {
             true => Ok(()),
             false => Err(WitnessError::Lost),
         }
     }
 
-    /// Returns whether the area is erased, except for some bits of the very first head, which a power cut leaves.
+    /// Returns whether the area is erased, except for a first head that a power cut has torn.
     async fn is_blank(&mut self) -> bool {
         let start = self.area.layout.start;
         let first = Item::head(&Head {
@@ -132,7 +132,7 @@ impl<F: NorFlash> WitnessStore<F> {
         true
     }
 
-    /// Reads bytes of a sector. Those after its end count as erased, and those that cannot be read as damaged.
+    /// Reads bytes of a sector. Bytes past its end read as erased, and unreadable bytes as zeros, which is damage.
     async fn read(&mut self, sector: u32, offset: u32) -> [u8; MAX_LEN] {
         let mut bytes = [0xff; MAX_LEN];
         let len = MAX_LEN.min(self.area.layout.sector_len.saturating_sub(offset) as usize);
