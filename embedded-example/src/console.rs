@@ -7,8 +7,8 @@
 //! May import `app`, `link` and `options`, for their limits.
 
 mod draft;
-mod line;
-mod lines;
+mod editor;
+mod output;
 mod request;
 
 use core::cell::{Cell, RefCell};
@@ -21,13 +21,13 @@ use embassy_sync::signal::Signal;
 use embassy_time::{Duration, Instant, Timer};
 use embedded_io_async::{Read, Write};
 
-pub use line::{Line, LineReader};
-pub use lines::MAX_ANSWER;
+pub use editor::{Line, LineReader};
+pub use output::MAX_ANSWER;
 pub use request::{HELP, MAX_LINE, MAX_VOTERS, Request, Usage};
 
 use draft::{Draft, PROMPT};
-use line::Typed;
-use lines::{Lines, RESERVED};
+use editor::Typed;
+use output::{Lines, RESERVED};
 
 /// If the writer has taken no line for this long, the console assumes that nobody reads, and may drop responses.
 const PATIENCE: Duration = Duration::from_secs(1);

@@ -8,8 +8,8 @@
 //! This module imports no other module of this crate.
 
 mod bus;
+mod dedup;
 pub mod frame;
-mod heard;
 mod network;
 mod port;
 mod queue;
@@ -18,8 +18,8 @@ mod router;
 mod udp;
 
 pub use bus::{Bus, BusReader, BusWriter};
+pub(crate) use dedup::first_number;
 pub use frame::{Frame, Kind, MAX_PAYLOAD, Receiver};
-pub(crate) use heard::first_number;
 pub use network::Network;
 pub(crate) use network::payload;
 pub use port::Link;

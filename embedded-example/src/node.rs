@@ -7,10 +7,10 @@
 mod config;
 mod event_loop;
 mod events;
+mod pending;
 mod requests;
 mod state;
 mod status;
-mod waiting;
 
 use core::pin::pin;
 

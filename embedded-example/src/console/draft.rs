@@ -3,7 +3,7 @@
 //! Scripts read the same bytes. So the echo forms lines of its own that begin with `*`, like events, and has no
 //! carriage return within a line, which some scripts take for the end of the line.
 
-use super::line::Line;
+use super::editor::Line;
 
 /// The prompt before a typed line.
 pub(super) const PROMPT: &str = "* > ";

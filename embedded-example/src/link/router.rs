@@ -7,8 +7,8 @@
 
 use embassy_time::{Duration, Instant};
 
+use super::dedup::Heard;
 use super::frame::{Frame, Kind, MAX_PAYLOAD};
-use super::heard::Heard;
 use super::queue::SendQueue;
 use super::{MAX_ADDRESS, Receiver};
 

@@ -12,7 +12,7 @@ use raftbare_service::driver::{self, Driver, Stop};
 
 use super::config::Config;
 use super::events::EventHandler;
-use super::waiting::Waiting;
+use super::pending::Waiting;
 use crate::app::{Payload, Settings};
 use crate::board::{Board, FEED_MS, Feeder, Lamp, Light, now_ms};
 use crate::console::{Console, MAX_VOTERS, Request, Usage};

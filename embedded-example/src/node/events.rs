@@ -6,7 +6,7 @@ use raftbare::replica::Ticket;
 use raftbare::{ClusterConfig, LogPosition, NodeId};
 use raftbare_service::driver::Event;
 
-use super::waiting::{Waiting, Wish};
+use super::pending::{Waiting, Wish};
 use crate::app::{Command, Outcome, Payload, Settings};
 use crate::console::{Console, Request, Usage};
 use crate::link::{Kind, Link, payload};

@@ -5,7 +5,7 @@ use raftbare::{ClusterConfig, NodeId};
 use raftbare_service::driver::Driver;
 
 use super::event_loop::EventLoop;
-use super::waiting::Wish;
+use super::pending::Wish;
 use crate::app::{Command, Payload};
 use crate::board::Board;
 use crate::console::{HELP, Request, Usage};

@@ -11,12 +11,12 @@ use raftbare::replica::NewSnapshot;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{self, Engine, Fault, Output, RequestId};
 
+use super::admission::{HEAP_RESERVE, Limits, Payload};
+use super::bootstrap::{RollCall, Standing, nodes};
 use super::calls::{Answer, Call, CallId, MAX_CALLS, Read};
 use super::freshness::Freshness;
-use super::hearing::Hearing;
-use super::limits::{HEAP_RESERVE, Limits, Payload};
+use super::liveness::Hearing;
 use super::panics::noted;
-use super::roll_call::{RollCall, Standing, nodes};
 use super::{Error, Service, Stop};
 use crate::board::{Board, FEED_MS, Feeder, Lamp, now_ms};
 use crate::exclusion::is_excluded;

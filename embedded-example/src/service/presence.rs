@@ -9,9 +9,9 @@ use raftbare_service::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 
 use super::Service;
+use super::bootstrap::nodes;
 use super::calls::Call;
 use super::config::bit;
-use super::roll_call::nodes;
 use crate::board::now_ms;
 
 /// The boards that are alive, and since when. Put this into your state, and run [`Service::track_presence`].

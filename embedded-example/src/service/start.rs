@@ -9,11 +9,11 @@ use raftbare::replica::{ReplicaOptions, Stored};
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Engine;
 
+use super::admission::{Limits, Payload, Room};
+use super::bootstrap::{Card, RollCall, Standing};
 use super::event_loop::{EventLoop, MAX_REQUESTS, Parts};
-use super::hearing::Hearing;
-use super::limits::{Limits, Payload, Room};
+use super::liveness::Hearing;
 use super::panics::guard;
-use super::roll_call::{Card, RollCall, Standing};
 use super::{Config, Stop};
 use crate::board::{Board, FEED_MS, now_ms};
 use crate::flash::{Done, Job};

@@ -5,12 +5,12 @@ use raftbare::replica::Problem;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Fault;
 
+use super::bootstrap::Standing;
 use super::config::bit;
 use super::event_loop::EventLoop;
 use super::freshness::Freshness;
-use super::hearing::Heard;
+use super::liveness::Heard;
 use super::panics::noted;
-use super::roll_call::Standing;
 use super::status::Panic;
 use super::versions::Versions;
 use crate::board::{Board, Light};

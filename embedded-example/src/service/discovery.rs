@@ -7,9 +7,9 @@ use raftbare::NodeId;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Standing as Membership;
 
+use super::bootstrap::{Card, Standing, nodes};
 use super::config::bit;
 use super::event_loop::EventLoop;
-use super::roll_call::{Card, Standing, nodes};
 use super::{STALE_MS, Stop};
 use crate::board::{Board, now_ms};
 use crate::link::Network;
