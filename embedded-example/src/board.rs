@@ -101,13 +101,13 @@ impl Light {
 }
 
 /// The status LED of a board.
-pub(crate) struct Lamp<'a, B> {
+pub(crate) struct Led<'a, B> {
     board: &'a B,
     light: Cell<Light>,
     change: Signal<NoopRawMutex, ()>,
 }
 
-impl<'a, B: Board> Lamp<'a, B> {
+impl<'a, B: Board> Led<'a, B> {
     pub(crate) fn new(board: &'a B) -> Self {
         Self {
             board,
@@ -123,7 +123,7 @@ impl<'a, B: Board> Lamp<'a, B> {
     }
 
     /// Blinks the current pattern forever.
-    pub(crate) async fn shine(&self) {
+    pub(crate) async fn run(&self) {
         loop {
             select(self.blink(self.light.get()), self.change.wait()).await;
         }

@@ -26,11 +26,11 @@ pub use output::MAX_ANSWER;
 pub use request::{HELP, MAX_LINE, MAX_VOTERS, Request, Usage};
 
 use draft::{Draft, PROMPT};
-use editor::Typed;
-use output::{Lines, RESERVED};
+use editor::InputLine;
+use output::{OutputBuffer, RESERVED};
 
 /// If the writer has taken no line for this long, the console assumes that nobody reads, and may drop responses.
-const PATIENCE: Duration = Duration::from_secs(1);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A console that connects a reader and a writer to the node.
 #[expect(missing_debug_implementations, reason = "channels do not implement it")]
@@ -39,9 +39,9 @@ pub struct Console {
     /// Signaled when the line in the editor changes.
     edited: Signal<NoopRawMutex, ()>,
     /// A complete input line that `request` has not taken yet. The reader waits while this channel is full.
-    typed: Channel<NoopRawMutex, Typed, 1>,
+    typed: Channel<NoopRawMutex, InputLine, 1>,
     has_echo: Cell<bool>,
-    lines: Lines,
+    output: OutputBuffer,
     /// Signaled when the writer takes a line from `output`.
     taken: Signal<NoopRawMutex, ()>,
     /// When the writer last took a line, or when `output` last became non-empty.
@@ -63,7 +63,7 @@ impl Console {
             edited: Signal::new(),
             typed: Channel::new(),
             has_echo: Cell::new(true),
-            lines: Lines::new(),
+            output: OutputBuffer::new(),
             taken: Signal::new(),
             last_taken: Cell::new(Instant::MIN),
         }
@@ -71,8 +71,8 @@ impl Console {
 
     /// Waits until the output buffer has space for a response, then for the next request.
     pub async fn request(&self) -> Result<Request, Usage> {
-        self.wait_for_room().await;
-        let Typed { text, fault } = self.typed.receive().await;
+        self.wait_for_space().await;
+        let InputLine { text, fault } = self.typed.receive().await;
         if self.has_echo.get() {
             self.answer(format_args!("{PROMPT}{text}"));
         }
@@ -96,10 +96,10 @@ impl Console {
     }
 
     fn push(&self, text: fmt::Arguments<'_>, reserved: usize) {
-        if self.lines.is_empty() {
+        if self.output.is_empty() {
             self.last_taken.set(Instant::now());
         }
-        self.lines.push(text, reserved);
+        self.output.push(text, reserved);
     }
 
     /// Turns the echo of input on or off. It is on by default.
@@ -119,7 +119,7 @@ impl Console {
                 let typed = self.editor.borrow_mut().take(byte);
                 match typed {
                     None => self.edited.signal(()),
-                    Some(line) if is_said(&line.text) => {}
+                    Some(line) if is_own_output(&line.text) => {}
                     Some(line) => {
                         // The line stays on the terminal until `request` echoes it.
                         self.edited.reset();
@@ -134,7 +134,7 @@ impl Console {
     pub async fn write_to(&self, mut writer: impl Write) -> ! {
         let mut draft = Draft::default();
         loop {
-            if let Either::First(line) = select(self.lines.next(), self.edited.wait()).await {
+            if let Either::First(line) = select(self.output.next(), self.edited.wait()).await {
                 self.last_taken.set(Instant::now());
                 self.taken.signal(());
                 let [before, text] = draft.make_way(str::from_utf8(&line).unwrap_or_default());
@@ -143,7 +143,7 @@ impl Console {
                 }
             }
             if self.has_echo.get() {
-                let parts = draft.show(typed_part(self.editor.borrow().text()));
+                let parts = draft.show(echoed_part(self.editor.borrow().text()));
                 for part in parts {
                     let _ = writer.write_all(part.as_bytes()).await;
                 }
@@ -152,9 +152,9 @@ impl Console {
     }
 
     /// Backpressure: waits until the output buffer has space for a response, unless nobody reads the output.
-    async fn wait_for_room(&self) {
-        while !self.lines.has_room() {
-            let end = self.last_taken.get().saturating_add(PATIENCE);
+    async fn wait_for_space(&self) {
+        while !self.output.has_space() {
+            let end = self.last_taken.get().saturating_add(WRITE_TIMEOUT);
             if Instant::now() >= end {
                 return;
             }
@@ -165,15 +165,16 @@ impl Console {
 
 /// The prefixes of all output lines. A terminal device that is not in raw mode (`cat /dev/ttyACM0`) echoes output back
 /// as input, and responding to that echo would loop forever.
-const SAID: [&str; 3] = ["*", "ok ", "error "];
+const OUTPUT_PREFIXES: [&str; 3] = ["*", "ok ", "error "];
 
 /// Returns whether an input line is the console's own output.
-fn is_said(line: &str) -> bool {
-    SAID.iter().any(|start| line.starts_with(start))
+fn is_own_output(line: &str) -> bool {
+    OUTPUT_PREFIXES.iter().any(|start| line.starts_with(start))
 }
 
 /// Returns the text to echo: nothing while the line may still turn out to be the console's own output.
-fn typed_part(text: &str) -> &str {
-    let may_be_said = is_said(text) || SAID.iter().any(|start| start.starts_with(text));
-    if may_be_said { "" } else { text }
+fn echoed_part(text: &str) -> &str {
+    let may_be_output =
+        is_own_output(text) || OUTPUT_PREFIXES.iter().any(|start| start.starts_with(text));
+    if may_be_output { "" } else { text }
 }

@@ -80,7 +80,7 @@ impl<P: Payload> Jobs<P> {
     }
 
     /// Opens the store of a node, then executes jobs one at a time, forever.
-    pub(crate) async fn work<F: NorFlash>(
+    pub(crate) async fn run<F: NorFlash>(
         &self,
         id: NodeId,
         mut store: Store<F>,
@@ -88,7 +88,9 @@ impl<P: Payload> Jobs<P> {
     ) -> ! {
         back_off(crash).await;
         let mut opened = open(&mut store, id).await;
-        if matches!(opened, Err(OpenError::Foreign)) && store.is_half_made(id).await == Ok(true) {
+        if matches!(opened, Err(OpenError::Foreign))
+            && store.is_half_formatted(id).await == Ok(true)
+        {
             opened = Err(OpenError::Blank);
         }
         self.done.send(Done::Opened(opened)).await;

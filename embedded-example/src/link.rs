@@ -18,7 +18,7 @@ mod router;
 mod udp;
 
 pub use bus::{Bus, BusReader, BusWriter};
-pub(crate) use dedup::first_number;
+pub(crate) use dedup::initial_seq;
 pub use frame::{Frame, Kind, MAX_PAYLOAD, Receiver};
 pub use network::Network;
 pub(crate) use network::payload;

@@ -18,11 +18,11 @@ use embassy_futures::join::{join, join4};
 use embedded_io_async::{Read, Write};
 use embedded_storage_async::nor_flash::NorFlash;
 
-use crate::board::Lamp;
+use crate::board::Led;
 use crate::console::Console;
 use crate::crash::Crash;
 use crate::flash::Jobs;
-use crate::link::{Link, first_number};
+use crate::link::{Link, initial_seq};
 use crate::store::Store;
 
 pub use crate::board::{Board, Light};
@@ -42,21 +42,21 @@ pub async fn run<const PORTS: usize, R: Read, W: Write>(
     store: Store<impl NorFlash>,
     board: impl Board,
 ) {
-    let link = Link::<PORTS>::new(config.address(), first_number(config.seed));
-    let lines = Console::new();
+    let link = Link::<PORTS>::new(config.address(), initial_seq(config.seed));
+    let (reader, writer) = console;
+    let console = Console::new();
     let crash = Crash::of(&board);
     if let Some(crash) = crash {
-        lines.say(format_args!("{crash}"));
+        console.say(format_args!("{crash}"));
     }
     let jobs = Jobs::new();
-    let light = Lamp::new(&board);
-    let mut event_loop = EventLoop::new(&config, &link, &lines, &jobs, &light, &board);
-    let (reader, writer) = console;
+    let led = Led::new(&board);
+    let mut event_loop = EventLoop::new(&config, &link, &console, &jobs, &led, &board);
     // Pinned here, so that the futures are not moved: each move would put another copy on the stack.
-    let wires = pin!(link.carry(ports));
-    let lines = pin!(join(lines.read_from(reader), lines.write_to(writer)));
-    let flash = pin!(jobs.work(config.id, store, crash));
-    let shining = pin!(light.shine());
+    let links = pin!(link.run(ports));
+    let console = pin!(join(console.read_from(reader), console.write_to(writer)));
+    let flash = pin!(jobs.run(config.id, store, crash));
+    let blinking = pin!(led.run());
     let turns = pin!(event_loop.run());
-    join4(wires, lines, join(flash, shining), turns).await;
+    join4(links, console, join(flash, blinking), turns).await;
 }

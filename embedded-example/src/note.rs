@@ -23,7 +23,7 @@ pub(crate) enum Work {
     /// Copying a state of this many bytes, to measure it or for a dry run.
     Copy(usize),
     /// The dry run of this command, which is not in the log.
-    Trial(Command),
+    DryRun(Command),
 }
 
 impl Note {
@@ -32,7 +32,7 @@ impl Note {
 
     const COPY: u8 = 0x43;
     const STATE: u8 = 0x53;
-    const TRIAL: u8 = 0x54;
+    const DRY_RUN: u8 = 0x54;
 
     fn new(kind: u8, content: &[u8]) -> Self {
         let (mut note, start) = (Self::EMPTY, [kind, content.len() as u8]);
@@ -52,8 +52,8 @@ impl Note {
         Self::new(Self::COPY, &len.to_le_bytes())
     }
 
-    pub(crate) fn trial(command: &[u8]) -> Self {
-        Self::new(Self::TRIAL, command)
+    pub(crate) fn dry_run(command: &[u8]) -> Self {
+        Self::new(Self::DRY_RUN, command)
     }
 
     pub(crate) fn read(&self) -> Option<Work> {
@@ -62,7 +62,7 @@ impl Note {
         match *kind {
             Self::STATE => Some(Work::State(u64::from_le_bytes(content.try_into().ok()?))),
             Self::COPY => Some(Work::Copy(usize::from_le_bytes(content.try_into().ok()?))),
-            Self::TRIAL => Command::from_slice(content).ok().map(Work::Trial),
+            Self::DRY_RUN => Command::from_slice(content).ok().map(Work::DryRun),
             _ => None,
         }
     }

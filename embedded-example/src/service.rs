@@ -75,6 +75,8 @@
 //! outputs until its watchdog resets it. If two boards must never do something at the same time, leave
 //! [`min_takeover_ms`](crate::watchdog::min_takeover_ms) between the end of the first and the start of the second. Count from the
 //! moment at which a board has *seen* the end: the time of a command in its [`Context`](crate::Context) can be long before its commit.
+//!
+//! This module may import every other module of this crate except `app`, `node` and `witness`.
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -93,7 +95,7 @@ use raftbare::NodeId;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{Change, encode_command, read_answer};
 
-use crate::board::{Board, FEED_MS, Lamp, Light};
+use crate::board::{Board, FEED_MS, Led, Light};
 use crate::crash::Crash;
 use crate::flash::Jobs;
 use crate::link::{Link, Network};
@@ -125,14 +127,14 @@ pub use status::{Panic, Status, Usage};
 pub use versions::VersionProblem;
 pub use view::{View, Watcher};
 
-use admission::Room;
-use calls::{Answer, Call, Calls};
-use event_loop::Parts;
-use liveness::Heard;
+use admission::Capacity;
+use calls::{Call, Calls, Response};
+use event_loop::NodeIo;
+use liveness::Liveness;
 use panics::fatal_work;
-use start::live;
+use start::run_node;
 use versions::Versions;
-use view::Shown;
+use view::Publisher;
 
 /// The timeout of a call. It also runs while the node waits for the bootstrap of its cluster.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -145,13 +147,13 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Make it a `static`, and await [`run`](Self::run) in one task. See the [module](self) for an example.
 pub struct Service<M> {
     calls: Calls<M>,
-    shown: Shown<M>,
+    publisher: Publisher<M>,
     stop: Mutex<CriticalSectionRawMutex, Cell<Option<Stop>>>,
     crash: Mutex<CriticalSectionRawMutex, Cell<Option<Crash>>>,
     versions: Mutex<CriticalSectionRawMutex, Cell<Versions>>,
     status: Mutex<CriticalSectionRawMutex, RefCell<Status>>,
     /// The members that respond to heartbeats. `None` unless this node leads.
-    heard: Mutex<CriticalSectionRawMutex, Cell<Option<Heard>>>,
+    liveness: Mutex<CriticalSectionRawMutex, Cell<Option<Liveness>>>,
 }
 
 impl<M> Default for Service<M> {
@@ -166,12 +168,12 @@ impl<M> Service<M> {
     pub const fn new() -> Self {
         Self {
             calls: Calls::new(),
-            shown: Shown::new(),
+            publisher: Publisher::new(),
             stop: Mutex::new(Cell::new(None)),
             crash: Mutex::new(Cell::new(None)),
             versions: Mutex::new(Cell::new(Versions::UNKNOWN)),
             status: Mutex::new(RefCell::new(Status::STARTING)),
-            heard: Mutex::new(Cell::new(None)),
+            liveness: Mutex::new(Cell::new(None)),
         }
     }
 
@@ -208,8 +210,8 @@ impl<M: StateMachine> Service<M> {
         let bytes = encode_command::<M>(&command)?;
         drop(command);
         match self.call(Call::Write(bytes)).await? {
-            Answer::Written(bytes) => read_answer::<M>(&bytes).map_err(|_| Error::TimedOut),
-            Answer::Read(_) => Err(Error::TimedOut),
+            Response::Written(bytes) => read_answer::<M>(&bytes).map_err(|_| Error::TimedOut),
+            Response::Read(_) => Err(Error::TimedOut),
         }
     }
 
@@ -221,18 +223,18 @@ impl<M: StateMachine> Service<M> {
         &self,
         read: impl FnOnce(&M) -> T + Send + 'static,
     ) -> Result<T, Error> {
-        self.part(Call::Read(Box::new(|state: &M| Box::new(read(state)))))
+        self.read_as(Call::Read(Box::new(|state: &M| Box::new(read(state)))))
             .await
     }
 
-    async fn part<T: 'static>(&self, read: Call<M>) -> Result<T, Error> {
+    async fn read_as<T: 'static>(&self, read: Call<M>) -> Result<T, Error> {
         match self.call(read).await? {
-            Answer::Read(part) => part.downcast().map_or(Err(Error::TimedOut), |it| Ok(*it)),
-            Answer::Written(_) => Err(Error::TimedOut),
+            Response::Read(part) => part.downcast().map_or(Err(Error::TimedOut), |it| Ok(*it)),
+            Response::Written(_) => Err(Error::TimedOut),
         }
     }
 
-    async fn call(&self, call: Call<M>) -> Result<Answer, Error> {
+    async fn call(&self, call: Call<M>) -> Result<Response, Error> {
         self.calls.call(call, Instant::now() + TIMEOUT).await
     }
 
@@ -279,7 +281,7 @@ impl<M: StateMachine> Service<M> {
     where
         M: Clone,
     {
-        Watcher::new(&self.shown)
+        Watcher::new(&self.publisher)
     }
 
     /// Runs the node forever: on these ports, with this store and board. Call this once.
@@ -293,11 +295,11 @@ impl<M: StateMachine> Service<M> {
         store: Store<impl NorFlash>,
         board: impl Board,
     ) -> ! {
-        let link = Link::<PORTS>::new(config.id, config.first_frame());
+        let link = Link::<PORTS>::new(config.id, config.initial_seq());
         // Pinned here, so that the futures are not moved: each move would put another copy on the stack.
-        let wires = pin!(link.carry(ports));
+        let links = pin!(link.run(ports));
         let node = pin!(self.run_on(config, &link, store, board));
-        join(wires, node).await.1
+        join(links, node).await.1
     }
 
     /// Runs the node forever, as [`run`](Self::run) does, but on a [`Network`] of your own.
@@ -308,16 +310,16 @@ impl<M: StateMachine> Service<M> {
         store: Store<impl NorFlash>,
         board: impl Board,
     ) -> ! {
-        let (jobs, lamp) = (Jobs::new(), Lamp::new(&board));
-        let parts = Parts {
+        let (jobs, led) = (Jobs::new(), Led::new(&board));
+        let io = NodeIo {
             service: self,
             network,
             flash: &jobs,
-            lamp: &lamp,
+            led: &led,
             board: &board,
         };
         let id = NodeId::new(u64::from(config.id));
-        let room = Room {
+        let capacity = Capacity {
             state: store.max_state(),
             snapshot: store.max_snapshot(),
         };
@@ -328,27 +330,27 @@ impl<M: StateMachine> Service<M> {
         let fatal = fatal_work(&board);
         // A node that knows which operation to avoid needs no backoff.
         let unexplained = crash.filter(|_| fatal.is_none());
-        let flash = pin!(jobs.work(id, store.for_service(), unexplained));
-        let shining = pin!(lamp.shine());
+        let flash = pin!(jobs.run(id, store.for_service(), unexplained));
+        let blinking = pin!(led.run());
         let node = pin!(async {
-            let stop = live(parts, config, room, heap, fatal).await;
-            lamp.set(Light::Stopped);
+            let stop = run_node(io, config, capacity, heap, fatal).await;
+            led.set(Light::Stopped);
             self.stop.lock(|it| it.set(Some(stop)));
             self.versions.lock(|it| it.set(Versions::UNKNOWN));
             self.status
                 .lock(|it| it.borrow_mut().light = Light::Stopped);
-            self.heard.lock(|it| it.set(None));
-            self.shown.end();
-            self.calls.end_all(Error::Stopped(stop));
+            self.liveness.lock(|it| it.set(None));
+            self.publisher.mark_stale();
+            self.calls.fail_all(Error::Stopped(stop));
             loop {
                 board.feed();
                 let pause = Timer::after_millis(FEED_MS);
                 if let Either::First((id, _)) = select(self.calls.next(), pause).await {
-                    self.calls.end(id, Err(Error::Stopped(stop)));
+                    self.calls.complete(id, Err(Error::Stopped(stop)));
                 }
             }
         });
-        join3(flash, shining, node).await.2
+        join3(flash, blinking, node).await.2
     }
 }
 

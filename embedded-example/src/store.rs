@@ -146,8 +146,10 @@ impl<F: NorFlash> Store<F> {
     }
 
     /// Returns whether a power cut has interrupted the very first `format`. Such a store holds no data.
-    pub(crate) async fn is_half_made(&mut self, id: NodeId) -> Result<bool, StoreError> {
-        self.ring.is_half_made(Owner::new(id, self.content)).await
+    pub(crate) async fn is_half_formatted(&mut self, id: NodeId) -> Result<bool, StoreError> {
+        self.ring
+            .is_half_formatted(Owner::new(id, self.content))
+            .await
     }
 
     /// Opens the store, and reads the data of the replica. Writes only to convert the store of an earlier version.

@@ -23,7 +23,7 @@ use embassy_time::Timer;
 use embedded_io_async::{Read, Write};
 use embedded_storage_async::nor_flash::NorFlash;
 
-use crate::board::{Board, Feeder, Lamp};
+use crate::board::{Board, Feeder, Led};
 use crate::crash::{Crash, back_off};
 use voter::Shared;
 
@@ -39,7 +39,7 @@ pub async fn run<const PORTS: usize, R: Read, W: Write>(
     board: impl Board,
 ) {
     let shared = Shared::new(store);
-    let lamp = Lamp::new(&board);
+    let led = Led::new(&board);
     let crash = Crash::of(&board);
     let opening = pin!(async {
         back_off(crash).await;
@@ -49,13 +49,13 @@ pub async fn run<const PORTS: usize, R: Read, W: Write>(
         let mut feeder = Feeder::default();
         loop {
             // A flash that hangs keeps the lock, and the watchdog restarts the board.
-            lamp.set(shared.lock().await.light());
+            led.set(shared.lock().await.light());
             feeder.feed(&board);
             Timer::after_millis(100).await;
         }
     });
     let ports = pin!(join_array(ports.map(|it| port::serve(&shared, it))));
     let console = pin!(console::serve(&shared, console, &board));
-    let (tidying, shining) = (pin!(shared.tidy()), pin!(lamp.shine()));
-    join(opening, join5(ports, console, tidying, watching, shining)).await;
+    let (rotating, blinking) = (pin!(shared.rotate_store()), pin!(led.run()));
+    join(opening, join5(ports, console, rotating, watching, blinking)).await;
 }

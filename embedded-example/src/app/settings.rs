@@ -134,8 +134,8 @@ impl Settings {
 
     fn put(&mut self, key: &str, value: &str) -> Option<Outcome> {
         let value = Value::try_from(value).ok()?;
-        if let Some(place) = self.table.get_mut(key) {
-            *place = value;
+        if let Some(slot) = self.table.get_mut(key) {
+            *slot = value;
             return Some(Outcome::Changed);
         }
         if self.table.len() >= MAX_SETTINGS {

@@ -25,7 +25,7 @@ pub struct LineReader {
 
 /// A complete input line.
 #[derive(Debug)]
-pub(super) struct Typed {
+pub(super) struct InputLine {
     /// The text of the line, up to the first byte that does not fit or is not UTF-8.
     pub(super) text: Line,
     pub(super) fault: Option<Usage>,
@@ -42,12 +42,12 @@ impl LineReader {
 
     /// Takes the next byte. If it ends a line, returns the line, or an error if the line is too long or not UTF-8.
     pub fn push(&mut self, byte: u8) -> Option<Result<Line, Usage>> {
-        let Typed { text, fault } = self.take(byte)?;
+        let InputLine { text, fault } = self.take(byte)?;
         Some(fault.map_or(Ok(text), Err))
     }
 
     /// Like [`push`](Self::push), but also returns the text of an invalid line.
-    pub(super) fn take(&mut self, byte: u8) -> Option<Typed> {
+    pub(super) fn take(&mut self, byte: u8) -> Option<InputLine> {
         if self.escape.takes(byte) {
             return None;
         }
@@ -82,7 +82,7 @@ impl LineReader {
         while self.line.pop().is_some_and(is_inside) {}
     }
 
-    fn end(&mut self) -> Option<Typed> {
+    fn end(&mut self) -> Option<InputLine> {
         let text = self.text();
         let fault = if self.is_too_long {
             Some(Usage::LineTooLong)
@@ -99,7 +99,7 @@ impl LineReader {
         self.line.clear();
         self.is_too_long = false;
         let is_empty = fault.is_none() && text.trim().is_empty();
-        (!is_empty).then_some(Typed { text, fault })
+        (!is_empty).then_some(InputLine { text, fault })
     }
 }
 

@@ -17,9 +17,9 @@ const CAPACITY: usize = 3072;
 pub(super) const RESERVED: usize = MAX_LINE + 2 * MAX_ANSWER + 16;
 
 /// Queued output lines, each terminated by a line feed.
-pub(super) struct Lines(Pipe<NoopRawMutex, CAPACITY>);
+pub(super) struct OutputBuffer(Pipe<NoopRawMutex, CAPACITY>);
 
-impl Lines {
+impl OutputBuffer {
     pub(super) const fn new() -> Self {
         Self(Pipe::new())
     }
@@ -29,14 +29,14 @@ impl Lines {
     }
 
     /// Returns whether the output of another request is certain to fit.
-    pub(super) fn has_room(&self) -> bool {
+    pub(super) fn has_space(&self) -> bool {
         self.0.free_capacity() >= RESERVED
     }
 
     /// Queues a line, truncated to [`MAX_ANSWER`] bytes. Drops the line if it would not leave `reserved` bytes free.
     pub(super) fn push(&self, text: fmt::Arguments<'_>, reserved: usize) {
         let mut line = heapless::String::new();
-        let _ = Cut(&mut line).write_fmt(text);
+        let _ = Truncating(&mut line).write_fmt(text);
         if self.0.free_capacity() > line.len() + reserved {
             self.add(line.as_bytes());
             self.add(b"\n");
@@ -65,9 +65,9 @@ impl Lines {
 }
 
 /// Writes as much text as fits.
-struct Cut<'a>(&'a mut heapless::String<MAX_ANSWER>);
+struct Truncating<'a>(&'a mut heapless::String<MAX_ANSWER>);
 
-impl fmt::Write for Cut<'_> {
+impl fmt::Write for Truncating<'_> {
     fn write_str(&mut self, text: &str) -> fmt::Result {
         for char in text.chars() {
             self.0.push(char).map_err(|_| fmt::Error)?;

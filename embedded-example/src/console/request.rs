@@ -94,39 +94,39 @@ impl Request {
                     .split_once(' ')
                     .ok_or(Usage::Arguments("put KEY VALUE"))?;
                 let value = Value::try_from(value.trim()).map_err(|_| Usage::ValueTooLong)?;
-                if is_cut_quotation(key) {
+                if is_unclosed_quote(key) {
                     return Err(Usage::QuotedKey);
                 }
-                let key = key_of(key, "put KEY VALUE")?;
+                let key = parse_key(key, "put KEY VALUE")?;
                 Ok(Self::Put { key, value })
             }
-            "get" => key_of(rest, "get KEY").map(Self::Get),
-            "del" => key_of(rest, "del KEY").map(Self::Delete),
-            "status" => alone(rest, "status", Self::Status),
-            "peers" => alone(rest, "peers", Self::Peers),
-            "add" => node_of(rest, "add NODE").map(Self::Add),
-            "remove" => node_of(rest, "remove NODE").map(Self::Remove),
-            "snapshot" => alone(rest, "snapshot", Self::Snapshot),
-            "format" => format_of(rest),
+            "get" => parse_key(rest, "get KEY").map(Self::Get),
+            "del" => parse_key(rest, "del KEY").map(Self::Delete),
+            "status" => without_arguments(rest, "status", Self::Status),
+            "peers" => without_arguments(rest, "peers", Self::Peers),
+            "add" => parse_node_id(rest, "add NODE").map(Self::Add),
+            "remove" => parse_node_id(rest, "remove NODE").map(Self::Remove),
+            "snapshot" => without_arguments(rest, "snapshot", Self::Snapshot),
+            "format" => parse_format(rest),
             "echo" => match rest {
                 "on" => Ok(Self::Echo(true)),
                 "off" => Ok(Self::Echo(false)),
                 _ => Err(Usage::Arguments("echo on, or echo off")),
             },
-            "help" => alone(rest, "help", Self::Help),
+            "help" => without_arguments(rest, "help", Self::Help),
             _ => Err(Usage::NoSuchCommand),
         }
     }
 }
 
-fn alone(rest: &str, usage: &'static str, request: Request) -> Result<Request, Usage> {
+fn without_arguments(rest: &str, usage: &'static str, request: Request) -> Result<Request, Usage> {
     match rest {
         "" => Ok(request),
         _ => Err(Usage::Arguments(usage)),
     }
 }
 
-fn key_of(word: &str, usage: &'static str) -> Result<Key, Usage> {
+fn parse_key(word: &str, usage: &'static str) -> Result<Key, Usage> {
     if word.is_empty() || word.contains(' ') {
         return Err(Usage::Arguments(usage));
     }
@@ -134,14 +134,14 @@ fn key_of(word: &str, usage: &'static str) -> Result<Key, Usage> {
 }
 
 /// Returns whether `word` opens a quotation that it does not close.
-fn is_cut_quotation(word: &str) -> bool {
+fn is_unclosed_quote(word: &str) -> bool {
     const OPENING: [char; 6] = ['"', '\'', '“', '„', '‘', '«'];
     const CLOSING: [char; 6] = ['"', '\'', '”', '“', '’', '»'];
     let rest = word.strip_prefix(OPENING);
     rest.is_some_and(|rest| !rest.ends_with(CLOSING))
 }
 
-fn node_of(word: &str, usage: &'static str) -> Result<u8, Usage> {
+fn parse_node_id(word: &str, usage: &'static str) -> Result<u8, Usage> {
     if word.is_empty() || word.contains(' ') {
         return Err(Usage::Arguments(usage));
     }
@@ -150,12 +150,12 @@ fn node_of(word: &str, usage: &'static str) -> Result<u8, Usage> {
         .ok_or(Usage::NoNode)
 }
 
-fn format_of(rest: &str) -> Result<Request, Usage> {
+fn parse_format(rest: &str) -> Result<Request, Usage> {
     let mut words = rest.split_whitespace().peekable();
     let is_certain = words.next_if_eq(&"yes").is_some();
     let mut voters = heapless::Vec::new();
     for word in words {
-        let id = node_of(word, "format [yes] [NODE...]")?;
+        let id = parse_node_id(word, "format [yes] [NODE...]")?;
         voters.push(id).map_err(|_| Usage::TooManyVoters)?;
     }
     Ok(Request::Format { is_certain, voters })
@@ -169,8 +169,8 @@ impl fmt::Display for Usage {
             Self::QuotedKey => f.write_str("a key has no spaces and needs no quotation marks"),
             Self::KeyTooLong => write!(f, "a key has at most {MAX_KEY} bytes"),
             Self::ValueTooLong => write!(f, "a value has at most {MAX_VALUE} bytes"),
-            Self::NoNode => write!(f, "nodes are numbers from 1 to {MAX_ADDRESS}"),
-            Self::TooManyVoters => write!(f, "found it with at most {MAX_VOTERS}, `add` the rest"),
+            Self::NoNode => write!(f, "a node ID must be from 1 to {MAX_ADDRESS}"),
+            Self::TooManyVoters => write!(f, "start with at most {MAX_VOTERS}, `add` the rest"),
             Self::LineTooLong => write!(f, "the line is too long: at most {MAX_LINE} bytes"),
             Self::NoText => f.write_str(
                 "the line is not UTF-8 text: check the speed of the port, or the encoding of the file",

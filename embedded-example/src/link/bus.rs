@@ -106,12 +106,12 @@ impl Bus {
         (reader, writer)
     }
 
-    fn note_bytes(&self) {
+    fn mark_busy(&self) {
         self.busy.set(Instant::now());
     }
 
     /// Waits until this board may send.
-    async fn turn(&self) {
+    async fn wait_for_turn(&self) {
         loop {
             let busy = self.busy.get();
             // Even if it was quiet for long: boards often want to send at the same moment.
@@ -150,7 +150,7 @@ impl<R: Read> Read for BusReader<'_, R> {
     async fn read(&mut self, bytes: &mut [u8]) -> Result<usize, R::Error> {
         let read = self.reader.read(bytes).await;
         // An error also means that the bus was busy.
-        self.bus.note_bytes();
+        self.bus.mark_busy();
         read
     }
 }
@@ -192,7 +192,7 @@ impl<W: ErrorType, D> ErrorType for BusWriter<'_, W, D> {
 impl<W: Write, D: FnMut(bool)> Write for BusWriter<'_, W, D> {
     async fn write(&mut self, bytes: &[u8]) -> Result<usize, W::Error> {
         if self.frames_left == 0 || Instant::now() > self.end + MAX_GAP {
-            self.bus.turn().await;
+            self.bus.wait_for_turn().await;
             self.frames_left = FRAMES_PER_TURN;
         }
         self.frames_left -= 1;
@@ -205,7 +205,7 @@ impl<W: Write, D: FnMut(bool)> Write for BusWriter<'_, W, D> {
             Timer::at(self.end).await;
         }
         (self.set_sending)(false);
-        self.bus.note_bytes();
+        self.bus.mark_busy();
         flushed.map(|()| bytes.len())
     }
 

@@ -71,20 +71,16 @@ impl<const PORTS: usize> Link<PORTS> {
     }
 
     /// Reads from all ports and writes to them, forever.
-    pub(crate) async fn carry<R: Read, W: Write>(&self, ports: [(R, W); PORTS]) {
+    pub(crate) async fn run<R: Read, W: Write>(&self, ports: [(R, W); PORTS]) {
         let mut port = 0;
-        let wires = ports.map(|(reader, writer)| {
-            let number = port;
+        let links = ports.map(|(reader, writer)| {
+            let index = port;
             port += 1;
             async move {
-                join(
-                    self.read_from(number, reader),
-                    self.write_to(number, writer),
-                )
-                .await;
+                join(self.read_from(index, reader), self.write_to(index, writer)).await;
             }
         });
-        join_array(wires).await;
+        join_array(links).await;
     }
 
     /// Reads from a port forever.
@@ -95,7 +91,7 @@ impl<const PORTS: usize> Link<PORTS> {
                 // An overrun, a framing error: bytes are missing.
                 Err(_) => self.router.borrow_mut().note_gap(port),
                 Ok(0) => Timer::after(Duration::from_millis(10)).await,
-                Ok(len) => self.take(port, bytes.get(..len).unwrap_or_default()),
+                Ok(len) => self.on_bytes(port, bytes.get(..len).unwrap_or_default()),
             }
         }
     }
@@ -122,7 +118,7 @@ impl<const PORTS: usize> Link<PORTS> {
     }
 
     #[inline(never)]
-    fn take(&self, port: usize, bytes: &[u8]) {
+    fn on_bytes(&self, port: usize, bytes: &[u8]) {
         let now = Instant::now();
         let forwarded = self.counters().forwarded;
         for &byte in bytes {

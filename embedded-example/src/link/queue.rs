@@ -73,9 +73,9 @@ impl FrameQueue {
 #[derive(Debug)]
 pub(super) struct SendQueue {
     own: FrameQueue,
-    others: FrameQueue,
+    forwarded: FrameQueue,
     bulk: FrameQueue,
-    is_turn_of_others: bool,
+    is_forwarded_next: bool,
     dropped: u32,
 }
 
@@ -83,9 +83,9 @@ impl SendQueue {
     pub(super) const fn new() -> Self {
         Self {
             own: FrameQueue::new(),
-            others: FrameQueue::new(),
+            forwarded: FrameQueue::new(),
             bulk: FrameQueue::new(),
-            is_turn_of_others: false,
+            is_forwarded_next: false,
             dropped: 0,
         }
     }
@@ -95,19 +95,19 @@ impl SendQueue {
         let queue = match (frame.kind, is_own) {
             (Kind::Bulk, _) => &mut self.bulk,
             (Kind::Raft, true) => &mut self.own,
-            (Kind::Raft, false) => &mut self.others,
+            (Kind::Raft, false) => &mut self.forwarded,
         };
         self.dropped = self.dropped.wrapping_add(queue.push(frame));
     }
 
     /// Takes the next frame to send.
     pub(super) fn pop(&mut self) -> Option<Frame> {
-        let (first, second) = match self.is_turn_of_others {
-            true => (&mut self.others, &mut self.own),
-            false => (&mut self.own, &mut self.others),
+        let (first, second) = match self.is_forwarded_next {
+            true => (&mut self.forwarded, &mut self.own),
+            false => (&mut self.own, &mut self.forwarded),
         };
         if let Some(frame) = first.pop() {
-            self.is_turn_of_others = !self.is_turn_of_others;
+            self.is_forwarded_next = !self.is_forwarded_next;
             return Some(frame);
         }
         second.pop().or_else(|| self.bulk.pop())

@@ -7,7 +7,7 @@
 
 use embassy_time::{Duration, Instant};
 
-use super::dedup::Heard;
+use super::dedup::DedupWindow;
 use super::frame::{Frame, Kind, MAX_PAYLOAD};
 use super::queue::SendQueue;
 use super::{MAX_ADDRESS, Receiver};
@@ -54,14 +54,14 @@ impl Counters {
 /// The routing state for one node.
 #[derive(Debug, Clone, Copy)]
 struct Peer {
-    heard: Option<Heard>,
+    window: Option<DedupWindow>,
     /// Number of frames to this peer since the last flood. Always below `FLOOD_EVERY`.
     since_flood: u8,
 }
 
 impl Peer {
     const NEW: Self = Self {
-        heard: None,
+        window: None,
         since_flood: 0,
     };
 }
@@ -70,7 +70,8 @@ impl Peer {
 #[derive(Debug)]
 pub struct Router<const PORTS: usize> {
     own: u8,
-    number: u16,
+    /// The sequence number of the last frame that this node has sent.
+    seq: u16,
     queues: [SendQueue; PORTS],
     receivers: [Receiver; PORTS],
     peers: [Peer; TABLE],
@@ -84,7 +85,7 @@ impl<const PORTS: usize> Router<PORTS> {
     pub const fn new(own: u8, first_number: u16) -> Self {
         Self {
             own,
-            number: first_number,
+            seq: first_number,
             queues: [const { SendQueue::new() }; PORTS],
             receivers: [const { Receiver::new() }; PORTS],
             peers: [Peer::NEW; TABLE],
@@ -103,14 +104,14 @@ impl<const PORTS: usize> Router<PORTS> {
         if to == self.own || to > MAX_ADDRESS {
             return;
         }
-        self.number = self.number.wrapping_add(1);
+        self.seq = self.seq.wrapping_add(1);
         self.counters.sent = self.counters.sent.wrapping_add(1);
         let frame = Frame {
             to,
             from: self.own,
             hops_left: HOPS,
             kind,
-            number: self.number,
+            number: self.seq,
             payload,
         };
         let route = self.way_to(to, now);
@@ -124,7 +125,7 @@ impl<const PORTS: usize> Router<PORTS> {
     pub fn receive(&mut self, port: usize, byte: u8, now: Instant) -> Option<Frame> {
         let receiver = &mut self.receivers[port];
         let frame = receiver.push(byte)?;
-        self.pass(port, frame, now)
+        self.route_frame(port, frame, now)
     }
 
     /// Records that bytes were lost at a port.
@@ -151,22 +152,22 @@ impl<const PORTS: usize> Router<PORTS> {
     #[must_use]
     #[doc(alias = "route")]
     pub fn way_to(&self, address: u8, now: Instant) -> Option<usize> {
-        let Heard { port, at, .. } = self.peers.get(usize::from(address))?.heard?;
+        let DedupWindow { port, at, .. } = self.peers.get(usize::from(address))?.window?;
         (now.saturating_duration_since(at) < ROUTE_LIFE).then_some(usize::from(port))
     }
 
     /// Returns a frame that is for this node, and forwards a frame for another node.
-    fn pass(&mut self, port: usize, frame: Frame, now: Instant) -> Option<Frame> {
+    fn route_frame(&mut self, port: usize, frame: Frame, now: Instant) -> Option<Frame> {
         if frame.from == self.own || frame.from > MAX_ADDRESS || frame.to > MAX_ADDRESS {
             return None;
         }
-        let next = Heard::new(frame.number, port, now);
-        let heard = &mut self.peers[usize::from(frame.from)].heard;
-        let Some(both) = heard.map_or(Some(next), |it| it.followed_by(next)) else {
+        let next = DedupWindow::new(frame.number, port, now);
+        let window = &mut self.peers[usize::from(frame.from)].window;
+        let Some(merged) = window.map_or(Some(next), |it| it.followed_by(next)) else {
             self.counters.duplicates = self.counters.duplicates.wrapping_add(1);
             return None;
         };
-        *heard = Some(both);
+        *window = Some(merged);
         if frame.to == self.own {
             self.counters.received = self.counters.received.wrapping_add(1);
             return Some(frame);

@@ -64,13 +64,13 @@ pub struct Udp<'a, const NODES: usize> {
 struct Peer<'a> {
     id: u8,
     address: IpAddress,
-    heard: Cell<Option<Instant>>,
+    last_heard: Cell<Option<Instant>>,
     /// The socket that sends to this peer. It is closed, and so empty, while the peer is silent.
     socket: RefCell<UdpSocket<'a>>,
 }
 
 /// A peer that was not heard for this long may be off.
-const HEARD_LIFE: Duration = Duration::from_secs(1);
+const SILENCE: Duration = Duration::from_secs(1);
 
 /// Memory for the datagrams of a [`Udp`] with this number of nodes.
 #[derive(Debug)]
@@ -83,13 +83,13 @@ pub struct UdpBuffers<const NODES: usize> {
 /// Memory for a number of datagrams, which share the bytes.
 #[derive(Debug)]
 struct Queue<const DATAGRAMS: usize, const BYTES: usize> {
-    rows: [PacketMetadata; DATAGRAMS],
+    metadata: [PacketMetadata; DATAGRAMS],
     bytes: [u8; BYTES],
 }
 
 impl<const DATAGRAMS: usize, const BYTES: usize> Queue<DATAGRAMS, BYTES> {
     const NEW: Self = Self {
-        rows: [PacketMetadata::EMPTY; DATAGRAMS],
+        metadata: [PacketMetadata::EMPTY; DATAGRAMS],
         bytes: [0; BYTES],
     };
 }
@@ -131,9 +131,9 @@ impl<'a, const NODES: usize> Udp<'a, NODES> {
         } = buffers;
         let mut socket = UdpSocket::new(
             stack,
-            &mut received.rows,
+            &mut received.metadata,
             &mut received.bytes,
-            &mut broadcast.rows,
+            &mut broadcast.metadata,
             &mut broadcast.bytes,
         );
         // A new socket can be bound to any port but 0, which no node can use.
@@ -145,12 +145,12 @@ impl<'a, const NODES: usize> Udp<'a, NODES> {
         let peers = others.map(|((id, address), queue)| Peer {
             id,
             address: address.into(),
-            heard: Cell::new(None),
+            last_heard: Cell::new(None),
             socket: RefCell::new(UdpSocket::new(
                 stack,
                 &mut [],
                 &mut [],
-                &mut queue.rows,
+                &mut queue.metadata,
                 &mut queue.bytes,
             )),
         });
@@ -171,14 +171,16 @@ impl<'a, const NODES: usize> Udp<'a, NODES> {
         let frame = Frame::read(datagram)?;
         let is_sender = |peer: &&Peer<'_>| peer.id == frame.from && peer.address == sender;
         let peer = self.peers.iter().find(is_sender)?;
-        peer.heard.set(Some(Instant::now()));
+        peer.last_heard.set(Some(Instant::now()));
         (frame.to == self.own).then_some((frame.from, frame.payload))
     }
 }
 
 impl Peer<'_> {
     fn is_silent(&self) -> bool {
-        self.heard.get().is_none_or(|at| at.elapsed() > HEARD_LIFE)
+        self.last_heard
+            .get()
+            .is_none_or(|at| at.elapsed() > SILENCE)
     }
 
     /// Sends a unicast datagram. Returns whether the socket has accepted it.

@@ -12,9 +12,9 @@ use raftbare_service::driver::{self, Driver, Stop};
 
 use super::config::Config;
 use super::events::EventHandler;
-use super::pending::Waiting;
+use super::pending::PendingRequest;
 use crate::app::{Payload, Settings};
-use crate::board::{Board, FEED_MS, Feeder, Lamp, Light, now_ms};
+use crate::board::{Board, FEED_MS, Feeder, Led, Light, now_ms};
 use crate::console::{Console, MAX_VOTERS, Request, Usage};
 use crate::flash::{Done, Job, Jobs};
 use crate::link::{Frame, Kind, Link};
@@ -28,7 +28,7 @@ const OPENING: OpenError = OpenError::Store(StoreError::NotOpen);
 const FRAMES_PER_TURN: usize = 8;
 
 /// The voters of an initial cluster. Empty if the node joins an existing cluster.
-pub(super) type Founders = heapless::Vec<NodeId, MAX_VOTERS>;
+pub(super) type InitialCluster = heapless::Vec<NodeId, MAX_VOTERS>;
 
 /// The state of a running node.
 pub(super) struct EventLoop<'a, const PORTS: usize, B> {
@@ -44,11 +44,11 @@ pub(super) struct EventLoop<'a, const PORTS: usize, B> {
     /// Whether the store must be formatted.
     pub(super) must_format: bool,
     /// The cluster to bootstrap after the store is formatted.
-    pub(super) founders: Founders,
-    lamp: &'a Lamp<'a, B>,
+    pub(super) initial_cluster: InitialCluster,
+    led: &'a Led<'a, B>,
     pub(super) board: &'a B,
     /// The role, term and leader that the console has last reported.
-    shown: (Role, Term, Option<NodeId>),
+    reported: (Role, Term, Option<NodeId>),
 }
 
 impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
@@ -59,7 +59,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
         link: &'a Link<PORTS>,
         console: &'a Console,
         flash: &'a Jobs<Payload>,
-        lamp: &'a Lamp<'a, B>,
+        led: &'a Led<'a, B>,
         board: &'a B,
     ) -> Self {
         Self {
@@ -68,16 +68,16 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             handler: EventHandler {
                 link,
                 console,
-                waiting: Waiting::default(),
+                pending: PendingRequest::default(),
             },
             next_request: None,
             flash,
             is_busy: true,
             must_format: false,
-            founders: Founders::new(),
-            lamp,
+            initial_cluster: InitialCluster::new(),
+            led,
             board,
-            shown: (Role::Follower, Term::ZERO, None),
+            reported: (Role::Follower, Term::ZERO, None),
         }
     }
 
@@ -93,20 +93,20 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
                 request => self.handler.may_begin(request),
             };
             match self.next_request.take_if(may_begin) {
-                Some(request) => self.take_request(request),
-                None => self.take_inputs().await,
+                Some(request) => self.on_request(request),
+                None => self.handle_inputs().await,
             }
-            self.handler.tell_late(self.config.timing.answer_ms);
+            self.handler.fail_if_timed_out(self.config.timing.answer_ms);
             if let Err(stop) = self.turn(now_ms()) {
                 self.stop(stop);
             }
-            self.show();
+            self.report();
         }
     }
 
     /// Waits for an input, then drains the received frames: a heartbeat among them must be seen before the election
     /// timeout.
-    async fn take_inputs(&mut self) {
+    async fn handle_inputs(&mut self) {
         let (link, console, flash) = (self.handler.link, self.handler.console, self.flash);
         let is_free = self.next_request.is_none();
         let request = async {
@@ -117,8 +117,8 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
         };
         let wake_up = Timer::at(Instant::from_millis(self.deadline(now_ms())));
         match select4(flash.done(), link.receive(), request, wake_up).await {
-            Either4::First(done) => self.take_done(done),
-            Either4::Second(frame) => self.take_frame(&frame),
+            Either4::First(done) => self.on_flash_done(done),
+            Either4::Second(frame) => self.on_frame(&frame),
             Either4::Third(request) => self.next_request = Some(request),
             Either4::Fourth(()) => {}
         }
@@ -126,7 +126,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             let Poll::Ready(frame) = poll_once(link.receive()) else {
                 return;
             };
-            self.take_frame(&frame);
+            self.on_frame(&frame);
         }
     }
 
@@ -137,7 +137,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             .min(now_ms.saturating_add(FEED_MS))
     }
 
-    fn take_frame(&mut self, frame: &Frame) {
+    fn on_frame(&mut self, frame: &Frame) {
         if let Ok(driver) = &mut self.driver {
             // Invalid envelopes are dropped.
             let _ = driver.replica_mut().receive(&frame.payload);
@@ -145,7 +145,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
     }
 
     /// Handles the result of a flash job.
-    fn take_done(&mut self, done: Done<Payload>) {
+    fn on_flash_done(&mut self, done: Done<Payload>) {
         self.is_busy = false;
         let done = match done {
             Done::Opened(stored) => return self.start(stored.map(|(stored, _)| stored)),
@@ -161,7 +161,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
                 driver::Done::Failed(batch)
             }
             Done::Saved(new, saved) => {
-                self.handler.answer_snapshot(saved.is_ok());
+                self.handler.complete_snapshot(saved.is_ok());
                 match saved {
                     Ok(()) => driver::Done::Saved(new),
                     Err(_) => driver::Done::NotSaved(new),
@@ -182,16 +182,16 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             let restarted = Driver::restart(id, Settings::new(), options, stored, now_ms());
             restarted.map_err(OpenError::Stored)
         });
-        self.handler.waiting.clear();
+        self.handler.pending.clear();
         let console = self.handler.console;
         match &mut self.driver {
             Ok(driver) => {
                 let node = driver.replica().node();
                 let (term, last) = (node.current_term(), node.log().last_position());
                 console.say(format_args!("* node {id} starts in term {term} at {last}"));
-                if !self.founders.is_empty() {
-                    driver.replica_mut().create_cluster(&self.founders);
-                    self.founders.clear();
+                if !self.initial_cluster.is_empty() {
+                    driver.replica_mut().create_cluster(&self.initial_cluster);
+                    self.initial_cluster.clear();
                 }
             }
             Err(error) => console.say(format_args!("* node {id} has no store: {error}")),
@@ -209,9 +209,9 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             return Ok(());
         };
         driver.begin_turn(now_ms)?;
-        driver.outputs(now_ms, |event| self.handler.take(event))?;
+        driver.outputs(now_ms, |event| self.handler.on_event(event))?;
         if driver.is_current() {
-            self.handler.answer_read(driver.state());
+            self.handler.complete_read(driver.state());
         }
         if !self.is_busy
             && let Some(job) = driver.next_job()
@@ -231,20 +231,20 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
     }
 
     /// Updates the LED, and reports a new role, term or leader at the console.
-    fn show(&mut self) {
+    fn report(&mut self) {
         let Ok(driver) = &self.driver else {
-            self.lamp.set(Light::NoStore);
+            self.led.set(Light::NoStore);
             return;
         };
         let (replica, node) = (driver.replica(), driver.replica().node());
-        self.lamp.set(match node.role() {
+        self.led.set(match node.role() {
             _ if replica.is_stopped() => Light::Stopped,
             Role::Follower => Light::Follower,
             Role::Candidate => Light::Candidate,
             Role::Leader => Light::Leader,
         });
         let now = (node.role(), node.current_term(), node.leader_id());
-        if core::mem::replace(&mut self.shown, now) == now {
+        if core::mem::replace(&mut self.reported, now) == now {
             return;
         }
         let console = self.handler.console;

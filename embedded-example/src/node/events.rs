@@ -6,7 +6,7 @@ use raftbare::replica::Ticket;
 use raftbare::{ClusterConfig, LogPosition, NodeId};
 use raftbare_service::driver::Event;
 
-use super::pending::{Waiting, Wish};
+use super::pending::{Awaited, PendingRequest};
 use crate::app::{Command, Outcome, Payload, Settings};
 use crate::console::{Console, Request, Usage};
 use crate::link::{Kind, Link, payload};
@@ -16,11 +16,11 @@ use crate::options::address;
 pub(super) struct EventHandler<'a, const PORTS: usize> {
     pub(super) link: &'a Link<PORTS>,
     pub(super) console: &'a Console,
-    pub(super) waiting: Waiting,
+    pub(super) pending: PendingRequest,
 }
 
 impl<const PORTS: usize> EventHandler<'_, PORTS> {
-    pub(super) fn take(&mut self, event: Event<'_, Settings, Payload>) {
+    pub(super) fn on_event(&mut self, event: Event<'_, Settings, Payload>) {
         match event {
             Event::Send(to, envelope) => {
                 let bytes = payload(|output| envelope.encode(output));
@@ -31,24 +31,25 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
                 ticket,
                 outcome: (command, outcome),
                 ..
-            } => self.note_command(position, &command, outcome, ticket),
+            } => self.on_applied(position, &command, outcome, ticket),
             Event::ConfigCommitted {
                 position,
                 config,
                 ticket,
-            } => self.note_config(position, &config, ticket),
+            } => self.on_config_committed(position, &config, ticket),
             Event::Rejected(ticket) => {
                 let text = format_args!("another leader has taken over: try again there");
-                self.answer_error(ticket, text);
+                self.fail(ticket, text);
             }
             Event::Unknown(ticket) => {
                 let text = format_args!("outcome unknown: check with `get`");
-                self.answer_error(ticket, text);
+                self.fail(ticket, text);
             }
-            Event::ReadReady(ticket) => self.waiting.note_ready(ticket),
+            Event::ReadReady(ticket) => self.pending.confirm_read(ticket),
             Event::ReadLost(ticket) => {
-                let is_it = |wish: &Wish| matches!(wish, Wish::Read(it, _) if *it == ticket);
-                if self.waiting.take(is_it).is_some() {
+                let matches =
+                    |awaited: &Awaited| matches!(awaited, Awaited::Read(it, _) if *it == ticket);
+                if self.pending.take(matches).is_some() {
                     self.error(format_args!("no longer the leader: try again"));
                 }
             }
@@ -57,7 +58,7 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
 
     /// Returns whether a request may begin now. Local requests are served even while another request is pending.
     pub(super) fn may_begin(&self, request: &Result<Request, Usage>) -> bool {
-        self.waiting.is_empty()
+        self.pending.is_empty()
             || matches!(
                 request,
                 Ok(Request::Help | Request::Status | Request::Peers | Request::Echo(_))
@@ -75,9 +76,11 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
     }
 
     /// Completes a confirmed read. Precondition: `settings` is current.
-    pub(super) fn answer_read(&mut self, settings: &Settings) {
-        let read = self.waiting.take(|wish| matches!(wish, Wish::Answer(_)));
-        let Some((Wish::Answer(key), ms)) = read else {
+    pub(super) fn complete_read(&mut self, settings: &Settings) {
+        let read = self
+            .pending
+            .take(|awaited| matches!(awaited, Awaited::CurrentState(_)));
+        let Some((Awaited::CurrentState(key), ms)) = read else {
             return;
         };
         match settings.get(&key) {
@@ -87,8 +90,8 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
     }
 
     /// Completes a pending `snapshot` request.
-    pub(super) fn answer_snapshot(&mut self, is_stored: bool) {
-        match self.waiting.take(|wish| *wish == Wish::Snapshot) {
+    pub(super) fn complete_snapshot(&mut self, is_stored: bool) {
+        match self.pending.take(|awaited| *awaited == Awaited::Snapshot) {
             None => {}
             Some((_, ms)) if is_stored => self.ok(format_args!("it is stored in {ms} ms")),
             Some(_) => self.error(format_args!("it is not stored: try again")),
@@ -96,10 +99,10 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
     }
 
     /// Fails the pending request if it has waited for `ms` milliseconds.
-    pub(super) fn tell_late(&mut self, ms: u64) {
-        match self.waiting.take_late(ms) {
+    pub(super) fn fail_if_timed_out(&mut self, ms: u64) {
+        match self.pending.take_timed_out(ms) {
             None => {}
-            Some((Wish::Read(..) | Wish::Answer(_), ms)) => self.error(format_args!(
+            Some((Awaited::Read(..) | Awaited::CurrentState(_), ms)) => self.error(format_args!(
                 "no majority has answered within {ms} ms: see `peers`"
             )),
             Some((_, ms)) => self.error(format_args!(
@@ -108,7 +111,7 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
         }
     }
 
-    fn note_command(
+    fn on_applied(
         &mut self,
         position: LogPosition,
         command: &[u8],
@@ -119,13 +122,13 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
             Some(command) => self.console.say(format_args!("* {position} {command}")),
             None => self.console.say(format_args!("* {position} unknown")),
         }
-        let wish = ticket.and_then(|ticket| self.waiting.take_ticket(ticket));
-        if let Some((_, ms)) = wish {
+        let awaited = ticket.and_then(|ticket| self.pending.take_ticket(ticket));
+        if let Some((_, ms)) = awaited {
             self.ok(format_args!("{outcome} at {position} in {ms} ms"));
         }
     }
 
-    fn note_config(
+    fn on_config_committed(
         &mut self,
         position: LogPosition,
         config: &ClusterConfig,
@@ -135,13 +138,13 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
         if config.is_joint_consensus() {
             return;
         }
-        let wish = self.waiting.take(|wish| match wish {
-            Wish::Add(it, _) => Some(*it) == ticket,
-            Wish::Remove(it) => it.position().index < position.index,
+        let awaited = self.pending.take(|awaited| match awaited {
+            Awaited::Add(it, _) => Some(*it) == ticket,
+            Awaited::Remove(it) => it.position().index < position.index,
             _ => false,
         });
-        match wish {
-            Some((Wish::Add(_, id), ms)) if !config.voters.contains(&id) => {
+        match awaited {
+            Some((Awaited::Add(_, id), ms)) if !config.voters.contains(&id) => {
                 self.error(format_args!(
                     "node {id} has not answered within {ms} ms: check its power and its wires, and `format` it there if \
                      it is new"
@@ -152,8 +155,8 @@ impl<const PORTS: usize> EventHandler<'_, PORTS> {
         }
     }
 
-    fn answer_error(&mut self, ticket: Ticket, text: fmt::Arguments<'_>) {
-        if self.waiting.take_ticket(ticket).is_some() {
+    fn fail(&mut self, ticket: Ticket, text: fmt::Arguments<'_>) {
+        if self.pending.take_ticket(ticket).is_some() {
             self.error(text);
         }
     }

@@ -8,7 +8,7 @@ use crate::app::Key;
 
 /// The event that a request is waiting for.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Wish {
+pub(super) enum Awaited {
     /// A command is applied.
     Command(Ticket),
     /// A node becomes a voter, or the leader gives up on it.
@@ -18,54 +18,54 @@ pub(super) enum Wish {
     /// The leader confirms a linearizable read.
     Read(ReadTicket, Key),
     /// The read is confirmed, and can be served as soon as the state is current.
-    Answer(Key),
+    CurrentState(Key),
     /// The snapshot is stored.
     Snapshot,
 }
 
 /// What the pending request waits for, and when it began.
 #[derive(Debug, Default)]
-pub(super) struct Waiting(Option<(Wish, Instant)>);
+pub(super) struct PendingRequest(Option<(Awaited, Instant)>);
 
-impl Waiting {
+impl PendingRequest {
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_none()
     }
 
     /// Precondition: no request is pending.
-    pub(super) fn begin(&mut self, wish: Wish) {
-        self.0 = Some((wish, Instant::now()));
+    pub(super) fn begin(&mut self, awaited: Awaited) {
+        self.0 = Some((awaited, Instant::now()));
     }
 
     /// Takes the pending request if it matches. Also returns how many milliseconds it has waited.
-    pub(super) fn take(&mut self, is_it: impl Fn(&Wish) -> bool) -> Option<(Wish, u64)> {
-        let (wish, since) = self.0.take_if(|(wish, _)| is_it(wish))?;
-        Some((wish, since.elapsed().as_millis()))
+    pub(super) fn take(&mut self, matches: impl Fn(&Awaited) -> bool) -> Option<(Awaited, u64)> {
+        let (awaited, since) = self.0.take_if(|(awaited, _)| matches(awaited))?;
+        Some((awaited, since.elapsed().as_millis()))
     }
 
     /// Takes the pending request if it has this ticket.
-    pub(super) fn take_ticket(&mut self, ticket: Ticket) -> Option<(Wish, u64)> {
-        self.take(|wish| match wish {
-            Wish::Command(it) | Wish::Add(it, _) | Wish::Remove(it) => *it == ticket,
+    pub(super) fn take_ticket(&mut self, ticket: Ticket) -> Option<(Awaited, u64)> {
+        self.take(|awaited| match awaited {
+            Awaited::Command(it) | Awaited::Add(it, _) | Awaited::Remove(it) => *it == ticket,
             _ => false,
         })
     }
 
     /// Records that the leader has confirmed this read.
-    pub(super) fn note_ready(&mut self, ticket: ReadTicket) {
-        if let Some((wish, _)) = &mut self.0
-            && let Wish::Read(it, key) = wish
+    pub(super) fn confirm_read(&mut self, ticket: ReadTicket) {
+        if let Some((awaited, _)) = &mut self.0
+            && let Awaited::Read(it, key) = awaited
             && *it == ticket
         {
-            *wish = Wish::Answer(core::mem::take(key));
+            *awaited = Awaited::CurrentState(core::mem::take(key));
         }
     }
 
     /// Takes the pending request if it has waited for `ms` milliseconds. An `add` is exempt: the leader times it out.
-    pub(super) fn take_late(&mut self, ms: u64) -> Option<(Wish, u64)> {
+    pub(super) fn take_timed_out(&mut self, ms: u64) -> Option<(Awaited, u64)> {
         let (_, since) = self.0.as_ref()?;
         let is_late = since.elapsed().as_millis() >= ms;
-        self.take(|wish| is_late && !matches!(wish, Wish::Add(..)))
+        self.take(|awaited| is_late && !matches!(awaited, Awaited::Add(..)))
     }
 
     pub(super) fn clear(&mut self) {

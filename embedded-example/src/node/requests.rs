@@ -5,7 +5,7 @@ use raftbare::{ClusterConfig, NodeId};
 use raftbare_service::driver::Driver;
 
 use super::event_loop::EventLoop;
-use super::pending::Wish;
+use super::pending::Awaited;
 use crate::app::{Command, Payload};
 use crate::board::Board;
 use crate::console::{HELP, Request, Usage};
@@ -13,23 +13,23 @@ use crate::options::HEAP_RESERVE;
 use crate::store::OpenError;
 
 impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
-    pub(super) fn take_request(&mut self, request: Result<Request, Usage>) {
+    pub(super) fn on_request(&mut self, request: Result<Request, Usage>) {
         let request = match request {
             Ok(request) => request,
             Err(usage) => return self.handler.error(format_args!("{usage}")),
         };
         match request {
             Request::Help => self.handler.ok(format_args!("{HELP}")),
-            Request::Status => self.say_status(),
+            Request::Status => self.print_status(),
             Request::Format { is_certain, voters } => self.format(is_certain, &voters),
             Request::Echo(is_on) => {
                 self.handler.console.set_echo(is_on);
                 let state = if is_on { "on" } else { "off" };
                 self.handler.ok(format_args!("echo {state}"));
             }
-            Request::Peers => self.say_peers(),
+            Request::Peers => self.print_peers(),
             Request::Snapshot => self.snapshot(),
-            Request::Get(key) => self.begin(|replica| Ok(Wish::Read(replica.read()?, key))),
+            Request::Get(key) => self.begin(|replica| Ok(Awaited::Read(replica.read()?, key))),
             Request::Put { key, value } => self.propose(Command::Put {
                 key: &key,
                 value: &value,
@@ -41,10 +41,10 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
     }
 
     /// Submits a request to the replica, and records it as pending. If the replica refuses, responds with the reason.
-    fn begin(&mut self, ask: impl FnOnce(&mut Replica<Payload>) -> Result<Wish, Refusal>) {
+    fn begin(&mut self, submit: impl FnOnce(&mut Replica<Payload>) -> Result<Awaited, Refusal>) {
         match &mut self.driver {
-            Ok(driver) => match ask(driver.replica_mut()) {
-                Ok(wish) => self.handler.waiting.begin(wish),
+            Ok(driver) => match submit(driver.replica_mut()) {
+                Ok(awaited) => self.handler.pending.begin(awaited),
                 Err(refusal) => self.handler.error(format_args!("{refusal}")),
             },
             Err(error) => self.handler.error(format_args!("{error}")),
@@ -60,7 +60,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         let payload = command.encode().unwrap_or_default();
         self.begin(|replica| {
             let proposed = replica.propose(payload);
-            proposed.map(Wish::Command).map_err(|it| it.reason)
+            proposed.map(Awaited::Command).map_err(|it| it.reason)
         });
     }
 
@@ -82,18 +82,18 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         }
         self.begin(|replica| {
             if is_added {
-                return Ok(Wish::Add(replica.add_member(id)?, id));
+                return Ok(Awaited::Add(replica.add_member(id)?, id));
             }
             // `remove_member` does not let a leader remove itself.
             let next: ClusterConfig = replica.node().config().to_joint_consensus(&[], &[id]);
-            replica.propose_config(next).map(Wish::Remove)
+            replica.propose_config(next).map(Awaited::Remove)
         });
     }
 
     fn snapshot(&mut self) {
         match self.driver.as_mut().map(Driver::save_soon) {
             Err(error) => self.handler.error(format_args!("{error}")),
-            Ok(true) => self.handler.waiting.begin(Wish::Snapshot),
+            Ok(true) => self.handler.pending.begin(Awaited::Snapshot),
             Ok(false) => self
                 .handler
                 .error(format_args!("nothing was applied since the last one")),
@@ -110,7 +110,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
             ));
         }
         let ids = voters.iter().map(|&id| NodeId::new(u64::from(id)));
-        self.founders = ids.collect();
+        self.initial_cluster = ids.collect();
         self.must_format = true;
         self.handler.ok(format_args!("formatting"));
     }

@@ -14,7 +14,7 @@ use crate::exclusion::{self, is_excluded};
 use crate::options::address;
 
 impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
-    pub(super) fn say_status(&self) {
+    pub(super) fn print_status(&self) {
         let now = Instant::now().as_millis();
         let frames = self.handler.link.counters();
         let (heap, stack) = (self.board.heap_free(), self.board.stack_free());
@@ -53,7 +53,7 @@ impl<const PORTS: usize, B: Board> EventLoop<'_, PORTS, B> {
         }
     }
 
-    pub(super) fn say_peers(&self) {
+    pub(super) fn print_peers(&self) {
         match &self.driver {
             Err(error) => self.handler.error(format_args!("{error}")),
             Ok(driver) => {

@@ -9,7 +9,7 @@ use raftbare_service::StateMachine;
 use raftbare_service::driver::ReplicatedState;
 use raftbare_service::engine::{Judge, Replicated, Trial, Veto};
 
-use super::panics::noted;
+use super::panics::with_note;
 use super::status::Usage;
 use crate::board::{Board, now_ms};
 use crate::note::{Command, Note};
@@ -31,14 +31,14 @@ const BAN_MS: u64 = 60_000;
 
 /// The most bytes of a state, and of a whole snapshot, that a store can hold.
 #[derive(Clone, Copy)]
-pub(super) struct Room {
+pub(super) struct Capacity {
     pub(super) state: usize,
     pub(super) snapshot: usize,
 }
 
-pub(super) struct Limits<'a, B> {
+pub(super) struct AdmissionControl<'a, B> {
     board: &'a B,
-    room: Room,
+    capacity: Capacity,
     /// Number of log entries that triggers compaction.
     full_log: usize,
     /// The index of the entry or snapshot at which the board has panicked. Until the state is past that index, there
@@ -54,11 +54,11 @@ pub(super) struct Limits<'a, B> {
     pub(super) is_watched: bool,
 }
 
-impl<'a, B: Board> Limits<'a, B> {
-    pub(super) fn new(board: &'a B, room: Room, full_log: u64) -> Self {
+impl<'a, B: Board> AdmissionControl<'a, B> {
+    pub(super) fn new(board: &'a B, capacity: Capacity, full_log: u64) -> Self {
         Self {
             board,
-            room,
+            capacity,
             full_log: full_log as usize,
             avoided: None,
             banned: None,
@@ -75,7 +75,7 @@ impl<'a, B: Board> Limits<'a, B> {
     fn copy<M: StateMachine>(&self, state: &Replicated<M>) -> Option<Replicated<M>> {
         let len = self.avoided.is_none().then(|| state.state_len());
         let len = len.filter(|&len| len <= self.max_copy)?;
-        noted::<B, _>(&Note::copy(len), || state.duplicate())
+        with_note::<B, _>(&Note::copy(len), || state.duplicate())
     }
 
     /// Measures a state. Only a copy can show how much of the heap it takes.
@@ -112,8 +112,8 @@ impl<'a, B: Board> Limits<'a, B> {
         // its copy from another. Then a collection in the copy grows, and briefly holds both its old and its new
         // allocation.
         let (resident, snapshot) = (1 + usize::from(self.is_watched), head.len() + bytes);
-        let passing = snapshot + present + snapshot.max(2 * growth);
-        let heap_bytes = resident * present + growth + passing.max(HEAP_RESERVE - FRAMES);
+        let transient = snapshot + present + snapshot.max(2 * growth);
+        let heap_bytes = resident * present + growth + transient.max(HEAP_RESERVE - FRAMES);
         let entries = replica.node().log().entries().iter_with_positions();
         let log: usize = entries
             .filter_map(|it| replica.payload(it.0))
@@ -123,30 +123,30 @@ impl<'a, B: Board> Limits<'a, B> {
         Usage {
             bytes,
             max_bytes: self
-                .room
+                .capacity
                 .state
-                .min(self.room.snapshot.saturating_sub(head.len())),
+                .min(self.capacity.snapshot.saturating_sub(head.len())),
             heap_bytes,
             max_heap_bytes: unused.saturating_sub(self.full_log * ENTRY + FRAMES),
         }
     }
 
     /// Returns whether a command makes the state grow beyond a limit, or `None` if the dry run is not possible.
-    fn overflows<M: StateMachine>(&self, trial: &Trial<'_, M, Payload>) -> Option<bool> {
+    fn overflows<M: StateMachine>(&self, proposal: &Trial<'_, M, Payload>) -> Option<bool> {
         let free = self.board.heap_free();
         let taken = || free.saturating_sub(self.board.heap_free());
-        let own = Note::trial(trial.command);
-        let mut copy = noted::<B, _>(&own, || self.copy(trial.state))?;
+        let own = Note::dry_run(proposal.command);
+        let mut copy = with_note::<B, _>(&own, || self.copy(proposal.state))?;
         let present = taken();
-        for (index, entry) in trial.pending() {
-            noted::<B, _>(&Note::state(index), || copy.apply(index, entry)).ok()?;
+        for (index, entry) in proposal.pending() {
+            with_note::<B, _>(&Note::state(index), || copy.apply(index, entry)).ok()?;
         }
-        noted::<B, _>(&own, || {
+        with_note::<B, _>(&own, || {
             let before = copy.state_len();
-            copy.apply(trial.index(), &trial.entry()).ok()?;
+            copy.apply(proposal.index(), &proposal.entry()).ok()?;
             let usage = self.usage(
                 &copy,
-                trial.replica,
+                proposal.replica,
                 free,
                 [present, taken().saturating_sub(present)],
             );
@@ -155,13 +155,13 @@ impl<'a, B: Board> Limits<'a, B> {
     }
 }
 
-impl<M: StateMachine, B: Board> Judge<M, Payload> for Limits<'_, B> {
+impl<M: StateMachine, B: Board> Judge<M, Payload> for AdmissionControl<'_, B> {
     #[inline(never)]
-    fn judge(&mut self, trial: &Trial<'_, M, Payload>) -> Result<(), Veto> {
-        if self.is_banned(trial.command) {
+    fn judge(&mut self, proposal: &Trial<'_, M, Payload>) -> Result<(), Veto> {
+        if self.is_banned(proposal.command) {
             return Err(Veto::Panics);
         }
-        match self.overflows(trial) {
+        match self.overflows(proposal) {
             Some(true) => Err(Veto::Full),
             _ => Ok(()),
         }

@@ -16,14 +16,14 @@ use crate::link::{Kind, MAX_PAYLOAD, Network};
 const TAG: u8 = 0x47;
 
 /// The bit of the second byte that marks a request.
-const QUESTION: u8 = 0x80;
+const REQUEST: u8 = 0x80;
 
 /// The interval between probes.
-const PAUSE: Duration = Duration::from_millis(100);
+const PROBE_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How far a node is in the bootstrap. The discriminants are sent in probes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum BootstrapState {
     /// The node's flash is empty.
     Blank = 0,
     /// The node has a store, and its log is empty.
@@ -31,24 +31,24 @@ pub(super) enum Standing {
     /// The node has entries in its log.
     Member = 2,
     /// Like `Member`, and the receiver of the probe is not a member and never was.
-    Stranger = 3,
+    NeverMember = 3,
 }
 
 /// The bootstrap message, both request and response: the sender's state and configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Card {
-    pub(super) standing: Standing,
+pub(super) struct Probe {
+    pub(super) state: BootstrapState,
     /// The sender's initial cluster, with one bit per node ID.
-    pub(super) first_nodes: u16,
+    pub(super) initial_cluster: u16,
     /// Whether the receiver must respond with a probe of its own.
-    pub(super) is_question: bool,
+    pub(super) is_request: bool,
 }
 
-impl Card {
+impl Probe {
     pub(super) fn send(self, to: u8, network: &impl Network) {
-        let question = if self.is_question { QUESTION } else { 0 };
-        let [low, high] = self.first_nodes.to_le_bytes();
-        let bytes = [TAG, self.standing as u8 | question, low, high];
+        let request = if self.is_request { REQUEST } else { 0 };
+        let [low, high] = self.initial_cluster.to_le_bytes();
+        let bytes = [TAG, self.state as u8 | request, low, high];
         let payload = heapless::Vec::<u8, MAX_PAYLOAD>::from_slice(&bytes);
         network.send(to, Kind::Raft, payload.unwrap_or_default());
     }
@@ -58,46 +58,46 @@ impl Card {
         let &[TAG, second, low, high] = bytes else {
             return None;
         };
-        let standing = match second & !QUESTION {
-            0 => Standing::Blank,
-            1 => Standing::New,
-            2 => Standing::Member,
-            3 => Standing::Stranger,
+        let state = match second & !REQUEST {
+            0 => BootstrapState::Blank,
+            1 => BootstrapState::New,
+            2 => BootstrapState::Member,
+            3 => BootstrapState::NeverMember,
             _ => return None,
         };
         Some(Self {
-            standing,
-            first_nodes: u16::from_le_bytes([low, high]),
-            is_question: second & QUESTION != 0,
+            state,
+            initial_cluster: u16::from_le_bytes([low, high]),
+            is_request: second & REQUEST != 0,
         })
     }
 }
 
 /// Probes the other nodes of the initial cluster until all of them have reached this node's state.
 #[derive(Debug)]
-pub(super) struct RollCall {
-    own: Card,
+pub(super) struct Bootstrap {
+    own: Probe,
     /// The initial nodes that are not known to be ready, with one bit per node ID. A joining node needs a response from
     /// only one.
     missing: u16,
     /// When to send the next probes.
     pub(super) next: Instant,
     /// Whether this node is outside the initial cluster.
-    is_later: bool,
+    is_joining: bool,
 }
 
-impl RollCall {
-    pub(super) fn new(id: u8, first_nodes: u16, standing: Standing) -> Self {
+impl Bootstrap {
+    pub(super) fn new(id: u8, initial_cluster: u16, state: BootstrapState) -> Self {
         let own = bit(id).unwrap_or(0);
         Self {
-            own: Card {
-                standing,
-                first_nodes,
-                is_question: true,
+            own: Probe {
+                state,
+                initial_cluster,
+                is_request: true,
             },
-            missing: first_nodes & !own,
+            missing: initial_cluster & !own,
             next: Instant::now(),
-            is_later: first_nodes & own == 0,
+            is_joining: initial_cluster & own == 0,
         }
     }
 
@@ -106,22 +106,22 @@ impl RollCall {
     }
 
     /// Probes the missing nodes, if the interval has passed.
-    pub(super) fn ask(&mut self, network: &impl Network) {
+    pub(super) fn send_probes(&mut self, network: &impl Network) {
         let now = Instant::now();
         // The event loop wakes up at whole milliseconds.
         if now.as_millis() < self.next.as_millis() {
             return;
         }
-        self.next = now + PAUSE;
-        nodes(self.missing).for_each(|id| self.own.send(id, network));
+        self.next = now + PROBE_INTERVAL;
+        node_ids(self.missing).for_each(|id| self.own.send(id, network));
     }
 
     /// Responds to a probe, if it is a request.
-    pub(super) fn answer(&self, to: u8, card: Card, network: &impl Network) {
-        if card.is_question {
-            let is_question = false;
-            Card {
-                is_question,
+    pub(super) fn respond(&self, to: u8, probe: Probe, network: &impl Network) {
+        if probe.is_request {
+            let is_request = false;
+            Probe {
+                is_request,
                 ..self.own
             }
             .send(to, network);
@@ -129,21 +129,22 @@ impl RollCall {
     }
 
     /// Handles the probe of another node. Fails if this node may have lost its data, or if the initial clusters differ.
-    pub(super) fn note(&mut self, from: u8, card: Card) -> Result<(), Stop> {
-        match (self.own.standing, card.standing) {
-            (Standing::Blank, Standing::Member) => return Err(Stop::Forgotten(from)),
-            (Standing::Blank, Standing::Stranger) => {
+    pub(super) fn on_probe(&mut self, from: u8, probe: Probe) -> Result<(), Stop> {
+        match (self.own.state, probe.state) {
+            (BootstrapState::Blank, BootstrapState::Member) => return Err(Stop::Forgotten(from)),
+            (BootstrapState::Blank, BootstrapState::NeverMember) => {
                 self.missing = 0;
                 return Ok(());
             }
-            (_, Standing::Member | Standing::Stranger) => return Ok(()),
+            (_, BootstrapState::Member | BootstrapState::NeverMember) => return Ok(()),
             _ => {}
         }
-        if card.first_nodes != self.own.first_nodes {
+        if probe.initial_cluster != self.own.initial_cluster {
             return Err(Stop::OtherFirstNodes(from));
         }
-        let is_ready = self.own.standing == Standing::Blank || card.standing == Standing::New;
-        if is_ready && !self.is_later {
+        let is_ready =
+            self.own.state == BootstrapState::Blank || probe.state == BootstrapState::New;
+        if is_ready && !self.is_joining {
             self.missing &= !bit(from).unwrap_or(0);
         }
         Ok(())
@@ -151,6 +152,6 @@ impl RollCall {
 }
 
 /// Returns the node IDs in a bit set, in ascending order.
-pub(super) fn nodes(bits: u16) -> impl Iterator<Item = u8> {
+pub(super) fn node_ids(bits: u16) -> impl Iterator<Item = u8> {
     (0..16).filter(move |id| bits & 1 << id != 0)
 }

@@ -29,18 +29,18 @@ pub(super) enum Call<M> {
     /// A linearizable read.
     Read(Box<Read<M>>),
     /// A stale read of the local state.
-    Peek(Box<Read<M>>),
+    StaleRead(Box<Read<M>>),
 }
 
 /// The type-erased result of a read.
-pub(super) type Part = Box<dyn Any + Send>;
-pub(super) type Read<M> = dyn FnOnce(&M) -> Part + Send;
+pub(super) type ReadResult = Box<dyn Any + Send>;
+pub(super) type Read<M> = dyn FnOnce(&M) -> ReadResult + Send;
 
 /// The response to a call.
-pub(super) enum Answer {
+pub(super) enum Response {
     /// The encoded answer of the state machine; empty after a membership change.
     Written(Vec<u8>),
-    Read(Part),
+    Read(ReadResult),
 }
 
 /// Identifies a call.
@@ -50,117 +50,117 @@ pub(super) struct CallId(u32);
 /// The calls of all tasks to one node.
 pub(super) struct Calls<M> {
     /// Backpressure: a call holds one permit for as long as it has a slot in `pending`.
-    places: FairSemaphore<CriticalSectionRawMutex, MAX_CALLS>,
+    permits: FairSemaphore<CriticalSectionRawMutex, MAX_CALLS>,
     /// Calls that the node has not taken yet.
-    begun: Channel<CriticalSectionRawMutex, (CallId, Call<M>), MAX_CALLS>,
-    waiting: Waiting,
+    submitted: Channel<CriticalSectionRawMutex, (CallId, Call<M>), MAX_CALLS>,
+    pending: PendingCalls,
 }
 
 impl<M> Calls<M> {
     pub(super) const fn new() -> Self {
         Self {
-            places: FairSemaphore::new(MAX_CALLS),
-            begun: Channel::new(),
-            waiting: Waiting(Mutex::new(RefCell::new(Rows {
+            permits: FairSemaphore::new(MAX_CALLS),
+            submitted: Channel::new(),
+            pending: PendingCalls(Mutex::new(RefCell::new(Slots {
                 last: CallId(0),
-                rows: heapless::Vec::new(),
+                slots: heapless::Vec::new(),
             }))),
         }
     }
 
     /// Submits a call, and waits for its response until the deadline `end`.
-    pub(super) async fn call(&self, call: Call<M>, end: Instant) -> Result<Answer, Error> {
-        let place = with_deadline(end, self.places.acquire(1)).await;
-        let Ok(Ok(_place)) = place else {
+    pub(super) async fn call(&self, call: Call<M>, end: Instant) -> Result<Response, Error> {
+        let permit = with_deadline(end, self.permits.acquire(1)).await;
+        let Ok(Ok(_permit)) = permit else {
             return Err(Error::Busy);
         };
-        let answer = async {
-            let row = self.waiting.add();
-            self.begun.send((row.id, call)).await;
-            poll_fn(|context| row.poll(context)).await
+        let response = async {
+            let slot = self.pending.add();
+            self.submitted.send((slot.id, call)).await;
+            poll_fn(|context| slot.poll(context)).await
         };
-        with_deadline(end, answer)
+        with_deadline(end, response)
             .await
             .unwrap_or(Err(Error::TimedOut))
     }
 
     /// Waits for the next call.
     pub(super) async fn next(&self) -> (CallId, Call<M>) {
-        self.begun.receive().await
+        self.submitted.receive().await
     }
 
     /// Completes a call. Does nothing if the caller no longer waits.
-    pub(super) fn end(&self, id: CallId, answer: Result<Answer, Error>) {
-        self.waiting.0.lock(|rows| {
-            let mut rows = rows.borrow_mut();
-            if let Some(row) = rows.rows.iter_mut().find(|row| row.id == id) {
-                row.answer = Some(answer);
-                row.waker.take().into_iter().for_each(Waker::wake);
+    pub(super) fn complete(&self, id: CallId, response: Result<Response, Error>) {
+        self.pending.0.lock(|slots| {
+            let mut slots = slots.borrow_mut();
+            if let Some(slot) = slots.slots.iter_mut().find(|slot| slot.id == id) {
+                slot.response = Some(response);
+                slot.waker.take().into_iter().for_each(Waker::wake);
             }
         });
     }
 
     /// Fails all calls that have no response yet.
-    pub(super) fn end_all(&self, error: Error) {
-        self.waiting.0.lock(|rows| {
-            for row in &mut rows.borrow_mut().rows {
-                row.answer.get_or_insert(Err(error));
-                row.waker.take().into_iter().for_each(Waker::wake);
+    pub(super) fn fail_all(&self, error: Error) {
+        self.pending.0.lock(|slots| {
+            for slot in &mut slots.borrow_mut().slots {
+                slot.response.get_or_insert(Err(error));
+                slot.waker.take().into_iter().for_each(Waker::wake);
             }
         });
     }
 }
 
 /// The calls that wait for their responses.
-struct Waiting(Mutex<CriticalSectionRawMutex, RefCell<Rows>>);
+struct PendingCalls(Mutex<CriticalSectionRawMutex, RefCell<Slots>>);
 
-struct Rows {
+struct Slots {
     last: CallId,
-    rows: heapless::Vec<Row, MAX_CALLS>,
+    slots: heapless::Vec<Slot, MAX_CALLS>,
 }
 
-struct Row {
+struct Slot {
     id: CallId,
-    answer: Option<Result<Answer, Error>>,
+    response: Option<Result<Response, Error>>,
     waker: Option<Waker>,
 }
 
-impl Waiting {
+impl PendingCalls {
     /// Allocates a slot for a call. A slot is free, because the caller holds a permit.
-    fn add(&self) -> RowOf<'_> {
-        let id = self.0.lock(|rows| {
-            let mut rows = rows.borrow_mut();
-            let id = CallId(rows.last.0.wrapping_add(1));
-            rows.last = id;
-            let row = Row {
+    fn add(&self) -> SlotGuard<'_> {
+        let id = self.0.lock(|slots| {
+            let mut slots = slots.borrow_mut();
+            let id = CallId(slots.last.0.wrapping_add(1));
+            slots.last = id;
+            let slot = Slot {
                 id,
-                answer: None,
+                response: None,
                 waker: None,
             };
-            let _ = rows.rows.push(row);
+            let _ = slots.slots.push(slot);
             id
         });
-        RowOf { waiting: self, id }
+        SlotGuard { pending: self, id }
     }
 }
 
 /// Frees the slot of a call when the call ends or is cancelled.
-struct RowOf<'a> {
-    waiting: &'a Waiting,
+struct SlotGuard<'a> {
+    pending: &'a PendingCalls,
     id: CallId,
 }
 
-impl RowOf<'_> {
-    fn poll(&self, context: &Context<'_>) -> Poll<Result<Answer, Error>> {
-        self.waiting.0.lock(|rows| {
-            let mut rows = rows.borrow_mut();
-            let Some(row) = rows.rows.iter_mut().find(|row| row.id == self.id) else {
+impl SlotGuard<'_> {
+    fn poll(&self, context: &Context<'_>) -> Poll<Result<Response, Error>> {
+        self.pending.0.lock(|slots| {
+            let mut slots = slots.borrow_mut();
+            let Some(slot) = slots.slots.iter_mut().find(|slot| slot.id == self.id) else {
                 return Poll::Ready(Err(Error::Busy));
             };
-            match row.answer.take() {
-                Some(answer) => Poll::Ready(answer),
+            match slot.response.take() {
+                Some(response) => Poll::Ready(response),
                 None => {
-                    row.waker = Some(context.waker().clone());
+                    slot.waker = Some(context.waker().clone());
                     Poll::Pending
                 }
             }
@@ -168,14 +168,14 @@ impl RowOf<'_> {
     }
 }
 
-impl Drop for RowOf<'_> {
+impl Drop for SlotGuard<'_> {
     fn drop(&mut self) {
-        let row = self.waiting.0.lock(|rows| {
-            let rows = &mut rows.borrow_mut().rows;
-            let place = rows.iter().position(|row| row.id == self.id)?;
-            Some(rows.swap_remove(place))
+        let slot = self.pending.0.lock(|slots| {
+            let slots = &mut slots.borrow_mut().slots;
+            let index = slots.iter().position(|slot| slot.id == self.id)?;
+            Some(slots.swap_remove(index))
         });
         // Outside the lock, because the result of a read can have any destructor.
-        drop(row);
+        drop(slot);
     }
 }

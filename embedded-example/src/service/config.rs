@@ -3,7 +3,7 @@
 use raftbare_service::engine::Options;
 
 use super::Stop;
-use crate::link::{MAX_ADDRESS, first_number};
+use crate::link::{MAX_ADDRESS, initial_seq};
 use crate::options::{MAX_VOTERS, OPTIONS};
 
 /// Each boot of a board adds a session to the state, which deduplicates the board's writes. A board's session expires
@@ -66,10 +66,10 @@ impl Config {
     }
 
     /// Validates the node IDs, and returns the initial cluster with one bit per node ID.
-    pub(super) fn checked_nodes(&self) -> Result<u16, Stop> {
+    pub(super) fn checked_initial_cluster(&self) -> Result<u16, Stop> {
         let is_valid = |bits: &u16| bits.count_ones() as usize <= MAX_VOTERS;
-        let nodes = self.first_nodes.filter(is_valid);
-        nodes
+        let node_ids = self.first_nodes.filter(is_valid);
+        node_ids
             .filter(|_| bit(self.id).is_some())
             .ok_or(Stop::FirstNodes)
     }
@@ -78,8 +78,8 @@ impl Config {
     ///
     /// `incarnation` comes from the store. It keeps writes from being mistaken for those of an earlier boot, even if
     /// the seed is always the same.
-    pub(super) fn engine(&self, life: u32, max_requests: usize, timeout_ms: u64) -> Options {
-        let own = u64::from(self.id) << 56 | u64::from(life) << 24;
+    pub(super) fn engine(&self, incarnation: u32, max_requests: usize, timeout_ms: u64) -> Options {
+        let own = u64::from(self.id) << 56 | u64::from(incarnation) << 24;
         let mut options = Options::new(self.seed ^ own);
         options.driver.replica = OPTIONS;
         options.driver.heartbeat_ms = self.heartbeat_ms;
@@ -94,8 +94,8 @@ impl Config {
     }
 
     /// Returns the sequence number of this node's first frame, which should differ after each boot.
-    pub(super) fn first_frame(&self) -> u16 {
-        first_number(self.seed)
+    pub(super) fn initial_seq(&self) -> u16 {
+        initial_seq(self.seed)
     }
 }
 

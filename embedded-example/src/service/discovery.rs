@@ -7,7 +7,7 @@ use raftbare::NodeId;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Standing as Membership;
 
-use super::bootstrap::{Card, Standing, nodes};
+use super::bootstrap::{BootstrapState, Probe, node_ids};
 use super::config::bit;
 use super::event_loop::EventLoop;
 use super::{STALE_MS, Stop};
@@ -16,49 +16,49 @@ use crate::link::Network;
 
 impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
     #[inline(never)]
-    pub(super) fn take_message(&mut self, from: u8, payload: &[u8]) -> Result<(), Stop> {
-        let Some(card) = Card::decode(payload) else {
-            self.hearing.note(from, now_ms());
+    pub(super) fn on_message(&mut self, from: u8, payload: &[u8]) -> Result<(), Stop> {
+        let Some(probe) = Probe::decode(payload) else {
+            self.detector.on_message(from, now_ms());
             let from = NodeId::new(u64::from(from));
             self.engine
-                .receive_with(&mut self.limits, from, payload, now_ms());
+                .receive_with(&mut self.admission, from, payload, now_ms());
             return Ok(());
         };
-        if card.is_question
-            && let Some(standing) = self.standing_for(from)
+        if probe.is_request
+            && let Some(state) = self.bootstrap_state_for(from)
         {
-            let own = Card {
-                standing,
-                first_nodes: self.first_nodes,
-                is_question: false,
+            let own = Probe {
+                state,
+                initial_cluster: self.initial_cluster,
+                is_request: false,
             };
-            own.send(from, self.parts.network);
+            own.send(from, self.io.network);
         }
-        match &mut self.roll_call {
-            Some(roll_call) => roll_call.note(from, card),
+        match &mut self.bootstrap {
+            Some(bootstrap) => bootstrap.on_probe(from, probe),
             None => Ok(()),
         }
     }
 
     /// Returns the state to report to a probing node. `None`: this node's membership may be stale, so the probe must be
     /// repeated.
-    fn standing_for(&mut self, from: u8) -> Option<Standing> {
-        let own = self.standing();
+    fn bootstrap_state_for(&mut self, from: u8) -> Option<BootstrapState> {
+        let own = self.bootstrap_state();
         let id = NodeId::new(u64::from(from));
         // A learner has no vote that it could have forgotten.
         let config = self.engine.replica().node().config();
-        let row = self.engine.replicated().roster().get(id.get());
-        let is_known = bit(from).is_none_or(|bit| self.first_nodes & bit != 0)
+        let member = self.engine.replicated().roster().get(id.get());
+        let is_known = bit(from).is_none_or(|bit| self.initial_cluster & bit != 0)
             || config.voters.contains(&id)
             || config.new_voters.contains(&id)
-            || row.is_some_and(|it| it.standing != Membership::Joining);
-        if own == Standing::New || is_known {
+            || member.is_some_and(|it| it.standing != Membership::Joining);
+        if own == BootstrapState::New || is_known {
             return Some(own);
         }
         // The probing node may have been added since this node last heard from the leader.
-        self.asked_ms = Some(now_ms());
+        self.probed_ms = Some(now_ms());
         let is_current = self.freshness.is_current(now_ms());
-        is_current.then_some(Standing::Stranger)
+        is_current.then_some(BootstrapState::NeverMember)
     }
 
     /// Returns whether a watcher or a probing node needs to know if the state is current.
@@ -67,30 +67,30 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         if self.engine.stall().is_some() {
             return false;
         }
-        let asked_ms = self.asked_ms.map(|it| it.saturating_add(STALE_MS));
-        self.parts.service.shown.is_watched() || asked_ms.is_some_and(|end_ms| now_ms < end_ms)
+        let probed_ms = self.probed_ms.map(|it| it.saturating_add(STALE_MS));
+        self.io.service.publisher.is_watched() || probed_ms.is_some_and(|end_ms| now_ms < end_ms)
     }
 
     /// Returns this node's bootstrap state. With an empty log, the node counts as new even if it voted for itself
     /// before a power cut: no other node depends on that vote.
-    pub(super) fn standing(&self) -> Standing {
+    pub(super) fn bootstrap_state(&self) -> BootstrapState {
         let log = self.engine.replica().node().log();
         match log.last_position().index.get() {
-            0 => Standing::New,
-            _ => Standing::Member,
+            0 => BootstrapState::New,
+            _ => BootstrapState::Member,
         }
     }
 
     /// Bootstraps the cluster once all initial nodes have a store, if this node has the lowest ID.
     pub(super) fn create_cluster(&mut self) {
-        let is_new = self.standing() == Standing::New;
-        let Some(roll_call) = self.roll_call.as_mut().filter(|_| is_new) else {
-            self.roll_call = None;
+        let is_new = self.bootstrap_state() == BootstrapState::New;
+        let Some(bootstrap) = self.bootstrap.as_mut().filter(|_| is_new) else {
+            self.bootstrap = None;
             return;
         };
-        roll_call.ask(self.parts.network);
-        if roll_call.is_complete() {
-            let voters = nodes(self.first_nodes).map(|id| NodeId::new(u64::from(id)));
+        bootstrap.send_probes(self.io.network);
+        if bootstrap.is_complete() {
+            let voters = node_ids(self.initial_cluster).map(|id| NodeId::new(u64::from(id)));
             self.engine.found(&voters.collect::<Vec<_>>());
         }
     }

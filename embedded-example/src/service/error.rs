@@ -104,9 +104,7 @@ pub enum Refused {
 impl fmt::Display for Refused {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::NumberUsed => {
-                "the number belongs to a node that was removed: take one that was never used"
-            }
+            Self::NumberUsed => "the node ID belongs to a node that was removed: use a new node ID",
             Self::Silent => "the new node does not answer: check its power and its wires",
             Self::Impossible => "the cluster would have no nodes, or more than seven",
         })
@@ -159,15 +157,15 @@ impl fmt::Display for Stop {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::FirstNodes => f.write_str(
-                "all nodes must have numbers from 1 to 15, and there must be one to seven first nodes",
+                "all nodes must have IDs from 1 to 15, and there must be one to seven first nodes",
             ),
             Self::OtherFirstNodes(id) => write!(
                 f,
-                "node {id} has another list of first nodes: flash the same program to all boards"
+                "node {id} has another list of first nodes: flash the same firmware to all boards"
             ),
             Self::Forgotten(id) => write!(
                 f,
-                "node {id} belongs to a cluster that has begun, and the flash of this node is empty: check that this \
+                "node {id} belongs to an existing cluster, and the flash of this node is empty: check that this \
                  firmware has not moved the store. A node that has lost its votes cannot return: remove it from the \
                  cluster, and add it with a new node ID"
             ),

@@ -11,14 +11,14 @@ use raftbare::replica::NewSnapshot;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{self, Engine, Fault, Output, RequestId};
 
-use super::admission::{HEAP_RESERVE, Limits, Payload};
-use super::bootstrap::{RollCall, Standing, nodes};
-use super::calls::{Answer, Call, CallId, MAX_CALLS, Read};
+use super::admission::{AdmissionControl, HEAP_RESERVE, Payload};
+use super::bootstrap::{Bootstrap, BootstrapState, node_ids};
+use super::calls::{Call, CallId, MAX_CALLS, Read, Response};
 use super::freshness::Freshness;
-use super::liveness::Hearing;
-use super::panics::noted;
+use super::liveness::FailureDetector;
+use super::panics::with_note;
 use super::{Error, Service, Stop};
-use crate::board::{Board, FEED_MS, Feeder, Lamp, now_ms};
+use crate::board::{Board, FEED_MS, Feeder, Led, now_ms};
 use crate::exclusion::is_excluded;
 use crate::flash::{Done, Job, Jobs};
 use crate::link::{Kind, Network, payload};
@@ -36,11 +36,11 @@ const MESSAGES_PER_TURN: usize = 8;
 pub(super) const MAX_REQUESTS: usize = 2 * MAX_CALLS;
 
 /// The I/O of a node, and the service through which tasks reach the node.
-pub(super) struct Parts<'a, M, N, B> {
+pub(super) struct NodeIo<'a, M, N, B> {
     pub(super) service: &'a Service<M>,
     pub(super) network: &'a N,
     pub(super) flash: &'a Jobs<Payload>,
-    pub(super) lamp: &'a Lamp<'a, B>,
+    pub(super) led: &'a Led<'a, B>,
     pub(super) board: &'a B,
 }
 
@@ -54,20 +54,20 @@ struct Request<M> {
 
 /// The state of a node whose store is open.
 pub(super) struct EventLoop<'a, M, N, B> {
-    pub(super) parts: Parts<'a, M, N, B>,
+    pub(super) io: NodeIo<'a, M, N, B>,
     pub(super) engine: Box<Engine<M, Payload>>,
     /// The initial cluster, with one bit per node ID.
-    pub(super) first_nodes: u16,
+    pub(super) initial_cluster: u16,
     /// `Some` only at the initial node with the lowest ID, until that node has bootstrapped the cluster.
-    pub(super) roll_call: Option<RollCall>,
+    pub(super) bootstrap: Option<Bootstrap>,
     requests: heapless::Vec<Request<M>, MAX_REQUESTS>,
     pub(super) freshness: Freshness,
     /// When a joining node last asked whether it is a member.
-    pub(super) asked_ms: Option<u64>,
-    pub(super) limits: Limits<'a, B>,
+    pub(super) probed_ms: Option<u64>,
+    pub(super) admission: AdmissionControl<'a, B>,
     /// The index at which the state was last measured, and the earliest time of the next measurement.
     pub(super) measured: (u64, u64),
-    pub(super) hearing: Hearing,
+    pub(super) detector: FailureDetector,
     /// Whether a flash job is in progress.
     is_busy: bool,
     /// A snapshot that was too long for the flash, and when to discard it and try the next snapshot.
@@ -78,26 +78,26 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
     // Not inlined, so that the value is built in place and not copied on the stack.
     #[inline(never)]
     pub(super) fn new(
-        parts: Parts<'a, M, N, B>,
+        io: NodeIo<'a, M, N, B>,
         engine: Box<Engine<M, Payload>>,
-        first_nodes: u16,
-        limits: Limits<'a, B>,
-        hearing: Hearing,
+        initial_cluster: u16,
+        admission: AdmissionControl<'a, B>,
+        detector: FailureDetector,
     ) -> Self {
         let id = address(engine.replica().node().id());
-        let creates = nodes(first_nodes).next() == Some(id);
-        let roll_call = creates.then(|| RollCall::new(id, first_nodes, Standing::New));
+        let creates = node_ids(initial_cluster).next() == Some(id);
+        let bootstrap = creates.then(|| Bootstrap::new(id, initial_cluster, BootstrapState::New));
         Self {
-            parts,
+            io,
             engine,
-            first_nodes,
-            roll_call,
+            initial_cluster,
+            bootstrap,
             requests: heapless::Vec::new(),
             freshness: Freshness::default(),
-            asked_ms: None,
-            limits,
+            probed_ms: None,
+            admission,
             measured: (0, 0),
-            hearing,
+            detector,
             is_busy: false,
             too_long: None,
         }
@@ -107,8 +107,8 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
     pub(super) async fn run(&mut self) -> Stop {
         let mut feeder = Feeder::default();
         loop {
-            feeder.feed(self.parts.board);
-            if let Err(stop) = self.take_inputs().await {
+            feeder.feed(self.io.board);
+            if let Err(stop) = self.handle_inputs().await {
                 return stop;
             }
             if let Err(stop) = self.turn(now_ms()) {
@@ -119,14 +119,14 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
 
     /// Waits for an input, then drains the received messages: a heartbeat among them must be seen before the election
     /// timeout.
-    async fn take_inputs(&mut self) -> Result<(), Stop> {
+    async fn handle_inputs(&mut self) -> Result<(), Stop> {
         let wake_up = Timer::at(Instant::from_millis(self.deadline(now_ms())));
-        let Parts {
+        let NodeIo {
             service,
             network,
             flash,
             ..
-        } = self.parts;
+        } = self.io;
         match select4(
             flash.done(),
             network.receive(),
@@ -135,8 +135,8 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         )
         .await
         {
-            Either4::First(done) => self.take_done(done)?,
-            Either4::Second((from, payload)) => self.take_message(from, &payload)?,
+            Either4::First(done) => self.on_flash_done(done)?,
+            Either4::Second((from, payload)) => self.on_message(from, &payload)?,
             Either4::Third((id, call)) => self.begin(id, call),
             Either4::Fourth(()) => {}
         }
@@ -144,7 +144,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             let Poll::Ready((from, payload)) = poll_once(network.receive()) else {
                 break;
             };
-            self.take_message(from, &payload)?;
+            self.on_message(from, &payload)?;
         }
         Ok(())
     }
@@ -155,26 +155,30 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             true => self.freshness.deadline(has_leader),
             false => u64::MAX,
         };
-        let roll_call_ms = self.roll_call.as_ref().map(|it| it.next.as_millis());
+        let probe_ms = self.bootstrap.as_ref().map(|it| it.next.as_millis());
         self.engine
             .deadline(now_ms)
             .min(confirm_ms)
-            .min(roll_call_ms.unwrap_or(u64::MAX))
+            .min(probe_ms.unwrap_or(u64::MAX))
             .min(now_ms.saturating_add(FEED_MS))
     }
 
     #[inline(never)]
     fn begin(&mut self, call: CallId, what: Call<M>) {
         let now_ms = now_ms();
-        let has_room = !self.requests.is_full() && self.parts.board.heap_free() >= HEAP_RESERVE;
+        let has_capacity = !self.requests.is_full() && self.io.board.heap_free() >= HEAP_RESERVE;
         let (begun, read) = match what {
-            Call::Peek(read) => {
+            Call::StaleRead(read) => {
                 let part = read(self.engine.machine());
-                return self.parts.service.calls.end(call, Ok(Answer::Read(part)));
+                return self
+                    .io
+                    .service
+                    .calls
+                    .complete(call, Ok(Response::Read(part)));
             }
-            _ if !has_room => (Err(engine::Error::Busy), None),
+            _ if !has_capacity => (Err(engine::Error::Busy), None),
             _ if self.panicked_at().is_some() => (Err(engine::Error::Panics), None),
-            Call::Write(command) if self.limits.is_banned(&command) => {
+            Call::Write(command) if self.admission.is_banned(&command) => {
                 (Err(engine::Error::Panics), None)
             }
             Call::Write(command) => (self.engine.write(command, now_ms), None),
@@ -183,13 +187,13 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         };
         match begun {
             Ok(id) => drop(self.requests.push(Request { id, call, read })),
-            Err(error) => self.parts.service.calls.end(call, Err(error.into())),
+            Err(error) => self.io.service.calls.complete(call, Err(error.into())),
         }
     }
 
     /// Handles the result of a flash job.
     #[inline(never)]
-    fn take_done(&mut self, done: Done<Payload>) -> Result<(), Stop> {
+    fn on_flash_done(&mut self, done: Done<Payload>) -> Result<(), Stop> {
         self.is_busy = false;
         let done = match done {
             Done::Opened(_) => return Ok(()),
@@ -205,16 +209,16 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             Done::Saved(_, Err(error)) => return Err(error.into()),
             Done::Loaded(snapshot, bytes) => {
                 let index = snapshot.position().index.get();
-                let done = match self.limits.avoided == Some(index) {
+                let done = match self.admission.avoided == Some(index) {
                     true => engine::Done::Decoded(snapshot, Err(Fault::Panicked)),
                     false => engine::Done::Loaded(snapshot, bytes?),
                 };
-                noted::<B, _>(&Note::state(index), || self.engine.finish(done));
+                with_note::<B, _>(&Note::state(index), || self.engine.finish(done));
                 return Ok(());
             }
             Done::Chunk(to, envelope) => {
                 if !envelope.is_empty() {
-                    self.parts.network.send(address(to), Kind::Bulk, envelope);
+                    self.io.network.send(address(to), Kind::Bulk, envelope);
                 }
                 return Ok(());
             }
@@ -238,10 +242,10 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         {
             self.freshness.begin(id, now_ms);
         }
-        let network = self.parts.network;
+        let network = self.io.network;
         let mut answers = Vec::new();
         self.engine
-            .outputs_with(&mut self.limits, now_ms, |output| match output {
+            .outputs_with(&mut self.admission, now_ms, |output| match output {
                 Output::Send(to, packet) => {
                     let bytes = payload(|output| packet.encode(output));
                     // Only the response to a forwarded write can be too long. Its receiver computes the same answer
@@ -263,23 +267,23 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             let job = match job {
                 engine::Job::SaveCopy(new) => {
                     let note = Note::state(self.engine.applied());
-                    let bytes = noted::<B, _>(&note, || self.engine.replicated().to_bytes());
+                    let bytes = with_note::<B, _>(&note, || self.engine.replicated().to_bytes());
                     engine::Job::Save(new, bytes.map_err(|_| Stop::Snapshot)?)
                 }
                 job => job,
             };
             self.is_busy = true;
-            self.parts.flash.start(Job::Replica(job));
+            self.io.flash.start(Job::Replica(job));
         }
-        self.show(now_ms);
+        self.publish(now_ms);
         Ok(())
     }
 
     fn answer(&mut self, id: RequestId, answer: Result<Vec<u8>, engine::Error>) {
-        let Some(place) = self.requests.iter().position(|it| it.id == id) else {
+        let Some(index) = self.requests.iter().position(|it| it.id == id) else {
             return;
         };
-        let Request { call, read, .. } = self.requests.swap_remove(place);
+        let Request { call, read, .. } = self.requests.swap_remove(index);
         let answer = match (answer, read) {
             (Err(engine::Error::TimedOut), _) if self.too_long.is_some() => {
                 Err(Error::StateTooLong)
@@ -288,9 +292,9 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
                 Err(Error::Excluded)
             }
             (Err(error), _) => Err(Error::from(error)),
-            (Ok(answer), None) => Ok(Answer::Written(answer)),
-            (Ok(_), Some(read)) => Ok(Answer::Read(read(self.engine.machine()))),
+            (Ok(answer), None) => Ok(Response::Written(answer)),
+            (Ok(_), Some(read)) => Ok(Response::Read(read(self.engine.machine()))),
         };
-        self.parts.service.calls.end(call, answer);
+        self.io.service.calls.complete(call, answer);
     }
 }

@@ -18,7 +18,7 @@ pub(super) struct Freshness {
 
 impl Freshness {
     /// The interval between reads. A few reads can be lost before the state counts as stale.
-    const PAUSE_MS: u64 = STALE_MS / 4;
+    const INTERVAL_MS: u64 = STALE_MS / 4;
 
     /// Returns when the next read must begin, or the state becomes stale.
     pub(super) fn deadline(&self, has_leader: bool) -> u64 {
@@ -35,7 +35,7 @@ impl Freshness {
 
     pub(super) fn begin(&mut self, id: RequestId, now_ms: u64) {
         self.read = Some((id, now_ms));
-        self.next_ms = now_ms.saturating_add(Self::PAUSE_MS);
+        self.next_ms = now_ms.saturating_add(Self::INTERVAL_MS);
     }
 
     /// Handles the completion of a request. Returns whether the request was the read in flight.

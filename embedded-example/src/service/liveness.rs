@@ -8,12 +8,12 @@ use crate::options::address;
 
 /// A leader's view of the members, with one bit per node ID. A member in neither set has not had time to respond yet.
 #[derive(Clone, Copy)]
-pub(super) struct Heard {
+pub(super) struct Liveness {
     pub(super) present: u16,
     pub(super) absent: u16,
 }
 
-pub(super) struct Hearing {
+pub(super) struct FailureDetector {
     /// A member that was silent for this long is absent.
     silence_ms: u64,
     /// When the last message of each node arrived.
@@ -22,7 +22,7 @@ pub(super) struct Hearing {
     lead: (Term, u64),
 }
 
-impl Hearing {
+impl FailureDetector {
     pub(super) fn new(silence_ms: u64) -> Self {
         Self {
             silence_ms,
@@ -31,32 +31,32 @@ impl Hearing {
         }
     }
 
-    pub(super) fn note(&mut self, from: u8, now_ms: u64) {
+    pub(super) fn on_message(&mut self, from: u8, now_ms: u64) {
         if let Some(heard_ms) = self.heard_ms.get_mut(usize::from(from)) {
             *heard_ms = now_ms;
         }
     }
 
     /// Call this in each turn. Returns `None` unless the node leads.
-    pub(super) fn findings(&mut self, node: &Node, now_ms: u64) -> Option<Heard> {
+    pub(super) fn liveness(&mut self, node: &Node, now_ms: u64) -> Option<Liveness> {
         if !node.role().is_leader() {
             return None;
         }
         if self.lead.0 != node.current_term() {
             self.lead = (node.current_term(), now_ms);
         }
-        self.note(address(node.id()), now_ms);
-        let mut heard = Heard {
+        self.on_message(address(node.id()), now_ms);
+        let mut liveness = Liveness {
             present: 0,
             absent: u16::MAX,
         };
         for id in node.config().unique_nodes().map(address) {
             let (bit, heard_ms) = (bit(id)?, self.heard_ms[usize::from(id)]);
             if now_ms < heard_ms.max(self.lead.1) + self.silence_ms {
-                heard.absent &= !bit;
-                heard.present |= if heard_ms >= self.lead.1 { bit } else { 0 };
+                liveness.absent &= !bit;
+                liveness.present |= if heard_ms >= self.lead.1 { bit } else { 0 };
             }
         }
-        Some(heard)
+        Some(liveness)
     }
 }

@@ -6,7 +6,7 @@ use crate::note::{Note, Work};
 
 /// Runs `work` while `note` is set. Use this for application code, and for code that needs memory in proportion to the
 /// state.
-pub(super) fn noted<B: Board, T>(note: &Note, work: impl FnOnce() -> T) -> T {
+pub(super) fn with_note<B: Board, T>(note: &Note, work: impl FnOnce() -> T) -> T {
     B::leave_note(note);
     let result = work();
     B::leave_note(&Note::EMPTY);
@@ -15,7 +15,7 @@ pub(super) fn noted<B: Board, T>(note: &Note, work: impl FnOnce() -> T) -> T {
 
 /// The driver's guard: applies the entry at this index while a note is set.
 pub(super) fn guard<B: Board>(index: u64, apply: &mut dyn FnMut()) {
-    noted::<B, _>(&Note::state(index), apply);
+    with_note::<B, _>(&Note::state(index), apply);
 }
 
 /// Returns the operation during which the board crashed before this boot. After a firmware update or a power cycle

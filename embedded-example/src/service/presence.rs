@@ -9,7 +9,7 @@ use raftbare_service::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 
 use super::Service;
-use super::bootstrap::nodes;
+use super::bootstrap::node_ids;
 use super::calls::Call;
 use super::config::bit;
 use crate::board::now_ms;
@@ -79,7 +79,7 @@ impl FromIterator<u8> for Roll {
 impl Presence {
     /// Records the boards that have come or gone.
     pub fn apply(&mut self, Roll(present): Roll, context: &Context) {
-        for id in nodes(self.present ^ present) {
+        for id in node_ids(self.present ^ present) {
             self.changes.retain(|it| it.0 != id);
             self.changes.push((id, context.time_ms));
         }
@@ -128,16 +128,16 @@ impl<M: StateMachine> Service<M> {
         let mut paid_ms = 0;
         loop {
             Timer::after_millis(250).await;
-            let Some(heard) = self.heard.lock(Cell::get) else {
+            let Some(liveness) = self.liveness.lock(Cell::get) else {
                 continue;
             };
-            let peek = Call::Peek(Box::new(move |state| Box::new(presence(state).present)));
-            let Ok(before) = self.part::<u16>(peek).await else {
+            let read = Call::StaleRead(Box::new(move |state| Box::new(presence(state).present)));
+            let Ok(before) = self.read_as::<u16>(read).await else {
                 continue;
             };
-            let (mut after, now_ms) = (before & !heard.absent, now_ms());
+            let (mut after, now_ms) = (before & !liveness.absent, now_ms());
             if paid_ms < now_ms + BURST * RETURN_MS {
-                after |= heard.present;
+                after |= liveness.present;
             }
             if after != before
                 && self.write(command(Roll(after))).await.is_ok()

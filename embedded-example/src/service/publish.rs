@@ -5,12 +5,12 @@ use raftbare::replica::Problem;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Fault;
 
-use super::bootstrap::Standing;
+use super::bootstrap::BootstrapState;
 use super::config::bit;
 use super::event_loop::EventLoop;
 use super::freshness::Freshness;
-use super::liveness::Heard;
-use super::panics::noted;
+use super::liveness::Liveness;
+use super::panics::with_note;
 use super::status::Panic;
 use super::versions::Versions;
 use crate::board::{Board, Light};
@@ -23,39 +23,44 @@ const MEASURE_MS: u64 = 1_000;
 
 impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
     #[inline(never)]
-    pub(super) fn show(&mut self, now_ms: u64) {
+    pub(super) fn publish(&mut self, now_ms: u64) {
         if self.engine.stall().is_some() {
             self.freshness = Freshness::default();
         }
-        let (is_current, heard) = (self.freshness.is_current(now_ms), self.heard(now_ms));
-        let (engine, service) = (&self.engine, self.parts.service);
+        let (is_current, liveness) = (self.freshness.is_current(now_ms), self.liveness(now_ms));
+        let (engine, service) = (&self.engine, self.io.service);
         let applied = engine.applied();
-        self.limits.avoided.take_if(|index| applied >= *index);
+        self.admission.avoided.take_if(|index| applied >= *index);
         let is_due = applied != self.measured.0 && now_ms >= self.measured.1;
-        let usage = noted::<B, _>(&Note::state(applied), || {
-            service.shown.show(engine.machine(), applied, is_current);
-            is_due.then(|| self.limits.measure(engine.replicated(), engine.replica()))
+        let usage = with_note::<B, _>(&Note::state(applied), || {
+            service
+                .publisher
+                .publish(engine.machine(), applied, is_current);
+            is_due.then(|| {
+                self.admission
+                    .measure(engine.replicated(), engine.replica())
+            })
         });
         if is_due {
             self.measured = (applied, now_ms + MEASURE_MS);
         }
-        self.limits.is_watched = service.shown.is_watched();
+        self.admission.is_watched = service.publisher.is_watched();
         let (versions, light, panic) = (Versions::of(engine), self.light(), self.panic());
         service.versions.lock(|it| it.set(versions));
-        service.heard.lock(|it| it.set(heard));
+        service.liveness.lock(|it| it.set(liveness));
         service.status.lock(|status| {
             let mut status = status.borrow_mut();
             (status.light, status.applied, status.panic) = (light, applied, panic);
             status.leader = engine.replica().node().leader_id().map(address);
             status.usage = usage.unwrap_or(status.usage);
-            status.erases = self.parts.flash.laps();
+            status.erases = self.io.flash.laps();
         });
-        self.parts.lamp.set(light);
+        self.io.led.set(light);
     }
 
     fn light(&self) -> Light {
         match self.engine.replica().node().role() {
-            _ if self.standing() == Standing::New => Light::NoStore,
+            _ if self.bootstrap_state() == BootstrapState::New => Light::NoStore,
             Role::Follower => Light::Follower,
             Role::Candidate => Light::Candidate,
             Role::Leader => Light::Leader,
@@ -64,16 +69,16 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
 
     /// Returns the leader's view of the members. A member that responds but has no current state is of no use to the
     /// application, so it counts as absent.
-    fn heard(&mut self, now_ms: u64) -> Option<Heard> {
+    fn liveness(&mut self, now_ms: u64) -> Option<Liveness> {
         let replica = self.engine.replica();
-        let mut heard = self.hearing.findings(replica.node(), now_ms)?;
+        let mut liveness = self.detector.liveness(replica.node(), now_ms)?;
         for problem in self.engine.problems().chain(replica.problems()) {
             if let Problem::MemberStalled { node } | Problem::MemberLostData(node) = problem {
-                heard.absent |= bit(address(node))?;
+                liveness.absent |= bit(address(node))?;
             }
         }
-        heard.present &= !heard.absent;
-        self.engine.is_current().then_some(heard)
+        liveness.present &= !liveness.absent;
+        self.engine.is_current().then_some(liveness)
     }
 
     /// Returns the index of the poison entry at which apply is halted, if any.
@@ -89,10 +94,10 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
                 .engine
                 .stalled_command()
                 .and_then(|it| Command::from_slice(it.1).ok()),
-            None => Some(self.limits.banned.clone()?),
+            None => Some(self.admission.banned.clone()?),
         };
         Some(Panic {
-            place: self.parts.board.start_reason(),
+            place: self.io.board.start_reason(),
             index,
             command,
         })

@@ -9,10 +9,10 @@ use raftbare::replica::{ReplicaOptions, Stored};
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Engine;
 
-use super::admission::{Limits, Payload, Room};
-use super::bootstrap::{Card, RollCall, Standing};
-use super::event_loop::{EventLoop, MAX_REQUESTS, Parts};
-use super::liveness::Hearing;
+use super::admission::{AdmissionControl, Capacity, Payload};
+use super::bootstrap::{Bootstrap, BootstrapState, Probe};
+use super::event_loop::{EventLoop, MAX_REQUESTS, NodeIo};
+use super::liveness::FailureDetector;
 use super::panics::guard;
 use super::{Config, Stop};
 use crate::board::{Board, FEED_MS, now_ms};
@@ -33,10 +33,10 @@ const LARGE_HEAP: usize = 32 * 1024;
 
 /// Starts a node, and runs it until a fatal error. The node avoids the `fatal` operation, at which the board has
 /// crashed.
-pub(super) async fn live<M: StateMachine, N: Network, B: Board>(
-    parts: Parts<'_, M, N, B>,
+pub(super) async fn run_node<M: StateMachine, N: Network, B: Board>(
+    io: NodeIo<'_, M, N, B>,
     config: Config,
-    room: Room,
+    capacity: Capacity,
     heap: usize,
     fatal: Option<Work>,
 ) -> Stop {
@@ -44,50 +44,50 @@ pub(super) async fn live<M: StateMachine, N: Network, B: Board>(
         true => OPTIONS.snapshot_after,
         false => ReplicaOptions::small().snapshot_after,
     };
-    let (mut engine, first_nodes) = match start(&parts, &config, full_log).await {
+    let (mut engine, initial_cluster) = match start(&io, &config, full_log).await {
         Ok(started) => started,
         Err(stop) => return stop,
     };
-    let mut limits = Limits::new(parts.board, room, full_log);
+    let mut admission = AdmissionControl::new(io.board, capacity, full_log);
     match fatal {
-        Some(Work::State(index)) => limits.avoided = Some(engine.avoid(index)),
-        Some(Work::Trial(command)) => limits.banned = Some(command),
-        Some(Work::Copy(len)) => limits.max_copy = len / 2,
+        Some(Work::State(index)) => admission.avoided = Some(engine.avoid(index)),
+        Some(Work::DryRun(command)) => admission.banned = Some(command),
+        Some(Work::Copy(len)) => admission.max_copy = len / 2,
         None => {}
     }
-    let hearing = Hearing::new(config.silence_ms());
-    EventLoop::new(parts, engine, first_nodes, limits, hearing)
+    let detector = FailureDetector::new(config.silence_ms());
+    EventLoop::new(io, engine, initial_cluster, admission, detector)
         .run()
         .await
 }
 
 /// Opens the store. A blank flash is formatted first, once the bootstrap allows that.
 async fn start<M: StateMachine, N: Network, B: Board>(
-    parts: &Parts<'_, M, N, B>,
+    io: &NodeIo<'_, M, N, B>,
     config: &Config,
     full_log: u64,
 ) -> Result<(Box<Engine<M, Payload>>, u16), Stop> {
-    let first_nodes = config.checked_nodes()?;
-    let mut roll_call = RollCall::new(config.id, first_nodes, Standing::Blank);
+    let initial_cluster = config.checked_initial_cluster()?;
+    let mut bootstrap = Bootstrap::new(config.id, initial_cluster, BootstrapState::Blank);
     loop {
         // To format or convert a store can take longer than the watchdog period.
-        parts.board.feed();
-        let Either::First(done) = select(parts.flash.done(), Timer::after_millis(FEED_MS)).await
+        io.board.feed();
+        let Either::First(done) = select(io.flash.done(), Timer::after_millis(FEED_MS)).await
         else {
             continue;
         };
-        let (stored, life) = match done {
+        let (stored, incarnation) = match done {
             Done::Opened(Err(OpenError::Blank)) => {
-                wait_for_all(parts, &mut roll_call).await?;
-                parts.flash.start(Job::Format);
+                wait_for_bootstrap(io, &mut bootstrap).await?;
+                io.flash.start(Job::Format);
                 continue;
             }
             Done::Opened(stored) => stored?,
             _ => continue,
         };
         return Ok((
-            restart::<M, B>(config, stored, life, full_log)?,
-            first_nodes,
+            restart::<M, B>(config, stored, incarnation, full_log)?,
+            initial_cluster,
         ));
     }
 }
@@ -97,10 +97,10 @@ async fn start<M: StateMachine, N: Network, B: Board>(
 fn restart<M: StateMachine, B: Board>(
     config: &Config,
     stored: Stored<Payload>,
-    life: u32,
+    incarnation: u32,
     full_log: u64,
 ) -> Result<Box<Engine<M, Payload>>, OpenError> {
-    let mut options = config.engine(life, MAX_REQUESTS + 1, REQUEST_MS);
+    let mut options = config.engine(incarnation, MAX_REQUESTS + 1, REQUEST_MS);
     options.driver.guard = Some(guard::<B>);
     options.driver.replica.snapshot_after = full_log;
     let id = NodeId::new(u64::from(config.id));
@@ -111,19 +111,19 @@ fn restart<M: StateMachine, B: Board>(
 }
 
 /// Probes the initial cluster until this node may format its store.
-async fn wait_for_all<M, N: Network, B: Board>(
-    parts: &Parts<'_, M, N, B>,
-    roll_call: &mut RollCall,
+async fn wait_for_bootstrap<M, N: Network, B: Board>(
+    io: &NodeIo<'_, M, N, B>,
+    bootstrap: &mut Bootstrap,
 ) -> Result<(), Stop> {
-    while !roll_call.is_complete() {
-        parts.board.feed();
-        roll_call.ask(parts.network);
-        let message = select(parts.network.receive(), Timer::at(roll_call.next)).await;
+    while !bootstrap.is_complete() {
+        io.board.feed();
+        bootstrap.send_probes(io.network);
+        let message = select(io.network.receive(), Timer::at(bootstrap.next)).await;
         if let Either::First((from, payload)) = message
-            && let Some(card) = Card::decode(&payload)
+            && let Some(probe) = Probe::decode(&payload)
         {
-            roll_call.answer(from, card, parts.network);
-            roll_call.note(from, card)?;
+            bootstrap.respond(from, probe, io.network);
+            bootstrap.on_probe(from, probe)?;
         }
     }
     Ok(())

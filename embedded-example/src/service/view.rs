@@ -37,26 +37,26 @@ impl<M> View<M> {
 }
 
 /// Publishes the newest view to the tasks that watch the state.
-pub(super) struct Shown<M>(Mutex<CriticalSectionRawMutex, RefCell<Showing<M>>>);
+pub(super) struct Publisher<M>(Mutex<CriticalSectionRawMutex, RefCell<Published<M>>>);
 
-struct Showing<M> {
+struct Published<M> {
     /// `M::clone`, once a watcher exists. Without watchers, the state is never copied and need not be `Clone`.
     copy: Option<fn(&M) -> M>,
     view: Option<View<M>>,
     /// Counts the views, and wraps around.
-    number: u32,
+    version: u32,
     /// The index of the last applied entry in `view`.
     index: u64,
     /// More than four tasks can watch: an overflow only causes spurious wake-ups.
     wakers: MultiWakerRegistration<4>,
 }
 
-impl<M> Shown<M> {
+impl<M> Publisher<M> {
     pub(super) const fn new() -> Self {
-        Self(Mutex::new(RefCell::new(Showing {
+        Self(Mutex::new(RefCell::new(Published {
             copy: None,
             view: None,
-            number: 0,
+            version: 0,
             index: 0,
             wakers: MultiWakerRegistration::new(),
         })))
@@ -68,7 +68,7 @@ impl<M> Shown<M> {
     }
 
     /// Publishes the state at this index, unless the view would not change.
-    pub(super) fn show(&self, state: &M, index: u64, is_current: bool) {
+    pub(super) fn publish(&self, state: &M, index: u64, is_current: bool) {
         let copy = self.0.lock(|it| {
             let it = it.borrow();
             let view = it.view.as_ref();
@@ -89,7 +89,7 @@ impl<M> Shown<M> {
     }
 
     /// Marks the view as no longer current.
-    pub(super) fn end(&self) {
+    pub(super) fn mark_stale(&self) {
         self.0.lock(|it| {
             let mut it = it.borrow_mut();
             if let Some(view) = it.view.take() {
@@ -100,10 +100,10 @@ impl<M> Shown<M> {
     }
 }
 
-impl<M> Showing<M> {
+impl<M> Published<M> {
     /// Returns the previous view.
     fn replace(&mut self, view: View<M>) -> Option<View<M>> {
-        self.number = self.number.wrapping_add(1);
+        self.version = self.version.wrapping_add(1);
         self.wakers.wake();
         self.view.replace(view)
     }
@@ -111,25 +111,28 @@ impl<M> Showing<M> {
 
 /// Waits for new views of the state; see [`Service::watch`](super::Service::watch).
 pub struct Watcher<'a, M> {
-    shown: &'a Shown<M>,
+    publisher: &'a Publisher<M>,
     /// The version of the last view that this watcher has returned.
     seen: Option<u32>,
 }
 
 impl<'a, M: Clone> Watcher<'a, M> {
-    pub(super) fn new(shown: &'a Shown<M>) -> Self {
-        shown.0.lock(|it| it.borrow_mut().copy = Some(M::clone));
-        Self { shown, seen: None }
+    pub(super) fn new(publisher: &'a Publisher<M>) -> Self {
+        publisher.0.lock(|it| it.borrow_mut().copy = Some(M::clone));
+        Self {
+            publisher,
+            seen: None,
+        }
     }
 
     /// Waits for a view that this watcher has not returned yet. Views that are replaced in the meantime are skipped.
     pub async fn changed(&mut self) -> View<M> {
         poll_fn(|context| {
-            self.shown.0.lock(|it| {
+            self.publisher.0.lock(|it| {
                 let mut it = it.borrow_mut();
-                let view = it.view.as_ref().filter(|_| self.seen != Some(it.number));
+                let view = it.view.as_ref().filter(|_| self.seen != Some(it.version));
                 if let Some(view) = view.cloned() {
-                    self.seen = Some(it.number);
+                    self.seen = Some(it.version);
                     return Poll::Ready(view);
                 }
                 it.wakers.register(context.waker());

@@ -18,7 +18,7 @@ use sequential_storage::queue::{QueueConfig, QueueStorage};
 
 use super::area::Area;
 use super::error::{OpenError, StoreError};
-use super::header::{self, Content, Owner, has_checksum, number_at};
+use super::header::{self, Content, Owner, has_checksum, u32_at};
 use super::item::{Item, Kind, MAX_VALUE, PIECE};
 use super::ring::Ring;
 
@@ -33,7 +33,7 @@ pub(super) async fn has_label<F: NorFlash>(
     if !(label.starts_with(b"raftbare\x01") && has_checksum(&label)) {
         return Ok(false);
     }
-    let [low, high, log, snapshot] = [9, 13, 17, 21].map(|at| number_at(&label, at));
+    let [low, high, log, snapshot] = [9, 13, 17, 21].map(|at| u32_at(&label, at));
     match NodeId::new(u64::from(high) << 32 | u64::from(low)) {
         other if other != id => Err(OpenError::OtherNode(other)),
         _ if (log, snapshot, label[25])
@@ -75,7 +75,7 @@ pub(super) async fn copy<F: NorFlash>(ring: &mut Ring<F>, owner: Owner) -> Resul
     ring.find_head().await?;
     (ring.head.owner, ring.head.sequence) = (owner, ring.head.sequence.max(newest));
     ring.go_before(banks[0].start);
-    ring.spared = [sectors(0, 1), addresses.clone(), slot.clone()];
+    ring.skipped = [sectors(0, 1), addresses.clone(), slot.clone()];
     ring.advance().await?;
     let mut buffer = [0; PIECE];
     for offset in (0..len).step_by(PIECE) {
@@ -92,7 +92,7 @@ pub(super) async fn copy<F: NorFlash>(ring: &mut Ring<F>, owner: Owner) -> Resul
         ring.append(&Item::new(Kind::Record, *index, value)).await?;
         yield_now().await;
     }
-    ring.spared = Default::default();
+    ring.skipped = Default::default();
     Ok(())
 }
 
@@ -128,7 +128,7 @@ impl Bank {
         let all = async {
             let mut items = queue.iter().await?;
             while let Some(item) = items.next(&mut buffer).await? {
-                bank.note(&item, after).ok_or(StoreError::Damaged)?;
+                bank.replay(&item, after).ok_or(StoreError::Damaged)?;
             }
             Ok(())
         };
@@ -140,7 +140,7 @@ impl Bank {
     }
 
     /// Replays the next item: a tag, a little-endian number, and a value. Returns `None` if the item is invalid here.
-    fn note(&mut self, item: &[u8], after: u64) -> Option<()> {
+    fn replay(&mut self, item: &[u8], after: u64) -> Option<()> {
         match (self.generation, item) {
             (0, [Self::BEGIN, rest @ ..]) => {
                 self.generation = u32::from_le_bytes(rest.try_into().ok()?);

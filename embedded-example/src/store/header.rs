@@ -79,21 +79,21 @@ impl Header {
     pub(super) fn decode(bytes: &Bytes) -> Option<Self> {
         (bytes.starts_with(START) && has_checksum(bytes)).then(|| Self {
             owner: Owner {
-                node: number_at(bytes, 12),
+                node: u32_at(bytes, 12),
                 content: bytes[9],
             },
             sectors: u16::from_le_bytes([bytes[10], bytes[11]]),
-            sequence: number_at(bytes, 16),
-            previous: number_at(bytes, 20),
-            tail: number_at(bytes, 24),
+            sequence: u32_at(bytes, 16),
+            previous: u32_at(bytes, 20),
+            tail: u32_at(bytes, 24),
         })
     }
 }
 
 pub(super) fn has_checksum(bytes: &Bytes) -> bool {
-    CRC.checksum(&bytes[..28]) == number_at(bytes, 28)
+    CRC.checksum(&bytes[..28]) == u32_at(bytes, 28)
 }
 
-pub(super) fn number_at(bytes: &Bytes, at: usize) -> u32 {
+pub(super) fn u32_at(bytes: &Bytes, at: usize) -> u32 {
     u32::from_le_bytes([bytes[at], bytes[at + 1], bytes[at + 2], bytes[at + 3]])
 }

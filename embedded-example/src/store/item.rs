@@ -32,7 +32,7 @@ pub(super) enum Kind {
     /// Term, vote and snapshot metadata. The key is twice the index of the snapshot, plus its slot.
     State,
     /// Truncates the log: removes the entries whose index is the key or above.
-    Cut,
+    Truncate,
 }
 
 impl Kind {
@@ -41,41 +41,41 @@ impl Kind {
         Self::Slot1,
         Self::Record,
         Self::State,
-        Self::Cut,
+        Self::Truncate,
     ];
 
     /// Returns the slot that the lowest bit names.
-    pub(super) fn slot(number: u64) -> Self {
-        Self::ALL[number as usize % 2]
+    pub(super) fn slot(key: u64) -> Self {
+        Self::ALL[key as usize % 2]
     }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Item<'a> {
     pub(super) kind: Kind,
-    pub(super) number: u64,
+    pub(super) key: u64,
     pub(super) value: &'a [u8],
     /// Whether the item was copied from an older sector. Copies are written before the header of their new sector.
     pub(super) is_copy: bool,
 }
 
 impl<'a> Item<'a> {
-    pub(super) fn new(kind: Kind, number: u64, value: &'a [u8]) -> Self {
+    pub(super) fn new(kind: Kind, key: u64, value: &'a [u8]) -> Self {
         Self {
             kind,
-            number,
+            key,
             value,
             is_copy: false,
         }
     }
 
-    fn number_len(&self) -> usize {
-        (self.number | 1).ilog2() as usize / 8 + 1
+    fn key_len(&self) -> usize {
+        (self.key | 1).ilog2() as usize / 8 + 1
     }
 
     /// Returns the padded length in a flash with words of this size.
     pub(super) fn len(&self, word: usize) -> u32 {
-        (2 + self.number_len() + self.value.len() + 4).next_multiple_of(word) as u32
+        (2 + self.key_len() + self.value.len() + 4).next_multiple_of(word) as u32
     }
 
     /// Returns the length of the item that begins with these bytes. For erased bytes, it exceeds a [`Buffer`].
@@ -90,16 +90,14 @@ impl<'a> Item<'a> {
         word: usize,
         buffer: &'b mut Buffer,
     ) -> &'b [u8] {
-        let (number_len, len) = (self.number_len(), self.len(1) as usize);
-        let start = len
-            | (number_len - 1) << 9
-            | (self.kind as usize) << 12
-            | usize::from(self.is_copy) << 15;
+        let (key_len, len) = (self.key_len(), self.len(1) as usize);
+        let start =
+            len | (key_len - 1) << 9 | (self.kind as usize) << 12 | usize::from(self.is_copy) << 15;
         let bytes = &mut buffer[..self.len(word) as usize];
         bytes.fill(0xff);
         bytes[..2].copy_from_slice(&start.to_le_bytes()[..2]);
-        bytes[2..][..number_len].copy_from_slice(&self.number.to_le_bytes()[..number_len]);
-        bytes[2 + number_len..len - 4].copy_from_slice(self.value);
+        bytes[2..][..key_len].copy_from_slice(&self.key.to_le_bytes()[..key_len]);
+        bytes[2 + key_len..len - 4].copy_from_slice(self.value);
         let crc = CRC.checksum(&bytes[..len - 4]) ^ sequence;
         bytes[len - 4..len].copy_from_slice(&crc.to_le_bytes());
         bytes
@@ -108,12 +106,10 @@ impl<'a> Item<'a> {
     pub(super) fn decode(bytes: &'a [u8], sequence: u32) -> Option<Self> {
         let (checked, crc) = bytes.split_last_chunk()?;
         let (&[_, bits], rest) = checked.split_first_chunk()?;
-        let (number, value) = rest.split_at_checked(usize::from(bits >> 1 & 7) + 1)?;
+        let (key, value) = rest.split_at_checked(usize::from(bits >> 1 & 7) + 1)?;
         let item = Self {
             kind: *Kind::ALL.get(usize::from(bits >> 4 & 7))?,
-            number: number
-                .iter()
-                .rfold(0, |sum, &byte| sum << 8 | u64::from(byte)),
+            key: key.iter().rfold(0, |sum, &byte| sum << 8 | u64::from(byte)),
             value,
             is_copy: bits >> 7 == 1,
         };

@@ -17,8 +17,9 @@ impl<F: NorFlash> Ring<F> {
     /// Resets the state in memory, and finds the sector with the newest header. Returns whether any sector has a
     /// header.
     pub(super) async fn find_head(&mut self) -> Result<bool, StoreError> {
-        (self.table, self.head, self.phase) = (Table::default(), Header::default(), Phase::Unborn);
-        self.spared = Default::default();
+        (self.table, self.head, self.phase) =
+            (Table::default(), Header::default(), Phase::Unstarted);
+        self.skipped = Default::default();
         self.go_before(self.area.layout.start);
         for steps in 0..self.area.sectors() {
             let sector = self.area.after(self.area.layout.start, steps);
@@ -55,7 +56,7 @@ impl<F: NorFlash> Ring<F> {
     }
 
     /// Returns whether the flash holds nothing but a torn first header.
-    pub(super) async fn is_half_made(&mut self, owner: Owner) -> Result<bool, StoreError> {
+    pub(super) async fn is_half_formatted(&mut self, owner: Owner) -> Result<bool, StoreError> {
         let tail = self.area.layout.start;
         self.go_before(tail);
         let first = Header {
@@ -160,7 +161,7 @@ impl<F: NorFlash> Ring<F> {
         let mut stored = Stored::default();
         for kind in [Kind::State, Kind::Record] {
             let mut buffer = BUFFER;
-            for key in self.table.numbers(kind) {
+            for key in self.table.keys(kind) {
                 let address = self.table.address(kind, key).ok_or(OpenError::Damaged)?;
                 let item = self.area.known_item(address, &mut buffer).await?;
                 stored.load(key, item.value).map_err(OpenError::Stored)?;

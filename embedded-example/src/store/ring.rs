@@ -22,14 +22,14 @@ pub(super) struct Ring<F> {
     pub(super) end: u32,
     pub(super) phase: Phase,
     /// Sectors that the ring skips while it migrates an earlier format. All three ranges are empty otherwise.
-    pub(super) spared: [Range<u32>; 3],
+    pub(super) skipped: [Range<u32>; 3],
 }
 
 /// The state of the head sector.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Phase {
     /// The store has no sector yet. The head, if any, belongs to the previous store.
-    Unborn,
+    Unstarted,
     /// The head accepts items.
     Writing,
     /// Like `Writing`, and the next sector is already erased.
@@ -45,8 +45,8 @@ impl<F: NorFlash> Ring<F> {
             table: Table::default(),
             head: Header::default(),
             end: 0,
-            phase: Phase::Unborn,
-            spared: Default::default(),
+            phase: Phase::Unstarted,
+            skipped: Default::default(),
         }
     }
 
@@ -60,7 +60,7 @@ impl<F: NorFlash> Ring<F> {
             Phase::Writing | Phase::Prepared => {
                 self.sector() + self.area.layout.sector_len - self.end
             }
-            Phase::Unborn | Phase::Closed => 0,
+            Phase::Unstarted | Phase::Closed => 0,
         }
     }
 
@@ -71,7 +71,7 @@ impl<F: NorFlash> Ring<F> {
             if item.len(F::WRITE_SIZE) <= self.room() {
                 match self.write(self.end, item, self.head.sequence).await {
                     Ok(()) => {
-                        self.note(item);
+                        self.insert(item);
                         return Ok(());
                     }
                     Err(error) => (self.phase, failure) = (Phase::Closed, error),
@@ -93,8 +93,8 @@ impl<F: NorFlash> Ring<F> {
         self.area.write(address, bytes).await
     }
 
-    fn note(&mut self, item: &Item<'_>) {
-        self.table.note(item, self.end);
+    fn insert(&mut self, item: &Item<'_>) {
+        self.table.insert(item, self.end);
         self.end += item.len(F::WRITE_SIZE);
     }
 
@@ -105,7 +105,7 @@ impl<F: NorFlash> Ring<F> {
         while self.end < limit
             && let Some(item) = self.area.item(self.end, sequence, &mut buffer).await?
         {
-            self.note(&item);
+            self.insert(&item);
         }
         Ok(())
     }
@@ -115,10 +115,10 @@ impl<F: NorFlash> Ring<F> {
         let mut failure = StoreError::Full;
         for steps in 1..self.area.sectors() {
             let sector = self.area.after(self.sector(), steps);
-            if sector == self.head.tail && self.phase != Phase::Unborn {
+            if sector == self.head.tail && self.phase != Phase::Unstarted {
                 break;
             }
-            if self.spared.iter().any(|it| it.contains(&sector)) {
+            if self.skipped.iter().any(|it| it.contains(&sector)) {
                 continue;
             }
             match self.begin(sector, self.head.sequence + steps).await {
@@ -154,12 +154,12 @@ impl<F: NorFlash> Ring<F> {
     async fn copy_oldest(&mut self, sector: u32, sequence: u32) -> Result<(u32, u32), StoreError> {
         let sector_len = self.area.layout.sector_len;
         // A migration has no space for copies. The skipped sectors become the reserve.
-        let reach = match self.spared[0].is_empty() {
+        let reach = match self.skipped[0].is_empty() {
             true => (1 + self.area.reserve()) * sector_len,
             false => 0,
         };
         let (mut end, mut done, mut buffer) = (sector + header::LEN, 0, BUFFER);
-        while let Some((distance, address)) = self.next_needed(sector, done) {
+        while let Some((distance, address)) = self.next_live(sector, done) {
             let mut item = self.area.known_item(address, &mut buffer).await?;
             let next = end + item.len(F::WRITE_SIZE);
             if distance >= reach || next > sector + sector_len {
@@ -175,7 +175,7 @@ impl<F: NorFlash> Ring<F> {
     }
 
     /// Returns the distance and the address of the first item in the table that is more than `done` bytes after a sector.
-    fn next_needed(&self, sector: u32, done: u32) -> Option<(u32, u32)> {
+    fn next_live(&self, sector: u32, done: u32) -> Option<(u32, u32)> {
         let all = self.table.addresses();
         all.map(|it| (self.area.distance(sector, it), it))
             .filter(|it| it.0 > done)

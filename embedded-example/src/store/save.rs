@@ -72,13 +72,13 @@ impl<F: NorFlash> Store<F> {
             return Err(StoreError::Damaged);
         }
         for &byte in bytes {
-            let number = (pieces.len / PIECE) as u64;
+            let key = (pieces.len / PIECE) as u64;
             // The byte fits, because a full piece is written at once.
             let _ = pieces.rest.push(byte);
             pieces.len += 1;
             if pieces.rest.is_full() || pieces.len as u64 == total {
                 self.ring
-                    .append(&Item::new(slot, number, &pieces.rest))
+                    .append(&Item::new(slot, key, &pieces.rest))
                     .await?;
                 pieces.rest.clear();
                 yield_now().await;
@@ -94,14 +94,14 @@ impl<F: NorFlash> Store<F> {
         snapshot: Option<u64>,
     ) -> Result<(), StoreError> {
         let (table, mut buffer) = (&self.ring.table, [0; MAX_VALUE]);
-        let (slot, records) = (table.slot(), table.numbers(Kind::Record));
+        let (slot, records) = (table.slot(), table.keys(Kind::Record));
         let item = match change {
             // Compaction needs no item, because the state item has the snapshot's index. Nor does a truncation beyond
             // the log.
             Change::Remove(keys) if *keys.end() < u64::MAX || *keys.start() >= records.end => {
                 return Ok(());
             }
-            Change::Remove(keys) => Item::new(Kind::Cut, *keys.start(), &[]),
+            Change::Remove(keys) => Item::new(Kind::Truncate, *keys.start(), &[]),
             Change::Put(key, value) => {
                 let len = value.encode(&mut buffer.as_mut_slice());
                 let value = &buffer[..len.map_err(|_| StoreError::ItemTooLong)?];

@@ -15,35 +15,35 @@ pub(super) struct Table {
 
 impl Table {
     /// Enters the newest item.
-    pub(super) fn note(&mut self, item: &Item<'_>, address: u32) {
+    pub(super) fn insert(&mut self, item: &Item<'_>, address: u32) {
         match item.kind {
-            Kind::Cut => self.keep(Kind::Record, 0..item.number),
+            Kind::Truncate => self.keep(Kind::Record, 0..item.key),
             Kind::State => {
-                self.state = item.number;
+                self.state = item.key;
                 self.runs[Kind::State as usize].put(0, address);
-                self.keep(Kind::Record, item.number / 2 + 1..u64::MAX);
+                self.keep(Kind::Record, item.key / 2 + 1..u64::MAX);
             }
-            kind => self.runs[kind as usize].put(item.number, address),
+            kind => self.runs[kind as usize].put(item.key, address),
         }
     }
 
     /// Forgets the items of this kind whose keys are outside the range.
-    pub(super) fn keep(&mut self, kind: Kind, numbers: Range<u64>) {
+    pub(super) fn keep(&mut self, kind: Kind, keys: Range<u64>) {
         let run = &mut self.runs[kind as usize];
-        while run.first < numbers.start && run.addresses.pop_front().is_some() {
+        while run.first < keys.start && run.addresses.pop_front().is_some() {
             run.first += 1;
         }
-        while run.numbers().end > numbers.end && run.addresses.pop_back().is_some() {}
+        while run.keys().end > keys.end && run.addresses.pop_back().is_some() {}
     }
 
-    pub(super) fn numbers(&self, kind: Kind) -> Range<u64> {
-        self.runs[kind as usize].numbers()
+    pub(super) fn keys(&self, kind: Kind) -> Range<u64> {
+        self.runs[kind as usize].keys()
     }
 
-    pub(super) fn address(&self, kind: Kind, number: u64) -> Option<u32> {
+    pub(super) fn address(&self, kind: Kind, key: u64) -> Option<u32> {
         let run = &self.runs[kind as usize];
-        let place = usize::try_from(number.checked_sub(run.first)?).ok()?;
-        run.addresses.get(place).copied().filter(|&it| it != GAP)
+        let offset = usize::try_from(key.checked_sub(run.first)?).ok()?;
+        run.addresses.get(offset).copied().filter(|&it| it != GAP)
     }
 
     pub(super) fn addresses(&self) -> impl Iterator<Item = u32> {
@@ -72,21 +72,21 @@ struct Run {
 }
 
 impl Run {
-    fn numbers(&self) -> Range<u64> {
+    fn keys(&self) -> Range<u64> {
         self.first..self.first + self.addresses.len() as u64
     }
 
-    fn put(&mut self, number: u64, address: u32) {
+    fn put(&mut self, key: u64, address: u32) {
         if self.addresses.is_empty() {
-            self.first = number;
+            self.first = key;
         }
-        while number < self.first {
+        while key < self.first {
             self.addresses.push_front(GAP);
             self.first -= 1;
         }
-        while number >= self.numbers().end {
+        while key >= self.keys().end {
             self.addresses.push_back(GAP);
         }
-        self.addresses[(number - self.first) as usize] = address;
+        self.addresses[(key - self.first) as usize] = address;
     }
 }

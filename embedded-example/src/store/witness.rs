@@ -94,7 +94,7 @@ impl<F: NorFlash> WitnessStore<F> {
             self.end = Some(next);
             return Ok(());
         }
-        self.move_on().await
+        self.rotate().await
     }
 
     /// Returns whether [`tidy`](Self::tidy) has work to do.
@@ -108,7 +108,7 @@ impl<F: NorFlash> WitnessStore<F> {
     #[doc(alias("pre_erase", "rotate"))]
     pub async fn tidy(&mut self) -> Result<(), StoreError> {
         match self.is_nearly_full() {
-            true => self.move_on().await,
+            true => self.rotate().await,
             false => Ok(()),
         }
     }
@@ -142,7 +142,7 @@ impl<F: NorFlash> WitnessStore<F> {
     }
 
     /// Writes the record to the next pair, and erases the old pair.
-    async fn move_on(&mut self) -> Result<(), StoreError> {
+    async fn rotate(&mut self) -> Result<(), StoreError> {
         self.end = None;
         let old = self.pair;
         self.advance().await?;

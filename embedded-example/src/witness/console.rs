@@ -37,16 +37,16 @@ pub(super) async fn serve(
         console.say(format_args!("{crash}"));
     }
     join4(
-        sort(shared, reader, InTurn(&writer), &typed),
+        demultiplex(shared, reader, SharedWriter(&writer), &typed),
         console.read_from(&typed),
-        console.write_to(InTurn(&writer)),
+        console.write_to(SharedWriter(&writer)),
         answer(shared, &console, board),
     )
     .await;
 }
 
 /// Responds to frames, and forwards text to the console.
-async fn sort(
+async fn demultiplex(
     shared: &Shared<impl NorFlash>,
     mut reader: impl Read,
     mut writer: impl Write,
@@ -59,7 +59,7 @@ async fn sort(
             is_in_frame &= now_ms() < heard_ms + SILENCE_MS;
             if let Some(frame) = frames.push(byte) {
                 is_in_frame = false;
-                let _ = writer.write_all(&shared.answer(frame).await).await;
+                let _ = writer.write_all(&shared.respond(frame).await).await;
             } else if byte == 0 {
                 is_in_frame = true;
             } else if !is_in_frame {
@@ -105,13 +105,13 @@ async fn answer(shared: &Shared<impl NorFlash>, console: &Console, board: &impl 
 }
 
 /// A shared writer. Each write is atomic, so no text gets into a frame.
-struct InTurn<'a, W>(&'a Mutex<NoopRawMutex, W>);
+struct SharedWriter<'a, W>(&'a Mutex<NoopRawMutex, W>);
 
-impl<W: Write> ErrorType for InTurn<'_, W> {
+impl<W: Write> ErrorType for SharedWriter<'_, W> {
     type Error = W::Error;
 }
 
-impl<W: Write> Write for InTurn<'_, W> {
+impl<W: Write> Write for SharedWriter<'_, W> {
     async fn write(&mut self, bytes: &[u8]) -> Result<usize, W::Error> {
         self.0.lock().await.write_all(bytes).await?;
         Ok(bytes.len())

@@ -18,7 +18,7 @@ pub(super) async fn serve(
         for &byte in read(&mut reader, &mut buffer).await {
             if let Some(frame) = frames.push(byte) {
                 // A response that cannot be written is lost, as on the wire.
-                let _ = writer.write_all(&shared.answer(frame).await).await;
+                let _ = writer.write_all(&shared.respond(frame).await).await;
             }
         }
     }

@@ -37,9 +37,9 @@ impl<F: NorFlash> Shared<F> {
     }
 
     /// Handles a frame, and returns the encoded response once the record behind it is durable.
-    pub(super) async fn answer(&self, frame: Sealed) -> Vec<u8> {
+    pub(super) async fn respond(&self, frame: Sealed) -> Vec<u8> {
         let mut voter = self.lock().await;
-        let reply = voter.answer(frame).await;
+        let reply = voter.respond(frame).await;
         if voter.store.is_nearly_full() {
             self.is_nearly_full.signal(());
         }
@@ -47,7 +47,7 @@ impl<F: NorFlash> Shared<F> {
     }
 
     /// Rotates the store's sectors between requests, forever.
-    pub(super) async fn tidy(&self) {
+    pub(super) async fn rotate_store(&self) {
         loop {
             self.is_nearly_full.wait().await;
             Timer::after_millis(REPLY_MS).await;
@@ -80,12 +80,12 @@ impl<F: NorFlash> Voter<F> {
         self.engine.as_ref().err().copied()
     }
 
-    async fn answer(&mut self, frame: Sealed) -> Vec<u8> {
+    async fn respond(&mut self, frame: Sealed) -> Vec<u8> {
         let engine = match &mut self.engine {
             Ok(engine) => engine,
             // A restart may bring the record back, so it would be wrong to report that there is none.
             Err(WitnessError::Store(_)) => return Vec::new(),
-            Err(_) => return answer_without_store(frame),
+            Err(_) => return respond_without_store(frame),
         };
         engine.writes_left = Some(self.store.writes_left());
         let step = engine.receive(frame, now_ms());
@@ -113,7 +113,7 @@ impl<F: NorFlash> Voter<F> {
 }
 
 /// Reports that this witness has no record, and cannot store a record.
-fn answer_without_store(frame: Sealed) -> Vec<u8> {
+fn respond_without_store(frame: Sealed) -> Vec<u8> {
     let card = Frame::Card(Card {
         record: None,
         writes_left: Some(0),
@@ -142,8 +142,8 @@ impl<F: NorFlash> fmt::Display for Voter<F> {
                     write!(f, " alone {server}")?;
                 }
                 f.write_str(" servers {")?;
-                for (place, server) in engine.servers(now_ms()).enumerate() {
-                    write!(f, "{}{server}", if place == 0 { "" } else { "," })?;
+                for (index, server) in engine.servers(now_ms()).enumerate() {
+                    write!(f, "{}{server}", if index == 0 { "" } else { "," })?;
                 }
                 f.write_str("}")?;
             }

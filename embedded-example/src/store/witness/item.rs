@@ -11,7 +11,7 @@ use raftbare_service::witness::Record;
 
 use crate::CRC;
 
-pub(super) const MARK: &[u8; 8] = b"witness\x01";
+pub(super) const MAGIC: &[u8; 8] = b"witness\x01";
 
 /// Maximum length of an item. A multiple of the word size of every flash.
 pub(super) const MAX_LEN: usize = 128;
@@ -54,7 +54,7 @@ impl Item {
     pub(super) fn head(head: &Head) -> Self {
         let record = head.record.map(|it| it.encode()).unwrap_or_default();
         let (generation, records) = (head.generation.to_le_bytes(), head.records.to_le_bytes());
-        Self::new(&[MARK, &generation, &records, &record])
+        Self::new(&[MAGIC, &generation, &records, &record])
     }
 
     /// Returns the shortest item that turns `old` into `new`.
@@ -89,7 +89,7 @@ impl Item {
     }
 
     pub(super) fn as_head(&self) -> Option<Head> {
-        let (generation, rest) = self.value().strip_prefix(MARK)?.split_first_chunk()?;
+        let (generation, rest) = self.value().strip_prefix(MAGIC)?.split_first_chunk()?;
         let (records, record) = rest.split_first_chunk()?;
         Some(Head {
             generation: u32::from_le_bytes(*generation),

@@ -5,11 +5,11 @@ use core::fmt;
 use embedded_storage_async::nor_flash::NorFlash;
 
 use super::WitnessStore;
-use super::item::{Head, Item, MARK, MAX_LEN};
+use super::item::{Head, Item, MAGIC, MAX_LEN};
 use crate::store::StoreError;
 
 /// The magic bytes at the start of a sector, in every format of a node's store.
-const NODE_MARK: &[u8] = b"raftbare";
+const NODE_MAGIC: &[u8] = b"raftbare";
 
 /// Why a witness cannot use its store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,8 +54,8 @@ impl<F: NorFlash> WitnessStore<F> {
         let (mut has_node, mut has_witness) = (false, false);
         for sector in self.sectors() {
             let bytes = self.read(sector, 0).await;
-            has_node |= bytes.starts_with(NODE_MARK);
-            has_witness |= bytes[1..].starts_with(MARK);
+            has_node |= bytes.starts_with(NODE_MAGIC);
+            has_witness |= bytes[1..].starts_with(MAGIC);
             let Some(head) = Item::decode(bytes).and_then(|it| it.as_head()) else {
                 continue;
             };
