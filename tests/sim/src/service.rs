@@ -1,4 +1,4 @@
-//! Your own state machine in worlds that go wrong: [`simulate`].
+//! Tests your state machine under simulated faults: [`simulate`].
 //!
 //! ```
 //! use raftbare_service::{Context, StateMachine};
@@ -22,6 +22,8 @@
 //!     .always(|counter, context| counter.0 <= 10 * context.index)
 //!     .run();
 //! ```
+//!
+//! This module may import `random`, but not the simulators of `Node` and `Replica`.
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -45,10 +47,10 @@ use world::World;
 /// Runs your state machine on simulated clusters, and checks everything that the clients see.
 ///
 /// `next_command` draws the next command of a client. Nodes crash between any two writes, disks are slow, clocks run at
-/// different speeds, and messages get lost, come late or come twice. Nothing runs before [`Simulate::run`].
+/// different speeds, and messages are lost, delayed or duplicated. Nothing runs before [`Simulate::run`].
 ///
-/// The nodes run the maintenance steps of a server: they agree on a version, expire sessions, compare checksums of their
-/// states, and diagnose changes of the leader. A server would also skip a command that panics; here the panic fails the run.
+/// The nodes run the maintenance steps of a server: they finalize a version, expire sessions, check the consistency of
+/// their states, and diagnose leader changes. A server would also skip a poison command; here the panic fails the run.
 pub fn simulate<M: StateMachine>(
     next_command: impl FnMut(&mut Random) -> M::Command + 'static,
 ) -> Simulate<M> {
@@ -76,13 +78,14 @@ impl<M: StateMachine> core::fmt::Debug for Simulate<M> {
 }
 
 impl<M: StateMachine> Simulate<M> {
-    /// Sets the seeds. Each one is another cluster, and the same cluster in every run. Default: 0 to 19.
+    /// Sets the seeds. Each seed gives a different cluster, and the same cluster in every run. Default: 0 to 19.
     pub fn seeds(mut self, seeds: Range<u64>) -> Self {
         self.seeds = seeds;
         self
     }
 
     /// Sets a condition that must hold after every command.
+    #[doc(alias = "invariant")]
     pub fn always(mut self, holds: impl Fn(&M, &Context) -> bool + 'static) -> Self {
         self.always = Box::new(holds);
         self
@@ -100,7 +103,7 @@ impl<M: StateMachine> Simulate<M> {
     ///
     /// # Panics
     ///
-    /// Panics if one of them is broken. The message names the seed, the last commands, and the command line that
+    /// Panics if a property is violated. The message names the seed, the last commands, and the command line that
     /// repeats this run alone.
     pub fn run(mut self) {
         let chosen = env::var(SEED).ok().and_then(|it| it.parse::<u64>().ok());

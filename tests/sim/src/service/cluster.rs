@@ -37,7 +37,7 @@ pub struct Host<M> {
     pub disk: Disk,
     /// `None` while the node is down.
     pub process: Option<Process<M>>,
-    /// What the diagnostics of its processes have logged.
+    /// The leader changes that the diagnostics of this host's processes have logged.
     pub leader_changes: Vec<LeaderChange>,
 }
 
@@ -47,7 +47,7 @@ pub struct Cluster<M> {
     pub random: Random,
     /// The settings of hosts that do not exist yet.
     pub config: Config,
-    /// By node ID.
+    /// The hosts, by node ID.
     pub hosts: BTreeMap<u64, Host<M>>,
     pub network: Network,
     /// The node [`WITNESS`]. It is idle unless it is a member.
@@ -79,7 +79,7 @@ impl<M: RawMachine + Default> Cluster<M> {
         }
     }
 
-    /// Starts these voters. The first one creates the cluster, and will lead it.
+    /// Starts these voters. The first voter bootstraps the cluster, and will lead it.
     pub fn bootstrap(&mut self, voters: &[u64]) {
         voters.iter().for_each(|&id| self.start(id));
         let ids: Vec<_> = voters.iter().copied().map(NodeId::new).collect();
@@ -211,7 +211,7 @@ impl<M: RawMachine + Default> Cluster<M> {
         running.collect()
     }
 
-    /// Gives a server one turn, if one is due. Returns whether it was.
+    /// Gives a server one turn, if a turn is due. Returns whether the server had a turn.
     pub fn turn(&mut self, id: u64) -> bool {
         let host = &self.hosts[&id];
         let Some(process) = (host.process.as_ref()).filter(|it| it.is_due(&host.config)) else {

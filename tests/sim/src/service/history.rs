@@ -1,4 +1,4 @@
-//! Compares the answers to clients with the log.
+//! Checks the responses to clients, and the states of nodes, against the committed log.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -21,24 +21,24 @@ pub type Draw<C> = dyn FnMut(&mut Random) -> C;
 /// A condition that must be true after every command.
 pub type Condition<M> = Box<dyn Fn(&M, &Context) -> bool>;
 
-/// A request that has no answer yet.
+/// A request that has no response yet.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Request {
-    /// The session and number of a write.
+    /// The session and the sequence number of a write. `None` for a read.
     pub(super) name: Option<(u64, u64)>,
-    /// The highest index whose effects a client had seen when it began.
+    /// The highest index whose effects a client had seen when the request began.
     pub(super) after: u64,
 }
 
-/// The log as it was committed, and what follows from it.
+/// The committed log, and the reference state that results from it.
 pub(super) struct History<'a, M> {
     reference: Replicated<M>,
     always: &'a Condition<M>,
     /// A digest of the state after each index, from 0 on.
     digests: Vec<u64>,
-    /// The commands with their indexes, to find where a difference began.
+    /// The commands with their indexes, to find where a divergence began.
     log: Vec<(u64, Vec<u8>)>,
-    /// The index at which each write was applied, and its answer.
+    /// The index at which each write was applied, and its answer, by session and sequence number.
     writes: BTreeMap<(u64, u64), (u64, Vec<u8>)>,
     /// The highest index whose effects a client has seen.
     seen: u64,
@@ -81,7 +81,7 @@ impl<'a, M: StateMachine> History<'a, M> {
         opened.len().saturating_sub(ledger.sessions.len())
     }
 
-    /// Takes the next committed entry. `None`: it is no command.
+    /// Applies the next committed entry to the reference state. `None`: the entry is not a command.
     pub(super) fn commit(&mut self, payload: Option<&[u8]>) -> Result<(), String> {
         let index = self.digests.len() as u64;
         if let Some(payload) = payload {
@@ -145,8 +145,8 @@ impl<'a, M: StateMachine> History<'a, M> {
         }
     }
 
-    /// Says what differs, if a node has these bytes as its state at this index. Repeats the log on two states, one of which
-    /// restarts after each command, to find the first command that matters.
+    /// Explains a divergence: a node has these bytes as its state at index `end`. Replays the log on two states, one of
+    /// which restarts after each command, to find the first command that matters.
     fn explain(&self, bytes: &[u8], end: u64) -> String {
         let (mut one, mut other) = (Replicated::<M>::default(), Replicated::<M>::default());
         let sentence = |index, payload: &[u8], what: Option<String>| {
@@ -182,13 +182,13 @@ impl<'a, M: StateMachine> History<'a, M> {
         sentence(last.0, last.1, what)
     }
 
-    /// Returns the last commands in the log, for people.
+    /// Returns the last commands in the log, as text.
     pub(super) fn last_commands(&self) -> impl Iterator<Item = (u64, String)> {
         let last = self.log.iter().skip(self.log.len().saturating_sub(20));
         last.map(|(index, payload)| (*index, command_text::<M>(payload)))
     }
 
-    /// Takes the answer to a request. A read has seen the state at index `applied`.
+    /// Checks the response to a request. A read has seen the state at index `applied`.
     pub(super) fn end_request(
         &mut self,
         request: Request,

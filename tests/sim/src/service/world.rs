@@ -39,10 +39,10 @@ impl<'a, M: StateMachine> World<'a, M> {
     /// Short enough for sessions to expire within a run. Like a server's limit, it outlasts every retry of a write, even
     /// with drifting clocks and late packets.
     const SESSION_MS: u64 = Self::TIMEOUT_MS + 2_000;
-    /// How long a healed cluster can take to answer all requests.
+    /// How long the cluster may take to complete all requests after the last fault.
     const PEACE_MS: u64 = 10_000;
 
-    /// Makes a cluster. The same seed makes the same one.
+    /// Creates a cluster. The same seed gives the same cluster.
     pub fn new(
         seed: u64,
         next_command: &'a mut Draw<M::Command>,
@@ -100,7 +100,7 @@ impl<'a, M: StateMachine> World<'a, M> {
         let process = self.cluster.process(id);
         let limits = &mut process.maintenance.as_mut().expect("it is on").tidying;
         (limits.max_sessions, limits.idle_ms) = (0, Self::SESSION_MS);
-        // Dropping its answers renews a session, so only some leaders do that.
+        // Discarding its cached answers renews a session, so only some leaders do that.
         if id.is_multiple_of(2) {
             limits.max_answer_bytes = 0;
         }
@@ -225,7 +225,7 @@ impl<'a, M: StateMachine> World<'a, M> {
         Ok(())
     }
 
-    /// Checks a node after its turn, before a snapshot can remove the entries that it has applied.
+    /// Checks a node after its turn, before compaction can remove the entries that it has applied.
     fn check(&mut self, id: u64) -> Result<(), String> {
         let (hosts, random) = (&mut self.cluster.hosts, &mut self.cluster.random);
         let Some(process) = hosts.get_mut(&id).and_then(|it| it.process.as_mut()) else {
@@ -251,7 +251,7 @@ impl<'a, M: StateMachine> World<'a, M> {
                 "the state machine has panicked at command {index}, {command}: {message}"
             ));
         }
-        // A command cannot be read. The node stalls before that command once its state is rebuilt.
+        // A command cannot be read. Apply halts before that command once the state is rebuilt.
         if engine.is_rebuilding() {
             return Ok(());
         }
@@ -277,7 +277,7 @@ impl<'a, M: StateMachine> World<'a, M> {
     }
 }
 
-/// Returns the command at this index of the log. `None`: the entry is no command.
+/// Returns the command at this index of the log. `None`: the entry is not a command.
 fn payload<M: StateMachine>(engine: &Engine<M, Vec<u8>>, index: u64) -> Option<&[u8]> {
     let (replica, index) = (engine.replica(), LogIndex::new(index));
     let term = replica.node().log().entries().get_term(index)?;

@@ -21,7 +21,7 @@ pub struct Config {
     pub has_maintenance: bool,
     /// The node computes checksums for the consistency check. This needs maintenance and a second copy of the state.
     pub has_checksums: bool,
-    /// The node runs `Explaining`.
+    /// The node runs `Diagnostics`.
     pub has_diagnostics: bool,
     /// The node treats [`WITNESS`](super::WITNESS) as a witness.
     pub has_witness: bool,

@@ -11,12 +11,12 @@ use crate::random::mix;
 #[derive(Debug, Default)]
 pub struct SecondCopy<M> {
     pub state: Replicated<M>,
-    /// The index up to which the state has all entries.
+    /// The index of the last entry that `state` has applied.
     pub index: u64,
 }
 
 impl<M: RawMachine> SecondCopy<M> {
-    /// As on servers, a checksum follows the first entry in each such period of the cluster time.
+    /// As on servers, a checksum follows the first entry in each period of this length, in cluster time.
     const CHECKSUM_MS: u64 = 1_024;
 
     /// Applies the commands that the engine has applied. Returns the checksums that are due, if they are wanted.
@@ -36,7 +36,7 @@ impl<M: RawMachine> SecondCopy<M> {
         checksums
     }
 
-    /// Takes the snapshot with this index. Returns whether this binary can read it.
+    /// Loads the snapshot with this index. Returns whether this binary can read the snapshot.
     pub(super) fn load(&mut self, index: u64, snapshot: &[u8]) -> bool {
         let is_loaded = self.state.load(snapshot).is_ok();
         if is_loaded {

@@ -15,7 +15,7 @@ pub struct Disk {
     /// The last entry that a batch has written.
     pub(super) last_position: Option<LogPosition>,
     incoming: Vec<u8>,
-    /// The bytes of an own snapshot that no batch has marked yet.
+    /// The bytes of a local snapshot that no batch has made current yet.
     own: Option<(LogPosition, Vec<u8>)>,
 }
 
@@ -48,7 +48,7 @@ impl Disk {
         }
     }
 
-    /// Stores the bytes of an own snapshot.
+    /// Stores the bytes of a local snapshot.
     pub(super) fn save(&mut self, position: LogPosition, bytes: Vec<u8>) {
         self.own = Some((position, bytes));
     }

@@ -26,10 +26,10 @@ pub struct Link {
     free_us: u64,
 }
 
-/// The links between all nodes. Those of the witness are serial links.
+/// The links between all nodes. The witness has serial links.
 #[derive(Debug)]
 pub struct Network {
-    /// The least and the most time that a packet takes after it has left the queue of its link.
+    /// The minimum and the maximum latency of a packet after it has left the queue of its link.
     pub delay_ms: (u64, u64),
     /// The bandwidth of links that have not been used yet. `None`: unlimited.
     pub bytes_per_second: Option<u64>,
@@ -44,7 +44,7 @@ pub struct Network {
     /// Whether a receiver learns every 50 ms that a part of a packet has arrived.
     pub reports_progress: bool,
     pub links: BTreeMap<(u64, u64), Link>,
-    /// In the order in which they were sent.
+    /// The packets in flight, in the order in which they were sent.
     pub packets: Vec<Packet>,
 }
 
@@ -101,7 +101,8 @@ impl Network {
         }
     }
 
-    /// Returns the packets that arrive now, with sender and receiver. No bytes stand for a part of a packet.
+    /// Returns the packets that arrive now, with sender and receiver. Empty bytes signal that a part of a packet has
+    /// arrived.
     pub(super) fn arrivals(&mut self, now_ms: u64) -> Vec<(u64, u64, Vec<u8>)> {
         let arrived = self.packets.extract_if(.., |it| it.arrives_ms <= now_ms);
         let mut arrivals: Vec<_> = arrived.map(|it| (it.from, it.to, it.bytes)).collect();

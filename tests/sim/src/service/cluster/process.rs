@@ -28,9 +28,9 @@ pub enum Thread {
     Runs,
     /// The whole process is stopped.
     Stopped,
-    /// It gets a processor in this number of milliseconds of a thousand.
+    /// The thread waits for a processor, and gets one in this many of 1,000 milliseconds.
     Queued(u64),
-    /// It is in a long call.
+    /// The thread is blocked in a long call.
     Busy,
 }
 
@@ -63,7 +63,8 @@ pub struct Process<M> {
     pub copied_snapshot: Option<(u64, Vec<u8>)>,
     pub(super) inbox: Vec<(u64, Vec<u8>)>,
     started_ms: u64,
-    /// Set after each turn, as on a server. Asked later, the engine would postpone a wake-up that is due.
+    /// The next wake-up. It is computed after each turn, as on a server: asked later, the engine would postpone a
+    /// wake-up that is due.
     deadline_ms: u64,
     is_scheduled: bool,
     times: Times,
@@ -170,7 +171,7 @@ impl<M: RawMachine + Default> Process<M> {
         is_read
     }
 
-    /// Takes the inputs, runs the maintenance steps and the engine, and begins jobs, in the order of a server.
+    /// Handles the inputs, runs the maintenance steps and the engine, and begins jobs, in the same order as a server.
     pub(super) fn turn(&mut self, config: &Config, disk: &mut Disk, random: &mut Random) -> Turn {
         let (mut turn, now_ms) = (Turn::default(), self.now_ms);
         self.has_input = false;
@@ -260,7 +261,7 @@ impl<M: RawMachine + Default> Process<M> {
                 }
                 Job::SendChunk(to, chunk) => {
                     let (start, mut packet) = (chunk.offset() as usize, Vec::new());
-                    // A job that overtakes this one can replace the snapshot. The receiver finds out.
+                    // A job that overtakes this job can replace the snapshot. The receiver detects that.
                     match disk.snapshot.get(start..start + chunk.len()) {
                         Some(part) => {
                             chunk.encode(part, &mut packet).expect("a vector has room");
@@ -278,7 +279,7 @@ impl<M: RawMachine + Default> Process<M> {
                 }
                 Job::Load(snapshot) => {
                     let index = snapshot.position().index.get();
-                    // If the snapshot cannot be read, the engine stops or stalls.
+                    // If the snapshot cannot be read, the engine stops, or halts apply.
                     if let Some(copy) = self.copy.as_mut().filter(|it| it.index < index)
                         && disk.stored().snapshot.as_ref() == Some(&snapshot)
                     {

@@ -21,21 +21,21 @@ pub struct Board {
     engine: Option<Engine>,
     started_ms: u64,
     flash: Vec<u8>,
-    /// The time for both copies of a record.
+    /// The time to write both copies of a record.
     pub flash_ms: u64,
-    /// Number of records that it has stored.
+    /// Number of records that the witness has stored.
     pub writes: u64,
-    /// Whether it has stored that it left the cluster.
+    /// Whether the witness has stored that it left the cluster.
     pub has_left: bool,
     readers: BTreeMap<u64, Reader>,
     /// The frames that wait for the flash, with their senders.
     waiting: VecDeque<(u64, Sealed)>,
-    /// The end of the present write, and the server that gets the reply.
+    /// The write in progress: when it ends, the server that gets the response, and the engine's step.
     writing: Option<(u64, u64, Step)>,
 }
 
 impl Board {
-    /// A board that has taken its seat.
+    /// Creates a witness that already belongs to the cluster.
     pub(super) fn new() -> Self {
         Self {
             engine: Some(Engine::restart(Some(Record::new(SEAT)))),
