@@ -5,8 +5,8 @@
 //! cargo run -p raftbare-embedded --example decode < wires.txt > recording.jsonl
 //! ```
 //!
-//! `cargo xtask firmware --record FILE` does both for emulated boards. For real ones, whoever listens at their wires
-//! writes lines of this form, in the order of time:
+//! `cargo xtask firmware --record FILE` does both for emulated boards. For real boards, a sniffer on their wires must
+//! write lines of this form, in the order of time:
 //!
 //! ```text
 //! MICROSECONDS wire FROM TO HEX     these bytes have gone from one board to the next
@@ -37,11 +37,11 @@ fn main() -> io::Result<()> {
     output.flush()
 }
 
-/// The wires, each with the beginning of a frame.
+/// Reassembles the frames of each wire.
 #[derive(Debug, Default)]
 pub(crate) struct Decoder {
     wires: HashMap<(u8, u8), Receiver>,
-    /// Frames that have left their source, or reached their destination: boards hand them on, some of them twice.
+    /// Frames that have left their source, or reached their destination. Boards forward frames, some of them twice.
     seen: HashSet<(&'static str, u8, u8, u16)>,
 }
 
@@ -84,7 +84,7 @@ impl Decoder {
             .collect();
         let mut events = Vec::new();
         for frame in frames {
-            // Parts of snapshots are no messages.
+            // Snapshot chunks are not Raft messages.
             let Ok((message, _)) = decode_envelope(&frame.payload, &Limits::default()) else {
                 continue;
             };
@@ -103,7 +103,7 @@ impl Decoder {
     }
 
     fn is_new(&mut self, did: &'static str, frame: &Frame) -> bool {
-        // Numbers come again some time; what is doubled comes soon.
+        // Sequence numbers wrap around, and duplicates arrive soon, so old entries can go.
         if self.seen.len() >= 4_096 {
             self.seen.clear();
         }
@@ -113,7 +113,7 @@ impl Decoder {
 
 fn parse<T: std::str::FromStr>(word: &str) -> Result<T, String> {
     word.parse()
-        .map_err(|_| format!("`{word}` is no number, or too large"))
+        .map_err(|_| format!("`{word}` is not a number, or too large"))
 }
 
 fn hex(text: &str) -> Result<Vec<u8>, String> {
@@ -126,7 +126,8 @@ fn hex(text: &str) -> Result<Vec<u8>, String> {
         })
         .collect();
     let digits = digits.filter(|digits| digits.len().is_multiple_of(2));
-    let digits = digits.ok_or_else(|| format!("`{text}` is no row of hexadecimal bytes"))?;
+    let digits =
+        digits.ok_or_else(|| format!("`{text}` is not a sequence of hexadecimal bytes"))?;
     Ok(digits
         .chunks(2)
         .map(|pair| pair[0] << 4 | pair[1])

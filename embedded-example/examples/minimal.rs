@@ -2,7 +2,7 @@
 //!
 //! For a board, copy [`node`] unchanged, and pass it a `Read` and a `Write` of your HAL.
 //!
-//! **Without a store, a node must not return under its number after a power cut**: it could vote twice. This is good
+//! **Without a store, a node must not return with the same ID after a power cut**: it could vote twice. This is good
 //! enough to watch an election. For more, use `node::run` of the library, which stores the necessary data.
 //!
 //! **A node that restarts applies commands again**, with or without a store: all since the last snapshot. So `Apply`
@@ -30,9 +30,9 @@ pub(crate) async fn node(
     mut show: impl FnMut(u8),
 ) {
     let link = Link::<1>::new(id, u16::from(id));
-    let lines = join(link.read_from(0, reader), link.write_to(0, writer));
-    let voters: heapless::Vec<_, 7> = voters.iter().map(|&id| number(id)).collect();
-    let mut replica = Replica::<Payload>::start(number(id), OPTIONS);
+    let serial = join(link.read_from(0, reader), link.write_to(0, writer));
+    let voters: heapless::Vec<_, 7> = voters.iter().map(|&id| node_id(id)).collect();
+    let mut replica = Replica::<Payload>::start(node_id(id), OPTIONS);
     if id == 1 {
         replica.create_cluster(&voters);
     }
@@ -42,7 +42,7 @@ pub(crate) async fn node(
         let (mut value, mut saved) = (0, 0);
         loop {
             while let Some(batch) = replica.next_batch() {
-                // Here a store would write the batch. This one keeps a snapshot that comes in.
+                // Here a store would write the batch. This example only keeps an incoming snapshot.
                 if let Some(chunk) = batch.chunk() {
                     saved = chunk.bytes()[0];
                 }
@@ -73,7 +73,7 @@ pub(crate) async fn node(
                 Either3::First(()) => replica.handle_timeout(),
                 Either3::Second(()) => {
                     tick = Instant::now() + Duration::from_secs(1);
-                    // Refused where it does not lead, and while the other node is away: it tries again in a second.
+                    // Rejected at a follower, and while the other node is away. The next tick tries again.
                     let next = [value.wrapping_add(1)];
                     let _ = replica.propose(next.into_iter().collect());
                 }
@@ -81,10 +81,10 @@ pub(crate) async fn node(
             }
         }
     };
-    join(lines, count).await;
+    join(serial, count).await;
 }
 
-fn number(id: u8) -> NodeId {
+fn node_id(id: u8) -> NodeId {
     NodeId::new(u64::from(id))
 }
 
@@ -96,7 +96,7 @@ fn send(link: &Link<1>, to: NodeId, encode: impl FnOnce(&mut &mut [u8]) -> Resul
     link.send(u8::try_from(to.get()).unwrap_or(0), Kind::Raft, bytes);
 }
 
-/// A follower's patience must differ between the nodes: here by the number of the node.
+/// Election timeouts must differ between the nodes. Here they depend on the node ID.
 fn timeout(role: Role, id: u8) -> Duration {
     Duration::from_millis(match role {
         Role::Leader => 100,
@@ -109,7 +109,7 @@ fn timeout(role: Role, id: u8) -> Duration {
 #[path = "../tests/host/support/mod.rs"]
 mod support;
 
-/// On a host: two nodes and two wires in memory, on a clock that runs as fast as it can. Returns what they show.
+/// On a host: two nodes and two wires in memory, in simulated time. Returns the values that the nodes show.
 #[cfg(not(target_os = "none"))]
 pub(crate) fn run(seconds: u64) -> [u8; 2] {
     use std::{cell::Cell, pin::pin, task::Context};

@@ -1,4 +1,4 @@
-//! Hands the linker its scripts. The memory map is that of the package `pico`.
+//! Passes the linker its scripts. The memory map is that of the package `pico`.
 
 fn main() {
     println!("cargo:rerun-if-changed=build.rs");

@@ -1,4 +1,4 @@
-//! Hands the linker the memory map of each program: a chip with this much flash and RAM.
+//! Passes the linker the memory map of each binary: a chip with this much flash and RAM.
 
 use std::{env, fs, path::Path};
 
@@ -9,16 +9,16 @@ const CHIPS: [(&str, &str, &str); 3] = [
 ];
 
 fn main() {
-    let folder = env::var("OUT_DIR").expect("cargo sets it");
+    let dir = env::var("OUT_DIR").expect("cargo sets it");
     for (program, flash, ram) in CHIPS {
-        let folder = Path::new(&folder).join(program);
+        let dir = Path::new(&dir).join(program);
         let map = format!(
             "MEMORY {{ FLASH : ORIGIN = 0, LENGTH = {flash}  RAM : ORIGIN = 0x20000000, LENGTH = {ram} }}\n\
              _ram_start = ORIGIN(RAM);\n"
         );
-        fs::create_dir_all(&folder).expect("the folder is cargo's");
-        fs::write(folder.join("memory.x"), map).expect("the folder is cargo's");
-        println!("cargo:rustc-link-arg-bin={program}=-L{}", folder.display());
+        fs::create_dir_all(&dir).expect("OUT_DIR is writable");
+        fs::write(dir.join("memory.x"), map).expect("OUT_DIR is writable");
+        println!("cargo:rustc-link-arg-bin={program}=-L{}", dir.display());
     }
     for argument in ["--nmagic", "-Tlink.x"] {
         println!("cargo:rustc-link-arg-bins={argument}");

@@ -1,56 +1,61 @@
-//! Doing what a command says.
+//! Executes commands on a cluster.
 
 use anyhow::{Context, Result, bail, ensure};
 use std::time::{Duration, Instant};
 
 use crate::cluster::Cluster;
-use crate::command::{Command, HELP, Who};
+use crate::command::{Command, HELP, Target};
 use crate::tear::tear;
 
-/// How often something is tried at the leader, whoever that is then.
+/// How often a request is tried at the current leader.
 const TRIES: u32 = 30;
 
-/// Does it, and waits until it is done. Returns what there is to say about it.
+/// Executes a command, and waits until it is done. Returns its output.
 pub(crate) fn perform(cluster: &mut Cluster, command: &Command) -> Result<String> {
     match command {
         Command::Bench(commits) => return bench(cluster, *commits),
         Command::Idle(ms) => return idle(cluster, Duration::from_millis(*ms)),
         Command::Help => return Ok(HELP.to_owned()),
-        other => act(cluster, other)?,
+        other => execute(cluster, other)?,
     }
     Ok(String::new())
 }
 
-fn act(cluster: &mut Cluster, command: &Command) -> Result<()> {
+fn execute(cluster: &mut Cluster, command: &Command) -> Result<()> {
     match command {
-        Command::Type(who, line) => each(cluster, *who, |cluster, id| cluster.say(id, line)),
-        Command::Expect(who, text) => each(cluster, *who, |cluster, id| {
-            let is_it = |line: &str| line.contains(text);
-            cluster.expect(id, &format!("`{text}`"), is_it).map(drop)
+        Command::Type(target, line) => each(cluster, *target, |cluster, id| cluster.say(id, line)),
+        Command::Expect(target, text) => each(cluster, *target, |cluster, id| {
+            let matches = |line: &str| line.contains(text);
+            cluster.expect(id, &format!("`{text}`"), matches).map(drop)
         }),
-        Command::Never(who, text) => each(cluster, *who, |cluster, id| {
-            ensure!(!cluster.has_said(id, text)?, "node {id} has said `{text}`");
+        Command::Never(target, text) => each(cluster, *target, |cluster, id| {
+            ensure!(
+                !cluster.has_printed(id, text)?,
+                "node {id} has printed `{text}`"
+            );
             Ok(())
         }),
         Command::Strand(rest) => strand(cluster, &format!("put {rest}")),
-        Command::Forget => each(cluster, Who::All, Cluster::forget),
+        Command::Forget => each(cluster, Target::All, Cluster::forget),
         Command::Elect => leader(cluster).map(drop),
-        Command::Put(rest) => at_leader(cluster, &format!("put {rest}"), |answer| {
-            answer.starts_with("ok ")
+        Command::Put(rest) => at_leader(cluster, &format!("put {rest}"), |response| {
+            response.starts_with("ok ")
         }),
         Command::Get(key, value) => {
             let expected = format!("ok {key} = {value} in ");
-            at_leader(cluster, &format!("get {key}"), |answer| {
-                answer.starts_with(&expected)
+            at_leader(cluster, &format!("get {key}"), |response| {
+                response.starts_with(&expected)
             })
         }
-        Command::Kill(who) => each(cluster, *who, Cluster::power_off),
-        Command::Start(who) => each(cluster, *who, |cluster, id| match cluster.has_power(id) {
-            true => Ok(()),
-            false => cluster.power_on(id),
+        Command::Kill(target) => each(cluster, *target, Cluster::power_off),
+        Command::Start(target) => each(cluster, *target, |cluster, id| {
+            match cluster.has_power(id) {
+                true => Ok(()),
+                false => cluster.power_on(id),
+            }
         }),
-        Command::Cycle(who) => {
-            let ids = ids(cluster, *who)?;
+        Command::Cycle(target) => {
+            let ids = ids(cluster, *target)?;
             ids.iter().try_for_each(|&id| cluster.power_off(id))?;
             ids.iter().try_for_each(|&id| cluster.power_on(id))
         }
@@ -61,38 +66,38 @@ fn act(cluster: &mut Cluster, command: &Command) -> Result<()> {
             );
             tear(&cluster.flash_of(*id))
         }
-        Command::Cut(who, peer) => cut(cluster, *who, *peer, true),
-        Command::Mend(who, peer) => cut(cluster, *who, *peer, false),
+        Command::Cut(target, peer) => cut(cluster, *target, *peer, true),
+        Command::Mend(target, peer) => cut(cluster, *target, *peer, false),
         Command::Wait(ms) => cluster.listen(Duration::from_millis(*ms)),
         Command::Bench(_) | Command::Idle(_) | Command::Help | Command::Quit => Ok(()),
     }
 }
 
-fn ids(cluster: &mut Cluster, who: Who) -> Result<Vec<usize>> {
-    Ok(match who {
-        Who::Node(id) => vec![id],
-        Who::Leader => vec![leader(cluster)?],
-        Who::Stranded => vec![cluster.stranded.context("no node was stranded")?],
-        Who::Other => {
+fn ids(cluster: &mut Cluster, target: Target) -> Result<Vec<usize>> {
+    Ok(match target {
+        Target::Node(id) => vec![id],
+        Target::Leader => vec![leader(cluster)?],
+        Target::Stranded => vec![cluster.stranded.context("no node was stranded")?],
+        Target::Other => {
             let leader = leader(cluster)?;
             let mut ids = cluster.ids();
             let other = ids.find(|&id| id != leader && cluster.has_power(id));
             vec![other.context("there is no other node with power")?]
         }
-        Who::All => cluster.ids().collect(),
+        Target::All => cluster.ids().collect(),
     })
 }
 
 fn each(
     cluster: &mut Cluster,
-    who: Who,
-    mut act: impl FnMut(&mut Cluster, usize) -> Result<()>,
+    target: Target,
+    mut action: impl FnMut(&mut Cluster, usize) -> Result<()>,
 ) -> Result<()> {
-    let ids = ids(cluster, who)?;
-    ids.into_iter().try_for_each(|id| act(cluster, id))
+    let ids = ids(cluster, target)?;
+    ids.into_iter().try_for_each(|id| action(cluster, id))
 }
 
-/// Waits for a node that leads, and still does after a while.
+/// Waits for a node that leads, and still does 150 ms later.
 fn leader(cluster: &mut Cluster) -> Result<usize> {
     loop {
         let leader = cluster.wait_for("a leader", |cluster| cluster.leader())?;
@@ -103,41 +108,41 @@ fn leader(cluster: &mut Cluster) -> Result<usize> {
     }
 }
 
-/// Asks the leader, as often as it takes: it may lose its office meanwhile.
-fn at_leader(cluster: &mut Cluster, line: &str, is_it: impl Fn(&str) -> bool) -> Result<()> {
+/// Sends a request to the leader, and retries until the response matches: the leader may change meanwhile.
+fn at_leader(cluster: &mut Cluster, line: &str, matches: impl Fn(&str) -> bool) -> Result<()> {
     let mut last = String::new();
     for _ in 0..TRIES {
         let leader = leader(cluster)?;
         last = cluster.ask(leader, line)?;
-        if is_it(&last) {
+        if matches(&last) {
             return Ok(());
         }
         cluster.listen(Duration::from_millis(300))?;
     }
-    bail!("the answer to `{line}` was `{last}`, again and again")
+    bail!("`{line}` has failed {TRIES} times; the last response was `{last}`")
 }
 
-/// Cuts the leader off with a command that it has taken, and waits until another leads.
+/// Partitions the leader with an uncommitted command in its log, and waits until another node leads.
 fn strand(cluster: &mut Cluster, line: &str) -> Result<()> {
     for _ in 0..TRIES {
         let leader = leader(cluster)?;
-        cut(cluster, Who::Node(leader), None, true)?;
+        cut(cluster, Target::Node(leader), None, true)?;
         cluster.say(leader, line)?;
-        // If it is late and leads no more, it says so before it answers this.
-        let answer = cluster.ask(leader, "status")?;
-        if answer.starts_with("ok node") {
+        // If the node has stepped down already, its error for the `put` comes before this response.
+        let response = cluster.ask(leader, "status")?;
+        if response.starts_with("ok node") {
             cluster.stranded = Some(leader);
             return cluster.wait_for("another leader", |cluster| {
                 cluster.leader().filter(|&other| other != leader).map(drop)
             });
         }
-        cut(cluster, Who::Node(leader), None, false)?;
+        cut(cluster, Target::Node(leader), None, false)?;
     }
     bail!("the leader never took `{line}`")
 }
 
-fn cut(cluster: &mut Cluster, who: Who, peer: Option<usize>, is_cut: bool) -> Result<()> {
-    each(cluster, who, |cluster, id| {
+fn cut(cluster: &mut Cluster, target: Target, peer: Option<usize>, is_cut: bool) -> Result<()> {
+    each(cluster, target, |cluster, id| {
         let mut others = cluster.ids().filter(|&other| other != id);
         match peer {
             Some(peer) => cluster.set_cut(id, peer, is_cut),
@@ -146,16 +151,16 @@ fn cut(cluster: &mut Cluster, who: Who, peer: Option<usize>, is_cut: bool) -> Re
     })
 }
 
-/// Commits one after the other, and says how long they take.
+/// Measures the throughput and the latency of sequential commits.
 fn bench(cluster: &mut Cluster, commits: usize) -> Result<String> {
-    ensure!(commits > 0, "at least one");
+    ensure!(commits > 0, "`bench` needs at least one commit");
     let leader = leader(cluster)?;
     let (start, bytes) = (Instant::now(), cluster.wires.bytes());
     let mut times = Vec::with_capacity(commits);
     for number in 0..commits {
         let since = Instant::now();
-        let answer = cluster.ask(leader, &format!("put bench {number}"))?;
-        ensure!(answer.starts_with("ok "), "the answer was: {answer}");
+        let response = cluster.ask(leader, &format!("put bench {number}"))?;
+        ensure!(response.starts_with("ok "), "the response was: {response}");
         times.push(since.elapsed());
     }
     let seconds = start.elapsed().as_secs_f64();
@@ -170,7 +175,7 @@ fn bench(cluster: &mut Cluster, commits: usize) -> Result<String> {
     ))
 }
 
-/// Says what the emulators and the wires do while nobody asks for anything.
+/// Measures the CPU use and the traffic of an idle cluster.
 fn idle(cluster: &mut Cluster, time: Duration) -> Result<String> {
     let (ticks, bytes) = (cluster.cpu_ticks(), cluster.wires.bytes());
     cluster.listen(time)?;

@@ -12,17 +12,17 @@ use std::{
     time::{Duration, Instant},
 };
 
-use crate::machine::{Machine, Said, connect, flash, link};
+use crate::machine::{ConsoleLine, Machine, connect, flash, link};
 use crate::wires::Wires;
 
-/// How long anything is waited for: far longer than it takes, as the host may be busy.
-const LIMIT: Duration = Duration::from_secs(90);
+/// The timeout of every wait. It is generous, because the host may be busy.
+const TIMEOUT: Duration = Duration::from_secs(90);
 
-/// Something that has happened, to be shown.
+/// An event to display.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Event<'a> {
     /// A console has printed a line. The time is in seconds since the start.
-    Said {
+    Output {
         time: f64,
         node: usize,
         line: &'a str,
@@ -31,65 +31,66 @@ pub(crate) enum Event<'a> {
         node: usize,
         is_on: bool,
     },
-    /// The ends are the lower number and the higher.
+    /// A wire was cut or reconnected. The lower node ID comes first.
     Wire {
         ends: (usize, usize),
         is_cut: bool,
     },
 }
 
-/// Shows what happens.
+/// Displays events.
 pub(crate) type Show = Box<dyn FnMut(Event<'_>)>;
 
-/// A node, with power or without.
+/// A node, powered on or off.
 #[derive(Debug, Default)]
 struct Node {
     machine: Option<Machine>,
-    life: u32,
+    /// Counts the boots, so that late output of an earlier boot is recognized.
+    boot: u32,
     /// All lines that the node has printed, also before its restarts.
     lines: Vec<String>,
     /// Number of lines that were already matched or skipped.
     seen: usize,
-    /// The term that it leads, as far as it has said.
+    /// The term in which the node leads, according to its console.
     leads: Option<u64>,
 }
 
-/// All nodes, and what is between them.
+/// All nodes, and the wires between them.
 pub(crate) struct Cluster {
-    folder: PathBuf,
+    dir: PathBuf,
     firmware: PathBuf,
     nodes: Vec<Node>,
     pub(crate) wires: Wires,
-    /// The node that was cut off last with a command that only it has.
+    /// The node that `strand` has partitioned last.
     pub(crate) stranded: Option<usize>,
-    said: (Sender<Said>, Receiver<Said>),
+    output: (Sender<ConsoleLine>, Receiver<ConsoleLine>),
     start: Instant,
     show: Show,
-    /// Set to end all waiting.
+    /// Set to abort all waits.
     is_over: Arc<AtomicBool>,
 }
 
 impl Cluster {
     /// Starts a number of nodes with new flashes.
     pub(crate) fn start(
-        folder: PathBuf,
+        dir: PathBuf,
         firmware: PathBuf,
         count: usize,
         wires: Wires,
         is_over: Arc<AtomicBool>,
         show: Show,
     ) -> Result<Self> {
-        if folder.exists() {
-            fs::remove_dir_all(&folder)?;
+        if dir.exists() {
+            fs::remove_dir_all(&dir)?;
         }
-        fs::create_dir_all(&folder)?;
+        fs::create_dir_all(&dir)?;
         let mut cluster = Self {
-            folder,
+            dir,
             firmware,
             nodes: (0..count).map(|_| Node::default()).collect(),
             wires,
             stranded: None,
-            said: mpsc::channel(),
+            output: mpsc::channel(),
             start: Instant::now(),
             show,
             is_over,
@@ -111,22 +112,21 @@ impl Cluster {
     pub(crate) fn power_on(&mut self, id: usize) -> Result<()> {
         ensure!(!self.has_power(id), "node {id} has power already");
         let count = self.nodes.len();
-        let sender = self.said.0.clone();
-        let (folder, firmware) = (self.folder.clone(), self.firmware.clone());
+        let sender = self.output.0.clone();
+        let (dir, firmware) = (self.dir.clone(), self.firmware.clone());
         let node = self.node_mut(id)?;
-        node.life += 1;
+        node.boot += 1;
         node.leads = None;
         node.machine = Some(Machine::start(
-            &folder, &firmware, id, count, node.life, sender,
+            &dir, &firmware, id, count, node.boot, sender,
         )?);
-        self.wires.note(&format!("power {id} on"));
+        self.wires.record(&format!("power {id} on"));
         (self.show)(Event::Power {
             node: id,
             is_on: true,
         });
         for peer in self.ids().filter(|&peer| peer != id) {
-            self.wires
-                .plug(id, peer, connect(&link(&folder, id, peer))?)?;
+            self.wires.plug(id, peer, connect(&link(&dir, id, peer))?)?;
         }
         Ok(())
     }
@@ -134,7 +134,7 @@ impl Cluster {
     pub(crate) fn power_off(&mut self, id: usize) -> Result<()> {
         let node = self.node_mut(id)?;
         ensure!(node.machine.take().is_some(), "node {id} has no power");
-        self.wires.note(&format!("power {id} off"));
+        self.wires.record(&format!("power {id} off"));
         let node = self.node_mut(id)?;
         node.leads = None;
         (self.show)(Event::Power {
@@ -144,7 +144,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Cuts the wire between two nodes, or mends it.
+    /// Cuts or reconnects the wire between two nodes.
     pub(crate) fn set_cut(&mut self, one: usize, other: usize, is_cut: bool) -> Result<()> {
         self.node(one)?;
         self.node(other)?;
@@ -161,7 +161,7 @@ impl Cluster {
     }
 
     pub(crate) fn flash_of(&self, id: usize) -> PathBuf {
-        flash(&self.folder, id)
+        flash(&self.dir, id)
     }
 
     pub(crate) fn say(&mut self, id: usize, line: &str) -> Result<()> {
@@ -176,42 +176,42 @@ impl Cluster {
     pub(crate) fn listen(&mut self, time: Duration) -> Result<()> {
         let end = Instant::now() + time;
         loop {
-            ensure!(!self.is_over.load(Ordering::Relaxed), "left");
+            ensure!(!self.is_over.load(Ordering::Relaxed), "the user has quit");
             let rest = end.saturating_duration_since(Instant::now());
-            match self.said.1.recv_timeout(rest) {
-                Ok(said) => self.take(said)?,
+            match self.output.1.recv_timeout(rest) {
+                Ok(output) => self.on_output(output)?,
                 Err(RecvTimeoutError::Timeout) => return Ok(()),
                 Err(RecvTimeoutError::Disconnected) => bail!("all consoles are gone"),
             }
         }
     }
 
-    /// Waits until this is there.
+    /// Waits until `find` returns a value. `what` describes that value in the timeout error.
     pub(crate) fn wait_for<T>(
         &mut self,
         what: &str,
         mut find: impl FnMut(&mut Self) -> Option<T>,
     ) -> Result<T> {
-        let end = Instant::now() + LIMIT;
+        let end = Instant::now() + TIMEOUT;
         loop {
             if let Some(found) = find(self) {
                 return Ok(found);
             }
             ensure!(
                 Instant::now() < end,
-                "in {} s there was not: {what}",
-                LIMIT.as_secs()
+                "timed out after {} s, waiting for {what}",
+                TIMEOUT.as_secs()
             );
             self.listen(Duration::from_millis(5))?;
         }
     }
 
-    /// Waits until the node says a line that this is true for, and goes on behind it.
+    /// Waits until the node prints a matching line. The next call continues after that line.
     pub(crate) fn expect(
         &mut self,
         id: usize,
         what: &str,
-        is_it: impl Fn(&str) -> bool,
+        matches: impl Fn(&str) -> bool,
     ) -> Result<String> {
         self.node(id)?;
         self.wait_for(&format!("{what} from node {id}"), |cluster| {
@@ -220,27 +220,30 @@ impl Cluster {
                 .lines
                 .iter()
                 .skip(node.seen)
-                .position(|line| is_it(line))?;
+                .position(|line| matches(line))?;
             node.seen += at + 1;
             node.lines.get(node.seen - 1).cloned()
         })
     }
 
-    /// Types a line, and waits for the answer.
+    /// Types a line, and waits for the response.
     pub(crate) fn ask(&mut self, id: usize, line: &str) -> Result<String> {
         let from = self.node(id)?.lines.len();
         self.say(id, line)?;
-        self.wait_for(&format!("an answer of node {id} to `{line}`"), |cluster| {
-            let lines = cluster.node(id).ok()?.lines.iter().skip(from);
-            lines
-                .into_iter()
-                .find(|line| !line.starts_with('*'))
-                .cloned()
-        })
+        self.wait_for(
+            &format!("the response of node {id} to `{line}`"),
+            |cluster| {
+                let lines = cluster.node(id).ok()?.lines.iter().skip(from);
+                lines
+                    .into_iter()
+                    .find(|line| !line.starts_with('*'))
+                    .cloned()
+            },
+        )
     }
 
-    /// Whether the node has ever said a line with this in it.
-    pub(crate) fn has_said(&self, id: usize, text: &str) -> Result<bool> {
+    /// Returns whether the node has ever printed a line that contains `text`.
+    pub(crate) fn has_printed(&self, id: usize, text: &str) -> Result<bool> {
         Ok(self.node(id)?.lines.iter().any(|line| line.contains(text)))
     }
 
@@ -251,7 +254,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// The node that leads the highest term, as far as the nodes have said.
+    /// Returns the leader of the highest term, according to the consoles.
     pub(crate) fn leader(&self) -> Option<usize> {
         let leads = self
             .ids()
@@ -261,24 +264,26 @@ impl Cluster {
         term.map(|_| id)
     }
 
-    fn take(&mut self, said: Said) -> Result<()> {
+    fn on_output(&mut self, output: ConsoleLine) -> Result<()> {
         let time = self.start.elapsed().as_secs_f64();
         self.wires
-            .note(&format!("said {} {}", said.node, said.line));
-        (self.show)(Event::Said {
+            .record(&format!("said {} {}", output.node, output.line));
+        (self.show)(Event::Output {
             time,
-            node: said.node,
-            line: &said.line,
+            node: output.node,
+            line: &output.line,
         });
-        let node = self.node_mut(said.node)?;
-        if said.life == node.life {
-            if let Some(term) = said.line.strip_prefix("* leader of term ") {
+        let node = self.node_mut(output.node)?;
+        if output.boot == node.boot {
+            if let Some(term) = output.line.strip_prefix("* leader of term ") {
                 node.leads = term.parse().ok();
-            } else if said.line.starts_with("* follower") || said.line.starts_with("* candidate") {
+            } else if output.line.starts_with("* follower")
+                || output.line.starts_with("* candidate")
+            {
                 node.leads = None;
             }
         }
-        node.lines.push(said.line);
+        node.lines.push(output.line);
         Ok(())
     }
 
@@ -296,6 +301,6 @@ impl Cluster {
 impl Drop for Cluster {
     fn drop(&mut self) {
         self.nodes.clear();
-        let _ = fs::remove_dir_all(&self.folder);
+        let _ = fs::remove_dir_all(&self.dir);
     }
 }

@@ -2,9 +2,9 @@
 
 use anyhow::{Context, Result, bail};
 
-/// Which nodes.
+/// Selects nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Who {
+pub(crate) enum Target {
     Node(usize),
     Leader,
     /// Some node that has power and does not lead.
@@ -18,30 +18,30 @@ pub(crate) enum Who {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Command {
     /// Type a line at a node's console.
-    Type(Who, String),
-    /// Wait until a node has said a line with this in it, after the one that was waited for last.
-    Expect(Who, String),
-    /// A node has never said a line with this in it.
-    Never(Who, String),
+    Type(Target, String),
+    /// Wait until a node prints a line that contains this text, after the last line that was matched.
+    Expect(Target, String),
+    /// Fail if a node has ever printed a line that contains this text.
+    Never(Target, String),
     /// Skip all lines that were printed so far.
     Forget,
     /// Wait until one node leads all that have power and can be reached.
     Elect,
-    /// Let the leader, whoever it is, set a key, and wait for its answer.
+    /// Set a key at the current leader, and wait for the response.
     Put(String),
-    /// Cut all wires of the leader, let it try to set a key, and wait until another leads.
+    /// Cut all wires of the leader, let it try to set a key, and wait until another node leads.
     Strand(String),
-    /// Wait until the leader answers this when it is asked for the key.
+    /// Wait until the leader returns this value for the key.
     Get(String, String),
-    Kill(Who),
-    Start(Who),
-    /// Kill and start at once, all of them together.
-    Cycle(Who),
-    /// Leave an item half written behind what is in the flash, as a loss of power does. The node has no power.
+    Kill(Target),
+    Start(Target),
+    /// Power-cycle the nodes, all at the same time.
+    Cycle(Target),
+    /// Append a torn item to the flash, as a power cut does. The node must be off.
     Tear(usize),
-    /// Cut the wire between two nodes, or all of one.
-    Cut(Who, Option<usize>),
-    Mend(Who, Option<usize>),
+    /// Cut the wire between two nodes, or all wires of one node.
+    Cut(Target, Option<usize>),
+    Mend(Target, Option<usize>),
     Wait(u64),
     /// Measure a number of commits, one after the other.
     Bench(usize),
@@ -54,26 +54,26 @@ pub(crate) enum Command {
 /// The list of commands.
 pub(crate) const HELP: &str = "\
 NODE LINE            type a line at a node's console: 1 put colour green
-                     (NODE is a number, leader, other, stranded or all)
+                     (NODE is a node ID, leader, other, stranded or all)
 put KEY VALUE        set a key at the leader; get KEY VALUE: wait until it is so
 elect                wait for a leader
-kill NODE            take its power away; start NODE gives it back; cycle NODE does both
+kill NODE            cut its power; start NODE restores it; cycle NODE does both
 tear NODE            leave an item half written in the flash of a node that is off
 cut NODE [NODE]      cut a wire, or all of a node; mend NODE [NODE]
 strand KEY VALUE     cut the leader off, with a command that only it has, until another leads
-expect NODE TEXT     wait until the node says a line with this; forget: what was said is not waited for
-never NODE TEXT      fail if the node has ever said a line with this
+expect NODE TEXT     wait until the node prints a line with TEXT; forget: skip the output so far
+never NODE TEXT      fail if the node has ever printed a line with TEXT
 wait MS, bench N, idle MS, help, quit";
 
 impl Command {
-    /// Reads a line; `None` if there is nothing in it.
+    /// Parses a line. Returns `None` if it is empty or a comment.
     pub(crate) fn parse(line: &str) -> Result<Option<Self>> {
         let line = line.split('#').next().unwrap_or_default().trim();
         if line.is_empty() {
             return Ok(None);
         }
         Self::parse_some(line)
-            .with_context(|| format!("`{line}` makes no sense; `help` shows what does"))
+            .with_context(|| format!("`{line}` is not a valid command: see `help`"))
             .map(Some)
     }
 
@@ -81,17 +81,17 @@ impl Command {
         let (word, rest) = line.split_once(' ').unwrap_or((line, ""));
         let rest = rest.trim();
         let two = || {
-            let (one, other) = rest.split_once(' ').context("words are missing")?;
+            let (one, other) = rest.split_once(' ').context("arguments are missing")?;
             Ok::<_, anyhow::Error>((one, other.trim().to_owned()))
         };
         Ok(match word {
             "expect" => {
-                let (who, text) = two()?;
-                Self::Expect(Who::parse(who)?, text)
+                let (target, text) = two()?;
+                Self::Expect(Target::parse(target)?, text)
             }
             "never" => {
-                let (who, text) = two()?;
-                Self::Never(Who::parse(who)?, text)
+                let (target, text) = two()?;
+                Self::Never(Target::parse(target)?, text)
             }
             "forget" => Self::Forget,
             "elect" => Self::Elect,
@@ -107,18 +107,18 @@ impl Command {
                 let (key, value) = two()?;
                 Self::Get(key.to_owned(), value)
             }
-            "kill" => Self::Kill(Who::parse(rest)?),
-            "start" => Self::Start(Who::parse(rest)?),
-            "cycle" => Self::Cycle(Who::parse(rest)?),
+            "kill" => Self::Kill(Target::parse(rest)?),
+            "start" => Self::Start(Target::parse(rest)?),
+            "cycle" => Self::Cycle(Target::parse(rest)?),
             "tear" => Self::Tear(rest.parse()?),
             "cut" | "mend" => {
-                let (who, peer) = match two() {
-                    Ok((one, other)) => (Who::parse(one)?, Some(other.parse()?)),
-                    Err(_) => (Who::parse(rest)?, None),
+                let (target, peer) = match two() {
+                    Ok((one, other)) => (Target::parse(one)?, Some(other.parse()?)),
+                    Err(_) => (Target::parse(rest)?, None),
                 };
                 match word {
-                    "cut" => Self::Cut(who, peer),
-                    _ => Self::Mend(who, peer),
+                    "cut" => Self::Cut(target, peer),
+                    _ => Self::Mend(target, peer),
                 }
             }
             "wait" => Self::Wait(rest.parse()?),
@@ -126,13 +126,13 @@ impl Command {
             "idle" => Self::Idle(rest.parse()?),
             "help" => Self::Help,
             "quit" => Self::Quit,
-            who if rest.is_empty() => bail!("there is no command {who}"),
-            who => Self::Type(Who::parse(who)?, rest.to_owned()),
+            target if rest.is_empty() => bail!("there is no command {target}"),
+            target => Self::Type(Target::parse(target)?, rest.to_owned()),
         })
     }
 }
 
-impl Who {
+impl Target {
     fn parse(word: &str) -> Result<Self> {
         Ok(match word {
             "leader" => Self::Leader,
@@ -142,7 +142,7 @@ impl Who {
             number => Self::Node(
                 number
                     .parse()
-                    .context("a node is a number, or leader, other, stranded or all")?,
+                    .context("NODE must be a node ID, leader, other, stranded or all")?,
             ),
         })
     }
@@ -158,19 +158,25 @@ mod tests {
         assert_eq!(parse("  # nothing"), None);
         assert_eq!(
             parse("1 put a b # at 1"),
-            Some(Command::Type(Who::Node(1), "put a b".to_owned()))
+            Some(Command::Type(Target::Node(1), "put a b".to_owned()))
         );
         assert_eq!(
             parse("expect all put a b"),
-            Some(Command::Expect(Who::All, "put a b".to_owned()))
+            Some(Command::Expect(Target::All, "put a b".to_owned()))
         );
         assert_eq!(
             parse("never stranded put a b"),
-            Some(Command::Never(Who::Stranded, "put a b".to_owned()))
+            Some(Command::Never(Target::Stranded, "put a b".to_owned()))
         );
         assert_eq!(parse("strand a b"), Some(Command::Strand("a b".to_owned())));
-        assert_eq!(parse("cut 1 2"), Some(Command::Cut(Who::Node(1), Some(2))));
-        assert_eq!(parse("mend leader"), Some(Command::Mend(Who::Leader, None)));
+        assert_eq!(
+            parse("cut 1 2"),
+            Some(Command::Cut(Target::Node(1), Some(2)))
+        );
+        assert_eq!(
+            parse("mend leader"),
+            Some(Command::Mend(Target::Leader, None))
+        );
         assert_eq!(
             parse("get a b c"),
             Some(Command::Get("a".to_owned(), "b c".to_owned()))

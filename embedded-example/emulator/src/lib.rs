@@ -1,9 +1,9 @@
-//! A cluster of emulated microcontrollers. QEMU runs the firmware; this program is the power, the wires, the consoles and
-//! the user.
+//! A cluster of emulated microcontrollers. QEMU runs the firmware; this crate controls the power, the wires and the
+//! consoles.
 //!
-//! `cluster` starts a `machine` for each node and connects them with `wires`. `play` reads commands from a script or
-//! the keyboard, and `act` executes them. On a terminal, `view` collects everything that has happened, and `screen`
-//! draws it. [`witness`] runs one board for two servers on this machine.
+//! `cluster` starts a `machine` for each node and connects them with `wires`. `session` reads commands from a script or
+//! the keyboard, and `execute` executes them. On a terminal, `view` collects the events, and `screen` draws them.
+//! [`witness`] runs one board for two servers on this machine.
 #![cfg(unix)]
 
 mod act;
@@ -37,12 +37,12 @@ struct Options {
     /// Write the traffic on the wires to this file, for the example `decode` of raftbare-embedded
     #[arg(long, value_name = "FILE")]
     wires: Option<PathBuf>,
-    /// Run one witness in place of a cluster, with its flash in this folder
-    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["nodes", "scripts", "wires"])]
+    /// Run one witness in place of a cluster, with its flash in this directory
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["nodes", "scripts", "wires"])]
     witness: Option<PathBuf>,
 }
 
-/// Runs the program. Exit codes: 0 success, 1 a script or the cluster failed, 2 wrong usage.
+/// Runs the emulator. Exit codes: 0 success, 1 a script or the cluster failed, 2 wrong usage.
 #[must_use]
 pub fn main() -> ExitCode {
     match run(&Options::parse()) {
@@ -61,8 +61,8 @@ fn run(options: &Options) -> Result<()> {
     let Options {
         firmware, scripts, ..
     } = options;
-    if let Some(folder) = &options.witness {
-        return witness::run(firmware, folder);
+    if let Some(dir) = &options.witness {
+        return witness::run(firmware, dir);
     }
     let wires = options.wires.as_deref();
     if scripts.is_empty() {

@@ -1,4 +1,4 @@
-//! One emulated microcontroller: a process of QEMU, its console, and the file that is its flash.
+//! One emulated microcontroller: a QEMU process, its console, and the file that backs its flash.
 
 use anyhow::{Context, Result, bail};
 use std::{
@@ -12,18 +12,18 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Address at which the firmware reads the number of its node, followed by a seed.
+/// The address at which the firmware reads its node ID, followed by a seed.
 const STRAPS: u32 = 0x2010_0000;
 
-/// The numbers in the file names of a witness.
+/// The node IDs in the file names of a witness.
 pub(crate) const WITNESS: usize = 3;
 pub(crate) const SERVERS: [usize; 2] = [1, 2];
 
-/// A line that a console has said: of which node, and in which of its lives.
+/// A line of console output, with the node and the boot that it comes from.
 #[derive(Debug)]
-pub(crate) struct Said {
+pub(crate) struct ConsoleLine {
     pub(crate) node: usize,
-    pub(crate) life: u32,
+    pub(crate) boot: u32,
     pub(crate) line: String,
 }
 
@@ -35,46 +35,46 @@ pub(crate) struct Machine {
 }
 
 impl Machine {
-    /// Starts one. Its links can be reached at [`link`]; its console says what it says to `said`.
+    /// Starts a node. Its serial links are the sockets at [`link`], and its console output goes to `output`.
     pub(crate) fn start(
-        folder: &Path,
+        dir: &Path,
         firmware: &Path,
         node: usize,
         nodes: usize,
-        life: u32,
-        said: Sender<Said>,
+        boot: u32,
+        output: Sender<ConsoleLine>,
     ) -> Result<Self> {
         let peers: Vec<usize> = (1..=nodes).filter(|&peer| peer != node).collect();
-        let command = command(folder, firmware, node, &peers, life, "");
-        Self::run(command, folder, node, &peers, life, said)
+        let command = command(dir, firmware, node, &peers, boot, "");
+        Self::run(command, dir, node, &peers, boot, output)
     }
 
     /// Starts a witness, whose links have a FIFO. Without it, each byte waits twice for the scheduler of the host.
     pub(crate) fn start_witness(
-        folder: &Path,
+        dir: &Path,
         firmware: &Path,
-        said: Sender<Said>,
+        output: Sender<ConsoleLine>,
     ) -> Result<Self> {
-        let mut command = command(folder, firmware, WITNESS, &SERVERS, 0, ",mux=on");
+        let mut command = command(dir, firmware, WITNESS, &SERVERS, 0, ",mux=on");
         // The FIFO is that of QEMU's multiplexer. No byte is its escape character.
         command.args(["-echr", "256"]);
-        Self::run(command, folder, WITNESS, &SERVERS, 0, said)
+        Self::run(command, dir, WITNESS, &SERVERS, 0, output)
     }
 
     fn run(
         mut command: Command,
-        folder: &Path,
+        dir: &Path,
         node: usize,
         peers: &[usize],
-        life: u32,
-        said: Sender<Said>,
+        boot: u32,
+        output: Sender<ConsoleLine>,
     ) -> Result<Self> {
         for &peer in peers {
-            remove(&link(folder, node, peer))?;
+            remove(&link(dir, node, peer))?;
         }
-        let path = folder.join(format!("{node}.console"));
+        let path = dir.join(format!("{node}.console"));
         remove(&path)?;
-        let errors = File::create(folder.join(format!("{node}.errors")))?;
+        let errors = File::create(dir.join(format!("{node}.errors")))?;
         let mut process = command
             .stdout(Stdio::null())
             .stderr(errors)
@@ -85,7 +85,7 @@ impl Machine {
             Err(error) => {
                 let _ = process.kill();
                 let _ = process.wait();
-                let errors = fs::read_to_string(folder.join(format!("{node}.errors")));
+                let errors = fs::read_to_string(dir.join(format!("{node}.errors")));
                 bail!(
                     "the emulator of node {node} does not start: {error}: {}",
                     errors?
@@ -94,11 +94,11 @@ impl Machine {
         };
         let reader = BufReader::new(console.try_clone()?);
         thread::spawn(move || {
-            // The console repeats the input.
+            // The console echoes its input.
             let lines = reader.lines().map_while(Result::ok);
             for line in lines.filter(|line| !line.starts_with("* > ")) {
                 let line = line.trim_end().to_owned();
-                if said.send(Said { node, life, line }).is_err() {
+                if output.send(ConsoleLine { node, boot, line }).is_err() {
                     return;
                 }
             }
@@ -121,7 +121,7 @@ impl Machine {
 }
 
 impl Drop for Machine {
-    /// Takes the power away, at once.
+    /// Cuts the power at once.
     fn drop(&mut self) {
         let _ = self.process.kill();
         let _ = self.process.wait();
@@ -129,13 +129,13 @@ impl Drop for Machine {
 }
 
 /// The socket of a node's link to a peer.
-pub(crate) fn link(folder: &Path, node: usize, peer: usize) -> PathBuf {
-    folder.join(format!("{node}-{peer}.link"))
+pub(crate) fn link(dir: &Path, node: usize, peer: usize) -> PathBuf {
+    dir.join(format!("{node}-{peer}.link"))
 }
 
-/// The file that is the flash of a node.
-pub(crate) fn flash(folder: &Path, node: usize) -> PathBuf {
-    folder.join(format!("{node}.flash"))
+/// The file that backs the flash of a node.
+pub(crate) fn flash(dir: &Path, node: usize) -> PathBuf {
+    dir.join(format!("{node}.flash"))
 }
 
 /// Connects to a socket that an emulator is about to open.
@@ -148,7 +148,7 @@ pub(crate) fn connect(path: &Path) -> Result<UnixStream> {
                 thread::sleep(Duration::from_millis(5));
             }
             Err(error) => {
-                return Err(error).with_context(|| format!("no answer at {}", path.display()));
+                return Err(error).with_context(|| format!("cannot connect to {}", path.display()));
             }
         }
     }
@@ -162,25 +162,25 @@ fn remove(path: &Path) -> Result<()> {
 }
 
 fn command(
-    folder: &Path,
+    dir: &Path,
     firmware: &Path,
     node: usize,
     peers: &[usize],
-    life: u32,
+    boot: u32,
     link_options: &str,
 ) -> Command {
     let mut command = Command::new("qemu-system-arm");
     command.stdin(Stdio::null());
-    let memory = flash(folder, node);
+    let memory = flash(dir, node);
     command.args(["-display", "none", "-monitor", "none", "-nodefaults"]);
     command.args(["-machine", "mps2-an385,memory-backend=flash", "-object"]);
     command.arg(format!(
         "memory-backend-file,id=flash,size=16M,mem-path={},share=on",
         memory.display()
     ));
-    // The links first: QEMU goes on only when somebody listens at the console, so nothing of it gets lost.
+    // The console comes last: QEMU waits for its connection before it boots, so no output is lost.
     for &peer in peers {
-        let path = link(folder, node, peer);
+        let path = link(dir, node, peer);
         command.arg("-chardev").arg(format!(
             "socket,id=l{peer},path={},server=on,wait=off{link_options}",
             path.display()
@@ -188,14 +188,14 @@ fn command(
     }
     command.arg("-chardev").arg(format!(
         "socket,id=console,path={},server=on,wait=on",
-        folder.join(format!("{node}.console")).display()
+        dir.join(format!("{node}.console")).display()
     ));
     command.args(["-serial", "chardev:console"]);
     for peer in peers {
         command.arg("-serial").arg(format!("chardev:l{peer}"));
     }
     let node = u32::try_from(node).unwrap_or(0);
-    for (address, data) in [(STRAPS, node), (STRAPS + 4, life * 31 + node)] {
+    for (address, data) in [(STRAPS, node), (STRAPS + 4, boot * 31 + node)] {
         command
             .arg("-device")
             .arg(format!("loader,addr={address:#x},data={data},data-len=4"));

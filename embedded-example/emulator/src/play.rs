@@ -1,4 +1,4 @@
-//! Scripts, and what is typed.
+//! Runs a cluster from a script, or interactively.
 
 use anyhow::{Context, Result, ensure};
 use std::{
@@ -31,14 +31,14 @@ fn boot(
     show: Show,
 ) -> Result<Cluster> {
     let wires = wires.map_or_else(|| Ok(Wires::default()), Wires::tapped)?;
-    // A socket has a short name: a folder of the workspace may have a long one.
-    let folder = env::temp_dir().join(format!("raftbare-{}", process::id()));
-    Cluster::start(folder, firmware.to_owned(), count, wires, is_over, show)
+    // The path of a Unix socket must be short, and that of a directory in the workspace may be long.
+    let dir = env::temp_dir().join(format!("raftbare-{}", process::id()));
+    Cluster::start(dir, firmware.to_owned(), count, wires, is_over, show)
 }
 
-/// Shows what a node has said, line by line: in a colour of its own where there are colours.
+/// Prints a line of console output. On a terminal, each node has its own colour.
 fn print(event: Event<'_>) {
-    let Event::Said { time, node, line } = event else {
+    let Event::Output { time, node, line } = event else {
         return;
     };
     let colour = ["36", "33", "35", "32", "34"].get(node - 1).unwrap_or(&"0");
@@ -48,7 +48,7 @@ fn print(event: Event<'_>) {
     }
 }
 
-/// Runs a script. Its first command says how many nodes there are: `nodes 3`.
+/// Runs a script. Its first command sets the number of nodes: `nodes 3`.
 pub(crate) fn script(firmware: &Path, path: &Path, wires: Option<&Path>) -> Result<()> {
     let name = path
         .file_stem()
@@ -61,10 +61,10 @@ pub(crate) fn script(firmware: &Path, path: &Path, wires: Option<&Path>) -> Resu
     let start = Instant::now();
     let mut cluster = boot(firmware, count, wires, Arc::default(), Box::new(print))?;
     for (line, command) in commands {
-        let said = perform(&mut cluster, &command)
+        let output = perform(&mut cluster, &command)
             .with_context(|| format!("{}:{line}: {command:?}", path.display()))?;
-        if !said.is_empty() {
-            println!("{said}");
+        if !output.is_empty() {
+            println!("{output}");
         }
     }
     let seconds = start.elapsed().as_secs_f64();
@@ -72,7 +72,7 @@ pub(crate) fn script(firmware: &Path, path: &Path, wires: Option<&Path>) -> Resu
     Ok(())
 }
 
-/// Runs a cluster, and does what is typed: on a screen where there is a terminal, else line by line.
+/// Runs a cluster interactively: full-screen on a terminal, otherwise line by line.
 pub(crate) fn interactive(firmware: &Path, count: usize, wires: Option<&Path>) -> Result<()> {
     match io::stdin().is_terminal() && io::stdout().is_terminal() {
         true => on_screen(firmware, count, wires),
@@ -84,11 +84,11 @@ fn on_screen(firmware: &Path, count: usize, wires: Option<&Path>) -> Result<()> 
     let view = Arc::new(Mutex::new(View::new(count)));
     let is_over = Arc::new(AtomicBool::new(false));
     let (terminal, lines) = Terminal::open(view.clone(), is_over.clone());
-    let show = Box::new(move |event: Event<'_>| lock(&view).take(&event));
+    let show = Box::new(move |event: Event<'_>| lock(&view).apply(&event));
     let ended = boot(firmware, count, wires, is_over.clone(), show).and_then(|mut cluster| {
         let ended = serve(&mut cluster, &lines, |text| terminal.say(text));
         match is_over.load(Ordering::Relaxed) {
-            // The user has left, whatever was still waited for.
+            // The user has quit, which aborts any wait.
             true => Ok(()),
             false => ended,
         }
@@ -115,7 +115,7 @@ fn on_lines(firmware: &Path, count: usize, wires: Option<&Path>) -> Result<()> {
     })
 }
 
-/// Founds a cluster of all nodes, and does what comes in until there is no more.
+/// Bootstraps a cluster of all nodes, and executes commands until the input ends.
 fn serve(
     cluster: &mut Cluster,
     lines: &Receiver<String>,
@@ -133,7 +133,7 @@ fn serve(
             Err(TryRecvError::Empty) => continue,
             Err(TryRecvError::Disconnected) => return Ok(()),
         };
-        let said = match Command::parse(&line) {
+        let output = match Command::parse(&line) {
             Ok(Some(Command::Quit)) => return Ok(()),
             Ok(None) => continue,
             Ok(Some(command)) => {
@@ -142,11 +142,11 @@ fn serve(
             }
             Err(error) => Err(error),
         };
-        say(said.unwrap_or_else(|error| format!("error: {error:#}")));
+        say(output.unwrap_or_else(|error| format!("error: {error:#}")));
     }
 }
 
-/// How many nodes a script wants, and its commands by their lines.
+/// Parses a script. Returns the number of nodes, and the commands with their line numbers.
 fn read(text: &str) -> Result<(usize, Vec<(usize, Command)>)> {
     let mut count = None;
     let mut commands = Vec::new();
@@ -167,9 +167,9 @@ mod tests {
 
     #[test]
     fn every_script_can_be_read() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts");
+        let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts");
         let mut seen = 0;
-        for file in fs::read_dir(folder).unwrap() {
+        for file in fs::read_dir(dir).unwrap() {
             let path = file.unwrap().path();
             let text = fs::read_to_string(&path).unwrap();
             let (_, commands) = read(&text).unwrap();

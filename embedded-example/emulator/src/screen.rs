@@ -1,4 +1,4 @@
-//! The screen: a column for each node, the wires, and the line that is typed.
+//! The screen: a column for each node, the wires, and the input line.
 
 use ratatui::{
     Frame,
@@ -8,13 +8,13 @@ use ratatui::{
     widgets::{Block, Paragraph},
 };
 
-use crate::view::{Role, Seat, View};
+use crate::view::{NodeView, Role, View};
 
 /// The most important commands.
 const HINT: &str = "put KEY VALUE · get KEY VALUE · kill|start|cycle NODE · cut|mend NODE [NODE] · \
                     1 status · help · quit";
 
-/// Draws all of it.
+/// Draws the whole screen.
 pub(crate) fn draw(frame: &mut Frame<'_>, view: &View, typed: &str) {
     let message: Vec<&str> = view.message.lines().collect();
     let message_height = u16::try_from(message.len().clamp(1, 8)).unwrap_or(1);
@@ -26,9 +26,9 @@ pub(crate) fn draw(frame: &mut Frame<'_>, view: &View, typed: &str) {
         Constraint::Length(1),
     ]);
     let [nodes, wires, messages, hint, input] = rows.areas(frame.area());
-    let columns = Layout::horizontal(view.seats.iter().map(|_| Constraint::Fill(1)));
-    for ((number, seat), area) in (1..).zip(&view.seats).zip(columns.split(nodes).iter()) {
-        draw_seat(frame, *area, number, seat);
+    let layout = Layout::horizontal(view.columns.iter().map(|_| Constraint::Fill(1)));
+    for ((id, column), area) in (1..).zip(&view.columns).zip(layout.split(nodes).iter()) {
+        draw_column(frame, *area, id, column);
     }
     frame.render_widget(Line::raw(format!("wires  {}", view.wires())), wires);
     let lines: Vec<Line<'_>> = message.into_iter().map(Line::raw).collect();
@@ -43,27 +43,27 @@ pub(crate) fn draw(frame: &mut Frame<'_>, view: &View, typed: &str) {
     frame.set_cursor_position((input.x.saturating_add(column), input.y));
 }
 
-fn draw_seat(frame: &mut Frame<'_>, area: Rect, number: usize, seat: &Seat) {
-    let colour = match seat.role {
+fn draw_column(frame: &mut Frame<'_>, area: Rect, id: usize, column: &NodeView) {
+    let colour = match column.role {
         Role::Leader => Color::Green,
         Role::Candidate => Color::Yellow,
         Role::Follower(_) => Color::Cyan,
         Role::Stopped => Color::Red,
         Role::Off | Role::Starting | Role::NoStore => Color::DarkGray,
     };
-    let commit = match seat.commit.as_str() {
+    let commit = match column.commit.as_str() {
         "" => "nothing",
         commit => commit,
     };
     let block = Block::bordered()
         .border_style(Style::new().fg(colour))
-        .title_top(format!(" {number} {} ", seat.title()))
-        .title_bottom(format!(" term {} · commit {commit} ", seat.term));
+        .title_top(format!(" {id} {} ", column.title()))
+        .title_bottom(format!(" term {} · commit {commit} ", column.term));
     let inside = block.inner(area);
     frame.render_widget(block, area);
     let height = usize::from(inside.height);
-    let hidden = seat.lines.len().saturating_sub(height);
-    let lines = seat.lines.iter().skip(hidden);
+    let hidden = column.lines.len().saturating_sub(height);
+    let lines = column.lines.iter().skip(hidden);
     let lines: Vec<Line<'_>> = lines.map(|line| Line::raw(line.as_str())).collect();
     frame.render_widget(Paragraph::new(lines), inside);
 }

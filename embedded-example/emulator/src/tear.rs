@@ -1,4 +1,4 @@
-//! A loss of power in the middle of a write.
+//! Simulates a torn write: a power cut in the middle of an item.
 
 use anyhow::{Context, Result, ensure};
 use std::{
@@ -7,7 +7,7 @@ use std::{
     path::Path,
 };
 
-/// Leaves an item half written behind the items in a flash: its header is there, its bytes are not.
+/// Appends a torn item to each sector that is in use: the item has its header, but not its value.
 pub(crate) fn tear(path: &Path) -> Result<()> {
     const SECTOR: usize = 4096;
     const SECTORS: usize = 11;

@@ -1,4 +1,4 @@
-//! The terminal, in a thread of its own: it shows the screen, and hands on what is typed.
+//! The terminal, in a thread of its own: it draws the screen, and forwards input lines.
 
 use anyhow::{Result, anyhow};
 use ratatui::crossterm::event::{self, Event as Input, KeyCode, KeyEvent, KeyModifiers};
@@ -18,53 +18,53 @@ use crate::view::View;
 /// How often the screen is drawn.
 const FRAME: Duration = Duration::from_millis(50);
 
-/// The line that is typed, and those before it.
+/// The input line, and its history.
 #[derive(Debug, Default)]
 struct Prompt {
     line: String,
-    before: Vec<String>,
-    /// How far back in them.
+    history: Vec<String>,
+    /// How many lines back in `history` the input line is.
     back: usize,
 }
 
-/// The meaning of a key.
+/// The effect of a key.
 #[derive(Debug, PartialEq, Eq)]
-enum Wish {
+enum KeyAction {
     Nothing,
-    Do(String),
-    Leave,
+    Submit(String),
+    Quit,
 }
 
 impl Prompt {
-    fn press(&mut self, key: KeyEvent) -> Wish {
+    fn press(&mut self, key: KeyEvent) -> KeyAction {
         let is_control = key.modifiers.contains(KeyModifiers::CONTROL);
         match key.code {
-            KeyCode::Char('c' | 'd') if is_control => return Wish::Leave,
+            KeyCode::Char('c' | 'd') if is_control => return KeyAction::Quit,
             KeyCode::Char(char) if !is_control => self.line.push(char),
             KeyCode::Backspace => {
                 self.line.pop();
             }
             KeyCode::Esc => self.line.clear(),
-            KeyCode::Up => self.go((self.back + 1).min(self.before.len())),
-            KeyCode::Down => self.go(self.back.saturating_sub(1)),
+            KeyCode::Up => self.recall((self.back + 1).min(self.history.len())),
+            KeyCode::Down => self.recall(self.back.saturating_sub(1)),
             KeyCode::Enter => {
                 self.back = 0;
                 let line = std::mem::take(&mut self.line);
                 if !line.trim().is_empty() {
-                    self.before.push(line.clone());
-                    return Wish::Do(line);
+                    self.history.push(line.clone());
+                    return KeyAction::Submit(line);
                 }
             }
             _ => {}
         }
-        Wish::Nothing
+        KeyAction::Nothing
     }
 
-    /// Shows the line from so far back; from 0, an empty one.
-    fn go(&mut self, back: usize) {
+    /// Recalls the line from `back` lines ago; 0 gives an empty line.
+    fn recall(&mut self, back: usize) {
         self.back = back;
-        let place = self.before.len().checked_sub(back);
-        let line = place.and_then(|place| self.before.get(place));
+        let index = self.history.len().checked_sub(back);
+        let line = index.and_then(|index| self.history.get(index));
         self.line = line.cloned().unwrap_or_default();
     }
 }
@@ -78,7 +78,7 @@ pub(crate) struct Terminal {
 }
 
 impl Terminal {
-    /// Opens it; what is typed comes out of the receiver. When the user leaves, `is_over` says so.
+    /// Opens the screen, and returns the receiver of input lines. Sets `is_over` when the user quits.
     pub(crate) fn open(
         view: Arc<Mutex<View>>,
         is_over: Arc<AtomicBool>,
@@ -105,7 +105,7 @@ impl Terminal {
         lock(&self.view).message = message;
     }
 
-    /// Gives the terminal back as it was.
+    /// Restores the terminal.
     pub(crate) fn close(self) -> Result<()> {
         self.is_over.store(true, Ordering::Relaxed);
         let shown = self.thread.join();
@@ -131,16 +131,16 @@ fn run(
         if !event::poll(FRAME)? {
             continue;
         }
-        let wish = match event::read()? {
+        let action = match event::read()? {
             Input::Key(key) if key.is_press() => prompt.press(key),
-            _ => Wish::Nothing,
+            _ => KeyAction::Nothing,
         };
-        let is_heard = match wish {
-            Wish::Nothing => true,
-            Wish::Do(line) => lines.send(line).is_ok(),
-            Wish::Leave => false,
+        let goes_on = match action {
+            KeyAction::Nothing => true,
+            KeyAction::Submit(line) => lines.send(line).is_ok(),
+            KeyAction::Quit => false,
         };
-        if !is_heard {
+        if !goes_on {
             return Ok(());
         }
     }
@@ -151,13 +151,13 @@ fn run(
 mod tests {
     use super::*;
 
-    fn press(prompt: &mut Prompt, code: KeyCode) -> Wish {
+    fn press(prompt: &mut Prompt, code: KeyCode) -> KeyAction {
         prompt.press(KeyEvent::new(code, KeyModifiers::NONE))
     }
 
     fn type_text(prompt: &mut Prompt, text: &str) {
         for char in text.chars() {
-            assert_eq!(press(prompt, KeyCode::Char(char)), Wish::Nothing);
+            assert_eq!(press(prompt, KeyCode::Char(char)), KeyAction::Nothing);
         }
     }
 
@@ -168,9 +168,9 @@ mod tests {
         press(&mut prompt, KeyCode::Backspace);
         assert_eq!(
             press(&mut prompt, KeyCode::Enter),
-            Wish::Do("kill 1".to_owned())
+            KeyAction::Submit("kill 1".to_owned())
         );
-        assert_eq!(press(&mut prompt, KeyCode::Enter), Wish::Nothing);
+        assert_eq!(press(&mut prompt, KeyCode::Enter), KeyAction::Nothing);
         type_text(&mut prompt, "wrong");
         press(&mut prompt, KeyCode::Esc);
         assert_eq!(prompt.line, "");
@@ -201,6 +201,6 @@ mod tests {
     fn control_c_leaves() {
         let mut prompt = Prompt::default();
         let key = KeyEvent::new(KeyCode::Char('c'), KeyModifiers::CONTROL);
-        assert_eq!(prompt.press(key), Wish::Leave);
+        assert_eq!(prompt.press(key), KeyAction::Quit);
     }
 }

@@ -19,18 +19,18 @@ pub(crate) enum Role {
     Stopped,
 }
 
-/// A node.
+/// The column of a node.
 #[derive(Debug, Clone)]
-pub(crate) struct Seat {
+pub(crate) struct NodeView {
     pub(crate) role: Role,
     pub(crate) term: u64,
-    /// The position of what was applied last.
+    /// The position of the last applied entry.
     pub(crate) commit: String,
-    /// Its last lines.
+    /// The last lines of the node's console.
     pub(crate) lines: VecDeque<String>,
 }
 
-impl Seat {
+impl NodeView {
     const fn new() -> Self {
         Self {
             role: Role::Off,
@@ -40,7 +40,7 @@ impl Seat {
         }
     }
 
-    /// In words.
+    /// Returns the role as text.
     pub(crate) fn title(&self) -> String {
         match self.role {
             Role::Off => "no power".to_owned(),
@@ -54,7 +54,7 @@ impl Seat {
         }
     }
 
-    fn note(&mut self, line: &str) {
+    fn on_line(&mut self, line: &str) {
         let event = line.strip_prefix("* ").unwrap_or_default();
         let words: Vec<&str> = event.split(' ').collect();
         let (role, term) = match words.as_slice() {
@@ -85,10 +85,10 @@ fn is_position(word: &str) -> bool {
     parts.is_some_and(|(term, index)| is_number(term) && is_number(index))
 }
 
-/// A cluster, as far as it was seen.
+/// A cluster, according to the events so far.
 #[derive(Debug, Clone)]
 pub(crate) struct View {
-    pub(crate) seats: Vec<Seat>,
+    pub(crate) columns: Vec<NodeView>,
     cut: BTreeSet<(usize, usize)>,
     /// The message below the consoles.
     pub(crate) message: String,
@@ -97,27 +97,27 @@ pub(crate) struct View {
 impl View {
     pub(crate) fn new(nodes: usize) -> Self {
         Self {
-            seats: vec![Seat::new(); nodes],
+            columns: vec![NodeView::new(); nodes],
             cut: BTreeSet::new(),
             message: String::new(),
         }
     }
 
-    /// Takes note of what has happened.
-    pub(crate) fn take(&mut self, event: &Event<'_>) {
+    /// Applies an event.
+    pub(crate) fn apply(&mut self, event: &Event<'_>) {
         match *event {
-            Event::Said { time, node, line } => {
-                if let Some(seat) = self.seat(node) {
-                    seat.note(line);
-                    seat.lines.push_back(format!("{time:7.2} {line}"));
-                    if seat.lines.len() > LINES {
-                        seat.lines.pop_front();
+            Event::Output { time, node, line } => {
+                if let Some(column) = self.column(node) {
+                    column.on_line(line);
+                    column.lines.push_back(format!("{time:7.2} {line}"));
+                    if column.lines.len() > LINES {
+                        column.lines.pop_front();
                     }
                 }
             }
             Event::Power { node, is_on } => {
-                if let Some(seat) = self.seat(node) {
-                    seat.role = if is_on { Role::Starting } else { Role::Off };
+                if let Some(column) = self.column(node) {
+                    column.role = if is_on { Role::Starting } else { Role::Off };
                 }
             }
             Event::Wire { ends, is_cut: true } => {
@@ -132,13 +132,13 @@ impl View {
         }
     }
 
-    fn seat(&mut self, node: usize) -> Option<&mut Seat> {
-        self.seats.get_mut(node.checked_sub(1)?)
+    fn column(&mut self, node: usize) -> Option<&mut NodeView> {
+        self.columns.get_mut(node.checked_sub(1)?)
     }
 
     /// All wires: `1--2`, or `1xx2` if it is cut.
     pub(crate) fn wires(&self) -> String {
-        let count = self.seats.len();
+        let count = self.columns.len();
         let pairs = (1..=count).flat_map(|one| (one + 1..=count).map(move |other| (one, other)));
         let wire = |(one, other)| match self.cut.contains(&(one, other)) {
             true => format!("{one}xx{other}"),
@@ -156,9 +156,9 @@ pub(crate) mod tests {
     pub(crate) fn example() -> View {
         let mut view = View::new(3);
         for node in 1..=3 {
-            view.take(&Event::Power { node, is_on: true });
+            view.apply(&Event::Power { node, is_on: true });
         }
-        let said = [
+        let output = [
             (1, "* node 1 starts in term 0 at 0/0"),
             (1, "* candidate in term 1"),
             (1, "* leader of term 1"),
@@ -168,9 +168,9 @@ pub(crate) mod tests {
             (1, "* 1/3 put colour green"),
             (1, "ok added at 1/3 in 4 ms"),
         ];
-        for (time, (node, line)) in (0_u8..).zip(said) {
+        for (time, (node, line)) in (0_u8..).zip(output) {
             let time = f64::from(time) / 4.0;
-            view.take(&Event::Said { time, node, line });
+            view.apply(&Event::Output { time, node, line });
         }
         view
     }
@@ -179,8 +179,8 @@ pub(crate) mod tests {
     fn roles_terms_and_commits_are_read_from_the_consoles() {
         let mut view = example();
         let seen = |view: &View| -> Vec<_> {
-            let seats = view.seats.iter();
-            seats
+            let columns = view.columns.iter();
+            columns
                 .map(|it| (it.role, it.term, it.commit.clone()))
                 .collect()
         };
@@ -193,33 +193,39 @@ pub(crate) mod tests {
                 (Role::NoStore, 0, none())
             ]
         );
-        assert_eq!(view.seats[0].lines.len(), 6);
-        view.take(&Event::Power {
+        assert_eq!(view.columns[0].lines.len(), 6);
+        view.apply(&Event::Power {
             node: 1,
             is_on: false,
         });
         let line = "* stopped: the flash has failed";
-        view.take(&Event::Said {
+        view.apply(&Event::Output {
             time: 2.0,
             node: 2,
             line,
         });
-        assert_eq!(view.seats[0].role, Role::Off);
-        assert_eq!((view.seats[1].role, view.seats[1].term), (Role::Stopped, 1));
+        assert_eq!(view.columns[0].role, Role::Off);
+        assert_eq!(
+            (view.columns[1].role, view.columns[1].term),
+            (Role::Stopped, 1)
+        );
     }
 
     #[test]
     fn answers_change_no_role() {
         let mut view = example();
         for line in ["leader of term 9", "* 1/x", "* what is this"] {
-            view.take(&Event::Said {
+            view.apply(&Event::Output {
                 time: 3.0,
                 node: 1,
                 line,
             });
         }
-        assert_eq!((view.seats[0].role, view.seats[0].term), (Role::Leader, 1));
-        assert_eq!(view.seats[0].commit, "1/3");
+        assert_eq!(
+            (view.columns[0].role, view.columns[0].term),
+            (Role::Leader, 1)
+        );
+        assert_eq!(view.columns[0].commit, "1/3");
     }
 
     #[test]
@@ -227,13 +233,13 @@ pub(crate) mod tests {
         let mut view = View::new(1);
         for number in 0..LINES + 5 {
             let line = &format!("line {number}");
-            view.take(&Event::Said {
+            view.apply(&Event::Output {
                 time: 0.0,
                 node: 1,
                 line,
             });
         }
-        let lines = &view.seats[0].lines;
+        let lines = &view.columns[0].lines;
         assert_eq!(lines.len(), LINES);
         assert!(lines[0].ends_with("line 5"), "{}", lines[0]);
     }
@@ -243,9 +249,9 @@ pub(crate) mod tests {
         let mut view = View::new(3);
         assert_eq!(view.wires(), "1--2  1--3  2--3");
         let ends = (1, 3);
-        view.take(&Event::Wire { ends, is_cut: true });
+        view.apply(&Event::Wire { ends, is_cut: true });
         assert_eq!(view.wires(), "1--2  1xx3  2--3");
-        view.take(&Event::Wire {
+        view.apply(&Event::Wire {
             ends,
             is_cut: false,
         });

@@ -1,4 +1,4 @@
-//! The wires between the machines: whatever leaves one link comes in at the other, unless the wire is cut.
+//! The wires between the machines: bytes that leave one serial link arrive at the other, unless the wire is cut.
 
 use anyhow::{Context, Result};
 use std::{
@@ -15,7 +15,7 @@ use std::{
 /// State that all wires share.
 #[derive(Debug, Default)]
 struct State {
-    /// The ends, each by its node and the node at the other end.
+    /// The socket of each link, by its node and the node at the other end.
     ends: HashMap<(usize, usize), UnixStream>,
     cut: HashSet<(usize, usize)>,
     bytes: u64,
@@ -24,7 +24,7 @@ struct State {
 }
 
 impl State {
-    fn note(&mut self, what: &str) {
+    fn record(&mut self, what: &str) {
         if let Some((file, start)) = &mut self.tap {
             // After an error, the recording is incomplete, but the cluster continues.
             let _ = writeln!(file, "{} {what}", start.elapsed().as_micros());
@@ -37,7 +37,7 @@ impl State {
 pub(crate) struct Wires(Arc<Mutex<State>>);
 
 impl Wires {
-    /// Wires that write down what goes over them, in the form that `embedded-example/examples/decode.rs` reads.
+    /// Creates wires that record their traffic, in the format that `embedded-example/examples/decode.rs` reads.
     pub(crate) fn tapped(path: &Path) -> Result<Self> {
         let file =
             File::create(path).with_context(|| format!("cannot write {}", path.display()))?;
@@ -46,12 +46,12 @@ impl Wires {
         Ok(wires)
     }
 
-    /// Writes down that something has happened, if anybody wants to know.
-    pub(crate) fn note(&self, what: &str) {
-        self.state().note(what);
+    /// Adds an event to the recording, if there is a recording.
+    pub(crate) fn record(&self, what: &str) {
+        self.state().record(what);
     }
 
-    /// Plugs the link of a node to a peer in.
+    /// Connects the link from a node to a peer.
     pub(crate) fn plug(&self, node: usize, peer: usize, stream: UnixStream) -> Result<()> {
         // A peer that does not read must not stop the others.
         stream.set_write_timeout(Some(Duration::from_millis(100)))?;
@@ -67,7 +67,7 @@ impl Wires {
         Ok(())
     }
 
-    /// Cuts the wire between two nodes, the lower number first, or mends it.
+    /// Cuts or reconnects the wire between two nodes. The lower node ID comes first.
     pub(crate) fn set_cut(&self, ends: (usize, usize), is_cut: bool) {
         let cut = &mut self.state().cut;
         match is_cut {
@@ -76,7 +76,7 @@ impl Wires {
         };
     }
 
-    /// How many bytes have left by all links.
+    /// Returns the number of bytes that all links have sent.
     pub(crate) fn bytes(&self) -> u64 {
         self.state().bytes
     }
@@ -88,7 +88,7 @@ impl Wires {
         if state.tap.is_some() {
             let hex: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
             let kind = if is_cut { "cut" } else { "wire" };
-            state.note(&format!("{kind} {from} {to} {hex}"));
+            state.record(&format!("{kind} {from} {to} {hex}"));
         }
         if is_cut {
             return;

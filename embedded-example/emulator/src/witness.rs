@@ -11,47 +11,46 @@ use std::{
     time::Duration,
 };
 
-use crate::machine::{self, Machine, SERVERS, Said, WITNESS};
-use line::Line;
+use crate::machine::{self, ConsoleLine, Machine, SERVERS, WITNESS};
+use line::SerialLink;
 
 pub(crate) use desk::run;
 
-/// The host may be busy.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// The timeout of a console request. It is generous, because the host may be busy.
+const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A witness in QEMU. Dropping it ends the emulator and removes the devices; the flash stays in its folder.
+/// A witness in QEMU. Dropping it ends the emulator and removes the devices; the flash stays in its directory.
 #[derive(Debug)]
 pub struct Witness {
     firmware: PathBuf,
-    folder: PathBuf,
+    dir: PathBuf,
     /// `None` without power.
-    board: Option<(Machine, Receiver<Said>)>,
-    lines: [Line; 2],
+    board: Option<(Machine, Receiver<ConsoleLine>)>,
+    links: [SerialLink; 2],
 }
 
-/// The answer of a witness to `status`.
+/// The response of a witness to `status`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Status {
     /// Number of records that were saved in the flash.
     pub records: u64,
     /// Number of sectors that were erased.
     pub erases: u64,
-    /// The whole answer.
+    /// The whole response.
     pub text: String,
 }
 
 impl Witness {
     /// Starts the firmware `qemu-witness`, an ELF file, and waits until it runs.
     ///
-    /// The folder holds the flash and Unix sockets, so its path must have at most 90 bytes.
-    pub fn start(firmware: &Path, folder: &Path) -> Result<Self> {
-        fs::create_dir_all(folder)
-            .with_context(|| format!("cannot create {}", folder.display()))?;
+    /// The directory holds the flash and Unix sockets, so its path must have at most 90 bytes.
+    pub fn start(firmware: &Path, dir: &Path) -> Result<Self> {
+        fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
         let mut witness = Self {
             firmware: firmware.to_owned(),
-            folder: folder.to_owned(),
+            dir: dir.to_owned(),
             board: None,
-            lines: [Line::new()?, Line::new()?],
+            links: [SerialLink::new()?, SerialLink::new()?],
         };
         witness.power_on()?;
         Ok(witness)
@@ -60,7 +59,7 @@ impl Witness {
     /// The two serial devices, each limited to 115,200 baud. They stay while the board is off, and can be opened again.
     #[must_use]
     pub fn devices(&self) -> [&Path; 2] {
-        self.lines.each_ref().map(Line::device)
+        self.links.each_ref().map(SerialLink::device)
     }
 
     /// Cuts the power at once. Bytes from the servers are lost until [`power_on`](Self::power_on).
@@ -73,40 +72,37 @@ impl Witness {
         if self.board.is_some() {
             return Ok(());
         }
-        let (said, heard) = mpsc::channel();
-        let machine = Machine::start_witness(&self.folder, &self.firmware, said)?;
-        self.board = Some((machine, heard));
+        let (output, receiver) = mpsc::channel();
+        let machine = Machine::start_witness(&self.dir, &self.firmware, output)?;
+        self.board = Some((machine, receiver));
         self.ask("echo off")?;
-        for (server, line) in SERVERS.into_iter().zip(&self.lines) {
-            line.plug(machine::connect(&machine::link(
-                &self.folder,
-                WITNESS,
-                server,
+        for (server, link) in SERVERS.into_iter().zip(&self.links) {
+            link.plug(machine::connect(&machine::link(
+                &self.dir, WITNESS, server,
             ))?)?;
         }
         Ok(())
     }
 
-    /// Restarts the board with a flash from the factory.
+    /// Restarts the board with a blank flash.
     pub fn erase_flash(&mut self) -> Result<()> {
         self.power_off();
-        fs::remove_file(machine::flash(&self.folder, WITNESS))
-            .context("cannot remove the flash")?;
+        fs::remove_file(machine::flash(&self.dir, WITNESS)).context("cannot remove the flash")?;
         self.power_on()
     }
 
-    /// Types a line at the console. Returns the events, then the answer, which begins with `ok` or `error`.
+    /// Types a line at the console. Returns the events, then the response, which begins with `ok` or `error`.
     pub fn ask(&mut self, line: &str) -> Result<String> {
-        let Some((machine, heard)) = &mut self.board else {
+        let Some((machine, receiver)) = &mut self.board else {
             bail!("the witness has no power");
         };
         machine.say(line)?;
         let mut text = String::new();
         loop {
-            let said = heard.recv_timeout(PATIENCE);
-            let said = said.with_context(|| format!("the witness does not answer `{line}`"))?;
-            text += &said.line;
-            if said.line.starts_with("ok ") || said.line.starts_with("error ") {
+            let output = receiver.recv_timeout(TIMEOUT);
+            let output = output.with_context(|| format!("the witness does not answer `{line}`"))?;
+            text += &output.line;
+            if output.line.starts_with("ok ") || output.line.starts_with("error ") {
                 return Ok(text);
             }
             text.push('\n');

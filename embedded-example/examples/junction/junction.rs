@@ -18,7 +18,7 @@ const RED: Duration = Duration::from_secs(4);
 
 const _: () = assert!(RED.as_millis() >= min_takeover_ms(WATCHDOG_MS));
 
-/// A board ends a phase this much later than the one with the next lower number, which is usually faster.
+/// A board ends a phase this much later than the board with the next lower ID, which is usually faster.
 const STEP: Duration = Duration::from_millis(300);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! The traffic lights where two roads cross, on three boards. See `junction.rs` for the application.
 //!
-//! This runs the boards in one process, on a clock that is as fast as it can. One of them is cut off for a while:
+//! This runs the boards in one process, in simulated time. One board is partitioned for a while:
 //!
 //! ```sh
 //! cargo run -p raftbare-embedded --example junction
@@ -25,8 +25,8 @@ struct Host;
 
 impl Board for Host {}
 
-/// The program of a board. On a real one, `junction` is a `static`.
-async fn program(parts: Parts, light: Rc<Cell<Light>>) {
+/// The firmware of a board. On a real board, `junction` is a `static`.
+async fn firmware(parts: Parts, light: Rc<Cell<Light>>) {
     let junction = Service::<Junction>::new();
     let config = Config::new(parts.id, parts.seed).first_nodes(&[1, 2, 3]);
     let node = junction.run(config, parts.ports, parts.store, Host);
@@ -40,7 +40,7 @@ fn main() {
     let mut boards = Boards::new(3, 1);
     let lights = [(); 3].map(|()| Rc::new(Cell::new(Light::Blinking)));
     for (id, light) in (1..).zip(&lights) {
-        boards.power_on(id, |parts| Box::pin(program(parts, light.clone())));
+        boards.power_on(id, |parts| Box::pin(firmware(parts, light.clone())));
     }
     println!("  time  board 1   board 2   board 3");
     let mut before = [Light::Blinking; 3];

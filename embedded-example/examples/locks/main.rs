@@ -1,7 +1,7 @@
 //! Three boards take turns at a pump: the one with the lock runs it, and another one takes over when that dies. See
 //! `locks.rs` for the application.
 //!
-//! This runs the boards in one process, on a clock that is as fast as it can:
+//! This runs the boards in one process, in simulated time:
 //!
 //! ```sh
 //! cargo run -p raftbare-embedded --example board_locks
@@ -28,8 +28,8 @@ struct Host;
 
 impl Board for Host {}
 
-/// The program of a board. On a real one, `locks` is a `static`.
-async fn program(parts: Parts, runs: Rc<Cell<bool>>) {
+/// The firmware of a board. On a real board, `locks` is a `static`.
+async fn firmware(parts: Parts, runs: Rc<Cell<bool>>) {
     let locks = Service::<Locks>::new();
     let config = Config::new(parts.id, parts.seed).first_nodes(&[1, 2, 3]);
     let node = locks.run(config, parts.ports, parts.store, Host);
@@ -41,7 +41,7 @@ fn main() {
     let mut boards = Boards::new(3, 1);
     let pumps = [(); 3].map(|()| Rc::new(Cell::new(false)));
     for (id, pump) in (1..).zip(&pumps) {
-        boards.power_on(id, |parts| Box::pin(program(parts, pump.clone())));
+        boards.power_on(id, |parts| Box::pin(firmware(parts, pump.clone())));
     }
     let mut runs = None;
     for second in 0..40 {

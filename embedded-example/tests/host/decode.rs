@@ -100,10 +100,13 @@ fn power_and_consoles_are_told() {
 #[test]
 fn what_cannot_be_read_is_named() {
     for (line, error) in [
-        ("x power 1 on", "`x` is no number"),
+        ("x power 1 on", "`x` is not a number"),
         ("1 jump 1 on", "there is no `jump`"),
-        ("1 wire 1 2 0g", "`0g` is no row of hexadecimal bytes"),
-        ("1 wire 1 300 00", "`300` is no number, or too large"),
+        (
+            "1 wire 1 2 0g",
+            "`0g` is not a sequence of hexadecimal bytes",
+        ),
+        ("1 wire 1 300 00", "`300` is not a number, or too large"),
         ("1 wire 1", "a word is missing"),
     ] {
         let text = Decoder::default().take(line).expect_err(line);

@@ -1,5 +1,5 @@
 //! Shared by all Cortex-M boards: heap, stack measurement, the flash area of the store, and handlers for panics and
-//! HardFaults that restart the board and report the reason.
+//! HardFaults that reset the board and record the reason.
 #![no_std]
 
 mod heap;
@@ -17,8 +17,8 @@ use raftbare_embedded::store::Layout;
 pub use heap::HEAP_LEN;
 pub use rest::{Rest, Watchdog};
 
-/// The speed of the links, the same on all boards of a cluster. At 115,200 baud a frame takes some 10 ms, and wires may
-/// be a metre long; with the feature `fast-links` it takes 1 ms, and wires are best short.
+/// The baud rate of the serial links, the same on all boards of a cluster. At 115,200 baud a frame takes about 10 ms,
+/// and wires may be a metre long. With the feature `fast-links` a frame takes 1 ms, and wires should be short.
 pub const BAUD: u32 = if cfg!(feature = "fast-links") {
     1_000_000
 } else {
@@ -28,40 +28,40 @@ pub const BAUD: u32 = if cfg!(feature = "fast-links") {
 #[global_allocator]
 static HEAP: LlffHeap = LlffHeap::empty();
 
-/// Data from the previous run. A reset does not clear it; after a power cut it contains random bytes.
-struct Note {
+/// The reason for the last reset. It survives a reset; after a power cut it contains random bytes.
+struct ResetRecord {
     mark: u32,
     len: usize,
     text: [u8; 64],
 }
 
 #[unsafe(link_section = ".uninit.note")]
-static mut NOTE: MaybeUninit<Note> = MaybeUninit::uninit();
+static mut RESET_RECORD: MaybeUninit<ResetRecord> = MaybeUninit::uninit();
 
-/// Says that there is a note.
-const NOTED: u32 = 0x7061_6e21;
+/// The value of `mark` while the record is valid.
+const VALID: u32 = 0x7061_6e21;
 
-/// Gives the heap its memory, and says why the board starts. To be called once, first of all.
+/// Initializes the heap, and returns the reset reason. Call this once, before anything else.
 ///
 /// # Panics
 ///
-/// When it is called again.
+/// If it is called again.
 pub fn start() -> &'static str {
     static mut MEMORY: [MaybeUninit<u8>; HEAP_LEN] = [const { MaybeUninit::uninit() }; HEAP_LEN];
     // SAFETY: nothing else uses this memory, and a second call panics.
     unsafe { HEAP.init((&raw mut MEMORY).expose_provenance(), HEAP_LEN) };
-    let note: *mut Note = (&raw mut NOTE).cast();
-    // SAFETY: only this function and the panic handler use it, which runs alone. Any bytes are a `Note`.
-    let note = unsafe { &mut *note };
-    if core::mem::take(&mut note.mark) != NOTED {
+    let record: *mut ResetRecord = (&raw mut RESET_RECORD).cast();
+    // SAFETY: only this function and the panic handler, which runs alone, use the record. Any bytes are a valid value.
+    let record = unsafe { &mut *record };
+    if core::mem::take(&mut record.mark) != VALID {
         return "power";
     }
-    let text = note.text.get(..note.len).unwrap_or_default();
+    let text = record.text.get(..record.len).unwrap_or_default();
     str::from_utf8(text).unwrap_or("panic")
 }
 
-/// Returns the number of the node from its three pins: those that are connected to ground are the ones of the number less one,
-/// the lowest bit first.
+/// Returns the node ID from its three strap pins. They encode the ID minus one, lowest bit first; a grounded pin is a
+/// 1.
 pub fn node_id(are_low: [bool; 3]) -> u8 {
     let bits = are_low.into_iter().rev();
     1 + bits.fold(0, |id, is_low| id << 1 | u8::from(is_low))
@@ -137,12 +137,12 @@ pub fn store_ring(flash_start: usize) -> Range<u32> {
     address(&raw const _store_ring_start)..address(&raw const _store_ring_end)
 }
 
-/// How many bytes of the heap are free.
+/// Returns the number of free bytes in the heap.
 pub fn heap_free() -> usize {
     HEAP.free()
 }
 
-/// How many bytes of the stack were never used: those that still have the paint of the start.
+/// Returns the number of stack bytes that were never used, and so still have the paint pattern from boot.
 pub fn stack_free() -> usize {
     unsafe extern "C" {
         static _stack_end: u32;
@@ -151,26 +151,26 @@ pub fn stack_free() -> usize {
     let (end, start) = (&raw const _stack_end, &raw const _stack_start);
     let words = (start.addr() - end.addr()) / size_of::<u32>();
     let is_painted = |&at: &usize| {
-        // SAFETY: between the two lies the stack, which is readable memory.
+        // SAFETY: the address is within the stack, which is readable memory.
         let word = unsafe { ptr::read_volatile(end.add(at)) };
         word == cortex_m_rt::STACK_PAINT_VALUE
     };
     (0..words).take_while(is_painted).count() * size_of::<u32>()
 }
 
-/// Starts the board again; the next life says why.
+/// Resets the board. The next boot reports `reason`.
 pub fn restart(reason: fmt::Arguments<'_>) -> ! {
     cortex_m::interrupt::disable();
     // SAFETY: interrupts are off, so nothing else runs.
-    let note = unsafe { &mut *(&raw mut NOTE).cast::<Note>() };
-    note.mark = NOTED;
-    note.len = 0;
-    // A text that is too long is cut.
-    let _ = note.write_fmt(reason);
+    let record = unsafe { &mut *(&raw mut RESET_RECORD).cast::<ResetRecord>() };
+    record.mark = VALID;
+    record.len = 0;
+    // A text that is too long is truncated.
+    let _ = record.write_fmt(reason);
     cortex_m::peripheral::SCB::sys_reset()
 }
 
-/// `fault.x` installs this, unless the program has its own handler.
+/// `fault.x` installs this, unless the firmware has its own handler.
 #[unsafe(no_mangle)]
 extern "C" fn board_hard_fault() -> ! {
     restart(format_args!("hardfault"))
@@ -179,21 +179,21 @@ extern "C" fn board_hard_fault() -> ! {
 #[panic_handler]
 fn panic(info: &PanicInfo<'_>) -> ! {
     match info.location() {
-        Some(place) => restart(format_args!(
+        Some(location) => restart(format_args!(
             "panic:{}:{}",
-            last_of(place.file()),
-            place.line()
+            file_name(location.file()),
+            location.line()
         )),
         None => restart(format_args!("panic")),
     }
 }
 
-/// The name of a file without its folders.
-fn last_of(path: &str) -> &str {
+/// Returns the last component of a path.
+fn file_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
 }
 
-impl fmt::Write for Note {
+impl fmt::Write for ResetRecord {
     fn write_str(&mut self, text: &str) -> fmt::Result {
         for &byte in text.as_bytes() {
             *self.text.get_mut(self.len).ok_or(fmt::Error)? = byte;

@@ -1,4 +1,4 @@
-//! [`Rest`]: the lamp, the watchdog, and what is known about the memory.
+//! [`Rest`]: the LED, the watchdog, and the memory figures.
 
 use core::cell::RefCell;
 use core::mem::MaybeUninit;
@@ -6,29 +6,29 @@ use core::mem::MaybeUninit;
 use embedded_hal::digital::{OutputPin, PinState};
 use raftbare_embedded::{Board, Note};
 
-/// A reset does not clear it.
+/// The node's crash note. A reset does not clear it.
 #[unsafe(link_section = ".uninit.work")]
 static mut WORK: MaybeUninit<Note> = MaybeUninit::uninit();
 
 /// A watchdog that is running.
 pub trait Watchdog {
-    /// Prevents the restart of the board, for some time.
+    /// Restarts the watchdog's countdown.
     fn feed(&mut self);
 }
 
 /// The [`Board`] for the node: the parts that your application does not need.
 pub struct Rest<L, W> {
-    lamp: RefCell<L>,
-    /// Whether the lamp is on while its pin is low.
+    led: RefCell<L>,
+    /// Whether the LED is active-low.
     is_inverted: bool,
     watchdog: RefCell<W>,
     start_reason: &'static str,
 }
 
 impl<L, W> Rest<L, W> {
-    pub fn new(lamp: L, is_inverted: bool, watchdog: W, start_reason: &'static str) -> Self {
+    pub fn new(led: L, is_inverted: bool, watchdog: W, start_reason: &'static str) -> Self {
         Self {
-            lamp: RefCell::new(lamp),
+            led: RefCell::new(led),
             is_inverted,
             watchdog: RefCell::new(watchdog),
             start_reason,
@@ -40,7 +40,7 @@ impl<L: OutputPin, W: Watchdog> Board for Rest<L, W> {
     fn lamp(&self, is_on: bool) {
         let state = PinState::from(is_on != self.is_inverted);
         // The pins of a chip do not fail.
-        let _ = self.lamp.borrow_mut().set_state(state);
+        let _ = self.led.borrow_mut().set_state(state);
     }
 
     fn feed(&self) {

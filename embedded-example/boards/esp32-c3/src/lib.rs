@@ -2,10 +2,10 @@
 //!
 //! | Pin | What |
 //! |---|---|
-//! | GPIO4, GPIO5 | link 0: out, in |
-//! | GPIO6, GPIO7 | link 1: out, in |
-//! | GPIO3, GPIO10, GPIO20 | number of the node, less one, as bits 0, 1, 2: to ground for 1 |
-//! | GPIO21 | lamp: an LED |
+//! | GPIO4, GPIO5 | link 0: TX, RX |
+//! | GPIO6, GPIO7 | link 1: TX, RX |
+//! | GPIO3, GPIO10, GPIO20 | node ID minus one, as bits 0, 1, 2: a grounded pin is a 1 |
+//! | GPIO21 | status LED |
 //! | USB | free, for a console |
 //! | GPIO0, GPIO1 | free: see [`Pins`] |
 //! | GPIO2, GPIO8, GPIO9 | free, but strapping pins: pulled low during a reset, they can keep the firmware from starting |
@@ -38,10 +38,10 @@ use raftbare_embedded::watchdog::{DEFAULT_MS, checked_ms};
 
 pub use free::FreePeripherals;
 
-/// How many bytes the heap has.
+/// The size of the heap in bytes.
 const HEAP_LEN: usize = 48 * 1024;
 
-/// The speed of the links, the same on all boards of a cluster.
+/// The baud rate of the serial links, the same on all boards of a cluster.
 const BAUD: u32 = if cfg!(feature = "fast-links") {
     1_000_000
 } else {
@@ -51,10 +51,10 @@ const BAUD: u32 = if cfg!(feature = "fast-links") {
 /// The partition of the store, as in `partitions.csv`.
 const PARTITION: &str = "store";
 
-/// The size of the parts that the flash erases.
+/// The erase size of the flash.
 const SECTOR_LEN: u32 = 4096;
 
-/// A reader and a writer of a link.
+/// The reader and the writer of a serial link.
 pub type Port = (UartRx<'static, Async>, UartTx<'static, Async>);
 
 /// The flash on the board.
@@ -71,9 +71,9 @@ pub struct Pins {
 
 /// The parts of the board.
 pub struct Esp {
-    /// The number of the node, from its pins.
+    /// The node ID, from the strap pins.
     pub id: u8,
-    /// A number that differs after each start.
+    /// A random seed, which differs after each boot.
     pub seed: u64,
     pub ports: [Port; 2],
     pub store: Store<EspFlash>,
@@ -83,11 +83,11 @@ pub struct Esp {
 }
 
 impl Esp {
-    /// Starts the heap, the clocks, the scheduler and the watchdog, and returns all parts. To be called once, first of all.
+    /// Starts the heap, the clocks, the scheduler and the watchdog, and returns all parts. Call this once, before anything else.
     ///
     /// # Panics
     ///
-    /// When it is called again, and when the flash has no partition for the store.
+    /// If it is called again, or if the flash has no partition for the store.
     pub async fn take() -> Self {
         Self::take_all().await.0
     }
@@ -116,16 +116,16 @@ impl Esp {
             Input::new(parts.GPIO10, pull_up()),
             Input::new(parts.GPIO20, pull_up()),
         ];
-        // Until the pull-ups have charged the wires.
+        // Wait until the pull-ups have charged the wires.
         Timer::after_millis(1).await;
         let bits = straps.iter().rev();
         let id = 1 + bits.fold(0, |id, strap| id << 1 | u8::from(strap.is_low()));
-        // They keep their pull-ups: a pin that is left open takes power.
+        // The straps keep their pull-ups: a floating pin draws current.
         #[allow(clippy::forget_non_drop, reason = "a later HAL may reset dropped pins")]
         core::mem::forget(straps);
         let input = uart::RxConfig::default().with_fifo_full_threshold(Bus::read_threshold(BAUD));
         let speed = uart::Config::default().with_baudrate(BAUD).with_rx(input);
-        // The inputs keep their pull-ups, too: on a wire that was pulled out, noise would be heard.
+        // The inputs keep their pull-ups, too: an unplugged wire would pick up noise.
         let link_0 = Uart::new(parts.UART0, speed).map(|port| {
             port.with_tx(parts.GPIO4)
                 .with_rx(Input::new(parts.GPIO5, pull_up()))
@@ -157,7 +157,7 @@ impl Esp {
                 gpio9: parts.GPIO9,
             },
             rest: Rest {
-                lamp: RefCell::new(Output::new(
+                led: RefCell::new(Output::new(
                     parts.GPIO21,
                     Level::Low,
                     OutputConfig::default(),
@@ -192,19 +192,19 @@ fn layout(flash: &mut FlashStorage<'_>) -> (Layout, u32) {
     (layout, spread.unwrap_or(area).end)
 }
 
-/// A reset does not clear it.
+/// The node's crash note. A reset does not clear it.
 #[esp_hal::ram(unstable(rtc_fast, persistent))]
 static mut WORK: [u8; size_of::<Note>()] = Note::EMPTY.0;
 
-/// The lamp, the watchdog, and what is known about the memory.
+/// The LED, the watchdog, and the memory figures.
 pub struct Rest {
-    lamp: RefCell<Output<'static>>,
+    led: RefCell<Output<'static>>,
     watchdog: RefCell<Wdt<TIMG0<'static>>>,
 }
 
 impl Board for Rest {
     fn lamp(&self, is_on: bool) {
-        self.lamp.borrow_mut().set_level(is_on.into());
+        self.led.borrow_mut().set_level(is_on.into());
     }
 
     fn feed(&self) {

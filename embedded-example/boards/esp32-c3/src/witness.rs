@@ -7,7 +7,7 @@ use esp_hal::usb::usb_serial_jtag::UsbSerialJtag;
 use esp32_c3::Esp;
 use raftbare_embedded::witness;
 
-/// The rating of the flash.
+/// The rated endurance of the flash.
 const ERASE_CYCLES: u32 = 100_000;
 
 esp_bootloader_esp_idf::esp_app_desc!();

@@ -2,10 +2,10 @@
 //!
 //! | Pin | What |
 //! |---|---|
-//! | P1.02, P1.01 | link 0: out, in |
-//! | P1.04, P1.03 | link 1: out, in |
-//! | P0.11, P0.12, P0.24 | number of the node, less one, as bits 0, 1, 2: to ground for 1 (buttons 1, 2, 3) |
-//! | P0.13 | lamp, LED 1 |
+//! | P1.02, P1.01 | link 0: TX, RX |
+//! | P1.04, P1.03 | link 1: TX, RX |
+//! | P0.11, P0.12, P0.24 | node ID minus one, as bits 0, 1, 2: a grounded pin is a 1 (buttons 1, 2, 3) |
+//! | P0.13 | status LED: LED 1 |
 //! | nRF USB | free, for a console |
 //! | LEDs 2 to 4, and the pins of the Arduino header | free: see [`Pins`] |
 #![no_std]
@@ -30,11 +30,10 @@ use static_cell::StaticCell;
 
 pub use free::FreePeripherals;
 
-/// The pins of port 1 by which the links come in.
+/// The RX pins of the serial links, on GPIO port 1.
 const LINK_INPUTS: [usize; 2] = [1, 3];
 
-/// The time without a leader after which a node wants to lead, at least and at most: ten times as long as the erase of a
-/// sector, 85 ms, and a little more.
+/// The shortest and the longest election timeout: a little more than ten times a sector erase, which takes 85 ms.
 pub const ELECTION_MS: (u64, u64) = (1000, 2000);
 
 bind_interrupts!(struct Interrupts {
@@ -73,7 +72,7 @@ board_common::pins! {
     scl = P0_27,
 }
 
-/// A reader and a writer of a link.
+/// The reader and the writer of a serial link.
 pub type Port = (BufferedUarteRx<'static>, BufferedUarteTx<'static>);
 
 /// The watchdog of the chip, unless a debugger has started it with other settings.
@@ -87,14 +86,14 @@ impl board_common::Watchdog for ChipWatchdog {
     }
 }
 
-/// The lamp, the watchdog, and what is known about the memory.
+/// The LED, the watchdog, and the memory figures.
 pub type Rest = board_common::Rest<Output<'static>, ChipWatchdog>;
 
 /// The parts of the board.
 pub struct Dk {
-    /// The number of the node, from its pins.
+    /// The node ID, from the strap pins.
     pub id: u8,
-    /// A number that differs after each start.
+    /// A random seed, which differs after each boot.
     pub seed: u64,
     pub ports: [Port; 2],
     pub store: Store<BlockingAsync<Nvmc<'static>>>,
@@ -104,11 +103,11 @@ pub struct Dk {
 }
 
 impl Dk {
-    /// Starts the heap, the clocks and the watchdog, and returns all parts. To be called once, first of all.
+    /// Starts the heap, the clocks and the watchdog, and returns all parts. Call this once, before anything else.
     ///
     /// # Panics
     ///
-    /// When it is called again.
+    /// If it is called again.
     pub async fn take() -> Self {
         Self::take_all().await.0
     }
@@ -128,7 +127,7 @@ impl Dk {
         clocks.hfclk_source = HfclkSource::ExternalXtal;
         let parts = embassy_nrf::init(clocks);
         let reasons = pac::POWER.resetreas().read();
-        // They add up until each is cleared by a one.
+        // The reset flags accumulate until they are cleared by writing ones.
         pac::POWER.resetreas().write_value(reasons);
         let start_reason = match panic {
             "power" if reasons.dog() => "watchdog",
@@ -145,7 +144,7 @@ impl Dk {
             Input::new(parts.P0_12, Pull::Up),
             Input::new(parts.P0_24, Pull::Up),
         ];
-        // Until the pull-ups have charged the wires.
+        // Wait until the pull-ups have charged the wires.
         Timer::after_millis(1).await;
         let id = board_common::node_id(straps.each_ref().map(Input::is_low));
         let vbus = HardwareVbusDetect::new(Interrupts);
@@ -185,14 +184,14 @@ impl Dk {
             in_1,
             out_1,
         );
-        // The driver leaves the inputs floating: on a wire that was pulled out, noise would be heard.
+        // The driver leaves the inputs floating: an unplugged wire would pick up noise.
         for pin in LINK_INPUTS {
             let pull = pac::gpio::vals::Pull::Pullup;
             pac::P1.pin_cnf(pin).modify(|it| it.set_pull(pull));
         }
         let ports = [link_0, link_1].map(BufferedUarte::split);
         let flash = BlockingAsync::new(Nvmc::new(parts.NVMC));
-        let lamp = Output::new(parts.P0_13, Level::High, OutputDrive::Standard);
+        let led = Output::new(parts.P0_13, Level::High, OutputDrive::Standard);
         let board = Self {
             id,
             seed: Rng::new_blocking(parts.RNG).blocking_next_u64(),
@@ -202,7 +201,7 @@ impl Dk {
             usb: usb::Driver::new(parts.USBD, Interrupts, vbus),
             pins: free_pins!(parts),
             // The LED is between the pin and the supply.
-            rest: Rest::new(lamp, true, ChipWatchdog(watchdog), start_reason),
+            rest: Rest::new(led, true, ChipWatchdog(watchdog), start_reason),
         };
         (board, free_peripherals!(parts))
     }

@@ -7,7 +7,7 @@ use embassy_executor::Spawner;
 use nrf52840_dk::{Dk, UsbDriver};
 use raftbare_embedded::witness;
 
-/// The rating of the flash.
+/// The rated endurance of the flash.
 const ERASE_CYCLES: u32 = 10_000;
 
 #[embassy_executor::task]

@@ -2,10 +2,10 @@
 //!
 //! | Pin | What |
 //! |---|---|
-//! | D1, D0 (PC4, PC5) | link 0: out, in |
-//! | PC10, PC11 | link 1: out, in |
-//! | D7, D9, D10 (PA8, PC7, PB6) | number of the node, less one, as bits 0, 1, 2: to ground for 1 |
-//! | PA5 | lamp, LD2 |
+//! | D1, D0 (PC4, PC5) | link 0: TX, RX |
+//! | PC10, PC11 | link 1: TX, RX |
+//! | D7, D9, D10 (PA8, PC7, PB6) | node ID minus one, as bits 0, 1, 2: a grounded pin is a 1 |
+//! | PA5 | status LED: LD2 |
 //! | PA2, PA3 | free, for a console: the serial port of the programmer on the board |
 //! | the others of the Arduino header | free: see [`Pins`] |
 #![no_std]
@@ -36,7 +36,7 @@ const FLASH_START: usize = 0x0800_0000;
 /// The crystal on the board.
 const CRYSTAL: Hertz = Hertz(24_000_000);
 
-/// The speed of the console.
+/// The baud rate of the console.
 const CONSOLE_BAUD: u32 = 115_200;
 
 bind_interrupts!(struct Interrupts {
@@ -46,7 +46,7 @@ bind_interrupts!(struct Interrupts {
     USART3 => usart::BufferedInterruptHandler<USART3>;
 });
 
-/// A reader and a writer of a link, or of the console.
+/// The reader and the writer of a serial link, or of the console.
 pub type Port = (BufferedUartRx<'static>, BufferedUartTx<'static>);
 
 board_common::pins! {
@@ -79,14 +79,14 @@ impl board_common::Watchdog for ChipWatchdog {
     }
 }
 
-/// The lamp, the watchdog, and what is known about the memory.
+/// The LED, the watchdog, and the memory figures.
 pub type Rest = board_common::Rest<Output<'static>, ChipWatchdog>;
 
 /// The parts of the board.
 pub struct Nucleo {
-    /// The number of the node, from its pins.
+    /// The node ID, from the strap pins.
     pub id: u8,
-    /// A number that differs after each start.
+    /// A random seed, which differs after each boot.
     pub seed: u64,
     pub ports: [Port; 2],
     pub store: Store<BlockingAsync<Flash<'static, Blocking>>>,
@@ -96,11 +96,11 @@ pub struct Nucleo {
 }
 
 impl Nucleo {
-    /// Starts the heap, the clocks and the watchdog, and returns all parts. To be called once, first of all.
+    /// Starts the heap, the clocks and the watchdog, and returns all parts. Call this once, before anything else.
     ///
     /// # Panics
     ///
-    /// When it is called again.
+    /// If it is called again.
     pub async fn take() -> Self {
         Self::take_all().await.0
     }
@@ -121,7 +121,7 @@ impl Nucleo {
             mode: HseMode::Oscillator,
         });
         config.rcc.sys = Sysclk::HSE;
-        // For the source of noise.
+        // The clock of the random number generator.
         config.rcc.hsi48 = Some(rcc::Hsi48Config::default());
         config.rcc.mux.clk48sel = rcc::mux::Clk48sel::HSI48;
         // By default the ADCs have no clock, and their driver panics.
@@ -129,7 +129,7 @@ impl Nucleo {
         config.rcc.mux.adc345sel = rcc::mux::Adcsel::SYS;
         let parts = embassy_stm32::init(config);
         let has_hung = pac::RCC.csr().read().iwdgrstf();
-        // The reasons add up until they are cleared.
+        // The reset flags accumulate until they are cleared.
         pac::RCC.csr().modify(|reasons| reasons.set_rmvf(true));
         let start_reason = match panic {
             "power" if has_hung => "watchdog",
@@ -142,17 +142,17 @@ impl Nucleo {
             Input::new(parts.PC7, Pull::Up),
             Input::new(parts.PB6, Pull::Up),
         ];
-        // Until the pull-ups have charged the wires.
+        // Wait until the pull-ups have charged the wires.
         Timer::after_millis(1).await;
         let id = board_common::node_id(straps.each_ref().map(Input::is_low));
-        // They keep their pull-ups: a pin that is left open takes power.
+        // The straps keep their pull-ups: a floating pin draws current.
         core::mem::forget(straps);
         static BUFFERS: StaticCell<[[u8; 512]; 6]> = StaticCell::new();
-        let [out_0, in_0, out_1, in_1, said, typed] = BUFFERS.init([[0; 512]; 6]);
+        let [out_0, in_0, out_1, in_1, console_out, console_in] = BUFFERS.init([[0; 512]; 6]);
         let speed = |baud| {
             let mut config = usart::Config::default();
             config.baudrate = baud;
-            // An input that was pulled out would hear noise.
+            // An unplugged input would pick up noise.
             config.rx_pull = Pull::Up;
             config
         };
@@ -181,19 +181,19 @@ impl Nucleo {
                 parts.LPUART1,
                 parts.PA3,
                 parts.PA2,
-                said,
-                typed,
+                console_out,
+                console_in,
                 Interrupts,
                 speed(CONSOLE_BAUD),
             ),
         ];
         let [link_0, link_1, console] = ports.map(|port| {
-            // Only a speed that the clock cannot make would be refused.
+            // Only a baud rate that the clock cannot produce would be rejected.
             let (writer, reader) = port.expect("the speed is possible").split();
             (reader, writer)
         });
         let flash = BlockingAsync::new(Flash::new_blocking(parts.FLASH));
-        let lamp = Output::new(parts.PA5, Level::Low, Speed::Low);
+        let led = Output::new(parts.PA5, Level::Low, Speed::Low);
         let board = Self {
             id,
             seed: rng::Rng::new(parts.RNG, Interrupts).next_u64(),
@@ -202,7 +202,7 @@ impl Nucleo {
                 .spread_over(board_common::store_ring(FLASH_START)),
             console,
             pins: free_pins!(parts),
-            rest: Rest::new(lamp, false, ChipWatchdog(watchdog), start_reason),
+            rest: Rest::new(led, false, ChipWatchdog(watchdog), start_reason),
         };
         (board, free_peripherals!(parts))
     }

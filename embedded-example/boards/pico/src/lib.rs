@@ -2,10 +2,10 @@
 //!
 //! | Pin | What |
 //! |---|---|
-//! | GP0, GP1 | link 0: out, in |
-//! | GP4, GP5 | link 1: out, in |
-//! | GP2, GP3, GP6 | number of the node, less one, as bits 0, 1, 2: to ground for 1 |
-//! | GP25 | lamp, on the board; with the feature `wireless`, for a Pico W or Pico 2 W, an LED at GP22 |
+//! | GP0, GP1 | link 0: TX, RX |
+//! | GP4, GP5 | link 1: TX, RX |
+//! | GP2, GP3, GP6 | node ID minus one, as bits 0, 1, 2: a grounded pin is a 1 |
+//! | GP25 | status LED, on the board; with the feature `wireless`, for a Pico W or Pico 2 W, an LED at GP22 |
 //! | USB | free, for a console |
 //! | the others | free: see [`Pins`] |
 #![no_std]
@@ -38,12 +38,12 @@ pub use free::FreePeripherals;
 /// The address of the flash.
 const FLASH_START: usize = 0x1000_0000;
 
-/// The pins by which the links come in.
+/// The RX pins of the serial links.
 const LINK_INPUTS: [usize; 2] = [1, 5];
 
-/// Stands in a register that survives a restart while the watchdog is there for hangs. The boot ROM starts new firmware
-/// by the watchdog, too, and clears it.
-const WATCHES: u32 = 0x7261_6674;
+/// Marks a watchdog reset as a hang. It is kept in a scratch register that survives a reset. The boot ROM also uses the
+/// watchdog, to start new firmware, and clears that register.
+const HANG_MARKER: u32 = 0x7261_6674;
 
 bind_interrupts!(struct Interrupts {
     UART0_IRQ => BufferedInterruptHandler<UART0>;
@@ -51,7 +51,7 @@ bind_interrupts!(struct Interrupts {
     USBCTRL_IRQ => usb::InterruptHandler<USB>;
 });
 
-/// A reader and a writer of a link.
+/// The reader and the writer of a serial link.
 pub type Port = (BufferedUartRx, BufferedUartTx);
 
 /// The flash on the board.
@@ -66,14 +66,14 @@ impl board_common::Watchdog for ChipWatchdog {
     }
 }
 
-/// The lamp, the watchdog, and what is known about the memory.
+/// The LED, the watchdog, and the memory figures.
 pub type Rest = board_common::Rest<Output<'static>, ChipWatchdog>;
 
 /// The parts of the board.
 pub struct Pico {
-    /// The number of the node, from its pins.
+    /// The node ID, from the strap pins.
     pub id: u8,
-    /// A number that differs after each start.
+    /// A random seed, which differs after each boot.
     pub seed: u64,
     pub ports: [Port; 2],
     pub store: Store<PicoFlash>,
@@ -107,11 +107,11 @@ board_common::pins! {
 }
 
 impl Pico {
-    /// Starts the heap, the clocks and the watchdog, and returns all parts. To be called once, first of all.
+    /// Starts the heap, the clocks and the watchdog, and returns all parts. Call this once, before anything else.
     ///
     /// # Panics
     ///
-    /// When it is called again.
+    /// If it is called again.
     pub async fn take() -> Self {
         Self::take_all().await.0
     }
@@ -128,12 +128,12 @@ impl Pico {
         let panic = board_common::start();
         let parts = embassy_rp::init(embassy_rp::config::Config::default());
         let mut watchdog = watchdog::Watchdog::new(parts.WATCHDOG);
-        let has_hung = watchdog.reset_reason().is_some() && watchdog.get_scratch(4) == WATCHES;
+        let has_hung = watchdog.reset_reason().is_some() && watchdog.get_scratch(4) == HANG_MARKER;
         let start_reason = match has_hung {
             true if panic == "power" => "watchdog",
             _ => panic,
         };
-        watchdog.set_scratch(4, WATCHES);
+        watchdog.set_scratch(4, HANG_MARKER);
         let period = Duration::from_millis(checked_ms::<MS>().into());
         watchdog.start(period);
         let straps = [
@@ -141,10 +141,10 @@ impl Pico {
             Input::new(parts.PIN_3, Pull::Up),
             Input::new(parts.PIN_6, Pull::Up),
         ];
-        // Until the pull-ups have charged the wires.
+        // Wait until the pull-ups have charged the wires.
         Timer::after_millis(1).await;
         let id = board_common::node_id(straps.each_ref().map(Input::is_low));
-        // They keep their pull-ups: a pin that is left open takes power.
+        // The straps keep their pull-ups: a floating pin draws current.
         core::mem::forget(straps);
         static BUFFERS: StaticCell<[[u8; 512]; 4]> = StaticCell::new();
         let [out_0, in_0, out_1, in_1] = BUFFERS.init([[0; 512]; 4]);
@@ -168,7 +168,7 @@ impl Pico {
             in_1,
             speed,
         );
-        // The driver leaves the inputs floating: on a wire that was pulled out, noise would be heard.
+        // The driver leaves the inputs floating: an unplugged wire would pick up noise.
         for pin in LINK_INPUTS {
             pac::PADS_BANK0.gpio(pin).modify(|pad| pad.set_pue(true));
         }
@@ -179,9 +179,9 @@ impl Pico {
         });
         let flash = Flash::new_blocking(parts.FLASH);
         #[cfg(not(feature = "wireless"))]
-        let lamp = parts.PIN_25;
+        let led = parts.PIN_25;
         #[cfg(feature = "wireless")]
-        let lamp = parts.PIN_22;
+        let led = parts.PIN_22;
         let board = Self {
             id,
             seed: RoscRng.next_u64(),
@@ -194,7 +194,7 @@ impl Pico {
             usb: usb::Driver::new(parts.USB, Interrupts),
             pins: free_pins!(parts),
             rest: Rest::new(
-                Output::new(lamp, Level::Low),
+                Output::new(led, Level::Low),
                 false,
                 ChipWatchdog(watchdog, period),
                 start_reason,

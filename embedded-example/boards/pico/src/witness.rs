@@ -9,7 +9,7 @@ use embassy_rp::usb::Driver;
 use pico::Pico;
 use raftbare_embedded::witness;
 
-/// The rating of the flash.
+/// The rated endurance of the flash.
 const ERASE_CYCLES: u32 = 100_000;
 
 #[embassy_executor::task]

@@ -1,10 +1,10 @@
-//! Shared by the programs: a heap that counts allocations, and the machine's clock.
+//! Shared by the binaries: a heap that counts allocations, and the machine's clock.
 #![no_std]
 
 use core::alloc::{GlobalAlloc, Layout};
 use core::sync::atomic::{AtomicUsize, Ordering};
 
-// It brings the critical section that the heap takes.
+// Provides the critical section that the heap needs.
 use cortex_m as _;
 use embedded_alloc::TlsfHeap;
 
@@ -26,19 +26,19 @@ struct Counting {
     allocations: AtomicUsize,
 }
 
-// SAFETY: it hands on what the heap gives; counting touches no memory of others.
+// SAFETY: it delegates to the heap, and counting touches no other memory.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         let live = self.live.fetch_add(layout.size(), Ordering::Relaxed) + layout.size();
         self.peak.fetch_max(live, Ordering::Relaxed);
         self.allocations.fetch_add(1, Ordering::Relaxed);
-        // SAFETY: as the caller's.
+        // SAFETY: the caller upholds the same contract.
         unsafe { self.heap.alloc(layout) }
     }
 
     unsafe fn dealloc(&self, place: *mut u8, layout: Layout) {
         self.live.fetch_sub(layout.size(), Ordering::Relaxed);
-        // SAFETY: as the caller's.
+        // SAFETY: the caller upholds the same contract.
         unsafe { self.heap.dealloc(place, layout) }
     }
 }
@@ -48,14 +48,14 @@ unsafe impl GlobalAlloc for Counting {
 pub struct Heap {
     /// Bytes that are in use.
     pub live: usize,
-    /// The most that were, since the last [`Heap::begin`].
+    /// The maximum of `live` since the last [`Heap::begin`].
     pub peak: usize,
-    /// How often something was asked for.
+    /// Number of allocations.
     pub allocations: usize,
 }
 
 impl Heap {
-    /// As it is now.
+    /// Returns the current values.
     pub fn now() -> Self {
         Self {
             live: HEAP.live.load(Ordering::Relaxed),
@@ -105,11 +105,11 @@ pub fn ticks() -> u32 {
     clock::ticks()
 }
 
-/// Gives the heap its memory, and starts the clock. To be called once, first of all.
+/// Initializes the heap, and starts the clock. Call this once, before anything else.
 ///
 /// # Panics
 ///
-/// When it is called again.
+/// If it is called again.
 pub fn start() {
     let (start, len) = PSRAM;
     // SAFETY: nothing else uses this memory, and a second call panics.

@@ -16,10 +16,10 @@ use static_cell::StaticCell;
 use executor::Executor;
 use register::Register;
 
-/// Address at which QEMU's loader writes the number of the node, followed by a seed. It is above the used memory.
+/// The address at which QEMU's loader writes the node ID, followed by a seed. It is above the used memory.
 const STRAPS: usize = 0x2010_0000;
 
-/// The watchdog, and what is known about the memory.
+/// The watchdog, and the memory figures.
 pub struct Machine {
     start_reason: &'static str,
 }
@@ -42,7 +42,8 @@ impl Board for Machine {
     }
 }
 
-/// Starts the heap, the clock and the watchdog, then runs the tasks that `spawn` starts. Call this once, first of all.
+/// Starts the heap, the clock and the watchdog, then runs the tasks that `spawn` starts. Call this once, before
+/// anything else.
 pub fn start(spawn: impl FnOnce(Spawner, Machine)) -> ! {
     run(watchdog::DEFAULT_MS, spawn)
 }
@@ -61,7 +62,7 @@ fn run(watchdog_ms: u32, spawn: impl FnOnce(Spawner, Machine)) -> ! {
     executor.run(|spawner| spawn(spawner, Machine { start_reason }))
 }
 
-/// Returns the number of the node and a seed.
+/// Returns the node ID and a seed.
 pub fn straps() -> [u32; 2] {
     // SAFETY: memory that the loader has written to, and nothing else uses.
     [0, 4].map(|offset| unsafe { Register::at(STRAPS + offset) }.read())
@@ -117,7 +118,7 @@ unsafe impl cortex_m::interrupt::InterruptNumber for Interrupt {
 }
 
 impl Interrupt {
-    /// Lets it run.
+    /// Unmasks the interrupt.
     fn enable(self) {
         // SAFETY: no critical section relies on its mask.
         unsafe { cortex_m::peripheral::NVIC::unmask(self) };

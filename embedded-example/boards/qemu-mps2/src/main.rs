@@ -1,5 +1,5 @@
-//! The firmware for QEMU's mps2-an385. UART 0 is the console, UARTs 1 to 4 are links, the lamp is in the console's
-//! lines. The number of the node and a seed come from the loader.
+//! The firmware for QEMU's mps2-an385. UART 0 is the console, and UARTs 1 to 4 are serial links. There is no LED: the
+//! console reports the role. The node ID and a seed come from the loader.
 #![no_std]
 #![no_main]
 

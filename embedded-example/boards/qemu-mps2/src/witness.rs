@@ -33,7 +33,7 @@ async fn run(machine: Machine) {
     witness::run([1, 2].map(uart::open), uart::open(0), store, machine).await;
 }
 
-/// A flash that takes time. A power cut meanwhile leaves half a write.
+/// A flash that takes time. A power cut during a write leaves it torn.
 struct Slow(Flash);
 
 impl ErrorType for Slow {

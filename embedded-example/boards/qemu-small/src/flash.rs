@@ -12,17 +12,17 @@ pub struct Flash {
     start: *mut u8,
 }
 
-/// The most nodes.
+/// Maximum number of nodes.
 const COUNT: usize = 4;
 
 /// The PSRAM of the machine.
 pub(crate) const START: usize = 0x2100_0000;
 
 impl Flash {
-    /// The most bytes of a flash.
+    /// The size of a flash in bytes.
     const LEN: usize = 0x1_0000;
 
-    /// The flash of the node with this number.
+    /// Returns the flash of the node with this ID.
     pub fn of(id: u8) -> Self {
         let at = usize::from(id) % COUNT;
         Self {
@@ -48,9 +48,9 @@ impl Flash {
         unsafe { ptr::write_bytes(Self::of(0).start, 0xff, COUNT * Self::LEN) };
     }
 
-    fn place(&self, from: u32, len: usize) -> *mut u8 {
+    fn pointer(&self, from: u32, len: usize) -> *mut u8 {
         let from = from as usize;
-        assert!(from + len <= Self::LEN, "there is no such place");
+        assert!(from + len <= Self::LEN, "the address is out of bounds");
         self.start.wrapping_add(from)
     }
 }
@@ -63,9 +63,9 @@ impl ReadNorFlash for Flash {
     const READ_SIZE: usize = 1;
 
     async fn read(&mut self, from: u32, bytes: &mut [u8]) -> Result<(), Infallible> {
-        let place = self.place(from, bytes.len());
-        // SAFETY: `place` has checked that the flash has this number of bytes there.
-        unsafe { ptr::copy_nonoverlapping(place, bytes.as_mut_ptr(), bytes.len()) };
+        let pointer = self.pointer(from, bytes.len());
+        // SAFETY: `pointer` has checked that the flash has this number of bytes there.
+        unsafe { ptr::copy_nonoverlapping(pointer, bytes.as_mut_ptr(), bytes.len()) };
         Ok(())
     }
 
@@ -81,15 +81,15 @@ impl NorFlash for Flash {
     async fn erase(&mut self, from: u32, to: u32) -> Result<(), Infallible> {
         let len = to.saturating_sub(from) as usize;
         // SAFETY: as above.
-        unsafe { ptr::write_bytes(self.place(from, len), 0xff, len) };
+        unsafe { ptr::write_bytes(self.pointer(from, len), 0xff, len) };
         Ok(())
     }
 
     async fn write(&mut self, from: u32, bytes: &[u8]) -> Result<(), Infallible> {
-        let place = self.place(from, bytes.len());
+        let pointer = self.pointer(from, bytes.len());
         for (at, &byte) in bytes.iter().enumerate() {
             // SAFETY: as above.
-            unsafe { *place.add(at) &= byte };
+            unsafe { *pointer.add(at) &= byte };
         }
         Ok(())
     }

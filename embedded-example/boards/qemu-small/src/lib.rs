@@ -28,10 +28,10 @@ use static_cell::StaticCell;
 /// One direction of a wire, with the buffer of a UART.
 pub type Wire = Pipe<CriticalSectionRawMutex, 64>;
 
-/// The program of another node.
+/// The firmware of another node.
 pub type Program = Pin<Box<dyn Future<Output = ()>>>;
 
-/// All nodes, on a time of their own.
+/// All nodes, in simulated time.
 pub struct Machine {
     executor: &'static Executor,
     others: Vec<Program>,
@@ -46,7 +46,7 @@ impl Machine {
     ///
     /// # Panics
     ///
-    /// When it is called again.
+    /// If it is called again.
     pub fn start<const HEAP_LEN: usize>(
         heap: &'static mut [MaybeUninit<u8>; HEAP_LEN],
         others: impl FnOnce() -> Vec<Program>,
@@ -74,9 +74,9 @@ impl Machine {
     pub fn run(&mut self, ms: u32) {
         for _ in 0..ms {
             MockDriver::get().advance(Duration::from_millis(1));
-            // Bytes and answers go to and fro.
+            // Several rounds, so that requests and their responses can cross the wires.
             for _ in 0..8 {
-                // SAFETY: it is polled here only, and not while it is polled.
+                // SAFETY: the executor is polled only here, and never reentrantly.
                 unsafe { self.executor.poll() };
                 elsewhere(|| {
                     let mut context = Context::from_waker(Waker::noop());
@@ -88,7 +88,7 @@ impl Machine {
         }
     }
 
-    /// Lets the time pass until a future ends.
+    /// Advances the time until a future completes.
     pub fn wait<T>(&mut self, mut future: Pin<&mut impl Future<Output = T>>) -> T {
         loop {
             if let Poll::Ready(value) = poll_once(future.as_mut()) {

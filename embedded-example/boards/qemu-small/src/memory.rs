@@ -6,7 +6,7 @@ use core::mem::MaybeUninit;
 use core::ptr;
 use core::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-// It brings the critical section that the heap takes.
+// Provides the critical section that the heap needs.
 use cortex_m as _;
 use embedded_alloc::LlffHeap;
 use semihosting::println;
@@ -20,7 +20,7 @@ static HEAP: Heaps = Heaps {
     own: LlffHeap::empty(),
     others: LlffHeap::empty(),
     is_elsewhere: AtomicBool::new(false),
-    most: AtomicUsize::new(0),
+    peak: AtomicUsize::new(0),
 };
 
 struct Heaps {
@@ -29,34 +29,34 @@ struct Heaps {
     others: LlffHeap,
     /// Whether one of the other nodes is running.
     is_elsewhere: AtomicBool,
-    /// Most bytes of the own heap that were in use.
-    most: AtomicUsize,
+    /// The peak use of `own`, in bytes.
+    peak: AtomicUsize,
 }
 
-// SAFETY: it hands on what one of the heaps gives, and gives it back to the same.
+// SAFETY: it delegates to one of the heaps, and frees each block to the heap from which it came.
 unsafe impl GlobalAlloc for Heaps {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         if self.is_elsewhere.load(Ordering::Relaxed) {
-            // SAFETY: as the caller's.
+            // SAFETY: the caller upholds the same contract.
             return unsafe { self.others.alloc(layout) };
         }
-        // SAFETY: as the caller's.
-        let place = unsafe { self.own.alloc(layout) };
-        self.most.fetch_max(self.own.used(), Ordering::Relaxed);
-        place
+        // SAFETY: the caller upholds the same contract.
+        let pointer = unsafe { self.own.alloc(layout) };
+        self.peak.fetch_max(self.own.used(), Ordering::Relaxed);
+        pointer
     }
 
-    unsafe fn dealloc(&self, place: *mut u8, layout: Layout) {
-        let heap = match place.addr() >= OTHER_HEAP {
+    unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
+        let heap = match pointer.addr() >= OTHER_HEAP {
             true => &self.others,
             false => &self.own,
         };
-        // SAFETY: as the caller's.
-        unsafe { heap.dealloc(place, layout) };
+        // SAFETY: the caller upholds the same contract.
+        unsafe { heap.dealloc(pointer, layout) };
     }
 }
 
-/// Gives the heaps their memory.
+/// Initializes both heaps.
 pub(crate) fn start<const LEN: usize>(heap: &'static mut [MaybeUninit<u8>; LEN]) {
     // SAFETY: nothing else uses this memory, and a second call panics.
     unsafe {
@@ -72,7 +72,7 @@ pub fn heap_free() -> usize {
 
 /// Returns the peak use of the small chip's heap since the last call, in bytes.
 pub fn take_heap_peak() -> usize {
-    HEAP.most.swap(HEAP.own.used(), Ordering::Relaxed)
+    HEAP.peak.swap(HEAP.own.used(), Ordering::Relaxed)
 }
 
 /// Calls `act` for the other nodes, with their heap and on their stack.
@@ -82,7 +82,7 @@ pub fn elsewhere<T, F: FnOnce() -> T>(act: F) -> T {
     }
     let mut job = (Some(act), None);
     HEAP.is_elsewhere.store(true, Ordering::Relaxed);
-    // SAFETY: nobody else uses the other stack, and R5 keeps this one.
+    // SAFETY: nothing else uses the other stack, and R5 keeps the current stack pointer.
     unsafe {
         asm!(
             "mov r5, sp",
@@ -100,23 +100,23 @@ pub fn elsewhere<T, F: FnOnce() -> T>(act: F) -> T {
     job.1.expect("it was called")
 }
 
-/// The most bytes that the program of the small chip may take.
+/// The memory limits for the firmware of the small chip, in bytes.
 #[derive(Debug)]
 pub struct Limits {
     /// Static memory, without the heap.
     pub statics: usize,
-    /// Bytes of the heap that were in use at once.
+    /// The peak use of the heap.
     pub heap: usize,
     /// The deepest stack.
     pub stack: usize,
 }
 
 impl Limits {
-    /// Prints how much the program has taken so far, and how much the chip has left.
+    /// Prints how much memory the firmware has used so far, and how much the chip has left.
     ///
     /// # Panics
     ///
-    /// If that is more than this.
+    /// If the firmware has exceeded these limits.
     pub fn check(&self) {
         unsafe extern "C" {
             static _ram_start: u32;
@@ -130,7 +130,7 @@ impl Limits {
         ];
         let words = (start.addr() - end.addr()) / size_of::<u32>();
         let is_painted = |&at: &usize| {
-            // SAFETY: between the two lies the stack, which is readable memory.
+            // SAFETY: the address is within the stack, which is readable memory.
             let word = unsafe { ptr::read_volatile(end.add(at)) };
             word == cortex_m_rt::STACK_PAINT_VALUE
         };
@@ -138,7 +138,7 @@ impl Limits {
         let heap_len = HEAP.own.free() + HEAP.own.used();
         let taken = Self {
             statics: end.addr() - ram.addr() - heap_len,
-            heap: HEAP.most.load(Ordering::Relaxed),
+            heap: HEAP.peak.load(Ordering::Relaxed),
             stack: start.addr() - end.addr() - free,
         };
         println!(
@@ -151,7 +151,7 @@ impl Limits {
             (taken.stack, self.stack),
         ];
         assert!(
-            parts.iter().all(|(is, most)| is <= most),
+            parts.iter().all(|(used, limit)| used <= limit),
             "more than {self:?}"
         );
     }

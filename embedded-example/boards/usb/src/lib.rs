@@ -1,6 +1,6 @@
 //! A console over USB, as a serial port, for boards whose UARTs are all links.
 //!
-//! While nobody listens, what is said waits in a pipe, and what comes after that is lost.
+//! While no host reads, output waits in a pipe. Output beyond the buffers is lost.
 #![no_std]
 
 use core::convert::Infallible;
@@ -18,13 +18,15 @@ use static_cell::StaticCell;
 /// Size of a packet on a full-speed endpoint.
 const PACKET: usize = 64;
 
-static TYPED: Pipe<CriticalSectionRawMutex, 128> = Pipe::new();
-static SAID: Pipe<CriticalSectionRawMutex, 1024> = Pipe::new();
+static INPUT: Pipe<CriticalSectionRawMutex, 128> = Pipe::new();
+static OUTPUT: Pipe<CriticalSectionRawMutex, 1024> = Pipe::new();
 
 /// The input of the console.
+#[doc(alias("input", "reader"))]
 pub struct Typed;
 
 /// The output of the console.
+#[doc(alias("output", "writer"))]
 pub struct Said;
 
 impl ErrorType for Typed {
@@ -37,13 +39,13 @@ impl ErrorType for Said {
 
 impl Read for Typed {
     async fn read(&mut self, bytes: &mut [u8]) -> Result<usize, Infallible> {
-        Ok(TYPED.read(bytes).await)
+        Ok(INPUT.read(bytes).await)
     }
 }
 
 impl Write for Said {
     async fn write(&mut self, bytes: &[u8]) -> Result<usize, Infallible> {
-        Ok(SAID.write(bytes).await)
+        Ok(OUTPUT.write(bytes).await)
     }
 
     async fn flush(&mut self) -> Result<(), Infallible> {
@@ -51,19 +53,19 @@ impl Write for Said {
     }
 }
 
-/// USB serial numbers, from which the computer names the port. The index is the number of the node less one.
+/// USB serial numbers, from which the host names the port. The index is the node ID minus one.
 const SERIAL_NUMBERS: [&str; 8] = [
     "node1", "node2", "node3", "node4", "node5", "node6", "node7", "node8",
 ];
 
-/// Serves the port of the node with this number, forever. To be called once.
+/// Serves the port of the node with this ID, forever. Call this once.
 ///
 /// # Panics
 ///
-/// When it is called again.
+/// If it is called again.
 pub async fn serve<D: Driver<'static>>(driver: D, node: u64) {
-    let place = usize::try_from(node).unwrap_or(0).wrapping_sub(1);
-    serve_as(driver, "node console", SERIAL_NUMBERS.get(place).copied()).await;
+    let index = usize::try_from(node).unwrap_or(0).wrapping_sub(1);
+    serve_as(driver, "node console", SERIAL_NUMBERS.get(index).copied()).await;
 }
 
 /// Like [`serve`], for a witness. Call only one of the two.
@@ -92,27 +94,27 @@ async fn serve_as<D: Driver<'static>>(
     let port = async {
         loop {
             receiver.wait_connection().await;
-            let hear = async {
+            let receive = async {
                 let mut bytes = [0; PACKET];
                 while let Ok(len) = receiver.read_packet(&mut bytes).await {
                     let mut rest = &bytes[..len];
                     while !rest.is_empty() {
-                        let len = TYPED.write(rest).await;
+                        let len = INPUT.write(rest).await;
                         rest = &rest[len..];
                     }
                 }
             };
-            let say = async {
+            let send = async {
                 let mut bytes = [0; PACKET];
                 loop {
-                    // Shorter than a packet, so that the host knows that it is over.
-                    let len = SAID.read(&mut bytes[..PACKET - 1]).await;
+                    // A short packet tells the host that the transfer is complete.
+                    let len = OUTPUT.read(&mut bytes[..PACKET - 1]).await;
                     if sender.write_packet(&bytes[..len]).await.is_err() {
                         return;
                     }
                 }
             };
-            select(hear, say).await;
+            select(receive, send).await;
         }
     };
     join(device.run(), port).await;

@@ -1,4 +1,4 @@
-//! The emulated witness for a person: it prints the devices, and reads commands from the keyboard.
+//! Runs the emulated witness interactively: prints its devices, and reads commands from the keyboard.
 
 use anyhow::Result;
 use std::{io, path::Path};
@@ -9,9 +9,9 @@ const HELP: &str =
     "Type `status` or `format yes` for its console, `off` or `on` for its power, or `quit`.";
 
 /// Runs a witness until the input ends.
-pub(crate) fn run(firmware: &Path, folder: &Path) -> Result<()> {
-    let mut witness = Witness::start(firmware, folder)?;
-    println!("A witness runs, with its flash in {}.", folder.display());
+pub(crate) fn run(firmware: &Path, dir: &Path) -> Result<()> {
+    let mut witness = Witness::start(firmware, dir)?;
+    println!("A witness runs, with its flash in {}.", dir.display());
     for (server, device) in ["first", "second"].into_iter().zip(witness.devices()) {
         println!("Device for the {server} server: {}", device.display());
     }

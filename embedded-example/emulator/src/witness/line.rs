@@ -1,4 +1,4 @@
-//! [`Line`]: a pseudo-terminal that behaves like a serial line to an emulated board.
+//! [`SerialLink`]: a pseudo-terminal that behaves like a serial link to an emulated board.
 
 use anyhow::{Context, Result};
 use rustix::{
@@ -24,14 +24,14 @@ const BYTE: Duration = Duration::from_nanos(86_806);
 /// The most bytes that arrive together: the FIFO of a UART.
 const FIFO: usize = 32;
 
-/// The longest time for which a thread waits before it looks whether its line still exists.
+/// The poll timeout, after which a thread checks whether its link still exists.
 const TICK: Timespec = Timespec {
     tv_sec: 0,
     tv_nsec: 50_000_000,
 };
 
 #[derive(Debug)]
-pub(super) struct Line {
+pub(super) struct SerialLink {
     device: PathBuf,
     ends: Arc<Ends>,
 }
@@ -44,7 +44,7 @@ struct Ends {
     board: Mutex<Option<UnixStream>>,
 }
 
-impl Line {
+impl SerialLink {
     pub(super) fn new() -> Result<Self> {
         let master = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY);
         let master = master.context("cannot create a pseudo-terminal")?;
@@ -72,7 +72,7 @@ impl Line {
         &self.device
     }
 
-    /// Connects the line to a UART of the board, until that board loses its power.
+    /// Connects the link to a UART of the board, until that board loses its power.
     pub(super) fn plug(&self, board: UnixStream) -> Result<()> {
         board.set_write_timeout(Some(Duration::from_millis(100)))?;
         *self.ends.board() = Some(board.try_clone()?);
@@ -92,7 +92,7 @@ fn carry_to_board(ends: &Weak<Ends>) {
     let mut bytes = [0; FIFO];
     while let Some(ends) = ends.upgrade() {
         let _ = poll(&mut [PollFd::new(&ends.master, PollFlags::IN)], Some(&TICK));
-        // Unlike a real device, a pseudo-terminal stays reserved for a program that was killed.
+        // Unlike a real device, a pseudo-terminal stays in exclusive mode after its process was killed.
         let _ = ioctl_tiocnxcl(&ends.device);
         if let Ok(len) = (&ends.master).read(&mut bytes) {
             transmit(len);

@@ -1,4 +1,4 @@
-//! The memory of a leader of three, alone: its followers are played. Ends with an error if it takes more than it may.
+//! Measures the memory of a leader of three nodes, with simulated followers. Fails if the leader exceeds its limits.
 #![no_std]
 #![no_main]
 
@@ -10,10 +10,10 @@ use raftbare::replica::{Output, Replica, ReplicaOptions};
 use raftbare::{Action, Message, MessageHeader, Node, NodeId};
 use semihosting::{println, process};
 
-/// The most bytes of heap that a leader of three may ever have held.
-const MOST: usize = 1300;
-/// The most bytes of heap that a leading replica with a full log may hold: its payloads take 3 kB of it.
-const MOST_OF_REPLICA: usize = 5000;
+/// The limit for the peak heap use of a leader of three, in bytes.
+const MAX_NODE_HEAP: usize = 1300;
+/// The limit for the heap use of a leading replica with a full log, in bytes. Its payloads take 3 kB of that.
+const MAX_REPLICA_HEAP: usize = 5000;
 const VOTERS: [NodeId; 3] = [NodeId::new(1), NodeId::new(2), NodeId::new(3)];
 
 #[cortex_m_rt::entry]
@@ -31,7 +31,7 @@ fn measure_node() {
     node.create_cluster(&VOTERS);
     drain(&mut node);
     assert!(node.role().is_leader(), "it is elected");
-    // The first heartbeat says what is committed.
+    // The first heartbeat announces the commit index.
     node.heartbeat();
     drain(&mut node);
     let mut first = None;
@@ -50,13 +50,13 @@ fn measure_node() {
             heap.live, heap.peak
         );
         assert_eq!(new, 0, "a command takes no memory");
-        assert!(heap.peak <= MOST, "it has held too much");
+        assert!(heap.peak <= MAX_NODE_HEAP, "it has held too much");
         let sizes = (heap.live, heap.peak);
         assert_eq!(*first.get_or_insert(sizes), sizes, "it stays the same");
     }
 }
 
-/// Takes all actions; the two others grant and acknowledge everything.
+/// Executes all actions. The two followers grant every vote and acknowledge every entry.
 fn drain(node: &mut Node) {
     while let Some(action) = node.actions_mut().next() {
         match action {
@@ -137,7 +137,7 @@ fn measure_replica() {
         if commands > 100 {
             assert_eq!(for_commands, 0, "a command takes no memory");
         }
-        assert!(meter.live <= MOST_OF_REPLICA, "it holds too much");
+        assert!(meter.live <= MAX_REPLICA_HEAP, "it holds too much");
     }
 }
 

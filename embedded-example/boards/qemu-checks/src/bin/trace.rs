@@ -1,5 +1,5 @@
-//! `trace STEPS SEED...`: three nodes in one machine, with all that goes wrong. Says the lines of the example `trace` of
-//! the simulator, with the same hashes, and at last how long it has taken: the same in each run under `-icount`.
+//! `trace STEPS SEED...`: simulates three nodes with faults. Prints the same lines and hashes as the simulator's
+//! example `trace`, and then the elapsed ticks, which are deterministic under `-icount`.
 #![no_std]
 #![no_main]
 

@@ -55,7 +55,7 @@ fn main() -> ! {
         others,
     );
     machine.spawner().spawn(node().expect("it runs once"));
-    // The log was full long before.
+    // Long enough for the log to be compacted.
     machine.run(200_000);
     let shown = [&SHOWN[0], &SHOWN[1]].map(|shown| shown.load(Ordering::Relaxed));
     assert!(

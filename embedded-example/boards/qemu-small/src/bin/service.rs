@@ -1,4 +1,4 @@
-//! A service with a store and two wires, on a chip with 64 kB of RAM. Two others are its cluster.
+//! A service with a store and two serial links, on a chip with 64 kB of RAM. Two other nodes complete its cluster.
 #![no_std]
 #![no_main]
 
@@ -86,8 +86,8 @@ fn main() -> ! {
         HEAP.uninit().write([MaybeUninit::uninit(); HEAP_LEN]),
         others,
     );
-    // The second life begins with a full store.
-    for life in 1..=2 {
+    // The second boot begins with a full store.
+    for boot in 1..=2 {
         machine
             .spawner()
             .spawn(node().expect("it runs once at a time"));
@@ -98,7 +98,7 @@ fn main() -> ! {
                 lease_ms: 60_000,
             };
             let answer = machine.wait(pin!(LOCKS.write(take)));
-            assert_eq!(answer, Ok(true), "write {number} of life {life}");
+            assert_eq!(answer, Ok(true), "write {number} of boot {boot}");
         }
         LIMITS.check();
         POWER_CUT.signal(());
@@ -116,7 +116,7 @@ fn fill_the_heap(machine: &mut Machine) {
         lease_ms: 1 << 40,
     };
     let mut len = 0;
-    for _life in 0..2 {
+    for _boot in 0..2 {
         machine
             .spawner()
             .spawn(node().expect("it runs once at a time"));

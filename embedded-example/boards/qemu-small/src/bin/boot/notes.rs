@@ -60,7 +60,7 @@ async fn node_1(service: Rc<Service<Notes>>) {
 }
 
 pub(crate) struct NotesFirmware {
-    /// That of node 1. Like a `static`, it is not on the heap of the chip.
+    /// The service of node 1. Like a `static`, it is not on the heap of the chip.
     service: Rc<Service<Notes>>,
     note_len: usize,
     count: usize,
