@@ -6,12 +6,12 @@
 //! [`witness`] runs one board for two servers on this machine.
 #![cfg(unix)]
 
-mod act;
 mod cluster;
 mod command;
+mod execute;
 mod machine;
-mod play;
 mod screen;
+mod session;
 mod tear;
 mod terminal;
 mod view;
@@ -66,9 +66,9 @@ fn run(options: &Options) -> Result<()> {
     }
     let wires = options.wires.as_deref();
     if scripts.is_empty() {
-        return play::interactive(firmware, usize::from(options.nodes), wires);
+        return session::interactive(firmware, usize::from(options.nodes), wires);
     }
     scripts
         .iter()
-        .try_for_each(|script| play::script(firmware, script, wires))
+        .try_for_each(|script| session::script(firmware, script, wires))
 }

@@ -1,7 +1,7 @@
 //! [`Witness`]: a witness on an emulated board, with a serial device for each of two servers.
 
-mod desk;
-mod line;
+mod interactive;
+mod serial;
 
 use anyhow::{Context, Result, bail};
 use std::{
@@ -12,9 +12,9 @@ use std::{
 };
 
 use crate::machine::{self, ConsoleLine, Machine, SERVERS, WITNESS};
-use line::SerialLink;
+use serial::SerialLink;
 
-pub(crate) use desk::run;
+pub(crate) use interactive::run;
 
 /// The timeout of a console request. It is generous, because the host may be busy.
 const TIMEOUT: Duration = Duration::from_secs(30);

@@ -15,9 +15,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use crate::act::perform;
 use crate::cluster::{Cluster, Event, Show};
 use crate::command::{Command, HELP};
+use crate::execute::perform;
 use crate::terminal::{Terminal, lock};
 use crate::view::View;
 use crate::wires::Wires;
