@@ -3,11 +3,11 @@
 
 mod diary;
 mod fleet;
+mod maintenance;
 mod members;
 mod migrations;
 mod narrow;
 mod panics;
-mod upkeep;
 mod versions;
 mod witness;
 
