@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use raftbare::replica::Replica;
 use raftbare_service::StateMachine;
 use raftbare_service::driver::ReplicatedState;
-use raftbare_service::engine::{Judge, Replicated, Trial, Veto};
+use raftbare_service::engine::{Admission, Proposal, Rejection, Replicated};
 
 use super::panics::with_note;
 use super::status::Usage;
@@ -132,7 +132,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
     }
 
     /// Returns whether a command makes the state grow beyond a limit, or `None` if the dry run is not possible.
-    fn overflows<M: StateMachine>(&self, proposal: &Trial<'_, M, Payload>) -> Option<bool> {
+    fn overflows<M: StateMachine>(&self, proposal: &Proposal<'_, M, Payload>) -> Option<bool> {
         let free = self.board.heap_free();
         let taken = || free.saturating_sub(self.board.heap_free());
         let own = Note::dry_run(proposal.command);
@@ -155,14 +155,14 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
     }
 }
 
-impl<M: StateMachine, B: Board> Judge<M, Payload> for AdmissionControl<'_, B> {
+impl<M: StateMachine, B: Board> Admission<M, Payload> for AdmissionControl<'_, B> {
     #[inline(never)]
-    fn judge(&mut self, proposal: &Trial<'_, M, Payload>) -> Result<(), Veto> {
+    fn judge(&mut self, proposal: &Proposal<'_, M, Payload>) -> Result<(), Rejection> {
         if self.is_banned(proposal.command) {
-            return Err(Veto::Panics);
+            return Err(Rejection::Panics);
         }
         match self.overflows(proposal) {
-            Some(true) => Err(Veto::Full),
+            Some(true) => Err(Rejection::Full),
             _ => Ok(()),
         }
     }

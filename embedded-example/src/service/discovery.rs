@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use raftbare::NodeId;
 use raftbare_service::StateMachine;
-use raftbare_service::engine::Standing as Membership;
+use raftbare_service::engine::MemberState;
 
 use super::bootstrap::{BootstrapState, Probe, node_ids};
 use super::config::bit;
@@ -47,11 +47,11 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         let id = NodeId::new(u64::from(from));
         // A learner has no vote that it could have forgotten.
         let config = self.engine.replica().node().config();
-        let member = self.engine.replicated().roster().get(id.get());
+        let member = self.engine.replicated().membership().get(id.get());
         let is_known = bit(from).is_none_or(|bit| self.initial_cluster & bit != 0)
             || config.voters.contains(&id)
             || config.new_voters.contains(&id)
-            || member.is_some_and(|it| it.standing != Membership::Joining);
+            || member.is_some_and(|it| it.standing != MemberState::Joining);
         if own == BootstrapState::New || is_known {
             return Some(own);
         }
@@ -91,7 +91,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         bootstrap.send_probes(self.io.network);
         if bootstrap.is_complete() {
             let voters = node_ids(self.initial_cluster).map(|id| NodeId::new(u64::from(id)));
-            self.engine.found(&voters.collect::<Vec<_>>());
+            self.engine.bootstrap(&voters.collect::<Vec<_>>());
         }
     }
 }

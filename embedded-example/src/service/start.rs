@@ -50,7 +50,7 @@ pub(super) async fn run_node<M: StateMachine, N: Network, B: Board>(
     };
     let mut admission = AdmissionControl::new(io.board, capacity, full_log);
     match fatal {
-        Some(Work::State(index)) => admission.avoided = Some(engine.avoid(index)),
+        Some(Work::State(index)) => admission.avoided = Some(engine.halt_before(index)),
         Some(Work::DryRun(command)) => admission.banned = Some(command),
         Some(Work::Copy(len)) => admission.max_copy = len / 2,
         None => {}

@@ -104,9 +104,9 @@ fn the_nodes_run_the_maintenance_steps_of_a_server() {
         assert_eq!(world.run(), Ok(()), "seed {seed}");
         expired += world.expired_sessions();
         for (id, node) in world.cluster().processes() {
-            let comparing = &node.maintenance.as_ref().unwrap().comparing;
+            let check = node.maintenance.as_ref().unwrap().consistency_check();
             compared += (1..=5)
-                .filter(|&it| comparing.equal_at(NodeId::new(it)) > 0)
+                .filter(|&it| check.equal_at(NodeId::new(it)) > 0)
                 .count();
             diagnosed += world.cluster().hosts[&id].leader_changes.len();
         }

@@ -23,7 +23,7 @@ mod witness;
 use config::BINARY;
 pub use config::{Binary, Config};
 pub(super) use copy::digest;
-pub use copy::{SecondCopy, bytes_of};
+pub use copy::{ReadCopy, bytes_of};
 pub use disk::Disk;
 pub use network::{Link, Network, Packet};
 pub(super) use process::panic_message;
@@ -83,7 +83,7 @@ impl<M: RawMachine + Default> Cluster<M> {
     pub fn bootstrap(&mut self, voters: &[u64]) {
         voters.iter().for_each(|&id| self.start(id));
         let ids: Vec<_> = voters.iter().copied().map(NodeId::new).collect();
-        assert!(self.engine(voters[0]).found(&ids));
+        assert!(self.engine(voters[0]).bootstrap(&ids));
     }
 
     /// Returns a host. The first call adds it, with an empty disk.

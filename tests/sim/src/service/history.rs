@@ -25,7 +25,7 @@ pub type Condition<M> = Box<dyn Fn(&M, &Context) -> bool>;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Request {
     /// The session and the sequence number of a write. `None` for a read.
-    pub(super) name: Option<(u64, u64)>,
+    pub(super) write_id: Option<(u64, u64)>,
     /// The highest index whose effects a client had seen when the request began.
     pub(super) after: u64,
 }
@@ -77,8 +77,8 @@ impl<'a, M: StateMachine> History<'a, M> {
     /// Returns the number of sessions that have written and are no longer in the state.
     pub(super) fn expired_sessions(&self) -> usize {
         let opened: BTreeSet<_> = self.writes.keys().map(|it| it.0).collect();
-        let ledger = self.reference.rows(0).expect("sessions can be encoded");
-        opened.len().saturating_sub(ledger.sessions.len())
+        let metadata = self.reference.rows(0).expect("sessions can be encoded");
+        opened.len().saturating_sub(metadata.sessions.len())
     }
 
     /// Applies the next committed entry to the reference state. `None`: the entry is not a command.
@@ -102,8 +102,11 @@ impl<'a, M: StateMachine> History<'a, M> {
             if let Some(written) = written
                 && let Some(answer) = written.answer
             {
-                let name = (written.session, written.number);
-                let first = self.writes.entry(name).or_insert((index, answer.clone()));
+                let write_id = (written.session, written.number);
+                let first = self
+                    .writes
+                    .entry(write_id)
+                    .or_insert((index, answer.clone()));
                 if first.1 != answer {
                     return Err(format!(
                         "the write at {} was applied again at {index}",
@@ -199,14 +202,14 @@ impl<'a, M: StateMachine> History<'a, M> {
             return Ok(());
         };
         let after = request.after;
-        let index = match request.name {
+        let index = match request.write_id {
             None => {
                 self.answered_reads += 1;
                 applied
             }
-            Some(name) => {
+            Some(write_id) => {
                 self.answered_writes += 1;
-                let Some((index, expected)) = self.writes.get(&name) else {
+                let Some((index, expected)) = self.writes.get(&write_id) else {
                     return Err("a write was answered that is not committed".into());
                 };
                 if answer != *expected {
@@ -216,7 +219,7 @@ impl<'a, M: StateMachine> History<'a, M> {
             }
         };
         if index < after {
-            let what = if request.name.is_some() {
+            let what = if request.write_id.is_some() {
                 "write"
             } else {
                 "read"

@@ -34,13 +34,13 @@ impl<M: StateMachine> core::fmt::Debug for World<'_, M> {
 }
 
 impl<'a, M: StateMachine> World<'a, M> {
-    const TROUBLE_MS: u64 = 15_000;
+    const FAULTS_MS: u64 = 15_000;
     const TIMEOUT_MS: u64 = 8_000;
     /// Short enough for sessions to expire within a run. Like a server's limit, it outlasts every retry of a write, even
     /// with drifting clocks and late packets.
     const SESSION_MS: u64 = Self::TIMEOUT_MS + 2_000;
     /// How long the cluster may take to complete all requests after the last fault.
-    const PEACE_MS: u64 = 10_000;
+    const RECOVERY_MS: u64 = 10_000;
 
     /// Creates a cluster. The same seed gives the same cluster.
     pub fn new(
@@ -98,14 +98,15 @@ impl<'a, M: StateMachine> World<'a, M> {
         let voters: Vec<_> = self.ids().map(NodeId::new).collect();
         self.cluster.start(id);
         let process = self.cluster.process(id);
-        let limits = &mut process.maintenance.as_mut().expect("it is on").tidying;
+        let maintenance = process.maintenance.as_mut().expect("it is on");
+        let limits = maintenance.session_expiry_mut();
         (limits.max_sessions, limits.idle_ms) = (0, Self::SESSION_MS);
         // Discarding its cached answers renews a session, so only some leaders do that.
         if id.is_multiple_of(2) {
             limits.max_answer_bytes = 0;
         }
         if id == 1 {
-            process.engine.found(&voters);
+            process.engine.bootstrap(&voters);
         }
     }
 
@@ -152,7 +153,7 @@ impl<'a, M: StateMachine> World<'a, M> {
     }
 
     fn run_phases(&mut self) -> Result<(), String> {
-        while self.now_ms() < Self::TROUBLE_MS {
+        while self.now_ms() < Self::FAULTS_MS {
             self.inject_fault();
             if self.cluster.random.chance(50) {
                 self.act_as_client();
@@ -163,7 +164,7 @@ impl<'a, M: StateMachine> World<'a, M> {
         network.cuts.clear();
         (network.loss_per_mille, network.late_per_mille) = (0, 0);
         self.ids().for_each(|id| self.start(id));
-        for _ in 0..Self::PEACE_MS {
+        for _ in 0..Self::RECOVERY_MS {
             self.pass()?;
             let mut applied = self.cluster.processes().map(|it| it.1.engine.applied());
             if self.requests.is_empty() && applied.all(|it| it == self.history.end()) {
@@ -172,7 +173,7 @@ impl<'a, M: StateMachine> World<'a, M> {
         }
         Err(format!(
             "the cluster does not answer all requests within {} ms after the last fault",
-            Self::PEACE_MS
+            Self::RECOVERY_MS
         ))
     }
 
@@ -192,9 +193,10 @@ impl<'a, M: StateMachine> World<'a, M> {
             None => engine.read(now_ms),
         });
         if let Ok(request) = begun {
-            let name = self.cluster.engine(id).name_in_log(request);
+            let write_id = self.cluster.engine(id).session_and_seq(request);
             let after = self.history.seen();
-            self.requests.insert((id, request), Request { name, after });
+            self.requests
+                .insert((id, request), Request { write_id, after });
         }
     }
 
@@ -258,9 +260,9 @@ impl<'a, M: StateMachine> World<'a, M> {
         if self.checked.insert(id, applied).unwrap_or(0) != applied {
             history.check_state(engine.replicated(), applied)?;
         }
-        for (key, answer) in core::mem::take(&mut self.cluster.answers) {
+        for (key, response) in core::mem::take(&mut self.cluster.answers) {
             if let Some(request) = self.requests.remove(&key) {
-                history.end_request(request, answer, applied)?;
+                history.end_request(request, response, applied)?;
             }
         }
         if let Some((index, bytes)) = process.copied_snapshot.take() {

@@ -1,6 +1,6 @@
 //! [`Diary`]: a state machine that records times, and a cluster of it without faults.
 
-use raftbare_service::engine::{About, RequestId};
+use raftbare_service::engine::{NodeInfo, RequestId};
 use raftbare_service::{Context, StateMachine};
 use raftbare_sim::service::cluster::{self, Config};
 use serde::{Deserialize, Serialize};
@@ -49,7 +49,7 @@ pub(crate) fn three_nodes_with(tune: impl Fn(u64, &mut Config)) -> Cluster {
     cluster.config.options.set_max_command(1 << 15);
     for id in 1..=3 {
         let config = &mut cluster.host(id).config;
-        config.options.about = Some(about(id));
+        config.options.about = Some(node_info(id));
         tune(id, config);
     }
     cluster.bootstrap(&[1, 2, 3]);
@@ -57,8 +57,8 @@ pub(crate) fn three_nodes_with(tune: impl Fn(u64, &mut Config)) -> Cluster {
     cluster
 }
 
-pub(crate) fn about(id: u64) -> About {
-    About {
+pub(crate) fn node_info(id: u64) -> NodeInfo {
+    NodeInfo {
         address: format!("node-{id}"),
         store: 100 + id,
     }

@@ -261,7 +261,7 @@ fn a_snapshot_is_due_after_16_mib_of_commands() {
     let id = NodeId::new(1);
     let engine = Engine::<Count, Vec<u8>>::restart(id, Count(0), options, Stored::default(), 0);
     let mut engine = engine.expect("an empty store");
-    assert!(engine.found(&[id]));
+    assert!(engine.bootstrap(&[id]));
     let (mut answers, mut snapshots) = (0, Vec::new());
     for now_ms in 0..40 {
         let command = vec![0; 1 << 20];

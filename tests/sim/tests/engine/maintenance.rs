@@ -1,21 +1,22 @@
-//! Checksums are compared, and clients leave little behind.
+//! Maintenance: the consistency check, and the expiry of sessions and their answers.
 
 use raftbare::NodeId;
 use raftbare::replica::Problem;
-use raftbare_service::engine::{Checksum, ClientWrite, Error, Tidying};
+use raftbare_service::engine::{Checksum, ClientWrite, Error, SessionExpiry};
 use raftbare_sim::service::cluster::bytes_of;
 
 use crate::fleet::{Fleet, version};
 
-fn leader_limits(fleet: &mut Fleet) -> &mut Tidying {
-    &mut fleet.process(1).maintenance.as_mut().unwrap().tidying
+fn leader_limits(fleet: &mut Fleet) -> &mut SessionExpiry {
+    let maintenance = fleet.process(1).maintenance.as_mut().unwrap();
+    maintenance.session_expiry_mut()
 }
 
 fn check(fleet: &mut Fleet, index: u64, values: [u32; 3]) {
     for (id, value) in (1..).zip(values) {
         let node = fleet.process(id);
-        let comparing = &mut node.maintenance.as_mut().unwrap().comparing;
-        comparing.note(&mut node.engine, Checksum { index, value });
+        let check = node.maintenance.as_mut().unwrap().consistency_check_mut();
+        check.record(&mut node.engine, Checksum { index, value });
         fleet.pass(3_000);
     }
 }
@@ -71,8 +72,8 @@ fn the_oldest_answers_go_and_their_commands_are_not_applied_again() {
 #[test]
 fn many_sessions_expire_early_once_all_members_can_read_that() {
     let mut fleet = Fleet::new([version(0); 3]);
-    let tidying = leader_limits(&mut fleet);
-    (tidying.max_sessions, tidying.idle_ms) = (5, 4_000);
+    let expiry = leader_limits(&mut fleet);
+    (expiry.max_sessions, expiry.idle_ms) = (5, 4_000);
     (0..10).for_each(|session| write(&mut fleet, session, 1).unwrap());
     let len = bytes_of(fleet.engine(1).replicated()).len();
     fleet.crash(3);

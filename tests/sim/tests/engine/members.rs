@@ -3,19 +3,20 @@
 use raftbare::NodeId;
 use raftbare::replica::{Replica, ReplicaOptions};
 use raftbare_service::engine::{
-    About, Change, Error, Member, Refused, RequestId, Standing, entry_of, roster_in_log,
+    Change, Error, Member, MemberState, NodeInfo, Refused, RequestId, member_entry,
+    membership_in_log,
 };
 
-use crate::diary::{Cluster, about, three_nodes};
+use crate::diary::{Cluster, node_info, three_nodes};
 
 /// Starts a node with an empty store.
 fn start(cluster: &mut Cluster, id: u64) {
-    cluster.host(id).config.options.about = Some(about(id));
+    cluster.host(id).config.options.about = Some(node_info(id));
     cluster.start(id);
 }
 
 fn add(id: u64) -> Change {
-    let About { address, store } = about(id);
+    let NodeInfo { address, store } = node_info(id);
     Change::Add { id, address, store }
 }
 
@@ -46,13 +47,13 @@ fn voters(cluster: &mut Cluster) -> Vec<u64> {
 fn the_first_nodes_learn_who_is_who() {
     let mut cluster = three_nodes();
     cluster.pass(500);
-    let stores = [1, 2, 3].map(|id| about(id).store);
+    let stores = [1, 2, 3].map(|id| node_info(id).store);
     for id in 1..=3 {
-        let roster = cluster.engine(id).replicated().roster().clone();
-        let listed: Vec<_> = roster.members().iter().map(|it| it.store).collect();
+        let membership = cluster.engine(id).replicated().membership().clone();
+        let listed: Vec<_> = membership.members().iter().map(|it| it.store).collect();
         assert_eq!(listed, stores);
-        assert!(stores.contains(&roster.cluster().expect("it has an identity")));
-        let addresses = roster.members().iter().map(|it| &it.address);
+        assert!(stores.contains(&membership.cluster().expect("it has an identity")));
+        let addresses = membership.members().iter().map(|it| &it.address);
         assert!(addresses.eq(["node-1", "node-2", "node-3"]));
     }
 }
@@ -67,10 +68,10 @@ fn a_node_is_added_at_any_member() {
         assert_eq!(voters(&mut cluster), [1, 2, 3, 4]);
         // The same again finds it done.
         assert_eq!(change(&mut cluster, 4, new), Ok(()));
-        let roster = cluster.engine(4).replicated().roster();
+        let membership = cluster.engine(4).replicated().membership();
         assert_eq!(
-            roster.get(4).expect("it is listed").standing,
-            Standing::Member
+            membership.get(4).expect("it is listed").standing,
+            MemberState::Member
         );
     }
 }
@@ -152,12 +153,12 @@ fn any_node_can_be_removed_but_not_the_last() {
 fn a_node_tells_its_new_address() {
     let mut cluster = three_nodes();
     cluster.pass(500);
-    let about = cluster.host(2).config.options.about.as_mut();
-    about.expect("it has an address").address = "new".into();
+    let node_info = cluster.host(2).config.options.about.as_mut();
+    node_info.expect("it has an address").address = "new".into();
     cluster.restart(2);
     cluster.pass(2_000);
-    let roster = cluster.engine(3).replicated().roster();
-    assert_eq!(roster.get(2).expect("a member").address, "new");
+    let membership = cluster.engine(3).replicated().membership();
+    assert_eq!(membership.get(2).expect("a member").address, "new");
 }
 
 /// Otherwise, a node that restarts with entries that get lost would refuse its own cluster.
@@ -170,11 +171,11 @@ fn the_identity_of_a_cluster_comes_from_committed_entries_only() {
         id: 1,
         address: "node-1".into(),
         store: 7,
-        standing: Standing::Member,
+        standing: MemberState::Member,
     };
-    let entry = entry_of(member).expect("it can be written");
+    let entry = member_entry(member).expect("it can be written");
     assert!(replica.propose(entry).is_ok());
-    let roster = roster_in_log(&replica, &[]);
-    assert_eq!(roster.get(1).map(|it| it.store), Some(7));
-    assert_eq!(roster.cluster(), None);
+    let membership = membership_in_log(&replica, &[]);
+    assert_eq!(membership.get(1).map(|it| it.store), Some(7));
+    assert_eq!(membership.cluster(), None);
 }

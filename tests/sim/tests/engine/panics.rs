@@ -51,8 +51,8 @@ fn while_a_member_is_down_only_an_operator_skips() {
     fleet.crash(3);
     assert_eq!(fleet.write(1, POISON, 0), Err(Error::TimedOut));
     let index = stalled_at(&fleet, 2);
-    assert!(!fleet.engine(2).order_skip(index + 1));
-    assert!(fleet.engine(2).order_skip(index));
+    assert!(!fleet.engine(2).request_skip(index + 1));
+    assert!(fleet.engine(2).request_skip(index));
     assert_eq!(fleet.write(1, 0, 1), Ok(0));
     fleet.deploy(3, version(0));
     assert_eq!(fleet.settle(), [[1, 0]]);
@@ -66,7 +66,7 @@ fn a_member_that_has_applied_a_skipped_command_takes_the_state_of_another() {
     let cut_off = fleet.host(1).process.take();
     fleet.pass(5_000);
     let index = stalled_at(&fleet, 2);
-    fleet.engine(2).order_skip(index);
+    fleet.engine(2).request_skip(index);
     fleet.settle();
     fleet.host(1).process = cut_off;
     assert!(fleet.settle().is_empty());
@@ -149,7 +149,7 @@ fn an_order_to_skip_never_drops_other_writes() {
         (1..=3).for_each(|id| fleet.deploy(id, BAD));
         fleet.pass(5_000);
         let index = stalled_at(&fleet, 3);
-        assert!(fleet.engine(3).order_skip(index));
+        assert!(fleet.engine(3).request_skip(index));
         if (before, after) == (0, 2) {
             assert_kept(fleet, version(0));
         } else {

@@ -1,4 +1,4 @@
-//! [`SecondCopy`]: the copy of the state from which a server makes its snapshots and checksums.
+//! [`ReadCopy`]: the copy of the state from which a server makes its snapshots and checksums.
 
 use alloc::vec::Vec;
 
@@ -9,13 +9,13 @@ use raftbare_service::engine::{Checksum, Engine, Replicated};
 use crate::random::mix;
 
 #[derive(Debug, Default)]
-pub struct SecondCopy<M> {
+pub struct ReadCopy<M> {
     pub state: Replicated<M>,
     /// The index of the last entry that `state` has applied.
     pub index: u64,
 }
 
-impl<M: RawMachine> SecondCopy<M> {
+impl<M: RawMachine> ReadCopy<M> {
     /// As on servers, a checksum follows the first entry in each period of this length, in cluster time.
     const CHECKSUM_MS: u64 = 1_024;
 

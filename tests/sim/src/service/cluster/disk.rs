@@ -16,7 +16,7 @@ pub struct Disk {
     pub(super) last_position: Option<LogPosition>,
     incoming: Vec<u8>,
     /// The bytes of a local snapshot that no batch has made current yet.
-    own: Option<(LogPosition, Vec<u8>)>,
+    local: Option<(LogPosition, Vec<u8>)>,
 }
 
 impl Disk {
@@ -27,8 +27,8 @@ impl Disk {
             self.incoming.extend_from_slice(chunk.bytes());
         }
         if let Some(snapshot) = batch.snapshot() {
-            let own = self.own.take_if(|it| it.0 == snapshot.position());
-            self.snapshot = match own {
+            let local = self.local.take_if(|it| it.0 == snapshot.position());
+            self.snapshot = match local {
                 Some((_, bytes)) => bytes,
                 None => core::mem::take(&mut self.incoming),
             };
@@ -50,7 +50,7 @@ impl Disk {
 
     /// Stores the bytes of a local snapshot.
     pub(super) fn save(&mut self, position: LogPosition, bytes: Vec<u8>) {
-        self.own = Some((position, bytes));
+        self.local = Some((position, bytes));
     }
 
     /// Returns what a restart needs.

@@ -9,15 +9,15 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use raftbare::NodeId;
 use raftbare::replica::Problem;
 use raftbare_service::RawMachine;
-use raftbare_service::driver::{Leaving, ReplicatedState as _};
+use raftbare_service::driver::{GracefulShutdown, ReplicatedState as _};
 use raftbare_service::engine::{
-    Done, Engine, Error, Explaining, Healing, Job, LeaderChange, Maintenance, Output, Replicated,
-    RequestId, Stop, Times,
+    Diagnostics, Done, Engine, Error, Job, LeaderChange, Maintenance, Output, PoisonRecovery,
+    Replicated, RequestId, Stop, Times,
 };
 use raftbare_service::witness::{Frame, Reader};
 
 use super::config::Config;
-use super::copy::{SecondCopy, bytes_of};
+use super::copy::{ReadCopy, bytes_of};
 use super::disk::Disk;
 use super::witness::{SEAT, WITNESS};
 use crate::random::Random;
@@ -49,8 +49,8 @@ pub(super) struct Turn {
 pub struct Process<M> {
     pub engine: Engine<M, Vec<u8>>,
     pub maintenance: Option<Maintenance>,
-    pub explaining: Option<Explaining>,
-    pub copy: Option<SecondCopy<M>>,
+    pub explaining: Option<Diagnostics>,
+    pub copy: Option<ReadCopy<M>>,
     pub thread: Thread,
     /// The clock of the process, which starts at 0, and how far it has jumped ahead.
     pub now_ms: u64,
@@ -70,7 +70,7 @@ pub struct Process<M> {
     times: Times,
     /// Each job with its start, and its duration unless that is the current `Config::disk_ms`.
     jobs: Vec<(u64, Option<u64>, Job<Vec<u8>>)>,
-    leaving: Option<Leaving>,
+    shutdown: Option<GracefulShutdown>,
     witness_reader: Reader,
 }
 
@@ -81,17 +81,17 @@ impl<M: RawMachine + Default> Process<M> {
         if config.has_maintenance {
             options.driver.guard = Some(guard);
         }
-        let copy = options.driver.has_copy.then(SecondCopy::default);
+        let copy = options.driver.has_copy.then(ReadCopy::default);
         let engine = Engine::restart(NodeId::new(id), M::default(), options, disk.stored(), 0);
         let mut engine = engine.expect("what was stored fits together");
         if config.has_witness {
             engine.replica_mut().set_witnesses([NodeId::new(WITNESS)]);
         }
-        let healing = (config.has_maintenance).then(|| Healing::new(&mut engine, &[]));
+        let recovery = (config.has_maintenance).then(|| PoisonRecovery::new(&mut engine, &[]));
         Self {
-            maintenance: healing.map(Maintenance::new),
+            maintenance: recovery.map(Maintenance::new),
             explaining: (config.has_diagnostics)
-                .then(|| Explaining::new(engine.replica().node(), 0)),
+                .then(|| Diagnostics::new(engine.replica().node(), 0)),
             engine,
             copy,
             thread: Thread::Runs,
@@ -106,7 +106,7 @@ impl<M: RawMachine + Default> Process<M> {
             is_scheduled: true,
             times: Times::default(),
             jobs: Vec::new(),
-            leaving: None,
+            shutdown: None,
             witness_reader: Reader::default(),
         }
     }
@@ -124,14 +124,14 @@ impl<M: RawMachine + Default> Process<M> {
 
     /// Begins a graceful shutdown. A leader hands over first.
     pub fn shut_down(&mut self) {
-        self.leaving = Some(Leaving::new(self.now_ms, 1_000));
-        (self.explaining.iter_mut()).for_each(Explaining::note_shutdown);
+        self.shutdown = Some(GracefulShutdown::new(self.now_ms, 1_000));
+        (self.explaining.iter_mut()).for_each(Diagnostics::on_shutdown);
     }
 
     /// Returns the problems that the engine, the consistency check and the diagnostics report.
     pub fn problems(&self) -> Vec<Problem> {
-        let divergence = (self.maintenance.iter()).flat_map(|it| it.comparing.problems());
-        let diagnosed = self.explaining.iter().flat_map(Explaining::problems);
+        let divergence = (self.maintenance.iter()).flat_map(|it| it.consistency_check().problems());
+        let diagnosed = self.explaining.iter().flat_map(Diagnostics::problems);
         (self.engine.problems().chain(divergence).chain(diagnosed)).collect()
     }
 
@@ -144,7 +144,7 @@ impl<M: RawMachine + Default> Process<M> {
             Thread::Busy => (false, true),
         };
         self.is_scheduled = runs;
-        self.has_input |= self.leaving.is_some();
+        self.has_input |= self.shutdown.is_some();
         self.now_ms = (now_ms - self.started_ms) * config.clock_rate / 1_000 + self.skew_ms;
         self.times.process_ms += u64::from(others_run);
         self.times.queued_ms += u64::from(matches!(self.thread, Thread::Queued(_)) && !runs);
@@ -180,12 +180,12 @@ impl<M: RawMachine + Default> Process<M> {
             self.receive(from, &bytes);
         }
         let engine = &mut self.engine;
-        if (self.leaving.as_mut()).is_some_and(|it| it.hand_over(engine.replica_mut(), now_ms)) {
+        if (self.shutdown.as_mut()).is_some_and(|it| it.hand_over(engine.replica_mut(), now_ms)) {
             turn.has_shut_down = true;
             return turn;
         }
-        if let Some(explaining) = &mut self.explaining {
-            turn.leader_change = explaining.step(engine, now_ms, self.times);
+        if let Some(diagnostics) = &mut self.explaining {
+            turn.leader_change = diagnostics.step(engine, now_ms, self.times);
         }
         if let Some(maintenance) = &mut self.maintenance {
             maintenance.step(engine, now_ms);
@@ -203,12 +203,12 @@ impl<M: RawMachine + Default> Process<M> {
         if let Some(copy) = &mut self.copy {
             for checksum in copy.follow(engine, config.has_checksums) {
                 let maintenance = self.maintenance.as_mut().expect("checksums need it");
-                maintenance.comparing.note(engine, checksum);
+                maintenance.consistency_check_mut().record(engine, checksum);
                 self.has_input = true;
             }
         }
         self.begin_jobs(config, random);
-        let deadlines = self.explaining.iter().map(Explaining::deadline);
+        let deadlines = self.explaining.iter().map(Diagnostics::deadline);
         self.deadline_ms = deadlines.fold(self.engine.deadline(now_ms), u64::min);
         turn
     }
@@ -224,7 +224,7 @@ impl<M: RawMachine + Default> Process<M> {
             }
             return;
         }
-        (self.explaining.iter_mut()).for_each(|it| it.hear(sender, bytes));
+        (self.explaining.iter_mut()).for_each(|it| it.on_packet(sender, bytes));
         match bytes {
             [] => engine.replica_mut().handle_partial_envelope(sender),
             _ => engine.receive(sender, bytes, self.now_ms),
