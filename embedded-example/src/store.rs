@@ -136,10 +136,9 @@ impl<F: NorFlash> Store<F> {
         self.ring.format(Owner::new(id, self.content)).await
     }
 
-    /// Erases the area: the board forgets its terms, votes, log and snapshot, and is new. **Do this only to give up
-    /// a whole cluster, or after the other nodes have committed the removal of this node:** a member that forgets its
-    /// vote can
-    /// vote twice, and its log may be the last copy.
+    /// Erases the area: the board forgets its terms, votes, log and snapshot, and is new. **Do this only to give up a
+    /// whole cluster, or after the other nodes have committed the removal of this node:** a member that forgets its
+    /// vote can vote twice, and its log may be the last copy.
     pub async fn erase(&mut self) -> Result<(), StoreError> {
         self.is_open = false;
         self.ring.format(Owner::NOBODY).await

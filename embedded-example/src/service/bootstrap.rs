@@ -4,7 +4,7 @@
 //! the initial cluster, and formats its store only when all of them are running and none of them knows a cluster. When
 //! all of them have a store, the node with the lowest ID creates the cluster.
 //!
-//! A node outside the initial cluster formats its store when a member confirms that its node ID was never a member's.
+//! A node outside the initial cluster formats its store when a member confirms that the node was never a member.
 
 use embassy_time::{Duration, Instant};
 

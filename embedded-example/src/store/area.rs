@@ -139,13 +139,13 @@ impl<F: NorFlash> Area<F> {
         buffer: &'a mut Buffer,
     ) -> Result<Option<Item<'a>>, StoreError> {
         // No item begins a sector, so such an address is the end of the sector before.
-        let room = self.sector_of(address - 1) + self.layout.sector_len - address;
+        let remaining = self.sector_of(address - 1) + self.layout.sector_len - address;
         let mut start = [0xff; 2];
-        if room >= 2 {
+        if remaining >= 2 {
             self.read(address, &mut start).await?;
         }
         let bytes = buffer.get_mut(..Item::announced_len(start));
-        let Some(bytes) = bytes.filter(|it| it.len() <= room as usize) else {
+        let Some(bytes) = bytes.filter(|it| it.len() <= remaining as usize) else {
             return Ok(None);
         };
         self.read(address, bytes).await?;

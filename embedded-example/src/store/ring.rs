@@ -55,7 +55,7 @@ impl<F: NorFlash> Ring<F> {
         self.area.sector_of(self.end - 1)
     }
 
-    fn room(&self) -> u32 {
+    fn remaining(&self) -> u32 {
         match self.phase {
             Phase::Writing | Phase::Prepared => {
                 self.sector() + self.area.layout.sector_len - self.end
@@ -68,7 +68,7 @@ impl<F: NorFlash> Ring<F> {
     pub(super) async fn append(&mut self, item: &Item<'_>) -> Result<(), StoreError> {
         let mut failure = StoreError::Full;
         for _ in 0..self.area.sectors() {
-            if item.len(F::WRITE_SIZE) <= self.room() {
+            if item.len(F::WRITE_SIZE) <= self.remaining() {
                 match self.write(self.end, item, self.head.sequence).await {
                     Ok(()) => {
                         self.insert(item);
@@ -185,7 +185,8 @@ impl<F: NorFlash> Ring<F> {
     /// Erases the next sector when the head is half full. Not earlier: a restart must erase it again.
     pub(super) async fn erase_ahead(&mut self) -> bool {
         let next = self.area.after(self.sector(), 1);
-        let is_due = self.phase == Phase::Writing && self.room() < self.area.layout.sector_len / 2;
+        let is_due =
+            self.phase == Phase::Writing && self.remaining() < self.area.layout.sector_len / 2;
         if !is_due || next == self.head.tail {
             return false;
         }
