@@ -150,14 +150,8 @@ impl<M: StateMachine + Send> Node<M> {
         let now_ms = self.now_ms();
         match input {
             Input::Frame(..) | Input::Arriving(_) if self.watching.is_partitioned() => {}
-            Input::Frame(from, bytes, _) if !self.backend.accepts_frame(&self.engine, &bytes) => {
-                self.diagnostics.on_packet(from, &bytes);
-            }
             Input::Frame(from, bytes, permit) => {
-                self.diagnostics.on_packet(from, &bytes);
-                self.engine.receive(from, &bytes, now_ms);
-                let node = self.engine.replica().node();
-                self.watching.record(|it| it.note_receive(node, &bytes));
+                self.on_frame(from, &bytes, now_ms);
                 drop(permit);
             }
             Input::Arriving(from) => {
@@ -168,8 +162,8 @@ impl<M: StateMachine + Send> Node<M> {
                 self.submit_call(call, then, now_ms);
             }
             Input::Calls(calls) if self.shutdown.is_none() => {
-                let begin = |(call, then)| self.submit_call(call, then, now_ms);
-                calls.into_iter().for_each(begin);
+                let submit = |(call, then)| self.submit_call(call, then, now_ms);
+                calls.into_iter().for_each(submit);
             }
             // The node is shutting down. Callers get the reason once it has stopped.
             Input::Call(..) | Input::Calls(_) => {}
@@ -184,7 +178,7 @@ impl<M: StateMachine + Send> Node<M> {
                 self.discovery_problems = report.problems;
                 self.publish(true);
             }
-            Input::Witnessed(id, seen) => self.witness_links.set_report(id, seen),
+            Input::Witnessed(id, report) => self.witness_links.set_report(id, report),
             Input::Withdraw(change) => self.engine.cancel_change(&change),
             Input::Refused(refusal) => return Err(Stop::store(refusal.to_string())),
             Input::Claimed(member) => {
@@ -202,18 +196,7 @@ impl<M: StateMachine + Send> Node<M> {
             }
             Input::News => {}
             Input::Failed(stop) => return Err(stop),
-            Input::Measure(sender) => {
-                let problems = &self.status.borrow().problems;
-                let metrics = render(
-                    &self.engine,
-                    &self.requests,
-                    self.disk.times(),
-                    &self.work,
-                    problems,
-                    self.diagnostics.history(),
-                );
-                let _ = sender.send(metrics);
-            }
+            Input::Measure(sender) => drop(sender.send(self.render_metrics())),
             Input::Visit(visit) => visit(Inside {
                 engine: &mut self.engine,
                 now_ms,
@@ -228,6 +211,28 @@ impl<M: StateMachine + Send> Node<M> {
             Input::End => return Err(Stop::shut_down()),
         }
         Ok(())
+    }
+
+    /// Passes a peer's frame to the engine, unless the backend holds it back.
+    fn on_frame(&mut self, from: NodeId, bytes: &[u8], now_ms: u64) {
+        let is_accepted = self.backend.accepts_frame(&self.engine, bytes);
+        self.diagnostics.on_packet(from, bytes);
+        if is_accepted {
+            self.engine.receive(from, bytes, now_ms);
+            let node = self.engine.replica().node();
+            self.watching.record(|it| it.note_receive(node, bytes));
+        }
+    }
+
+    fn render_metrics(&self) -> String {
+        render(
+            &self.engine,
+            &self.requests,
+            self.disk.times(),
+            &self.work,
+            &self.status.borrow().problems,
+            self.diagnostics.history(),
+        )
     }
 
     /// Bootstraps a cluster of these nodes, unless this node already has one.

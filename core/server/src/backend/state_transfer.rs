@@ -1,7 +1,7 @@
 //! State transfer to a member that cannot apply a command. Raft sends such a member no snapshot, because its log is
 //! complete.
 //!
-//! The response to [`Question::Transfer`] is a frame with the index and the length, followed by frames with the bytes. A
+//! The response to [`Request::Transfer`] is a frame with the index and the length, followed by frames with the bytes. A
 //! database has its own format.
 
 use std::io::{self, Write as _};

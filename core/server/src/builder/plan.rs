@@ -23,26 +23,7 @@ use crate::util::queue_limit::QueueLimit;
 impl<M: StateMachine + Send> Builder<M> {
     /// Validates the settings. The node gets its store from `open`.
     pub(crate) fn into_config(self, open: Open) -> Result<NodeConfig<M>, Stop> {
-        let mut options = Options::new(RandomState::new().hash_one(()));
-        options.set_max_command(self.max_command);
-        // The caller times out before the engine does. So a call that got no permit by then was certainly never submitted.
-        let timeout = self.timeout.saturating_add(Duration::from_secs(1));
-        options.timeout_ms = u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX);
-        // There are four queues: local calls, local queries, client requests and client queries.
-        options.max_requests = 4 * QueueLimit::PERMITS;
-        options.driver.election_ms = 400;
-        // The size of the log usually triggers a snapshot before this count does.
-        options.driver.replica.snapshot_after = 1_000_000;
-        // The log since the snapshot is in memory, too.
-        options.driver.replica.keep_bytes = 8 << 20;
-        if M::EXTERNAL.is_some() {
-            // A snapshot of a database costs only an fsync.
-            options.driver.snapshot_bytes = Some(4 << 20);
-            options.driver.replica.keep_bytes = 4 << 20;
-        }
-        // An fsync that takes up to a second does not cost the leader its leadership.
-        let silent_timeouts = 60;
-        options.driver.replica.node.stable_leadership = Some(StableLeadership { silent_timeouts });
+        let options = self.engine_options();
         let max_frame = options.driver.replica.max_envelope_bytes().max(MAX_FRAME);
         let nodes = self.initial_cluster()?;
         let witnesses = self.witness_endpoints(&nodes)?;
@@ -83,6 +64,30 @@ impl<M: StateMachine + Send> Builder<M> {
             watching: Recorders::default(),
             store_dir: self.data_dir.join(STORE),
         })
+    }
+
+    fn engine_options(&self) -> Options {
+        let mut options = Options::new(RandomState::new().hash_one(()));
+        options.set_max_command(self.max_command);
+        // The caller times out before the engine does. So a call that got no permit by then was certainly never submitted.
+        let timeout = self.timeout.saturating_add(Duration::from_secs(1));
+        options.timeout_ms = u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX);
+        // There are four queues: local calls, local queries, client requests and client queries.
+        options.max_requests = 4 * QueueLimit::PERMITS;
+        options.driver.election_ms = 400;
+        // The size of the log usually triggers a snapshot before this count does.
+        options.driver.replica.snapshot_after = 1_000_000;
+        // The log since the snapshot is in memory, too.
+        options.driver.replica.keep_bytes = 8 << 20;
+        if M::EXTERNAL.is_some() {
+            // A snapshot of a database costs only an fsync.
+            options.driver.snapshot_bytes = Some(4 << 20);
+            options.driver.replica.keep_bytes = 4 << 20;
+        }
+        // An fsync that takes up to a second does not cost the leader its leadership.
+        let silent_timeouts = 60;
+        options.driver.replica.node.stable_leadership = Some(StableLeadership { silent_timeouts });
+        options
     }
 
     /// Parses the configured witnesses, and checks that their node IDs and endpoints are unique.

@@ -50,7 +50,7 @@ impl LoggedMaintenance {
         self.steps.consistency_check().problems().chain(doubt)
     }
 
-    /// Logs the command at which apply has halted, if that is news.
+    /// Logs the command at which apply has halted, once for each halt.
     fn log_poison_command<M: StateMachine>(&mut self, engine: &Engine<M, Payload>) {
         if std::mem::replace(&mut self.logged_stall, engine.stall()) != self.logged_stall
             && let Some((Stall { index, .. }, (session, bytes))) =

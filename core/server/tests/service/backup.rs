@@ -129,7 +129,7 @@ async fn damaged_backups_are_refused() {
     }
     fs::write(&file, &whole).unwrap();
     let text = refusal(&file, &cluster.path("1"));
-    assert!(text.contains("choose an empty folder"), "{text}");
+    assert!(text.contains("choose an empty data directory"), "{text}");
     restore(&file, 1, &folder).unwrap();
 
     let error = cluster[1].backup(cluster.path("no folder").join("backup"));

@@ -95,6 +95,7 @@ impl<D: Database> SqliteBackend<D> {
         }))
     }
 
+    /// Handles a failed command and finished transfers, fetches a database if needed, and drives pending migrations.
     fn step(&mut self, engine: &mut SqliteEngine<D>, now_ms: u64) -> Result<()> {
         let Some(open) = &mut self.open else {
             return Ok(());
@@ -105,29 +106,47 @@ impl<D: Database> SqliteBackend<D> {
         open.handle_events(engine)?;
         let recently = self.sent_copy_ms.filter(|it| now_ms < it + SETTLE_MS);
         self.sent_copy_ms = open.journal.has_copy().then_some(now_ms).or(recently);
-        let first = engine
+        let snapshot_index = engine
             .replica()
             .node()
             .log()
             .snapshot_position()
             .index
             .get();
-        if self
-            .fetcher
-            .has_newer(engine.applied().max(first.saturating_sub(1)), now_ms)?
-        {
+        if self.fetcher.has_newer(
+            engine.applied().max(snapshot_index.saturating_sub(1)),
+            now_ms,
+        )? {
             self.replace(engine)?;
         }
         if let Some((from, _, frame)) = self.held_snapshot.take_if(|it| it.1 <= engine.applied()) {
             engine.receive(from, &frame, now_ms);
         }
+        let donors = self.donors(engine, snapshot_index)?;
+        self.fetcher.begin(&donors, now_ms);
+        let needed = self
+            .held_snapshot
+            .as_ref()
+            .map_or(snapshot_index, |it| it.1.max(snapshot_index));
+        let needs_copy = engine.applied() < needed;
+        self.lacks_donor = needs_copy && engine.lacks_donor(needed);
+        let finalization = self.finalizer.step(engine, now_ms);
+        engine.set_finalization(
+            finalization,
+            needs_copy || finalization == Finalization::Blocked,
+        );
+        Ok(())
+    }
+
+    /// Returns the members from which to fetch a database. The list is empty if this node needs no copy.
+    fn donors(&self, engine: &SqliteEngine<D>, snapshot_index: u64) -> Result<Vec<NodeId>> {
         let mut donors: Vec<_> = self
             .held_snapshot
             .iter()
             .map(|it| it.0)
             .chain(engine.donors())
             .collect();
-        if engine.applied() < first {
+        if engine.applied() < snapshot_index {
             donors.extend(engine.replica().servers());
             if donors.is_empty() {
                 return Err(DatabaseError::new(
@@ -141,19 +160,7 @@ impl<D: Database> SqliteBackend<D> {
             let others = engine.replica().servers().filter(|it| !donors.contains(it));
             donors.extend(others.collect::<Vec<_>>());
         }
-        self.fetcher.begin(&donors, now_ms);
-        let needed = self
-            .held_snapshot
-            .as_ref()
-            .map_or(first, |it| it.1.max(first));
-        let needs_copy = engine.applied() < needed;
-        self.lacks_donor = needs_copy && engine.lacks_donor(needed);
-        let finalization = self.finalizer.step(engine, now_ms);
-        engine.set_finalization(
-            finalization,
-            needs_copy || finalization == Finalization::Blocked,
-        );
-        Ok(())
+        Ok(donors)
     }
 
     /// Replaces the database with the staged copy, and resumes from that copy.
