@@ -6,7 +6,7 @@ import { emulate } from "../src/emulate/command.js";
 import { SUPPLY } from "../src/pins.js";
 import { image, imageFile } from "./image.js";
 
-const LONG = { skip: process.env.RAFTBARE_LONG === undefined && "only `cargo xtask test --long` builds the firmware" };
+const LONG = { skip: process.env.RAFTBARE_LONG === undefined && "slow: set RAFTBARE_LONG=1" };
 const [SENSOR, ALARM] = [26, 15];
 
 test("a low tank raises the alarm at all boards; small and quick changes are not written", LONG, () => {

@@ -101,7 +101,7 @@ function tryListen(port) {
  * Operating systems give higher ports to outgoing connections.
  */
 export async function reservePorts(count) {
-  for (let first = 10_000; first < 32_000; first += 100) {
+  for (let first = 20_000; first < 32_000; first += 100) {
     if ((await tryListen(first)) === undefined) continue;
     const ports = Array.from({ length: count }, (_, at) => first + 1 + at);
     const probes = await Promise.all(ports.map(tryListen));

@@ -41,7 +41,7 @@ pub fn port() -> u16 {
     consecutive(1).start
 }
 
-/// Returns an address such as `127.0.0.1:10001`, with a new [`port`].
+/// Returns an address such as `127.0.0.1:20001`, with a new [`port`].
 pub fn address() -> String {
     local(port()).to_string()
 }
