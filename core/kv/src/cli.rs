@@ -24,7 +24,7 @@ use crate::util::output::print_line;
 pub fn main() -> ExitCode {
     let cli = Cli::parse_from(lists::join_cut(std::env::args_os()));
     tracing_subscriber::fmt()
-        // It would panic when nobody reads standard error any longer.
+        // Otherwise the subscriber panics once standard error is closed.
         .log_internal_errors(false)
         .with_max_level(cli.log)
         .with_writer(std::io::stderr)
@@ -36,7 +36,7 @@ pub fn main() -> ExitCode {
     let result = match runtime {
         Ok(runtime) => {
             let result = runtime.block_on(run(cli.command));
-            // Threads that still wait for a disk or a name server must not delay the end.
+            // Threads that are still blocked on a disk or on DNS must not delay the exit.
             runtime.shutdown_background();
             result
         }
@@ -134,8 +134,8 @@ async fn run(command: Command) -> Result<(), Failure> {
             Some(value) => print_line(value),
             None => Err(Failure::failed(format!("there is no key {key:?}"))),
         },
-        Command::Put { key, value, peers } => do_write(&peers, Write::Put { key, value }).await,
-        Command::Delete { key, peers } => do_write(&peers, Write::Delete { key }).await,
+        Command::Put { key, value, peers } => write_key(&peers, Write::Put { key, value }).await,
+        Command::Delete { key, peers } => write_key(&peers, Write::Delete { key }).await,
         Command::Cas {
             key,
             value,
@@ -148,7 +148,7 @@ async fn run(command: Command) -> Result<(), Failure> {
                 expected,
                 value,
             };
-            do_write(&peers, write).await
+            write_key(&peers, write).await
         }
         Command::AddNode { node, peers } => {
             let (id, address) = node;
@@ -162,7 +162,7 @@ async fn run(command: Command) -> Result<(), Failure> {
             client.remove_node(id).await?;
             match was_member {
                 true => print_line(format_args!("node {id} is out of the cluster")),
-                // No failure, so that a script can retry a removal.
+                // Not an error, so that a script can retry a removal.
                 false => print_line(format_args!(
                     "node {id} is not a member, so nothing was removed: `status` lists the members"
                 )),
@@ -188,7 +188,7 @@ async fn run(command: Command) -> Result<(), Failure> {
             };
             recovery::run(options).await?;
             print_line(format_args!(
-                "node {id} is the only member: start it without --witness, then add nodes with new numbers"
+                "node {id} is the only member: start it without --witness, then add nodes with node IDs that were never used"
             ))
         }
         Command::Status { peers } => show_status(&peers.by_id()?).await,
@@ -203,7 +203,7 @@ async fn run(command: Command) -> Result<(), Failure> {
     }
 }
 
-async fn do_write(peers: &Peers, write: Write) -> Result<(), Failure> {
+async fn write_key(peers: &Peers, write: Write) -> Result<(), Failure> {
     match peers.client()?.write(write).await? {
         Outcome::NotAsExpected(Some(value)) => {
             Err(Failure::failed(format!("the value is {value:?}")))
@@ -214,12 +214,12 @@ async fn do_write(peers: &Peers, write: Write) -> Result<(), Failure> {
 }
 
 async fn show_status(peers: &BTreeMap<u64, String>) -> Result<(), Failure> {
-    let (mut answers, mut nobody) = (0, "no node answers");
+    let (mut responses, mut no_response) = (0, "no node answers");
     let mut clusters = BTreeMap::<u64, Vec<u64>>::new();
     for (id, address) in peers {
         match survey(address).await {
             Err(error) if witness::has_answered(&error) => {
-                nobody = "no server answers";
+                no_response = "no server answers";
                 let state = witness::describe(address).await;
                 print_line(format_args!("node {id} at {address}: {state}"))?;
             }
@@ -230,7 +230,7 @@ async fn show_status(peers: &BTreeMap<u64, String>) -> Result<(), Failure> {
                 if let Some(cluster) = cluster {
                     clusters.entry(cluster).or_default().push(*id);
                 }
-                answers += 1;
+                responses += 1;
                 print_line(format_args!("node {id} at {address}: {status}{findings}"))?;
             }
         }
@@ -245,8 +245,8 @@ async fn show_status(peers: &BTreeMap<u64, String>) -> Result<(), Failure> {
             groups.join(" and ")
         ))?;
     }
-    match answers {
-        0 => Err(Failure::failed(nobody)),
+    match responses {
+        0 => Err(Failure::failed(no_response)),
         _ => Ok(()),
     }
 }

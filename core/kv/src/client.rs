@@ -1,4 +1,6 @@
-//! The client: it finds the leader, and writes exactly once.
+//! The client. It follows redirects to the leader, and retries writes in a session so that each is applied at most once.
+//!
+//! May import `protocol`, `pairs` and `util`.
 
 pub(crate) mod witness;
 
@@ -15,105 +17,114 @@ use crate::pairs::{Outcome, Write};
 use crate::protocol::findings::Findings;
 use crate::protocol::transport::{connect, read_frame, write_value};
 use crate::protocol::witnesses::Witnesses;
-use crate::protocol::{About, Answer, Hello, Request, Status};
+use crate::protocol::{Answer, Hello, NodeInfo, Request, Status};
 use crate::util::failure::Failure;
 
-/// Time for one answer, before another node is asked.
-const ANSWER: Duration = Duration::from_secs(2);
-/// A node closes connections that are idle for longer than this.
-const IDLE: Duration = Duration::from_secs(50);
+/// How long to wait for one response before trying another node.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+/// An idle connection is not reused after this time, because the node is about to close it.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(50);
 
+/// A client of one cluster. It has one request in flight at a time.
 #[derive(Debug)]
 pub struct Client {
     peers: BTreeMap<u64, String>,
-    /// Time for a request, over all attempts.
-    patience: Duration,
-    /// The node to ask next, and the connection to it with the time of its last answer.
+    /// The time limit of a request, including all retries.
+    request_timeout: Duration,
+    /// The ID and the address of the node that gets the next request.
     target: Option<(u64, String)>,
+    /// The open connection to `target`, and the time of its last response.
     stream: Option<(BufReader<Stream>, Instant)>,
-    /// Number of requests that a node can have carried out.
+    /// The number of attempts that a node may have executed. Redirects and [`Answer::TryAgain`] do not count.
     sent: u64,
+    /// The session ID. The first write opens the session.
     session: Option<u64>,
-    number: u64,
+    /// The sequence number of the session's latest write.
+    seq: u64,
 }
 
 impl Client {
+    /// Creates a client that gives up on a request after `request_timeout`. It connects on first use.
     #[must_use]
-    pub fn new(peers: BTreeMap<u64, String>, patience: Duration) -> Self {
+    pub fn new(peers: BTreeMap<u64, String>, request_timeout: Duration) -> Self {
         Self {
             peers,
-            patience,
+            request_timeout,
             target: None,
             stream: None,
             sent: 0,
             session: None,
-            number: 0,
+            seq: 0,
         }
     }
 
-    /// Reads linearizably: whatever was written before is seen.
+    /// Performs a linearizable read: it observes every write that completed before the call.
     pub async fn get(&mut self, key: &str) -> Result<Option<String>, Failure> {
         let key = key.to_owned();
-        match self.ask(&Request::Get { key }).await? {
+        match self.call(&Request::Get { key }).await? {
             Answer::Value(value) => Ok(value),
             other => Err(unexpected(&other)),
         }
     }
 
-    /// Writes exactly once, even if the request is sent several times. After a failure it was done once or not at all.
+    /// Applies a write exactly once, even if the request is retried. After an error, the write was applied once or not at
+    /// all.
     pub async fn write(&mut self, write: Write) -> Result<Outcome, Failure> {
-        let begun = Instant::now();
+        let started = Instant::now();
         loop {
             let session = match self.session {
                 Some(session) => session,
                 None => self.open().await?,
             };
-            self.number += 1;
+            self.seq += 1;
             let request = Request::Write {
                 session,
-                number: self.number,
+                number: self.seq,
                 write: write.clone(),
             };
             let sent = self.sent;
-            match self.ask(&request).await? {
+            match self.call(&request).await? {
                 Answer::Written(Outcome::NoSession) => self.session = None,
                 Answer::Written(outcome) => return Ok(outcome),
                 other => return Err(unexpected(&other)),
             }
-            // The cluster has forgotten this client. If it was asked once, it has not applied the write, and can be asked again.
-            if self.sent > sent + 1 || begun.elapsed() >= self.patience {
+            // The session has expired. If there was only one attempt, the write was not applied, and a new session can retry
+            // it.
+            if self.sent > sent + 1 || started.elapsed() >= self.request_timeout {
                 let reason = "session expired: the write may or may not have been applied";
                 return Err(Failure::failed(reason));
             }
         }
     }
 
-    /// A session opened twice does no harm: one of them is never used.
+    /// Opens a session. A retry may open a second session, which is harmless because it is never used.
     async fn open(&mut self) -> Result<u64, Failure> {
-        match self.ask(&Request::Open).await? {
+        match self.call(&Request::Open).await? {
             Answer::Written(Outcome::Opened(session)) => {
                 self.session = Some(session);
-                self.number = 0;
+                self.seq = 0;
                 Ok(session)
             }
             other => Err(unexpected(&other)),
         }
     }
 
+    /// Adds a running node to the cluster, and waits until it is a voter.
     pub async fn add_node(&mut self, id: u64, address: &str) -> Result<(), Failure> {
         let address = address.to_owned();
         self.change(&Request::AddNode { id, address }).await
     }
 
+    /// Removes a node, and waits until the change is committed. Succeeds if the node is not a member.
     pub async fn remove_node(&mut self, id: u64) -> Result<(), Failure> {
         self.change(&Request::RemoveNode { id }).await
     }
 
-    /// Returns whether the leader counts this node as a voter or a non-voter.
+    /// Returns whether the leader's configuration has node `id` as a voter or a learner.
     pub async fn is_member(&mut self, id: u64) -> Result<bool, Failure> {
-        // Every node reports its status, so any read must find the leader first.
+        // Any node would respond to a status request, so a read locates the leader first.
         self.get("leader").await?;
-        match self.ask(&Request::Status).await? {
+        match self.call(&Request::Status).await? {
             Answer::Status(it) => Ok([it.voters, it.new_voters, it.non_voters]
                 .concat()
                 .contains(&id)),
@@ -121,56 +132,59 @@ impl Client {
         }
     }
 
-    /// Waits until the node leads.
+    /// Transfers leadership, and waits until node `to` is the leader.
     pub async fn transfer_leadership(&mut self, to: u64) -> Result<(), Failure> {
         self.change(&Request::TransferLeadership { to }).await
     }
 
     async fn change(&mut self, request: &Request) -> Result<(), Failure> {
-        match self.ask(request).await? {
+        match self.call(request).await? {
             Answer::Changed => Ok(()),
             other => Err(unexpected(&other)),
         }
     }
 
-    /// Asks the leader, whoever that is, until it answers.
-    async fn ask(&mut self, request: &Request) -> Result<Answer, Failure> {
-        let begun = Instant::now();
+    /// Sends a request to the current leader, and retries until it responds or the request times out.
+    async fn call(&mut self, request: &Request) -> Result<Answer, Failure> {
+        let started = Instant::now();
         loop {
             let problem = match self.attempt(request).await {
                 Ok(Answer::NotLeader(Some(leader))) => {
                     let known = self.peers.get(&leader.id).cloned();
                     self.stream = None;
                     self.target = known.or(leader.address).map(|it| (leader.id, it));
-                    format!("node {} should lead, and does not answer", leader.id)
+                    format!(
+                        "node {} is reported as the leader, but does not answer",
+                        leader.id
+                    )
                 }
                 Ok(Answer::NotLeader(None)) => {
-                    self.turn_to_next();
+                    self.advance_target();
                     "there is no leader; is a majority of the nodes running?".into()
                 }
                 Ok(Answer::TryAgain(reason)) => reason,
                 Ok(Answer::Unknown) => "the leader was lost before it could answer".into(),
                 Ok(Answer::Refused(reason)) => return Err(Failure::failed(reason)),
-                Ok(answer) => return Ok(answer),
+                Ok(response) => return Ok(response),
                 Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
                     return Err(Failure::failed(error.to_string()));
                 }
-                // The answers of the servers say more, so this client does not ask the witness again.
+                // The servers' errors are more useful than the witness's, so stop trying the witness.
                 Err(error)
                     if witness::has_answered(&error)
                         && self.peers.len() > 1
-                        && self.forget_target() =>
+                        && self.remove_target() =>
                 {
                     continue;
                 }
                 Err(error) => {
                     let address = self.target.as_ref().map(|(_, address)| address.clone());
-                    self.turn_to_next();
+                    self.advance_target();
                     format!("{}: {error}", address.unwrap_or_default())
                 }
             };
-            if begun.elapsed() >= self.patience {
-                let seconds = self.patience.as_secs();
+            if started.elapsed() >= self.request_timeout {
+                let seconds = self.request_timeout.as_secs();
                 let message = format!("gave up after {seconds} s; last error: {problem}");
                 return Err(Failure::failed(message));
             }
@@ -180,36 +194,36 @@ impl Client {
 
     async fn attempt(&mut self, request: &Request) -> io::Result<Answer> {
         if self.target.is_none() {
-            self.turn_to_next();
+            self.advance_target();
         }
         let Some((_, address)) = &self.target else {
-            return Err(io::Error::other("no address of a node is given"));
+            return Err(io::Error::other("the client has no node addresses"));
         };
         let mut stream = match self.stream.take() {
-            Some((stream, used)) if used.elapsed() < IDLE => stream,
+            Some((stream, used)) if used.elapsed() < IDLE_TIMEOUT => stream,
             _ => buffered(connect(address, &Hello::Client).await?),
         };
         self.sent += 1;
-        let (answer, ..) = talk(&mut stream, request).await?;
-        if matches!(answer, Answer::NotLeader(_) | Answer::TryAgain(_)) {
+        let (response, ..) = round_trip(&mut stream, request).await?;
+        if matches!(response, Answer::NotLeader(_) | Answer::TryAgain(_)) {
             self.sent -= 1;
         }
         self.stream = Some((stream, Instant::now()));
-        Ok(answer)
+        Ok(response)
     }
 
-    /// Turns to the next node for good. Returns whether the last one was among the peers.
-    fn forget_target(&mut self) -> bool {
+    /// Removes the target from `peers`, and moves to the next node. Returns whether the target was in `peers`.
+    fn remove_target(&mut self) -> bool {
         let id = self.target.as_ref().map(|it| it.0);
         let was_peer = id.and_then(|id| self.peers.remove(&id)).is_some();
         if was_peer {
-            self.turn_to_next();
+            self.advance_target();
         }
         was_peer
     }
 
-    /// Takes the node after the one that was asked last.
-    fn turn_to_next(&mut self) {
+    /// Closes the connection, and targets the next node in round-robin order.
+    fn advance_target(&mut self) {
         self.stream = None;
         let last = self.target.take().map(|(id, _)| id);
         let next = self.peers.range(last.map_or(0, |id| id + 1)..).next();
@@ -218,23 +232,22 @@ impl Client {
     }
 }
 
-/// One request on an open connection. After an error, or if it is dropped, the connection is of no use.
-async fn talk(
+/// Sends a request and reads its response. After an error or a cancellation, the connection is unusable.
+async fn round_trip(
     stream: &mut BufReader<Stream>,
     request: &Request,
-) -> io::Result<(Answer, Option<About>, Findings)> {
-    let talk = async {
+) -> io::Result<(Answer, Option<NodeInfo>, Findings)> {
+    let round_trip = async {
         write_value(stream, request).await?;
         let frame = read_frame(stream).await?;
-        let invalid =
-            |_| io::Error::new(io::ErrorKind::InvalidData, "a frame holds something else");
-        let (answer, rest) = postcard::take_from_bytes(&frame).map_err(invalid)?;
-        let (about, rest) = postcard::take_from_bytes(rest).ok().unzip();
+        let invalid = |_| io::Error::new(io::ErrorKind::InvalidData, "cannot decode the response");
+        let (response, rest) = postcard::take_from_bytes(&frame).map_err(invalid)?;
+        let (info, rest) = postcard::take_from_bytes(rest).ok().unzip();
         let findings = rest.and_then(|it| postcard::from_bytes(it).ok());
-        Ok((answer, about, findings.unwrap_or_default()))
+        Ok((response, info, findings.unwrap_or_default()))
     };
     let late = |_| io::Error::new(io::ErrorKind::TimedOut, "no answer in time");
-    timeout(ANSWER, talk).await.map_err(late)?
+    timeout(RESPONSE_TIMEOUT, round_trip).await.map_err(late)?
 }
 
 /// Returns the status of the node at this address.
@@ -243,9 +256,9 @@ pub async fn status(address: &str) -> io::Result<Status> {
 }
 
 /// As [`status`], with the node's identities if its version has them.
-pub(crate) async fn inspect(address: &str) -> io::Result<(Status, Option<About>)> {
-    let (status, about, _) = ask_status(address).await?;
-    Ok((status, about))
+pub(crate) async fn inspect(address: &str) -> io::Result<(Status, Option<NodeInfo>)> {
+    let (status, info, _) = fetch_status(address).await?;
+    Ok((status, info))
 }
 
 /// As [`status`], with the node's report about witnesses.
@@ -254,31 +267,31 @@ pub async fn report(address: &str) -> io::Result<(Status, Witnesses)> {
     Ok((status, findings.witnesses))
 }
 
-/// As [`status`], with all findings of the node.
+/// As [`status`], with the node's diagnostics.
 pub async fn findings(address: &str) -> io::Result<(Status, Findings)> {
-    let (status, _, findings) = ask_status(address).await?;
+    let (status, _, findings) = fetch_status(address).await?;
     Ok((status, findings))
 }
 
-/// As [`findings`], with the identity of the node's cluster, if it has one.
+/// As [`findings`], with the cluster ID, if the node has one.
 pub async fn survey(address: &str) -> io::Result<(Status, Option<u64>, Findings)> {
-    let (status, about, findings) = ask_status(address).await?;
-    Ok((status, about.and_then(|it| it.cluster), findings))
+    let (status, info, findings) = fetch_status(address).await?;
+    Ok((status, info.and_then(|it| it.cluster_id), findings))
 }
 
-/// Returns whether the node at this address answers, and its cluster has the format of version 0.1.4.
+/// Returns whether the node at `address` responds, and its cluster has the format of version 0.1.4.
 pub async fn has_new_format(address: &str) -> bool {
-    matches!(inspect(address).await, Ok((_, Some(about))) if about.cluster.is_some())
+    matches!(inspect(address).await, Ok((_, Some(info))) if info.cluster_id.is_some())
 }
 
-async fn ask_status(address: &str) -> io::Result<(Status, Option<About>, Findings)> {
+async fn fetch_status(address: &str) -> io::Result<(Status, Option<NodeInfo>, Findings)> {
     let mut stream = buffered(connect(address, &Hello::Client).await?);
-    match talk(&mut stream, &Request::Status).await? {
-        (Answer::Status(status), about, findings) => Ok((*status, about, findings)),
-        (other, ..) => Err(io::Error::other(format!("unexpected: {other:?}"))),
+    match round_trip(&mut stream, &Request::Status).await? {
+        (Answer::Status(status), info, findings) => Ok((*status, info, findings)),
+        (other, ..) => Err(io::Error::other(format!("unexpected response: {other:?}"))),
     }
 }
 
-fn unexpected(answer: &Answer) -> Failure {
-    Failure::failed(format!("the node answers something else: {answer:?}"))
+fn unexpected(response: &Answer) -> Failure {
+    Failure::failed(format!("unexpected response: {response:?}"))
 }

@@ -1,4 +1,6 @@
-//! Turns the requests of clients into calls of the service.
+//! Request handlers: they turn the requests of clients into calls of the service.
+//!
+//! May import `client` (to query other nodes), `protocol` and `pairs`.
 
 pub(crate) mod leader;
 pub(crate) mod membership;
@@ -17,8 +19,8 @@ use crate::handlers::leader::refused;
 use crate::pairs::{Outcome, Pairs, Write};
 use crate::protocol::{Answer, MAX_COMMAND, Meter, Request, Status, encode};
 
-/// Answers a request at the leader.
-pub(crate) async fn answer<M: StateMachine + Send + AsRef<Pairs>>(
+/// Handles a request on the leader.
+pub(crate) async fn handle<M: StateMachine + Send + AsRef<Pairs>>(
     node: &Access<M>,
     request: Request,
 ) -> Answer {
@@ -51,8 +53,9 @@ pub(crate) async fn answer<M: StateMachine + Send + AsRef<Pairs>>(
     }
 }
 
-/// A client counts its writes from 1. In the log, that number belongs to the command which opens its session.
-pub(crate) fn number_in_log(number: u64) -> u64 {
+/// Maps a client's sequence number to the one in the log. Clients count writes from 1, but in the log, 1 is the command that
+/// opens the session.
+pub(crate) fn seq_in_log(number: u64) -> u64 {
     number.saturating_add(1)
 }
 
@@ -62,12 +65,12 @@ async fn apply<M: StateMachine + Send>(
     number: u64,
     write: Option<Write>,
 ) -> Answer {
-    let (command, number) = (encode(&write), number_in_log(number));
+    let (command, number) = (encode(&write), seq_in_log(number));
     drop(write);
     if command.len() > MAX_COMMAND {
         return refused(Refusal::TooLong(MAX_COMMAND));
     }
-    // A client has one write at a time.
+    // A client has one write in flight, so this write acknowledges all earlier ones.
     let write = ClientWrite {
         session,
         number,
@@ -93,7 +96,7 @@ async fn apply<M: StateMachine + Send>(
 fn status<M: StateMachine>(inside: &Inside<'_, M>) -> Status {
     let (replica, times) = (inside.engine.replica(), inside.store_times);
     let node = replica.node();
-    let numbers = |ids: &BTreeSet<NodeId>| ids.iter().map(|id| id.get()).collect();
+    let raw_ids = |ids: &BTreeSet<NodeId>| ids.iter().map(|id| id.get()).collect();
     let progress = |to: NodeId| {
         let len = replica.snapshot()?.len();
         Some((to.get(), replica.snapshot_progress(to)?, len))
@@ -108,11 +111,11 @@ fn status<M: StateMachine>(inside: &Inside<'_, M>) -> Status {
         commit: node.commit_index().get(),
         applied: inside.engine.applied(),
         snapshot: node.log().snapshot_position().index.get(),
-        voters: numbers(&node.config().voters),
-        new_voters: numbers(&node.config().new_voters),
-        non_voters: numbers(&node.config().non_voters),
+        voters: raw_ids(&node.config().voters),
+        new_voters: raw_ids(&node.config().new_voters),
+        non_voters: raw_ids(&node.config().non_voters),
         sending: node.peers().filter_map(progress).collect(),
-        receiving: incoming.map(|(snapshot, here)| (here, snapshot.len())),
+        receiving: incoming.map(|(snapshot, received)| (received, snapshot.len())),
         meter: Meter {
             core_ns: nanos(inside.busy),
             store_ns: nanos(times.sum()),

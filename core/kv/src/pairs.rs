@@ -1,4 +1,6 @@
-//! [`Pairs`]: the state machine.
+//! [`Pairs`]: the replicated state machine.
+//!
+//! Imports nothing from this crate.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +11,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pairs(pub BTreeMap<String, String>);
 
-/// A change of the pairs.
+/// A command that modifies one key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Write {
     Put {
@@ -19,7 +21,7 @@ pub enum Write {
     Delete {
         key: String,
     },
-    /// Sets the value if the present one is as expected. `None`: if the key does not exist.
+    /// Compare-and-swap: sets the value if the current value equals `expected`. `None` expects the key to be absent.
     Cas {
         key: String,
         expected: Option<String>,
@@ -30,18 +32,21 @@ pub enum Write {
 /// The result of a command.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Outcome {
+    /// A session was opened, with this session ID.
     Opened(u64),
+    /// The write was applied.
     Done,
-    /// The value was another one, this.
+    /// The compare-and-swap failed. Holds the current value.
     NotAsExpected(Option<String>),
-    /// The client has written something newer since, so it does not wait for this write. It is not done.
+    /// The session has a write with a higher sequence number, so the client no longer waits for this write. It was not
+    /// applied now.
     Overtaken,
-    /// The session does not exist, or has expired. Nobody knows whether the write was done before.
+    /// The session does not exist, or has expired. An earlier attempt of the write may or may not have been applied.
     NoSession,
 }
 
 impl StateMachine for Pairs {
-    /// `None` changes nothing. It opens the session of a client.
+    /// `None` is a no-op that opens a client's session.
     type Command = Option<Write>;
     type Answer = Outcome;
     const SERVICE_NAME: &str = "raftbare-kv";

@@ -1,7 +1,9 @@
-//! The messages on a connection. `transport.rs` makes frames of them.
+//! The wire protocol of the key-value server. [`transport`] frames its messages.
 //!
-//! The first frame is a [`Hello`], answered by a [`Welcome`]. On the connection of a client, requests and answers then take
-//! turns. That of a node belongs to the [service](raftbare_server::Service).
+//! A connection starts with a handshake: a [`Hello`], then a [`Welcome`]. On a client connection, requests and responses then
+//! alternate. A peer connection is handed to the [service](raftbare_server::Service).
+//!
+//! May import `pairs` and `util`.
 
 pub mod findings;
 pub mod transport;
@@ -13,30 +15,36 @@ use serde::{Deserialize, Serialize};
 
 use crate::pairs::{Outcome, Write};
 
+/// The first frame of the handshake: who is connecting.
+#[doc(alias = "handshake")]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Hello {
     Client,
-    /// A node, and the node that it expects at the other end.
+    /// A peer: its node ID, and the node ID that it expects at this address.
     Node {
         from: u64,
         to: u64,
     },
 }
 
-/// The longest key and value, with a few bytes for their lengths.
+/// The maximum size of an encoded command: the key, the value, and a few bytes for their lengths.
 pub(crate) const MAX_COMMAND: usize = 1 << 15;
 
-/// Whether the connection is taken; if not, why.
+/// The response to a [`Hello`]: the connection is accepted, or refused with a reason.
 pub type Welcome = Result<(), String>;
 
+/// A request of a client. Only the leader serves it, except for `Status`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Request {
+    /// Opens a session, in which writes are deduplicated.
     Open,
     Write {
         session: u64,
+        /// The sequence number within the session, from 1. A retry repeats it.
         number: u64,
         write: Write,
     },
+    /// A linearizable read.
     Get {
         key: String,
     },
@@ -53,27 +61,30 @@ pub enum Request {
     Status,
 }
 
+/// The response to a [`Request`].
+#[doc(alias = "Response")]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Answer {
     Written(Outcome),
     Value(Option<String>),
-    /// The members, or the leader, are those that were asked for.
+    /// The membership change or the leadership transfer is complete.
     Changed,
     Status(Box<Status>),
-    /// Ask there. Nothing was done.
+    /// This node is not the leader, and did not execute the request. Retry at the leader, if it is known.
     NotLeader(Option<Leader>),
-    /// Ask again, here or elsewhere. Nothing was done.
+    /// The request was not executed. Retry at any node.
     TryAgain(String),
-    /// It may have been done or not. To ask again is right where that does no harm: a write of a session, a read.
+    /// The request may or may not have been executed. Retry only idempotent requests: reads, and writes in a session.
     Unknown,
-    /// It cannot be done.
+    /// The request was rejected, and a retry will not help.
     Refused(String),
 }
 
+/// A redirect to the leader.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leader {
     pub id: u64,
-    /// The address that the answering node has for it.
+    /// The leader's address, if the responding node knows it.
     pub address: Option<String>,
 }
 
@@ -84,20 +95,23 @@ pub struct Status {
     pub role: String,
     pub term: u64,
     pub leader: Option<u64>,
-    /// The last index in the log; what is committed of it; what is applied.
+    /// The index of the last log entry.
     pub last: u64,
+    /// The commit index.
     pub commit: u64,
+    /// The index of the last applied entry.
     pub applied: u64,
-    /// The index of the snapshot.
+    /// The last index that the snapshot covers.
     pub snapshot: u64,
     pub voters: Vec<u64>,
-    /// Those of the next configuration, during a change.
+    /// The voters of the new configuration during joint consensus. Otherwise empty.
     pub new_voters: Vec<u64>,
-    /// Those that get the log and do not vote, or not yet.
+    /// The learners: members that receive the log but do not vote.
+    #[doc(alias = "learners")]
     pub non_voters: Vec<u64>,
-    /// Snapshots under way to others: to whom, bytes there, bytes in all.
+    /// Outgoing snapshot transfers: the recipient's node ID, the bytes that it has, and the total bytes.
     pub sending: Vec<(u64, u64, u64)>,
-    /// The snapshot that comes in: bytes here, bytes in all.
+    /// The incoming snapshot transfer: bytes received, and total bytes.
     pub receiving: Option<(u64, u64)>,
     pub meter: Meter,
 }
@@ -125,13 +139,15 @@ impl fmt::Display for Status {
     }
 }
 
-/// Follows [`Answer::Status`] in its frame. Versions up to 0.1.3 neither send nor read it.
+/// The identities of a node. They follow [`Answer::Status`] in its frame; versions up to 0.1.3 neither send nor read them.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub(crate) struct About {
-    /// The identities of the node's store, of its process, and of its cluster.
-    pub(crate) store: u64,
-    pub(crate) run: u64,
-    pub(crate) cluster: Option<u64>,
+pub(crate) struct NodeInfo {
+    /// The ID of the node's store. It changes if the data directory is lost.
+    pub(crate) store_id: u64,
+    /// The ID of the node's process. It changes with every restart.
+    pub(crate) incarnation: u64,
+    /// The cluster ID. `None` until the cluster has the format of version 0.1.4.
+    pub(crate) cluster_id: Option<u64>,
     /// Whether the cluster must stay readable for versions up to 0.1.3.
     pub(crate) keeps_old_format: bool,
 }
@@ -139,19 +155,19 @@ pub(crate) struct About {
 /// How a node spends its time.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Meter {
-    /// Nanoseconds in which the node's own thread did not wait: for consensus, the state and the answers.
+    /// Nanoseconds that the node's thread was busy with consensus, applying commands, and responses.
     pub core_ns: u64,
-    /// Nanoseconds in which batches were stored.
+    /// Nanoseconds spent storing batches.
     pub store_ns: u64,
-    /// Nanoseconds since the start.
+    /// The node's uptime in nanoseconds.
     pub total_ns: u64,
-    /// Durable transactions.
+    /// The number of durable transactions.
     pub transactions: u64,
 }
 
-/// In postcard's form, which has room for all that is encoded here.
+/// Encodes a value with postcard, which supports every type of this crate.
 pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
-    // Most values are short, and then the bytes need not grow.
+    // Most values fit, which avoids a reallocation.
     postcard::to_extend(value, Vec::with_capacity(256))
-        .expect("memory grows, and no type here refuses to be encoded")
+        .expect("encoding into a Vec cannot fail for these types")
 }

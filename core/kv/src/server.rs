@@ -1,4 +1,9 @@
-//! The process of a node: its settings, its service, its signals.
+//! `serve`: the process of a node, from its options to shutdown.
+//!
+//! `frontend` serves its connections, and `bootstrap` creates the cluster. [`witness`] and [`recovery`] are the other
+//! subcommands that own a data directory.
+//!
+//! May import `v1`, `handlers`, `client`, `protocol` and `util`.
 
 mod bootstrap;
 mod frontend;
@@ -22,37 +27,43 @@ use tokio::sync::oneshot;
 use tracing::{info, warn};
 
 use crate::record::Recorder;
-use crate::server::bootstrap::{Founders, list_members};
-use crate::server::frontend::{Caller, Front};
+use crate::server::bootstrap::{InitialVoters, register_members};
+use crate::server::frontend::{Frontend, Handshake};
 use crate::util::failure::Failure;
 use crate::util::signals::StopSignals;
 use crate::v1::Machine;
 use crate::v1::store::{self, Form};
 use crate::{folder, v1};
 
-/// A client turns to another node after this time, so a request need not wait much longer.
-const TIMEOUT: Duration = Duration::from_secs(2);
-/// Most bytes of commands in one message. Version 0.1.0 takes messages of up to 64 KiB.
-const MAX_CALL: usize = 59_900;
+/// A client tries another node after this time, so a request need not wait longer.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+/// The maximum bytes of commands in one message. Version 0.1.0 accepts messages of up to 64 KiB.
+const MAX_APPEND_BYTES: usize = 59_900;
 
+/// The options of a node.
 #[derive(Debug, Clone)]
 pub struct Options {
     pub id: u64,
-    /// All nodes that are known at the start, this one among them.
+    /// The addresses of all nodes that are known at startup, including this node.
     pub peers: BTreeMap<u64, String>,
+    /// The data directory.
     pub dir: PathBuf,
-    /// The voters of a cluster to found, if the store is empty.
+    /// The voters with which to bootstrap a cluster if the store is empty. If there are none, the node waits to be added.
+    #[doc(alias = "bootstrap")]
     pub found: Vec<u64>,
-    /// The number of a witness, and its device or address.
+    /// The node ID of a witness, and its serial device or address.
     pub witness: Option<(u64, String)>,
+    /// The number of commands after which the node takes a snapshot and compacts its log.
     pub snapshot_after: u64,
+    /// The storage format. An existing store is converted to it.
     pub form: Form,
+    /// Whether to fsync. Only benchmarks turn this off.
     pub syncs: bool,
-    /// Write what the node does to a file beside the store.
+    /// Whether to write a recording of the node's steps to the data directory.
     pub records: bool,
-    /// Write the same to standard output.
+    /// Whether to write that recording to standard output.
     pub shows: bool,
-    /// Stop when standard input ends: a parent process holds it, and is gone then.
+    /// Whether to stop when standard input closes, which means that the parent process has exited.
     pub stops_with_stdin: bool,
 }
 
@@ -61,7 +72,7 @@ pub async fn serve(options: Options) -> Result<(), Failure> {
     serve_at(options, None).await
 }
 
-/// As [`serve`], but listens at `listen`, if that is given, and not where the node's address in `peers` suggests.
+/// As [`serve`], but `listen` overrides the listen address that follows from `peers`.
 pub async fn serve_at(options: Options, listen: Option<&str>) -> Result<(), Failure> {
     serve_with(options, listen, false).await
 }
@@ -89,12 +100,12 @@ pub async fn serve_with(
     check_witness(&options, keeps_old_format)?;
     raise_file_limit();
     let listeners = listen::listen(address, listen).await?;
-    let store = open(id, &options.dir, options.form, options.syncs)?;
+    let store = open_store(id, &options.dir, options.form, options.syncs)?;
     let mut signals = StopSignals::new()?;
     for address in listeners.iter().flat_map(TcpListener::local_addr) {
         info!(id, %address, "listens");
     }
-    let (stop, must_stop) = oneshot::channel();
+    let (stop, stop_requested) = oneshot::channel();
     let run = async {
         let service = start(
             &options,
@@ -105,20 +116,20 @@ pub async fn serve_with(
         .await?;
         tokio::select! {
             stop = service.stopped() => return Err(stop.into()),
-            _ = must_stop => service.shutdown().await?,
+            _ = stop_requested => service.shutdown().await?,
         }
-        info!(applied = service.status().applied, "node stops");
+        info!(applied = service.status().applied, "node stopped");
         Ok(())
     };
     let interrupt = async {
         signals.next_or_end_of_stdin(options.stops_with_stdin).await;
-        info!("a signal stops this node");
+        info!("shutdown requested");
         let _ = stop.send(());
         signals.next().await;
     };
     tokio::select! {
         result = run => result,
-        () = interrupt => Err(Failure::failed("stopped before the node had ended; no acknowledged write is lost")),
+        () = interrupt => Err(Failure::failed("interrupted during shutdown; no acknowledged write is lost")),
     }
 }
 
@@ -128,7 +139,7 @@ fn check_witness(options: &Options, keeps_old_format: bool) -> Result<(), Failur
     };
     if *id == options.id || options.found.contains(id) {
         return Err(Failure::usage(format!(
-            "witness {id} has the number of a server: give it its own, and leave it out of --create-cluster"
+            "witness {id} has the node ID of a server: give it its own ID, and leave it out of --create-cluster"
         )));
     }
     if keeps_old_format || options.form == Form::Redb {
@@ -139,35 +150,35 @@ fn check_witness(options: &Options, keeps_old_format: bool) -> Result<(), Failur
     Ok(())
 }
 
-type Opened = (Box<dyn Store>, Stored<Payload>);
+type OpenedStore = (Box<dyn Store>, Stored<Payload>);
 
 async fn start(
     options: &Options,
-    store: Opened,
+    store: OpenedStore,
     listeners: Vec<TcpListener>,
     keeps_old_format: bool,
 ) -> Result<Service<Machine>, Failure> {
     let id = options.id;
-    let caller = Arc::new(Caller {
+    let handshake = Arc::new(Handshake {
         id,
-        founders: Founders::default(),
+        initial_voters: InitialVoters::default(),
     });
     let custom = Custom {
         store,
         routes: options.peers.clone(),
-        dialect: caller.clone(),
+        dialect: handshake.clone(),
         recorder: recorder(options)?,
         snapshot_after: options.snapshot_after,
     };
     let mut builder = Service::builder(id, &options.dir)
-        .timeout(TIMEOUT)
-        .max_command(MAX_CALL);
+        .timeout(REQUEST_TIMEOUT)
+        .max_command(MAX_APPEND_BYTES);
     if let Some((id, place)) = &options.witness {
         builder = builder.witness(*id, place);
     }
     // The service checks that no existing cluster lists a node that bootstraps alone.
-    let is_alone = !options.found.is_empty() && options.found.iter().all(|it| *it == id);
-    if is_alone {
+    let is_single_voter = !options.found.is_empty() && options.found.iter().all(|it| *it == id);
+    if is_single_voter {
         builder = builder.first_nodes([(id, "")]);
     }
     let (service, node) = custom.start(builder).await?;
@@ -176,37 +187,47 @@ async fn start(
             "this cluster has the format of version 0.1.4 already: earlier versions cannot read it"
         );
     }
-    let (founder, voters) = (caller.clone(), options.found.clone());
-    node.visit(move |mut it| founder.founders.begin(&mut it, &voters, is_alone))
-        .await;
-    let front = Arc::new(Front::new(
+    let (shared, voters) = (handshake.clone(), options.found.clone());
+    node.visit(move |mut it| {
+        shared
+            .initial_voters
+            .bootstrap(&mut it, &voters, is_single_voter)
+    })
+    .await;
+    let frontend = Arc::new(Frontend::new(
         node,
-        caller,
+        handshake,
         keeps_old_format,
         options.witness.clone(),
     ));
     for listener in listeners {
-        let shared = front.clone();
-        let accepted = front.node.accept(listener, move |incoming, hello| {
+        let shared = frontend.clone();
+        let accepted = frontend.node.accept(listener, move |incoming, hello| {
             shared.clone().serve(incoming, hello)
         });
         if let Err(error) = accepted {
-            // The cluster can have refused this node already, and that is the reason to report.
+            // If the cluster has already refused this node, report that error instead.
             service.shutdown().await?;
             return Err(Failure::failed(format!("cannot listen: {error}")));
         }
     }
-    let shared = front.clone();
-    front.node.spawn(async move {
+    let shared = frontend.clone();
+    frontend.node.spawn(async move {
         tokio::join!(
             v1::learn_addresses(&shared.node),
-            list_members(&shared.node, (id, shared.about))
+            register_members(&shared.node, (id, shared.info))
         );
     });
     Ok(service)
 }
 
-pub(crate) fn open(id: u64, dir: &Path, form: Form, syncs: bool) -> Result<Opened, Failure> {
+/// Opens the store of node `id`, and creates it and the data directory if they are missing.
+pub(crate) fn open_store(
+    id: u64,
+    dir: &Path,
+    form: Form,
+    syncs: bool,
+) -> Result<OpenedStore, Failure> {
     let id = NodeId::new(id);
     let path = dir.join(format!("node-{id}.redb"));
     let failed = |error: &dyn std::fmt::Display| {
@@ -215,7 +236,7 @@ pub(crate) fn open(id: u64, dir: &Path, form: Form, syncs: bool) -> Result<Opene
     };
     folder::make(dir).map_err(|error| {
         let dir = dir.display();
-        let message = format!("cannot create the folder {dir}: {error}");
+        let message = format!("cannot create the data directory {dir}: {error}");
         Failure::new(Failure::STORE, message)
     })?;
     if folder::is_in_memory(dir) {
@@ -224,7 +245,7 @@ pub(crate) fn open(id: u64, dir: &Path, form: Form, syncs: bool) -> Result<Opene
     }
     let (store, mut loaded) =
         store::open(&path, id, form, syncs).map_err(|error| failed(&error))?;
-    // Version 0.1.0 stored its state, too. The snapshot and the log have the same.
+    // Version 0.1.0 also stored the applied state. The snapshot and the log reproduce it.
     loaded.stored.applied = LogIndex::ZERO;
     Ok((store, loaded.stored))
 }

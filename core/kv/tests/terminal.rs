@@ -78,7 +78,7 @@ fn a_second_signal_ends_a_node_that_hangs() {
     let mut node = Process::start(command.arg("--record"));
     node.wait_for_log("listens");
     node.signal(Signal::INT);
-    node.wait_for_log("a signal stops this node");
+    node.wait_for_log("shutdown requested");
     node.signal(Signal::INT);
     assert_eq!(node.wait().code(), Some(1));
 }

@@ -7,37 +7,37 @@ use std::process::ExitCode;
 use clap::Parser;
 use raftbare_server::{Stop, Witness};
 
-const MORE: &str = "\
+const AFTER_HELP: &str = "\
 Name this witness in the settings of both servers, or let it join:
   raftbare-witness --address gamma:7100 --dir witness-data --id 3 --join alpha:7100
 
-You can end it at any time. Never start it with an older copy of its folder.
+You can stop it at any time. Never start it with an older copy of its data directory.
 
 Exit codes:
   1  the port cannot be opened, or no server has answered
   2  the options are wrong
-  3  the folder cannot be used, or the cluster refuses this number";
+  3  the data directory cannot be used, or the cluster refuses this node ID";
 
 /// The third voter of two servers, for every service. It stores no commands.
 #[derive(Debug, Parser)]
-#[command(version, after_help = MORE)]
+#[command(version, after_help = AFTER_HELP)]
 struct Cli {
     /// The address at which the servers reach this witness
     #[arg(long, value_name = "HOST:PORT")]
     address: String,
-    /// The folder for its record
+    /// The data directory
     #[arg(long)]
     dir: PathBuf,
     /// Ask this server to add the witness. The servers then need no new settings
     #[arg(long, value_name = "HOST:PORT", requires = "id")]
     join: Option<String>,
-    /// The number under which it joins. No node of the cluster must ever have had it
+    /// The node ID to join with. It must never have been used in this cluster
     #[arg(long, requires = "join")]
     id: Option<u64>,
-    /// Listen here. By default, this follows from --address
+    /// The address to listen on. By default, it follows from --address
     #[arg(long, value_name = "HOST:PORT")]
     listen: Option<String>,
-    /// The certificate of the authority, if the servers use TLS
+    /// The CA certificate, if the servers use TLS
     #[cfg(feature = "tls")]
     #[arg(long, value_name = "FILE", requires_all = ["tls_certificate", "tls_key"])]
     tls_ca: Option<PathBuf>,
@@ -45,7 +45,7 @@ struct Cli {
     #[cfg(feature = "tls")]
     #[arg(long, value_name = "FILE", requires = "tls_ca")]
     tls_certificate: Option<PathBuf>,
-    /// Its private key
+    /// The private key of this witness
     #[cfg(feature = "tls")]
     #[arg(long, value_name = "FILE", requires = "tls_ca")]
     tls_key: Option<PathBuf>,
@@ -55,7 +55,7 @@ struct Cli {
 async fn main() -> ExitCode {
     let cli = Cli::parse();
     tracing_subscriber::fmt()
-        // It would panic when nobody reads standard error any longer.
+        // Otherwise the subscriber panics once standard error is closed.
         .log_internal_errors(false)
         .with_writer(stderr)
         .with_ansi(stderr().is_terminal())

@@ -46,7 +46,7 @@ async fn main() -> ExitCode {
     if folder::is_in_memory(&options.dir) {
         let dir = options.dir.display();
         println!(
-            "{dir} is in memory (tmpfs), where syncs cost nothing: name a folder on a disk with --dir."
+            "{dir} is in memory (tmpfs), where syncs cost nothing: name a directory on a disk with --dir."
         );
     }
     let are_pauses_short = options.kills == 0 || kills::run(options).await;

@@ -1,4 +1,4 @@
-//! The command line.
+//! The arguments and their help texts.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -37,10 +37,11 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     /// Start three nodes on this machine and show a table of them
     Cluster {
-        /// The folder for their stores and logs [default: raftbare-kv, or raftbare-kv-witness, in the system's temporary folder]
+        /// The directory for their stores and logs [default: raftbare-kv, or raftbare-kv-witness, in the system's temporary
+        /// directory]
         #[arg(long)]
         dir: Option<PathBuf>,
-        /// The port of node 1; the other nodes take the next ones. 0: any free ports
+        /// The port of node 1; the other nodes use the following ports. 0 picks free ports
         #[arg(long, default_value_t = 7001)]
         port: u16,
         /// Stop after this number of seconds instead of at Ctrl-C
@@ -49,11 +50,11 @@ pub(crate) enum Command {
         /// Kill the leader at this interval
         #[arg(long, value_name = "SECONDS")]
         kill_every: Option<u64>,
-        /// Record each node to node-ID.jsonl in that folder, for `check`. For the visualizer, join the files with `cat`
+        /// Record each node to node-ID.jsonl in the data directory, for `check`. For the visualizer, join the files with `cat`
         #[arg(long)]
         record: bool,
-        /// Show the nodes in the browser, too. There you can kill them and cut them off. The first time, this builds the
-        /// visualizer, which needs Node.js and some minutes
+        /// Also show the nodes in the browser, where you can kill and partition them. The first run builds the visualizer,
+        /// which needs Node.js and a few minutes
         #[arg(long, conflicts_with = "record")]
         watch: bool,
         /// Make node 3 a witness: it votes, and stores no commands
@@ -62,31 +63,31 @@ pub(crate) enum Command {
     },
     /// Run one node
     Serve {
-        /// The number of this node
+        /// The ID of this node
         #[arg(long)]
         id: u64,
         #[command(flatten)]
         peers: Peers,
-        /// The folder for the store
+        /// The data directory
         #[arg(long, default_value = "raftbare-kv-data")]
         dir: PathBuf,
-        /// Create a new cluster with these nodes. Use it on one node only; ignored if the store is not empty
+        /// Bootstrap a new cluster with these voters. Use it on one node only; ignored if the store is not empty
         #[arg(long, alias = "found", value_parser = lists::ids, value_name = "ID,ID,...")]
         create_cluster: Vec<List<u64>>,
-        /// A third voter for two servers: the serial device of a board, or the HOST:PORT of `witness`. Name it at both
-        /// servers, and not in `--create-cluster`
+        /// A third voter for two servers: the serial device of a board, or the HOST:PORT of `witness`. Pass it to both
+        /// servers, and leave it out of `--create-cluster`
         #[arg(long, value_parser = lists::witness, value_name = "ID=PLACE")]
         witness: Option<Peer>,
-        /// Listen at this address, whatever the one in `--peers` is
+        /// Listen on this address instead of this node's address in `--peers`
         #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
         listen: Option<String>,
-        /// Take a snapshot and cut the log after this number of commands, even if the log is still shorter than the state
+        /// Take a snapshot and compact the log after this many commands, even if the log is still smaller than the state
         #[arg(long, default_value_t = 1_000_000, value_name = "COMMANDS")]
         snapshot_after: u64,
-        /// The form of the store. An existing store is converted
+        /// The storage format. An existing store is converted
         #[arg(long, default_value = "log")]
         store: Form,
-        /// Keep the cluster readable for versions up to 0.1.3, so that you can go back after all nodes are updated
+        /// Keep the cluster readable for versions up to 0.1.3, so that you can roll back after all nodes are upgraded
         #[arg(long)]
         keep_old_format: bool,
         /// Do not fsync (benchmarks only): a power failure can lose all data
@@ -95,7 +96,7 @@ pub(crate) enum Command {
         /// Exit when standard input closes, so that the node stops with its parent process
         #[arg(long)]
         stop_with_stdin: bool,
-        /// Record this node to node-ID.jsonl in that folder, for `check` and the visualizer
+        /// Record this node to node-ID.jsonl in the data directory, for `check` and the visualizer
         #[arg(long)]
         record: bool,
         /// Write the recording to standard output
@@ -107,16 +108,16 @@ pub(crate) enum Command {
         /// The address at which the servers reach this witness
         #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
         address: String,
-        /// The folder for its record. Never use an older copy of it
+        /// The data directory. Never start from an older copy of it
         #[arg(long, default_value = "raftbare-witness-data")]
         dir: PathBuf,
         /// Ask this server to add the witness. The servers then need no `--witness`
         #[arg(long, value_parser = lists::address, value_name = "HOST:PORT", requires = "id")]
         join: Option<String>,
-        /// The number under which it joins. No node of the cluster must ever have had it
+        /// The node ID to join with. It must never have been used in this cluster
         #[arg(long, requires = "join")]
         id: Option<u64>,
-        /// Listen at this address, whatever `--address` is
+        /// Listen on this address instead of `--address`
         #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
         listen: Option<String>,
         /// Exit when standard input closes, so that the witness stops with its parent process
@@ -128,7 +129,7 @@ pub(crate) enum Command {
         /// The number of nodes
         #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=9))]
         nodes: u64,
-        /// A program on raftbare-server, and its arguments. `{id}` stands for the number of each node, from 1 on
+        /// A binary built on raftbare-server, and its arguments. `{id}` is replaced by each node's ID, starting at 1
         #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]
         program: Vec<String>,
     },
@@ -151,7 +152,7 @@ pub(crate) enum Command {
         #[command(flatten)]
         peers: Peers,
     },
-    /// Set a key if it has the expected value
+    /// Compare-and-swap: set a key if it has the expected value
     Cas {
         key: String,
         /// The new value
@@ -162,37 +163,37 @@ pub(crate) enum Command {
         #[command(flatten)]
         peers: Peers,
     },
-    /// Make a node a voter. Start it first, with `serve` and without `--create-cluster`
+    /// Add a node as a voter. Start it first, with `serve` and without `--create-cluster`
     AddNode {
         #[arg(value_parser = lists::peer, value_name = "ID=HOST:PORT")]
         node: (u64, String),
         #[command(flatten)]
         peers: Peers,
     },
-    /// Take a node out of the cluster
+    /// Remove a node from the cluster
     RemoveNode {
         id: u64,
         #[command(flatten)]
         peers: Peers,
     },
-    /// Make a node the leader, for example before you shut down the machine of the present one
+    /// Transfer leadership to a node, for example before you shut down the current leader's machine
     Transfer {
         id: u64,
         #[command(flatten)]
         peers: Peers,
     },
-    /// Go on with one stopped server as the only member. Writes that only the other servers had are lost
+    /// Recover from quorum loss: make one stopped server the only member. Writes that only the other servers had are lost
     Recover {
-        /// The number of this server
+        /// The node ID of this server
         #[arg(long)]
         id: u64,
-        /// The folder with its store
+        /// The data directory of this server
         #[arg(long, default_value = "raftbare-kv-data")]
         dir: PathBuf,
-        /// All other members, including a witness. They can never come back
+        /// All other members, including a witness. They can never rejoin
         #[arg(long, required = true, value_parser = lists::ids, value_name = "ID,ID,...")]
         others: Vec<List<u64>>,
-        /// As for `serve`. The witness must answer, so that no other server can go on with it
+        /// As for `serve`. The witness must be reachable, so that it can be fenced against the other servers
         #[arg(long, value_parser = lists::witness, value_name = "ID=PLACE")]
         witness: Option<Peer>,
         /// The witness is lost, too. Make sure that it and the other servers stay off
@@ -207,20 +208,20 @@ pub(crate) enum Command {
     /// Check recordings against the rules of the Raft paper, and name the step that breaks one
     #[command(after_help = CHECK_EXIT_CODES)]
     Check {
-        /// The recordings of all nodes of one cluster, separate or joined; a folder with them; or `-` for standard input
+        /// The recordings of all nodes of one cluster, separate or joined; a directory that contains them; or `-` for standard input
         #[arg(required = true)]
         files: Vec<PathBuf>,
     },
     /// Measure commits per second and latency of three nodes on this machine
     Bench {
-        /// A folder on the disk to measure; the stores are removed afterwards [default: the system's temporary folder]
+        /// A directory on the disk to measure; the stores are removed afterwards [default: the system's temporary directory]
         #[arg(long)]
         dir: Option<PathBuf>,
-        /// The length of each measurement
+        /// The duration of each measurement
         #[arg(long, default_value_t = 5)]
         seconds: u64,
-        /// Measure instead how time and memory grow while this number of keys is written, and what follows from it: entries
-        /// that a node has missed, long values, restarts, many clients. 1000000 takes 3 to 10 minutes, and 18 GB of memory
+        /// Instead, measure how time and memory grow while this many keys are written, followed by catch-up, large values,
+        /// restarts and many clients. 1000000 takes 3 to 10 minutes, and 18 GB of memory
         #[arg(long, conflicts_with = "seconds")]
         keys: Option<u64>,
     },

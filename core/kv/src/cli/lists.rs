@@ -1,4 +1,4 @@
-//! Lists on the command line, as people type them, and paste them from chats and documents.
+//! Parsers for node IDs, addresses and lists. They tolerate what pasting from chats and documents adds.
 
 use std::ffi::{OsStr, OsString};
 use std::net::{Ipv6Addr, SocketAddrV6};
@@ -6,7 +6,7 @@ use std::net::{Ipv6Addr, SocketAddrV6};
 use raftbare_server::custom::check_place;
 use tracing::warn;
 
-/// The number of a node, and where it is found: `1=127.0.0.1:7001`.
+/// A node ID and its address: `1=127.0.0.1:7001`.
 pub type Peer = (u64, String);
 
 /// The elements of one list.
@@ -20,12 +20,12 @@ pub fn peers(text: &str) -> Result<List<Peer>, String> {
 
 /// Reads `ID,ID,...`.
 pub fn ids(text: &str) -> Result<List<u64>, String> {
-    list(text, |text| id(&clean(text)))
+    list(text, |text| id(&normalize(text)))
 }
 
 fn list<T>(text: &str, read: impl Fn(&str) -> Result<T, String>) -> Result<List<T>, String> {
-    let text = clean(text);
-    // A comma at the end comes from cutting a longer list. Between two commas, something is missing.
+    let text = normalize(text);
+    // A trailing comma is left over from a longer list. An empty element between two commas is a mistake.
     let elements = text.strip_suffix(',').unwrap_or(&text).split(',');
     let elements = elements.map(|element| match element.trim() {
         "" => Err("an element of the list is empty".to_owned()),
@@ -36,32 +36,32 @@ fn list<T>(text: &str, read: impl Fn(&str) -> Result<T, String>) -> Result<List<
 
 /// Reads `ID=HOST:PORT`.
 pub fn peer(text: &str) -> Result<Peer, String> {
-    let text = clean(text);
-    let (number, at) = text
+    let text = normalize(text);
+    let (node_id, at) = text
         .split_once('=')
         .ok_or_else(|| format!("`{text}` is not ID=HOST:PORT"))?;
-    Ok((id(number.trim())?, address(at)?))
+    Ok((id(node_id.trim())?, address(at)?))
 }
 
-/// Reads `ID=PLACE`, where the place is a device or `HOST:PORT`.
+/// Reads `ID=PLACE`, where `PLACE` is a serial device or `HOST:PORT`.
 pub fn witness(text: &str) -> Result<Peer, String> {
-    let text = clean(text);
-    let (number, place) = text.split_once('=').ok_or_else(|| {
+    let text = normalize(text);
+    let (node_id, endpoint) = text.split_once('=').ok_or_else(|| {
         format!("`{text}` is not ID=PLACE, such as 3=/dev/ttyACM0 or 3=10.0.0.3:7001")
     })?;
-    let place = address(place).unwrap_or_else(|_| clean(place));
-    check_place(&place)?;
-    Ok((id(number.trim())?, place))
+    let endpoint = address(endpoint).unwrap_or_else(|_| normalize(endpoint));
+    check_place(&endpoint)?;
+    Ok((id(node_id.trim())?, endpoint))
 }
 
 fn id(text: &str) -> Result<u64, String> {
     text.parse()
-        .map_err(|_| format!("`{text}` is not the number of a node"))
+        .map_err(|_| format!("`{text}` is not a node ID"))
 }
 
 /// Reads `HOST:PORT`.
 pub fn address(text: &str) -> Result<String, String> {
-    let text = clean(text);
+    let text = normalize(text);
     let (host, port) = text.rsplit_once(':').unwrap_or((&text, ""));
     let host = host.trim();
     let is_host = match host.contains(':') {
@@ -82,8 +82,8 @@ fn is_separator(c: char) -> bool {
     c.is_whitespace() || "/,;=@".contains(c)
 }
 
-/// Puts the brackets where they are missing in an address such as `::1:7001`. That is an IPv6 address without a port,
-/// too, so this says how it is read.
+/// Adds the missing brackets to an address such as `::1:7001`. That is also a valid IPv6 address without a port, so this logs
+/// how it was interpreted.
 #[must_use]
 pub fn with_brackets(address: String) -> String {
     let Some((host, port)) = address.rsplit_once(':').filter(|_| is_ipv6(&address)) else {
@@ -98,8 +98,8 @@ fn is_ipv6(text: &str) -> bool {
     text.parse::<Ipv6Addr>().is_ok()
 }
 
-/// Removes invisible characters, and spaces and quotes around the text. Full-width characters become those of ASCII.
-fn clean(text: &str) -> String {
+/// Removes invisible characters and surrounding spaces and quotes, and converts full-width characters to ASCII.
+fn normalize(text: &str) -> String {
     let is_visible = |c: &char| {
         !matches!(
             c,
@@ -116,7 +116,7 @@ fn clean(text: &str) -> String {
     text.trim_matches(is_around).to_owned()
 }
 
-/// Joins the lists that the shell has cut at spaces, as in `--peers 1=alpha:7001, 2=beta:7001`.
+/// Rejoins lists that the shell has split at spaces, as in `--peers 1=alpha:7001, 2=beta:7001`.
 pub fn join_cut(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
     let mut joined: Vec<OsString> = Vec::new();
     for argument in arguments {
@@ -128,7 +128,7 @@ pub fn join_cut(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsString> 
     joined
 }
 
-/// Whether a list ends with a comma, and what follows can be read as the rest of it.
+/// Returns whether `list` ends with a comma, and `next` parses as its continuation.
 fn is_continued(option: &OsStr, list: &OsStr, next: &OsStr) -> bool {
     let (Some(option), Some(list), Some(next)) = (option.to_str(), list.to_str(), next.to_str())
     else {
@@ -143,7 +143,7 @@ fn is_continued(option: &OsStr, list: &OsStr, next: &OsStr) -> bool {
         "--create-cluster" | "--found" => ids(next).is_ok(),
         _ => false,
     };
-    is_rest && clean(list).ends_with(',')
+    is_rest && normalize(list).ends_with(',')
 }
 
 #[cfg(test)]
@@ -186,7 +186,7 @@ mod tests {
             ("1=a:1,,3=c:3", "an element of the list is empty"),
             (",2=b:2", "an element of the list is empty"),
             ("alpha:7001", "`alpha:7001` is not ID=HOST:PORT"),
-            ("one=alpha:7001", "`one` is not the number of a node"),
+            ("one=alpha:7001", "`one` is not a node ID"),
             ("1=alpha", "`alpha` is not HOST:PORT"),
             ("1=:7001", "`:7001` is not HOST:PORT"),
             ("1=alpha:70010", "`alpha:70010` is not HOST:PORT"),

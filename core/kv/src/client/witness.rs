@@ -6,42 +6,42 @@ use std::time::Duration;
 use raftbare_server::custom::record_of_witness;
 use tokio::time::timeout;
 
-use crate::protocol::transport::IsWitness;
+use crate::protocol::transport::WitnessAddressError;
 
 /// Returns whether a connection has failed because a witness answers at its address.
 #[must_use]
 pub fn has_answered(error: &io::Error) -> bool {
-    matches!(error.get_ref(), Some(it) if it.is::<IsWitness>())
+    matches!(error.get_ref(), Some(it) if it.is::<WitnessAddressError>())
 }
 
-/// The record of a witness, for people.
+/// The parts of a witness's record that `status` shows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Stored {
-    /// It is not in a cluster.
+pub(crate) enum WitnessRecord {
+    /// The witness is not a member of any cluster.
     Nothing,
-    /// Its term, and the index of the one position that it keeps.
+    /// The witness's term, and the index of the single log position that it stores.
     Position { term: u64, index: u64 },
 }
 
-/// Asks the witness at this address. `None`: it does not answer.
-pub(crate) async fn stored(address: &str) -> Option<Stored> {
+/// Fetches the record of the witness at `address`. Returns `None` if it does not respond.
+pub(crate) async fn fetch_record(address: &str) -> Option<WitnessRecord> {
     let record = timeout(Duration::from_secs(2), record_of_witness(address)).await;
     Some(match record.ok()?.ok()?.filter(|it| !it.has_left) {
-        Some(it) => Stored::Position {
+        Some(it) => WitnessRecord::Position {
             term: it.term,
             index: it.last.1,
         },
-        None => Stored::Nothing,
+        None => WitnessRecord::Nothing,
     })
 }
 
 /// Returns the status of the witness at this address, as text.
 pub async fn describe(address: &str) -> String {
-    match stored(address).await {
-        Some(Stored::Position { term, index }) => {
+    match fetch_record(address).await {
+        Some(WitnessRecord::Position { term, index }) => {
             format!("witness in term {term}, stores its vote and position {index}, and no commands")
         }
-        Some(Stored::Nothing) => {
+        Some(WitnessRecord::Nothing) => {
             "witness without a cluster: name it to the servers with --witness".into()
         }
         None => "witness that does not show its record: check its disk".into(),

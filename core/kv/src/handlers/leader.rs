@@ -1,4 +1,4 @@
-//! The parts that the requests to a leader share.
+//! Helpers for the handlers that run on the leader.
 
 use std::time::{Duration, Instant};
 
@@ -10,10 +10,11 @@ use tokio::time::sleep;
 
 use crate::protocol::{Answer, Leader};
 
-/// A change that takes longer gets [`Answer::TryAgain`] with its progress, before the client turns to another node.
-pub(crate) const CHANGE: Duration = Duration::from_secs(1);
+/// A slower membership change gets [`Answer::TryAgain`] with its progress, before the client times out and tries another
+/// node.
+pub(crate) const CHANGE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Runs a function on the thread of the node. Its error is the answer to the client.
+/// Runs a closure on the node's thread. The closure's error is the response to the client.
 pub(crate) async fn visit<M: StateMachine + Send, T: Send + 'static>(
     node: &Access<M>,
     visit: impl FnOnce(Inside<'_, M>) -> Result<T, Answer> + Send + 'static,
@@ -21,15 +22,15 @@ pub(crate) async fn visit<M: StateMachine + Send, T: Send + 'static>(
     node.visit(visit).await.ok_or(Answer::Unknown)?
 }
 
-/// Repeats a step while it answers [`Answer::TryAgain`], for at most [`CHANGE`].
-pub(crate) async fn repeat<M: StateMachine + Send>(
+/// Retries `step` while it returns [`Answer::TryAgain`], for at most [`CHANGE_TIMEOUT`].
+pub(crate) async fn retry<M: StateMachine + Send>(
     node: &Access<M>,
     step: impl Fn(Inside<'_, M>) -> Answer + Copy + Send + 'static,
 ) -> Answer {
-    let begun = Instant::now();
+    let started = Instant::now();
     loop {
         match node.visit(step).await {
-            Some(Answer::TryAgain(_)) if begun.elapsed() < CHANGE => {
+            Some(Answer::TryAgain(_)) if started.elapsed() < CHANGE_TIMEOUT => {
                 sleep(Duration::from_millis(10)).await;
             }
             answer => return answer.unwrap_or(Answer::Unknown),
@@ -37,8 +38,8 @@ pub(crate) async fn repeat<M: StateMachine + Send>(
     }
 }
 
-/// Returns whether this node leads, and has applied all entries of earlier leaders.
-pub(crate) fn is_settled<M: StateMachine>(inside: &Inside<'_, M>) -> bool {
+/// Returns whether this node is the leader, and has applied all entries of earlier terms.
+pub(crate) fn is_ready_leader<M: StateMachine>(inside: &Inside<'_, M>) -> bool {
     let node = inside.engine.replica().node();
     let applied = node
         .log()
@@ -50,18 +51,19 @@ pub(crate) fn not_ready() -> Answer {
     Answer::TryAgain("the leader has not applied its log yet".into())
 }
 
-/// Returns the members, if they are committed and no change is in progress.
-pub(crate) fn committed<P: Payload>(replica: &Replica<P>) -> Option<&ClusterConfig> {
+/// Returns the configuration, if it is committed and no change is in progress.
+pub(crate) fn committed_config<P: Payload>(replica: &Replica<P>) -> Option<&ClusterConfig> {
     let node = replica.node();
     let (_, config) = node.log().get_position_and_config(node.commit_index())?;
     (config == node.config() && !config.is_joint_consensus()).then_some(config)
 }
 
-/// Sends the client to this node. The address is added when the answer leaves.
+/// Redirects the client to `leader`. The frontend fills in the address when it sends the response.
 pub(crate) fn not_leader(leader: Option<u64>) -> Answer {
     Answer::NotLeader(leader.map(|id| Leader { id, address: None }))
 }
 
+/// Maps a refusal of the replica to a redirect, a permanent error, or a request to retry.
 pub(crate) fn refused(refusal: Refusal) -> Answer {
     match refusal {
         Refusal::NotLeader(leader) => not_leader(leader.map(NodeId::get)),

@@ -1,4 +1,4 @@
-//! `add-node`, `remove-node` and `transfer`.
+//! Membership changes and leadership transfer: `add-node`, `remove-node` and `transfer`.
 
 use raftbare::replica::{Payload, Refusal, Replica};
 use raftbare::{LogIndex, NodeId};
@@ -9,24 +9,27 @@ use tokio::time::sleep;
 
 use crate::client::inspect;
 use crate::client::witness;
-use crate::handlers::leader::{CHANGE, committed, is_settled, not_ready, refused, repeat, visit};
-use crate::protocol::{About, Answer, Status};
+use crate::handlers::leader::{
+    CHANGE_TIMEOUT, committed_config, is_ready_leader, not_ready, refused, retry, visit,
+};
+use crate::protocol::{Answer, NodeInfo, Status};
 
 /// A running node that the operator wants to add.
 #[derive(Debug)]
 pub(crate) struct Candidate {
     pub(crate) status: Status,
-    pub(crate) about: Option<About>,
+    /// The node's identities. `None` if it runs a version up to 0.1.3.
+    pub(crate) info: Option<NodeInfo>,
 }
 
 impl Candidate {
-    /// Asks the node at this address who it is.
-    pub(crate) async fn find<M: StateMachine + Send>(
+    /// Queries the node at `address`. Fails unless it is node `id`, and the only running node with that ID.
+    pub(crate) async fn probe<M: StateMachine + Send>(
         node: &Access<M>,
         id: u64,
         address: &str,
     ) -> Result<Self, Answer> {
-        let silent = |error| match witness::has_answered(&error) {
+        let unreachable = |error| match witness::has_answered(&error) {
             true => Answer::Refused(format!(
                 "{address} is the address of a witness: start it with --join, or the servers with --witness"
             )),
@@ -34,7 +37,7 @@ impl Candidate {
                 "node {id} has not answered yet: is it running at {address}? ({error})"
             )),
         };
-        let (status, about) = inspect(address).await.map_err(silent)?;
+        let (status, info) = inspect(address).await.map_err(unreachable)?;
         if status.id != id {
             return Err(Answer::Refused(format!(
                 "{address} is the address of node {}, not of node {id}",
@@ -42,15 +45,15 @@ impl Candidate {
             )));
         }
         if let Some(known) = node.address(id).filter(|it| it != address)
-            && let Ok((twin, Some(other))) = inspect(&known).await
-            && twin.id == id
-            && about.is_some_and(|it| it.run != other.run)
+            && let Ok((duplicate, Some(other))) = inspect(&known).await
+            && duplicate.id == id
+            && info.is_some_and(|it| it.incarnation != other.incarnation)
         {
             return Err(Answer::Refused(format!(
                 "another node {id} is running at {known}: give the new one a data directory of its own, and a node ID that was never used"
             )));
         }
-        Ok(Self { status, about })
+        Ok(Self { status, info })
     }
 
     pub(crate) fn of_another_cluster(&self) -> Answer {
@@ -61,7 +64,7 @@ impl Candidate {
         ))
     }
 
-    /// Returns the identity of its store, if the node can become a member.
+    /// Returns the candidate's store ID, if it may join this cluster.
     fn check<M: StateMachine>(&self, inside: &Inside<'_, M>) -> Result<u64, Answer> {
         let (id, roster) = (self.status.id, inside.engine.replicated().roster());
         let too_old = || {
@@ -69,30 +72,30 @@ impl Candidate {
                 "node {id} runs a version that cannot read the log of this cluster: update it"
             ))
         };
-        let about = self.about.ok_or_else(too_old)?;
-        let is_listed = roster.get(id).is_some_and(|it| it.store == about.store);
-        match is_listed || self.status.last == 0 || about.cluster == roster.cluster() {
-            true => Ok(about.store),
-            false if is_settled(inside) => Err(self.of_another_cluster()),
+        let info = self.info.ok_or_else(too_old)?;
+        let is_listed = roster.get(id).is_some_and(|it| it.store == info.store_id);
+        match is_listed || self.status.last == 0 || info.cluster_id == roster.cluster() {
+            true => Ok(info.store_id),
+            false if is_ready_leader(inside) => Err(self.of_another_cluster()),
             false => Err(not_ready()),
         }
     }
 }
 
-/// Adds a voter. Until it has caught up, the client gets the reason and must ask again.
+/// Adds a voter. Until the node has caught up, the client gets its progress and must retry.
 pub(crate) async fn add<M: StateMachine + Send>(
     node: &Access<M>,
     id: u64,
     address: String,
 ) -> Result<Answer, Answer> {
-    let candidate = Candidate::find(node, id, &address).await?;
+    let candidate = Candidate::probe(node, id, &address).await?;
     let store = visit(node, move |it| candidate.check(&it)).await?;
     let change = Change::Add {
         id,
         address: address.clone(),
         store,
     };
-    match node.change(change, sleep(CHANGE)).await {
+    match node.change(change, sleep(CHANGE_TIMEOUT)).await {
         Some(Ok(())) => {}
         Some(Err(Error::Refused(reason))) if reason != Refused::Silent => {
             return Err(Answer::Refused(format!(
@@ -101,12 +104,12 @@ pub(crate) async fn add<M: StateMachine + Send>(
         }
         _ => {
             return visit(node, move |it| {
-                Ok(lacks(it.engine.replica(), NodeId::new(id)))
+                Ok(catch_up_progress(it.engine.replica(), NodeId::new(id)))
             })
             .await;
         }
     }
-    // A node that was a voter before can have moved to an address at which nobody calls it.
+    // A former voter may have moved to an address that the other nodes do not know.
     match inspect(&address).await {
         Ok((status, _)) if status.leader.is_some() => Ok(Answer::Changed),
         _ => Err(Answer::TryAgain(format!(
@@ -115,36 +118,39 @@ pub(crate) async fn add<M: StateMachine + Send>(
     }
 }
 
-/// Says why a node is not a voter yet.
-pub(crate) fn lacks<P: Payload>(replica: &Replica<P>, id: NodeId) -> Answer {
+/// Tells the client to retry, and how far node `id` is from becoming a voter.
+pub(crate) fn catch_up_progress<P: Payload>(replica: &Replica<P>, id: NodeId) -> Answer {
     let node = replica.node();
     Answer::TryAgain(match node.match_index(id) {
         None | Some(LogIndex::ZERO) => {
             format!("node {id} has not answered yet: check the addresses in --peers")
         }
-        Some(there) => format!(
+        Some(matched) => format!(
             "node {id} lacks {} entries of the log",
-            node.log().last_position().index.get() - there.get()
+            node.log().last_position().index.get() - matched.get()
         ),
     })
 }
 
 /// Removes a node. A server can be added again as long as it has its store.
 pub(crate) async fn remove<M: StateMachine + Send>(node: &Access<M>, id: NodeId) -> Answer {
-    // A leader that is cut off could know old members.
+    // A partitioned leader may have a stale membership. A linearizable read confirms its leadership first.
     if node.read(|_| ()).await != Some(Ok(())) {
         return Answer::Unknown;
     }
-    // The servers keep their lines to a witness until the roster retires its number.
+    // The servers keep their links to a witness until the membership retires its node ID.
     if node.has_witness(id.get()) {
-        return match node.change(Change::Remove(id.get()), sleep(CHANGE)).await {
+        return match node
+            .change(Change::Remove(id.get()), sleep(CHANGE_TIMEOUT))
+            .await
+        {
             Some(Ok(())) => Answer::Changed,
             _ => not_committed(),
         };
     }
-    let removed = repeat(node, move |inside| {
+    let removed = retry(node, move |inside| {
         let replica = inside.engine.replica_mut();
-        if committed(replica).is_some_and(|it| !it.contains(id)) {
+        if committed_config(replica).is_some_and(|it| !it.contains(id)) {
             return Answer::Changed;
         }
         match replica.remove_member(id) {
@@ -163,9 +169,9 @@ fn not_committed() -> Answer {
     Answer::TryAgain("the change is not committed yet; is a majority of the nodes running?".into())
 }
 
-/// Begins to hand over (thesis §3.10). The client gets [`Answer::TryAgain`], and finds the new leader when it asks again.
+/// Starts a leadership transfer (thesis §3.10). The client gets [`Answer::TryAgain`], and finds the new leader on a retry.
 pub(crate) async fn transfer<M: StateMachine + Send>(node: &Access<M>, to: NodeId) -> Answer {
-    let begun = node.visit(move |inside| {
+    let started = node.visit(move |inside| {
         let replica = inside.engine.replica_mut();
         if replica.node().role().is_leader() && replica.node().id() == to {
             return Answer::Changed;
@@ -184,5 +190,5 @@ pub(crate) async fn transfer<M: StateMachine + Send>(node: &Access<M>, to: NodeI
             Err(refusal) => refused(refusal),
         }
     });
-    begun.await.unwrap_or(Answer::Unknown)
+    started.await.unwrap_or(Answer::Unknown)
 }

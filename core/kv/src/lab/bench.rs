@@ -1,4 +1,4 @@
-//! Commits per second and latency of three processes on this machine, with and without syncs.
+//! `bench`: throughput and latency of three nodes on this machine, with and without fsync.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -15,17 +15,17 @@ use crate::util::failure::Failure;
 use crate::util::output::print_line;
 use crate::util::signals::StopSignals;
 
-/// Measures each row of a table for this number of seconds, with stores in a new folder in `dir`, and prints it.
+/// Prints a table, measuring each row for `seconds`. The stores are in a temporary directory inside `dir`.
 pub async fn run(dir: &Path, seconds: u64) -> Result<(), Failure> {
     folder::make(dir).map_err(|error| {
         Failure::failed(format!(
-            "cannot create the folder {}: {error}",
+            "cannot create the directory {}: {error}",
             dir.display()
         ))
     })?;
     if folder::is_in_memory(dir) {
         print_line(format_args!(
-            "{} is in memory (tmpfs), where syncs cost nothing: name a folder on a disk with --dir.",
+            "{} is in memory (tmpfs), where syncs cost nothing: name a directory on a disk with --dir.",
             dir.display()
         ))?;
     }
@@ -43,13 +43,13 @@ pub async fn run(dir: &Path, seconds: u64) -> Result<(), Failure> {
     let mut signals = StopSignals::new()?;
     for syncs in [true, false] {
         for clients in [1, 64] {
-            row(dir, syncs, clients, seconds, &mut signals).await?;
+            measure_row(dir, syncs, clients, seconds, &mut signals).await?;
         }
     }
     Ok(())
 }
 
-async fn row(
+async fn measure_row(
     dir: &Path,
     syncs: bool,
     clients: usize,
@@ -71,7 +71,7 @@ async fn row(
     drop(processes);
     let _ = std::fs::remove_dir_all(&dir);
     let measured = result?;
-    let Measured {
+    let Measurement {
         mut latencies,
         leader,
         time,
@@ -96,9 +96,9 @@ async fn row(
     ))
 }
 
-struct Measured {
+struct Measurement {
     latencies: Vec<Duration>,
-    /// The work of the leader in this time.
+    /// The leader's work during the measurement.
     leader: Meter,
     time: Duration,
 }
@@ -106,14 +106,14 @@ struct Measured {
 async fn measure(
     processes: &Processes,
     clients: usize,
-    length: Duration,
-) -> Result<Measured, Failure> {
+    duration: Duration,
+) -> Result<Measurement, Failure> {
     let peers = processes.peers.clone();
-    // The first write waits for a leader; it does not count.
+    // The first write waits for an election, so it is not measured.
     write_until(peers.clone(), 0, Instant::now()).await?;
     let before = leader(processes).await?;
-    let begun = Instant::now();
-    let end = begun + length;
+    let started = Instant::now();
+    let end = started + duration;
     let writers = (1..=clients).map(|client| tokio::spawn(write_until(peers.clone(), client, end)));
     let mut latencies = Vec::new();
     for writer in writers.collect::<Vec<_>>() {
@@ -122,11 +122,11 @@ async fn measure(
             .map_err(|error| Failure::failed(error.to_string()))?;
         latencies.extend(written?);
     }
-    let time = begun.elapsed();
+    let time = started.elapsed();
     let after = leader(processes).await?;
     if (before.id, before.term) != (after.id, after.term) {
         return Err(Failure::failed(
-            "the leader has changed in between: is the machine busy? Try again",
+            "the leader changed during the measurement: is the machine busy? Try again",
         ));
     }
     let (before, after) = (before.meter, after.meter);
@@ -136,14 +136,14 @@ async fn measure(
         total_ns: after.total_ns - before.total_ns,
         transactions: after.transactions - before.transactions,
     };
-    Ok(Measured {
+    Ok(Measurement {
         latencies,
         leader,
         time,
     })
 }
 
-/// Writes one after the other, at least once. Returns how long each write has taken.
+/// Writes sequentially until `end`, at least once. Returns the latency of each write.
 async fn write_until(
     peers: BTreeMap<u64, String>,
     client: usize,
@@ -154,9 +154,9 @@ async fn write_until(
     loop {
         let key = format!("{client}-{}", latencies.len() % 100);
         let value = "x".repeat(100 - key.len());
-        let begun = Instant::now();
+        let started = Instant::now();
         kv.write(Write::Put { key, value }).await?;
-        latencies.push(begun.elapsed());
+        latencies.push(started.elapsed());
         if Instant::now() >= end {
             return Ok(latencies);
         }

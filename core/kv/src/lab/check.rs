@@ -9,7 +9,7 @@ use raftbare_rules::recording;
 use crate::util::failure::Failure;
 use crate::util::output::print;
 
-/// Checks the recordings of one cluster, and prints the report. A folder stands for its `.jsonl` files, `-` for standard input.
+/// Checks the recordings of one cluster, and prints the report. A directory stands for its `.jsonl` files, `-` for standard input.
 pub fn run(paths: &[PathBuf]) -> Result<(), Failure> {
     let mut files = Vec::new();
     for path in paths {
@@ -19,7 +19,7 @@ pub fn run(paths: &[PathBuf]) -> Result<(), Failure> {
         }
     }
     let report = recording::check(&files);
-    // The exit code is the verdict, even if nobody reads the report.
+    // The exit code is the verdict, even if standard output is closed.
     let printed = print(&report);
     match report.broken.first() {
         Some(it) => Err(Failure::failed(format!(

@@ -1,4 +1,4 @@
-//! Three processes on this machine, and a table of them. A node that ends is started again: kill one and look.
+//! `cluster`: three nodes on this machine, and a live status table. A killed node is restarted.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal as _;
@@ -24,22 +24,22 @@ use crate::util::signals::StopSignals;
 #[derive(Debug, Clone)]
 pub struct Options {
     pub dir: PathBuf,
-    /// The port of node 1; the others follow. 0: any that are free.
+    /// The port of node 1; the other nodes use the following ports. 0 picks free ports.
     pub port: u16,
-    /// End after this time; `None`: at ctrl-c.
+    /// Stop after this many seconds. `None` runs until Ctrl-C.
     pub seconds: Option<u64>,
     /// Kill the leader at this interval, in seconds.
     pub kill_every: Option<u64>,
-    /// The nodes write what they do to files in `dir`.
+    /// Whether the nodes write recordings to `dir`.
     pub records: bool,
-    /// Show the nodes in the browser, too.
+    /// Whether to also show the nodes in the browser.
     pub watches: bool,
-    /// Node 3 is a witness.
+    /// Whether node 3 is a witness.
     pub has_witness: bool,
 }
 
-/// Time for which a killed node stays down, so that you can see the others go on.
-const DOWN: Duration = Duration::from_secs(2);
+/// How long a killed node stays down, so that you can see the others continue.
+const RESTART_DELAY: Duration = Duration::from_secs(2);
 
 pub async fn run(options: Options) -> Result<(), Failure> {
     let mut signals = StopSignals::new()?;
@@ -55,7 +55,7 @@ pub async fn run(options: Options) -> Result<(), Failure> {
     ))?;
     if folder::is_in_memory(&options.dir) {
         print_line(
-            "This folder is in memory (tmpfs): a restart of the machine empties it. Name one on a disk with --dir.",
+            "This directory is in memory (tmpfs): a restart of the machine empties it. Name one on a disk with --dir.",
         )?;
     }
     print_line(
@@ -70,11 +70,11 @@ pub async fn run(options: Options) -> Result<(), Failure> {
         let address = &page.address;
         print_line(format_args!("In the browser:\n  {address}"))?;
     }
-    // Slow enough to follow each command with the eye.
+    // In the browser, write slowly enough that each command can be followed.
     let pause = if options.watches { 500 } else { 20 };
     let pause = Duration::from_millis(pause);
-    let writer = tokio::spawn(write_for_ever(processes.peers.clone(), pause));
-    let mut show = Show::new(processes, options.kill_every, page);
+    let writer = tokio::spawn(write_forever(processes.peers.clone(), pause));
+    let mut supervisor = Supervisor::new(processes, options.kill_every, page);
     let end = async {
         match options.seconds {
             Some(seconds) => sleep(Duration::from_secs(seconds)).await,
@@ -82,21 +82,21 @@ pub async fn run(options: Options) -> Result<(), Failure> {
         }
     };
     let result = tokio::select! {
-        result = show.run() => result,
+        result = supervisor.run() => result,
         () = end => Ok(()),
         () = signals.next() => Ok(()),
     };
     writer.abort();
-    let told = print_line("\nStopping the nodes; press Ctrl-C again to kill them.");
+    let printed = print_line("\nStopping the nodes; press Ctrl-C again to kill them.");
     tokio::select! {
-        () = show.processes.stop() => {}
+        () = supervisor.processes.stop() => {}
         // This drops the processes, which kills them.
         () = signals.next() => {
             let message = "the nodes were killed before they had stopped; no acknowledged write is lost";
             return Err(Failure::failed(message));
         }
     }
-    result.and(told)?;
+    result.and(printed)?;
     print_line("All nodes stopped. Run the command again with the same --dir to continue.")
 }
 
@@ -110,12 +110,12 @@ async fn start(options: &Options) -> Result<(Processes, Option<Page>), Failure> 
         return Ok((processes, None));
     }
     let feed = Arc::new(Feed::default());
-    let (address, pressed) = watch::serve(feed.clone()).await?;
+    let (address, actions) = watch::serve(feed.clone()).await?;
     let wires = processes.watch(feed.clone()).await?;
     processes.start_all()?;
     let page = Page {
         address,
-        pressed,
+        actions,
         feed,
         wires,
         cut: BTreeSet::new(),
@@ -123,12 +123,12 @@ async fn start(options: &Options) -> Result<(Processes, Option<Page>), Failure> 
     Ok((processes, Some(page)))
 }
 
-/// A light load, so that there is something to see.
-async fn write_for_ever(peers: BTreeMap<u64, String>, pause: Duration) {
+/// Generates a light load, so that the table shows progress.
+async fn write_forever(peers: BTreeMap<u64, String>, pause: Duration) {
     let mut client = Client::new(peers, Duration::from_secs(60));
     for count in 0_u64.. {
         let (key, value) = (format!("example-{}", count % 100), count.to_string());
-        // Without a majority there is nothing to do but to try again.
+        // Without a quorum, the write fails; keep trying.
         let _ = client.write(Write::Put { key, value }).await;
         sleep(pause).await;
     }
@@ -137,23 +137,23 @@ async fn write_for_ever(peers: BTreeMap<u64, String>, pause: Duration) {
 /// The page in the browser.
 struct Page {
     address: String,
-    /// The buttons that are pressed.
-    pressed: Receiver<Act>,
+    /// The actions of the page's buttons.
+    actions: Receiver<Act>,
     feed: Arc<Feed>,
     wires: Wires,
-    /// The nodes that are cut off.
+    /// The nodes that are partitioned from all others.
     cut: BTreeSet<u64>,
 }
 
 impl Page {
     async fn next_act(page: &mut Option<Self>) -> Option<Act> {
         match page {
-            Some(page) => page.pressed.recv().await,
+            Some(page) => page.actions.recv().await,
             None => std::future::pending().await,
         }
     }
 
-    /// Cuts a node off from all others, or connects it to those that are not cut off.
+    /// Partitions a node from all others, or reconnects it to the nodes that are not partitioned.
     fn set_cut(&mut self, node: u64, is_cut: bool) {
         let has_changed = match is_cut {
             true => self.cut.insert(node),
@@ -161,42 +161,45 @@ impl Page {
         };
         if has_changed {
             self.wires.set(Wire::Open, |_, _| true);
-            let is_loose = |from, to| self.cut.contains(&from) || self.cut.contains(&to);
-            self.wires.set(Wire::Cut, is_loose);
+            let is_partitioned = |from, to| self.cut.contains(&from) || self.cut.contains(&to);
+            self.wires.set(Wire::Cut, is_partitioned);
             self.feed.set_cut(node, is_cut);
         }
     }
 }
 
-struct Show {
+/// Restarts and kills the nodes, and redraws the table.
+struct Supervisor {
     processes: Processes,
     page: Option<Page>,
     kill_every: Option<u64>,
-    begun: Instant,
+    started: Instant,
+    /// The number of `kill_every` intervals that had elapsed at the last kill.
     kills: u64,
     /// The nodes that this process has killed, until they are started again.
     killed: BTreeSet<u64>,
-    /// The nodes that are down, and until when. `None`: until somebody starts them in the browser.
+    /// When to restart each node that is down. `None` waits for the start button in the browser.
     down: BTreeMap<u64, Option<Instant>>,
+    /// The latest event, shown in the table's header.
     news: String,
-    /// The sentences about recent changes of the leader that were printed, with their terms.
-    told: BTreeSet<(u64, String)>,
-    /// How many lines the last table had.
+    /// The recent leader changes that were already printed, with their terms.
+    printed: BTreeSet<(u64, String)>,
+    /// The height of the last table, which the next table overwrites.
     lines: usize,
 }
 
-impl Show {
+impl Supervisor {
     fn new(processes: Processes, kill_every: Option<u64>, page: Option<Page>) -> Self {
         Self {
             processes,
             page,
             kill_every,
-            begun: Instant::now(),
+            started: Instant::now(),
             kills: 0,
             killed: BTreeSet::new(),
             down: BTreeMap::new(),
             news: String::new(),
-            told: BTreeSet::new(),
+            printed: BTreeSet::new(),
             lines: 0,
         }
     }
@@ -210,16 +213,16 @@ impl Show {
                 _ = ticks.tick() => {}
                 Some(act) = Page::next_act(&mut self.page) => self.act(act).await,
             }
-            self.look_after()?;
-            let table = Table::ask(&self.processes).await;
+            self.restart_killed()?;
+            let table = Table::fetch(&self.processes).await;
             self.kill_leader(&table.statuses).await;
             let mut text = String::new();
             if is_terminal && self.lines > 0 {
-                // Up to the first line of the last table, and over it.
+                // Move the cursor to the top of the last table, and erase it.
                 text += &format!("\x1b[{}A\x1b[J", self.lines);
             }
-            text += &self.tell(&table.leader_changes);
-            let elapsed = self.begun.elapsed().as_secs();
+            text += &self.new_leader_changes(&table.leader_changes);
+            let elapsed = self.started.elapsed().as_secs();
             let table = table.text(|id| self.processes.process_id(id), elapsed, &self.news);
             self.lines = table.lines().count();
             text += &table;
@@ -227,16 +230,18 @@ impl Show {
         }
     }
 
-    /// Returns the sentences that are new. They stay above the table, so they can be longer than its lines.
-    fn tell(&mut self, changes: &[(u64, String)]) -> String {
+    /// Returns the leader changes that were not printed yet. They stay above the table, so their lines may wrap.
+    fn new_leader_changes(&mut self, changes: &[(u64, String)]) -> String {
         let oldest = changes.first().map_or(0, |it| it.0);
-        self.told.retain(|it| it.0 >= oldest);
-        let new = changes.iter().filter(|it| self.told.insert((*it).clone()));
+        self.printed.retain(|it| it.0 >= oldest);
+        let new = changes
+            .iter()
+            .filter(|it| self.printed.insert((*it).clone()));
         new.map(|it| format!("\n{}\n", it.1)).collect()
     }
 
-    /// Starts what was killed again, after a while. A node that has ended for a reason of its own is the end.
-    fn look_after(&mut self) -> Result<(), Failure> {
+    /// Restarts killed nodes after [`RESTART_DELAY`]. Fails if a node has exited with an error of its own.
+    fn restart_killed(&mut self) -> Result<(), Failure> {
         for (id, status) in self.processes.ended() {
             if has_failed(status.code(), self.killed.contains(&id)) {
                 let reason = self.processes.last_words(id);
@@ -244,7 +249,7 @@ impl Show {
             }
             let until = *self.down.entry(id).or_insert_with(|| {
                 self.news = format!("node {id} was killed");
-                Some(Instant::now() + DOWN)
+                Some(Instant::now() + RESTART_DELAY)
             });
             if until.is_some_and(|until| Instant::now() >= until) {
                 self.down.remove(&id);
@@ -256,7 +261,7 @@ impl Show {
         Ok(())
     }
 
-    /// Does what a button in the browser says.
+    /// Performs the action of a button in the browser.
     async fn act(&mut self, Act { act, node }: Act) {
         if !self.processes.has(node) {
             return;
@@ -265,7 +270,7 @@ impl Show {
             Verb::Kill => {
                 self.down.insert(node, None);
                 self.killed.insert(node);
-                // If it has ended already, so much the better.
+                // The node may have exited already.
                 let _ = self.processes.kill(node).await;
                 self.news = format!("node {node} was killed");
             }
@@ -290,18 +295,18 @@ impl Show {
     async fn kill_leader(&mut self, statuses: &BTreeMap<u64, Option<Status>>) {
         let times = self
             .kill_every
-            .map_or(0, |every| self.begun.elapsed().as_secs() / every.max(1));
+            .map_or(0, |every| self.started.elapsed().as_secs() / every.max(1));
         let leader = statuses.values().flatten().find(|it| it.role == "leader");
         if let Some(leader) = leader.filter(|_| times > self.kills) {
             self.kills = times;
-            // It was alive a moment ago; if it has ended since, so much the better.
+            // The node may have exited since it reported its status.
             let _ = self.processes.kill(leader.id).await;
             self.killed.insert(leader.id);
         }
     }
 }
 
-/// Whether a node has ended because of a problem. On Windows, a killed process has an exit code as well.
+/// Returns whether a node exited because of an error. On Windows, a killed process has an exit code too.
 fn has_failed(code: Option<i32>, is_killed: bool) -> bool {
     !is_killed && code.is_some_and(|code| code != 0)
 }
@@ -327,9 +332,9 @@ mod tests {
     async fn a_killed_leader_is_started_again_whatever_its_exit_code_is() {
         let dir = tempfile::tempdir().unwrap();
         let processes = Processes::start(dir.path(), 0, 1, vec![]).unwrap();
-        let mut show = Show::new(processes, Some(1), None);
+        let mut supervisor = Supervisor::new(processes, Some(1), None);
         let exit_code = raftbare_kit::wait::blocking("the node exits", || {
-            Some(show.processes.ended().pop()?.1.code())
+            Some(supervisor.processes.ended().pop()?.1.code())
         });
         assert!(exit_code.is_some_and(|code| code != 0), "{exit_code:?}");
         let leader = Status {
@@ -337,12 +342,12 @@ mod tests {
             role: "leader".into(),
             ..Status::default()
         };
-        show.begun -= Duration::from_secs(1);
-        show.kill_leader(&[(1, Some(leader))].into()).await;
-        show.look_after().unwrap();
-        assert_eq!(show.news, "node 1 was killed");
-        show.down.insert(1, Some(Instant::now()));
-        show.look_after().unwrap();
-        assert_eq!(show.news, "node 1 is back");
+        supervisor.started -= Duration::from_secs(1);
+        supervisor.kill_leader(&[(1, Some(leader))].into()).await;
+        supervisor.restart_killed().unwrap();
+        assert_eq!(supervisor.news, "node 1 was killed");
+        supervisor.down.insert(1, Some(Instant::now()));
+        supervisor.restart_killed().unwrap();
+        assert_eq!(supervisor.news, "node 1 is back");
     }
 }

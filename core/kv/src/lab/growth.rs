@@ -1,4 +1,4 @@
-//! [`run`]: how time and memory grow with the data. Each step goes on with the data of the step before it.
+//! `bench --keys`: how time and memory grow with the data. Each step continues with the data of the previous step.
 
 use std::io::{IsTerminal as _, Write as _};
 use std::path::Path;
@@ -17,20 +17,21 @@ use crate::pairs::Write;
 use crate::util::failure::Failure;
 use crate::util::output::print_line;
 
-/// A client that waits longer than that for one answer has failed.
-const PATIENCE: Duration = Duration::from_secs(60);
-/// The node that is stopped, so that it lacks something later.
-const ABSENT: u64 = 3;
+/// A request that takes longer fails the benchmark.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+/// The node that is killed, so that it must catch up later.
+const LAGGING_NODE: u64 = 3;
 
-/// Values to write, each to a key of its own.
+/// A workload: `clients` concurrent clients write `count` values, each to its own key.
 #[derive(Debug, Clone, Copy)]
 struct Load {
     count: u64,
+    /// The size of a value in bytes.
     value: usize,
     clients: u64,
 }
 
-/// Writes this number of keys to three nodes, and tries what follows from their number. Prints a table.
+/// Writes `keys` keys to three nodes, then measures catch-up, restarts, large values and many clients. Prints a table.
 pub async fn run(dir: &Path, keys: u64) -> Result<(), Failure> {
     raise_file_limit();
     print_line(
@@ -44,13 +45,15 @@ pub async fn run(dir: &Path, keys: u64) -> Result<(), Failure> {
         clients: 128,
     };
     cluster.write("", small).await?;
-    cluster.kill(ABSENT).await?;
+    cluster.kill(LAGGING_NODE).await?;
     let missed = Load {
         count: keys / 2,
         ..small
     };
     cluster.write("while a node is down: ", missed).await?;
-    cluster.come_back("that node comes back", &[ABSENT]).await?;
+    cluster
+        .start_and_catch_up("that node comes back", &[LAGGING_NODE])
+        .await?;
     cluster.restart("all nodes restart").await?;
     let long = Load {
         count: keys / 10,
@@ -92,23 +95,23 @@ impl Cluster {
     }
 
     fn client(&self) -> Client {
-        Client::new(self.processes.peers.clone(), PATIENCE)
+        Client::new(self.processes.peers.clone(), REQUEST_TIMEOUT)
     }
 
     async fn write(&mut self, when: &str, load: Load) -> Result<(), Failure> {
-        let term = self.first_term().await?;
+        let term = self.wait_for_leader().await?;
         let first = self.keys;
         self.keys += load.count;
         let done = Arc::new(AtomicU64::new(0));
-        let begun = Instant::now();
+        let started = Instant::now();
         let mut writers = JoinSet::new();
         for _ in 0..load.clients {
             writers.spawn(write(self.client(), first, load, done.clone()));
         }
         let late = nine_tenths(&done, load.count);
-        // If a client fails, nobody waits for the others.
+        // If one client fails, do not wait for the others.
         let (late, slowest) = tokio::try_join!(late, slowest(writers))?;
-        let (time, rest) = (begun.elapsed(), late.elapsed());
+        let (time, rest) = (started.elapsed(), late.elapsed());
         let what = format!("{when}{} values of {} B", load.count, load.value);
         let speeds = [(load.count, time), (load.count / 10, rest)];
         let speeds =
@@ -117,7 +120,7 @@ impl Cluster {
     }
 
     /// Returns the term, once there is a leader.
-    async fn first_term(&self) -> Result<u64, Failure> {
+    async fn wait_for_leader(&self) -> Result<u64, Failure> {
         self.client().get("").await?;
         Ok(leader(&self.processes).await?.term)
     }
@@ -132,23 +135,23 @@ impl Cluster {
         for &id in &all {
             self.kill(id).await?;
         }
-        self.come_back(what, &all).await
+        self.start_and_catch_up(what, &all).await
     }
 
     /// Starts these nodes, and waits until all have applied what was written before.
-    async fn come_back(&mut self, what: &str, ids: &[u64]) -> Result<(), Failure> {
-        let begun = Instant::now();
+    async fn start_and_catch_up(&mut self, what: &str, ids: &[u64]) -> Result<(), Failure> {
+        let started = Instant::now();
         for &id in ids {
             self.processes.start_one(id)?;
         }
-        let term = self.first_term().await?;
+        let term = self.wait_for_leader().await?;
         let index = leader(&self.processes).await?.commit;
         loop {
             let statuses = self.processes.statuses().await;
             let mut statuses = statuses.into_values();
             if statuses.all(|it| it.is_some_and(|it| it.applied >= index)) {
                 let none = || String::from("-");
-                let time = begun.elapsed();
+                let time = started.elapsed();
                 return self.print(what, time, [none(), none()], None, term).await;
             }
             if let Some((id, _)) = self.processes.ended().first() {
@@ -159,7 +162,7 @@ impl Cluster {
         }
     }
 
-    /// Lets many clients write at the same time, while others have written once and wait.
+    /// Runs `busy` concurrent writers while `idle` other clients keep their sessions open.
     async fn serve_many(&mut self, idle: u64, busy: u64) -> Result<(), Failure> {
         let load = Load {
             count: idle,
@@ -179,7 +182,7 @@ impl Cluster {
         };
         self.write(&format!("{idle} idle clients, {busy} busy ones: "), load)
             .await?;
-        // Nobody was forgotten.
+        // The idle clients must still be able to write.
         for client in &mut clients {
             client.write(load.write(0)).await?;
         }
@@ -217,7 +220,7 @@ impl Load {
     }
 }
 
-/// Writes one key after the other until all clients together have written all. Returns the longest time for one.
+/// Writes keys sequentially until the clients together have written the whole load. Returns the highest latency.
 async fn write(
     mut client: Client,
     first: u64,
@@ -230,13 +233,13 @@ async fn write(
         if number >= load.count {
             return Ok(slowest);
         }
-        let begun = Instant::now();
+        let started = Instant::now();
         client.write(load.write(first + number)).await?;
-        slowest = slowest.max(begun.elapsed());
+        slowest = slowest.max(started.elapsed());
     }
 }
 
-/// Waits until nine tenths are written, and shows the progress on a terminal. Returns the time at the end.
+/// Waits until 90 % of the keys are written, and returns that moment. Shows the progress on a terminal.
 async fn nine_tenths(done: &AtomicU64, count: u64) -> Result<Instant, Failure> {
     let mut errors = std::io::stderr();
     let is_terminal = errors.is_terminal();
@@ -262,7 +265,7 @@ async fn slowest(mut writers: JoinSet<Result<Duration, Failure>>) -> Result<Dura
     Ok(slowest)
 }
 
-/// Returns the most memory that a process has had, in MB, on Linux.
+/// Returns the peak resident memory of a process in MB. Works only on Linux.
 fn memory(process: u32) -> Option<u64> {
     let status = std::fs::read_to_string(format!("/proc/{process}/status")).ok()?;
     let most = status
@@ -272,8 +275,8 @@ fn memory(process: u32) -> Option<u64> {
     Some(kilobytes / 1_000)
 }
 
-/// Returns the number of bytes in the files of a folder.
-fn size(folder: &Path) -> u64 {
-    let files = std::fs::read_dir(folder).into_iter().flatten().flatten();
+/// Returns the number of bytes in the files of a directory.
+fn size(dir: &Path) -> u64 {
+    let files = std::fs::read_dir(dir).into_iter().flatten().flatten();
     files.filter_map(|it| Some(it.metadata().ok()?.len())).sum()
 }

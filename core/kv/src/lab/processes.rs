@@ -19,23 +19,24 @@ use crate::util::failure::Failure;
 use raftbare_server::custom::WATCH_PORT;
 use raftbare_server::internal::disk::SNAPSHOT_LOADED;
 
-/// Number of commands after which a node that is watched takes a snapshot, so that people see some.
+/// A watched node takes a snapshot after this many commands, so that the viewer sees some snapshots.
 const SNAPSHOT_AFTER: &str = "500";
 
-/// The processes of a cluster. They end with it, even if this process is killed: each holds the end of a pipe to it.
+/// The child processes of a cluster. Each stops when its standard input closes, so they exit even if this process is killed.
 #[derive(Debug)]
 pub struct Processes {
-    /// The servers.
+    /// The servers' addresses, by node ID.
     pub peers: BTreeMap<u64, String>,
-    /// The number and the address of the witness.
+    /// The node ID and the address of the witness.
     pub witness: Option<(u64, String)>,
     dir: PathBuf,
+    /// Extra arguments for `serve`.
     arguments: Vec<String>,
     children: BTreeMap<u64, Child>,
-    /// The near ends of the wires between nodes, if there are some.
-    ways: BTreeMap<(u64, u64), String>,
+    /// The listen address of the proxy for each source and destination. Empty unless the cluster is watched.
+    proxies: BTreeMap<(u64, u64), String>,
     feed: Option<Arc<Feed>>,
-    /// The port at which the feed takes the recording of the witness.
+    /// The port on which the feed receives the witness's recording.
     watch_port: Option<u16>,
 }
 
@@ -52,7 +53,7 @@ impl Processes {
         Ok(processes)
     }
 
-    /// Lays wires between the nodes that can be cut, before they start. The feed gets the events of the nodes.
+    /// Puts proxies between the nodes, and sends the nodes' events to `feed`. Call it before the nodes start.
     pub(crate) async fn watch(&mut self, feed: Arc<Feed>) -> Result<Wires, Failure> {
         if let Some((id, _)) = self.witness {
             let listener = tokio::net::TcpListener::bind(("127.0.0.1", 0))
@@ -67,7 +68,7 @@ impl Processes {
             });
         }
         self.feed = Some(feed);
-        self.lay_wires().await
+        self.start_proxies().await
     }
 
     /// As [`start`](Self::start), but starts no process yet.
@@ -91,14 +92,14 @@ impl Processes {
             dir: dir.to_owned(),
             arguments,
             children: BTreeMap::new(),
-            ways: BTreeMap::new(),
+            proxies: BTreeMap::new(),
             feed: None,
             witness: None,
             watch_port: None,
         })
     }
 
-    /// Makes the last node a witness, or leaves it a server. Refuses a folder in which it is the other kind.
+    /// Makes the last node a witness, or leaves it a server. Fails if the data directory has that node in the other role.
     pub(crate) fn choose_witness(&mut self, has_witness: bool) -> Result<(), Failure> {
         let last = self.peers.len();
         let (other, kind, remedy) = match has_witness {
@@ -117,7 +118,7 @@ impl Processes {
         Ok(())
     }
 
-    /// Returns the numbers and addresses of the servers and the witness.
+    /// Returns the node IDs and addresses of the servers and the witness.
     fn nodes(&self) -> impl Iterator<Item = (u64, &String)> {
         let witness = self.witness.iter().map(|(id, address)| (id, address));
         self.peers
@@ -135,7 +136,7 @@ impl Processes {
         ids.into_iter().try_for_each(|id| self.start_one(id))
     }
 
-    async fn lay_wires(&mut self) -> Result<Wires, Failure> {
+    async fn start_proxies(&mut self) -> Result<Wires, Failure> {
         let ends = self
             .peers
             .keys()
@@ -144,7 +145,7 @@ impl Processes {
         let mut wires = Wires::default();
         for (port, (ends, target)) in free_ports(ends.len())?.into_iter().zip(ends) {
             wires.lay(ends, port, target).await.map_err(cannot_listen)?;
-            self.ways.insert(ends, format!("127.0.0.1:{port}"));
+            self.proxies.insert(ends, format!("127.0.0.1:{port}"));
         }
         Ok(wires)
     }
@@ -154,11 +155,11 @@ impl Processes {
         self.peers_of(0)
     }
 
-    /// The same for a node, which reaches the others by its wires.
+    /// The value of `--peers` for node `from`, which reaches its peers through the proxies.
     fn peers_of(&self, from: u64) -> String {
         let peers = self.peers.iter().map(|(id, address)| {
-            let way = self.ways.get(&(from, *id));
-            format!("{id}={}", way.unwrap_or(address))
+            let proxy = self.proxies.get(&(from, *id));
+            format!("{id}={}", proxy.unwrap_or(address))
         });
         peers.collect::<Vec<_>>().join(",")
     }
@@ -174,16 +175,16 @@ impl Processes {
         command.stdout(Stdio::null());
         match &self.witness {
             Some((witness, address)) if *witness == id => {
-                self.as_witness(&mut command, id, address);
+                self.add_witness_args(&mut command, id, address);
             }
-            _ => self.as_server(&mut command, id),
+            _ => self.add_server_args(&mut command, id),
         }
         command
             .arg("--stop-with-stdin")
             .stdin(Stdio::piped())
             .stderr(log.map_err(cannot)?)
             .kill_on_drop(true);
-        // Ctrl-c is for this process alone: it stops the others.
+        // Only this process must receive Ctrl-C, so that it can stop the children itself.
         #[cfg(unix)]
         command.process_group(0);
         let mut child = command.spawn().map_err(cannot)?;
@@ -194,7 +195,7 @@ impl Processes {
         Ok(())
     }
 
-    fn as_server(&self, command: &mut Command, id: u64) {
+    fn add_server_args(&self, command: &mut Command, id: u64) {
         command
             .args(["serve", "--id", &id.to_string()])
             .args(["--peers", &self.peers_of(id)])
@@ -206,8 +207,8 @@ impl Processes {
             command.args(["--create-cluster", &voters.join(",")]);
         }
         if let Some((witness, address)) = &self.witness {
-            let way = self.ways.get(&(id, *witness)).unwrap_or(address);
-            command.args(["--witness", &format!("{witness}={way}")]);
+            let proxy = self.proxies.get(&(id, *witness)).unwrap_or(address);
+            command.args(["--witness", &format!("{witness}={proxy}")]);
         }
         if self.feed.is_some() {
             command
@@ -216,14 +217,14 @@ impl Processes {
         }
     }
 
-    fn as_witness(&self, command: &mut Command, id: u64, address: &str) {
+    fn add_witness_args(&self, command: &mut Command, id: u64, address: &str) {
         command
             .args(["witness", "--address", address, "--dir"])
             .arg(self.dir.join(format!("node-{id}.witness")))
             .envs(self.watch_port.map(|it| (WATCH_PORT, it.to_string())));
     }
 
-    /// Kills a node: no goodbye, no last write.
+    /// Kills a node, without a graceful shutdown.
     pub async fn kill(&mut self, id: u64) -> std::io::Result<()> {
         match self.children.get_mut(&id) {
             Some(child) => child.kill().await,
@@ -231,35 +232,35 @@ impl Processes {
         }
     }
 
-    /// Lets a node stop in good order.
+    /// Asks a node to shut down gracefully.
     pub fn stop_one(&mut self, id: u64) {
         let child = self.children.get_mut(&id);
         drop(child.and_then(|it| it.stdin.take()));
     }
 
-    /// Stops all of them in good order.
+    /// Shuts all nodes down gracefully.
     pub async fn stop(mut self) {
         for child in self.children.values_mut() {
             drop(child.stdin.take());
         }
         for child in self.children.values_mut() {
-            // Whoever does not end in time is killed when this is dropped.
+            // A node that does not exit in time is killed when `self` is dropped.
             let _ = timeout(Duration::from_secs(20), child.wait()).await;
         }
     }
 
-    /// The number that the system has given to the process of a node, while it runs.
+    /// Returns the PID of a running node.
     pub fn process_id(&self, id: u64) -> Option<u32> {
         self.children.get(&id)?.id()
     }
 
-    /// Returns the nodes that have ended without being stopped.
+    /// Returns the nodes that have exited, with their exit statuses.
     pub fn ended(&mut self) -> Vec<(u64, ExitStatus)> {
         let ended = |(&id, child): (&u64, &mut Child)| Some((id, child.try_wait().ok()??));
         self.children.iter_mut().filter_map(ended).collect()
     }
 
-    /// Returns the last line in the log of a node, which says why it has ended.
+    /// Returns the last line of a node's log, which says why the node exited.
     pub fn last_words(&self, id: u64) -> String {
         let log = std::fs::read_to_string(self.dir.join(format!("node-{id}.log")));
         let log = log.unwrap_or_default();
@@ -267,7 +268,7 @@ impl Processes {
         last.strip_prefix("error: ").unwrap_or(last).to_owned()
     }
 
-    /// Returns how many snapshots the nodes have got from their leaders since they were started.
+    /// Returns how many snapshots the nodes have received from leaders, according to their logs.
     pub fn loaded_snapshots(&self) -> usize {
         let logs = self.peers.keys().map(|id| {
             let log = std::fs::read_to_string(self.dir.join(format!("node-{id}.log")));
@@ -289,7 +290,7 @@ fn cannot_listen(error: impl std::fmt::Display) -> Failure {
     Failure::failed(format!("cannot listen: {error}"))
 }
 
-/// Ports that are free now, from 10000 to 19999. The test kit and outgoing connections get higher ports.
+/// Returns ports from 10000 to 19999 that are currently free. The test kit and outgoing connections use higher ports.
 pub fn free_ports(count: usize) -> Result<Vec<u16>, Failure> {
     use std::hash::{BuildHasher, RandomState};
     let mut listeners = Vec::new();

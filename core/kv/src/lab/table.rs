@@ -1,28 +1,28 @@
-//! [`Table`]: the nodes of `cluster`, one in each row.
+//! [`Table`]: the status table of `cluster`, with one row per node.
 
 use std::collections::BTreeMap;
 
 use crate::client::findings;
-use crate::client::witness::{self, Stored};
+use crate::client::witness::{self, WitnessRecord};
 use crate::lab::processes::Processes;
 use crate::protocol::Status;
 use crate::protocol::witnesses::State;
 
 #[derive(Debug, Default)]
 pub(crate) struct Table {
-    /// The servers. `None`: no answer.
+    /// The status of each server. `None` if it did not respond.
     pub(crate) statuses: BTreeMap<u64, Option<Status>>,
-    /// The number of the witness, and its answer.
-    witness: Option<(u64, Option<Stored>)>,
-    /// The state of the witness, from the server that knows most.
+    /// The witness's node ID, and its record if it responded.
+    witness: Option<(u64, Option<WitnessRecord>)>,
+    /// The state of the witness, from the best-informed server.
     state: Option<State>,
-    /// The sentences about changes of the leader, with their terms, from the leader.
+    /// The leader's explanations of recent leader changes, with their terms.
     pub(crate) leader_changes: Vec<(u64, String)>,
 }
 
 impl Table {
-    /// Asks all nodes.
-    pub(crate) async fn ask(processes: &Processes) -> Self {
+    /// Queries all nodes.
+    pub(crate) async fn fetch(processes: &Processes) -> Self {
         let mut table = Self::default();
         for (&id, address) in &processes.peers {
             let (status, found) = findings(address).await.ok().unzip();
@@ -38,7 +38,7 @@ impl Table {
             table.statuses.insert(id, status);
         }
         if let Some((id, address)) = &processes.witness {
-            table.witness = Some((*id, witness::stored(address).await));
+            table.witness = Some((*id, witness::fetch_record(address).await));
         }
         table
     }
@@ -64,7 +64,7 @@ impl Table {
         });
         let witness = self
             .witness
-            .map(|(id, stored)| (id, stored.map(|it| self.witness_row(it))));
+            .map(|(id, record)| (id, record.map(|it| self.witness_row(it))));
         for (id, row) in servers.chain(witness) {
             let process = process_id(id).map_or_else(|| "-".to_owned(), |it| it.to_string());
             let row = row.as_deref().unwrap_or("does not answer");
@@ -86,13 +86,13 @@ impl Table {
         text + "\n"
     }
 
-    fn witness_row(&self, stored: Stored) -> String {
-        match stored {
-            Stored::Position { term, .. } => {
+    fn witness_row(&self, record: WitnessRecord) -> String {
+        match record {
+            WitnessRecord::Position { term, .. } => {
                 let state = self.state.unwrap_or(State::Votes);
                 format!("witness    {term:>4}  no commands; {state}")
             }
-            Stored::Nothing => format!("witness       -  no commands; {}", State::NotAdded),
+            WitnessRecord::Nothing => format!("witness       -  no commands; {}", State::NotAdded),
         }
     }
 }
@@ -106,8 +106,8 @@ fn server_row(status: &Status, newest: u64) -> String {
         newest - status.commit,
         status.snapshot
     );
-    if let Some((here, all)) = status.receiving {
-        row += &format!("  takes a snapshot: {} %", 100 * here / all.max(1));
+    if let Some((received, all)) = status.receiving {
+        row += &format!("  takes a snapshot: {} %", 100 * received / all.max(1));
     }
     row
 }
@@ -127,7 +127,7 @@ mod tests {
         (id, Some(status))
     }
 
-    /// Returns the lines after the head, with single spaces.
+    /// Returns the lines after the header, with single spaces.
     fn rows(table: &Table) -> Vec<String> {
         let text = table.text(|id| (id < 3).then_some(70), 5, "");
         assert!(text.lines().all(|it| it.len() < 80), "{text}");
@@ -160,7 +160,7 @@ mod tests {
     fn the_table_tells_when_the_cluster_depends_on_one_server() {
         let rows = |state| {
             rows(&Table {
-                witness: Some((3, Some(Stored::Position { term: 7, index: 9 }))),
+                witness: Some((3, Some(WitnessRecord::Position { term: 7, index: 9 }))),
                 state: Some(state),
                 ..Table::default()
             })

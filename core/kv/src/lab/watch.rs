@@ -1,6 +1,6 @@
 //! A cluster in the browser: the visualizer shows what the nodes do, and its buttons act on them.
 //!
-//! The page is served on 127.0.0.1 only. Its address contains a token, so that no other website can reach the nodes.
+//! The page is served on 127.0.0.1 only. Its URL contains a token, so that no other website can control the nodes.
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
@@ -20,9 +20,9 @@ pub use site::{Act, Verb};
 
 use site::Site;
 
-/// Serves the page from now on. Returns its address, and the buttons that are pressed there.
+/// Starts serving the page. Returns its URL, and a receiver for the actions of its buttons.
 ///
-/// If the visualizer is not built yet, this does that first.
+/// Builds the visualizer first if it is missing.
 pub async fn serve(feed: Arc<Feed>) -> Result<(String, Receiver<Act>), Failure> {
     let cannot = |error| Failure::failed(format!("cannot serve the visualizer: {error}"));
     let html = page::read_or_build().await?;

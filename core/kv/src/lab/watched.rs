@@ -1,4 +1,4 @@
-//! `raftbare-kv watch`: the processes of any service, behind the page of `cluster --watch`.
+//! `watch`: runs the processes of any service, and shows them on the page of `cluster --watch`.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,11 +20,11 @@ use crate::util::failure::Failure;
 use crate::util::output::print_line;
 use crate::util::signals::StopSignals;
 
-/// Starts a program once for each node, and shows the nodes until a signal comes.
+/// Starts `program` once per node, and shows the nodes until a signal arrives.
 pub async fn run(count: u64, program: Vec<String>) -> Result<(), Failure> {
     if count > 1 && !program.iter().any(|it| it.contains("{id}")) {
         return Err(Failure::usage(
-            "all nodes would have the same arguments: write {id} where the number of a node belongs",
+            "all nodes would have the same arguments: write {id} where the node ID belongs",
         ));
     }
     let feed = Arc::new(Feed::default());
@@ -47,7 +47,7 @@ pub async fn run(count: u64, program: Vec<String>) -> Result<(), Failure> {
     print_line(format_args!(
         "The lines that you type go to the first node that runs. Ctrl-C stops all. In the browser:\n  {address}"
     ))?;
-    let mut typed = typed_lines();
+    let mut typed = stdin_lines();
     loop {
         tokio::select! {
             Some(Act { act, node: id }) = pressed.recv() => {
@@ -58,7 +58,7 @@ pub async fn run(count: u64, program: Vec<String>) -> Result<(), Failure> {
             Some(line) = typed.recv() => {
                 let mut inputs = nodes.values_mut().filter_map(|it| it.child.as_mut()?.stdin.as_mut());
                 if let Some(input) = inputs.next() {
-                    // Not every program reads its input.
+                    // The application may never read its standard input.
                     let _ = timeout(Duration::from_secs(1), input.write_all(line.as_bytes())).await;
                 }
             }
@@ -77,7 +77,7 @@ pub async fn run(count: u64, program: Vec<String>) -> Result<(), Failure> {
     }
 }
 
-fn typed_lines() -> Receiver<String> {
+fn stdin_lines() -> Receiver<String> {
     let (sender, lines) = channel(1);
     std::thread::spawn(move || {
         io::stdin()
@@ -105,7 +105,7 @@ impl Node {
             .args(arguments)
             .env(WATCH_PORT, listener.local_addr()?.port().to_string());
         command.stdin(Stdio::piped()).kill_on_drop(true);
-        // Ctrl-C is for this process alone: it ends the others.
+        // Only this process must receive Ctrl-C, so that it can stop the children itself.
         #[cfg(unix)]
         command.process_group(0);
         let is_cut = state::Sender::new(false);
@@ -127,7 +127,7 @@ impl Node {
             }
             (Verb::Start, None) => self.child = Some(self.command.spawn()?),
             (Verb::Kill | Verb::Stop, Some(child)) => {
-                // `wait` closes the input of the program, at which many stop in good order.
+                // `wait` closes the child's standard input, which many applications treat as a request to shut down.
                 if verb == Verb::Kill
                     || timeout(Duration::from_secs(2), child.wait()).await.is_err()
                 {
@@ -140,7 +140,7 @@ impl Node {
         Ok(())
     }
 
-    /// Returns the status of a process that has exited. One that was killed can be started again.
+    /// Returns the status if the process has exited on its own. A process that a signal killed can be restarted.
     fn ended(&mut self) -> Option<ExitStatus> {
         let status = self.child.as_mut()?.try_wait().ok()??;
         self.child = None;
@@ -148,7 +148,7 @@ impl Node {
     }
 }
 
-/// Reads the recording of each process of a node, and sends it whether it is cut off.
+/// Reads the recording of each incarnation of a node, and tells the node whether it is partitioned.
 async fn follow(
     id: u64,
     listener: TcpListener,

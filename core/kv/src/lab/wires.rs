@@ -1,4 +1,4 @@
-//! Wires between the nodes of a cluster on this machine. They can be cut, each direction for itself.
+//! TCP proxies ("wires") between the nodes of a local cluster. Each direction can be partitioned separately.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -11,18 +11,19 @@ use tokio::sync::watch::{Receiver, Sender, channel};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Wire {
     Open,
-    /// Connections break, and no new one comes about.
+    /// Existing connections are closed, and new connections are refused.
     Cut,
-    /// Bytes arrive when the wire is open again.
+    /// Bytes are held back until the wire is open again.
     Stalled,
 }
 
-/// The wires by their ends: from, to.
+/// The proxies, keyed by the node IDs of source and destination.
+#[doc(alias = "proxy")]
 #[derive(Debug, Default)]
 pub struct Wires(BTreeMap<(u64, u64), Sender<Wire>>);
 
 impl Wires {
-    /// Lays a wire, from this node to that one, which listens at `target`. Bytes that come in at `port` go there.
+    /// Starts a proxy for the node IDs `ends` (source, destination), which forwards connections from `port` to `target`.
     pub async fn lay(&mut self, ends: (u64, u64), port: u16, target: String) -> io::Result<()> {
         let listener = TcpListener::bind(("127.0.0.1", port)).await?;
         let (sender, wire) = channel(Wire::Open);
@@ -37,7 +38,7 @@ impl Wires {
         Ok(())
     }
 
-    /// Passes a connection on to `target`, by the wire with these ends. A new wire is open.
+    /// Forwards an accepted connection to `target` through the wire for `ends`. A new wire starts open.
     pub fn carry(&mut self, ends: (u64, u64), near: TcpStream, target: String) {
         let wire = self
             .0
@@ -48,7 +49,7 @@ impl Wires {
         }
     }
 
-    /// Sets all wires for which this holds.
+    /// Sets the state of every wire whose source and destination satisfy `is_meant`.
     pub fn set(&self, to: Wire, is_meant: impl Fn(u64, u64) -> bool) {
         for (&(from, end), wire) in &self.0 {
             if is_meant(from, end) {
@@ -62,7 +63,7 @@ async fn forward(mut near: TcpStream, target: String, wire: Receiver<Wire>) {
     let Ok(mut far) = TcpStream::connect(target).await else {
         return;
     };
-    // The sender has decided already when its bytes leave.
+    // The sender has already batched its bytes, so Nagle's algorithm would only add delay.
     let _ = (near.set_nodelay(true), far.set_nodelay(true));
     let (near_reader, near_writer) = near.split();
     let (far_reader, far_writer) = far.split();

@@ -1,4 +1,4 @@
-//! [`Findings`]: the problems of a server, and the recent changes of the leader.
+//! [`Findings`]: a server's diagnostics, which `status` prints.
 
 use std::fmt;
 
@@ -8,13 +8,15 @@ use serde::{Deserialize, Serialize};
 use crate::protocol::witnesses::Witnesses;
 use crate::util::failure::explain;
 
-/// Ends the frame of a status. Versions up to 0.1.3 neither send nor read it.
+/// A server's problems and recent leader changes. They end the frame of a status response; versions up to 0.1.3 neither send
+/// nor read them.
+#[doc(alias = "Diagnostics")]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Findings {
     pub witnesses: Witnesses,
-    /// The other problems, each with its remedy.
+    /// The problems that do not concern a witness, each with its remedy.
     pub problems: Vec<String>,
-    /// The term and the sentence of each change, oldest first.
+    /// The term and the explanation of each recent leader change, oldest first.
     pub leader_changes: Vec<(u64, String)>,
 }
 
@@ -32,7 +34,7 @@ impl Findings {
     }
 }
 
-/// Indented lines, each after a line break. Of the changes, it shows the last three.
+/// Writes indented lines, each preceded by a line break. Only the last three leader changes are shown.
 impl fmt::Display for Findings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.witnesses.fmt(f)?;

@@ -1,4 +1,4 @@
-//! The frames of [`raftbare_server::internal`], with the limit of this server.
+//! Framing and the client side of the handshake, with this server's limit on the frame size.
 
 use std::{fmt, io};
 
@@ -13,9 +13,9 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use crate::protocol::{Hello, Welcome, encode};
 pub use raftbare_server::internal::stream::PATIENCE;
 
-/// The longest frame. Clients of this program send no longer ones.
+/// The maximum frame size. This crate's client never exceeds it.
 const MAX_FRAME: usize = 1 << 17;
-/// The version in the greeting of a node. From 2 on, the greeting of the service follows.
+/// The protocol version in a peer's handshake. From version 2 on, the service's own handshake follows it.
 pub const VERSION: u8 = 2;
 
 /// Writes a frame: the length and the CRC-32 of the bytes, little-endian, then the bytes.
@@ -23,12 +23,12 @@ pub async fn write_frame(to: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> io
     frames::write_frame(to, bytes, MAX_FRAME).await
 }
 
-/// Reads a frame. After an error nothing more can be read: where the next one begins is not known.
+/// Reads a frame. After an error the stream is unusable, because the next frame boundary is unknown.
 pub async fn read_frame(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>> {
     frames::read_frame(from, MAX_FRAME).await
 }
 
-/// Writes a value in postcard's form, as a frame.
+/// Encodes a value with postcard, and writes it as one frame.
 pub async fn write_value(
     to: &mut (impl AsyncWrite + Unpin),
     value: &impl Serialize,
@@ -41,29 +41,29 @@ pub async fn read_value<T: DeserializeOwned>(from: &mut (impl AsyncRead + Unpin)
     frames::read_value(from, MAX_FRAME).await
 }
 
-/// The error of [`connect`] at the address of a witness.
+/// [`connect`] has reached a witness instead of a server.
 #[derive(Debug)]
-pub(crate) struct IsWitness;
+pub(crate) struct WitnessAddressError;
 
-impl fmt::Display for IsWitness {
+impl fmt::Display for WitnessAddressError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("this is a witness, which has no data: name the servers in --peers")
     }
 }
 
-impl std::error::Error for IsWitness {}
+impl std::error::Error for WitnessAddressError {}
 
-/// Connects, and says who is there.
+/// Connects to a server, and performs the handshake.
 pub async fn connect(address: &str, hello: &Hello) -> io::Result<Stream> {
-    let (stream, answer) = links::connect(address, &encode(hello), None).await?;
-    if is_from_witness(&answer) {
-        return Err(io::Error::other(IsWitness));
+    let (stream, response) = links::connect(address, &encode(hello), None).await?;
+    if is_from_witness(&response) {
+        return Err(io::Error::other(WitnessAddressError));
     }
-    check(&answer).map_err(io::Error::other)?;
+    check_welcome(&response).map_err(io::Error::other)?;
     Ok(stream)
 }
 
-/// Returns a greeting, and the version of the program that has sent it. Version 0.1.0 sends none, and reads none.
+/// Decodes a [`Hello`] and the sender's protocol version. Release 0.1.0 neither sends nor reads a version; it counts as 0.
 pub fn read_hello(bytes: &[u8]) -> io::Result<(Hello, u8)> {
     let read = postcard::take_from_bytes(bytes);
     let (hello, rest) = read.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
@@ -80,11 +80,11 @@ pub(crate) async fn refuse<M: StateMachine + Send>(
     write_value(&mut incoming.stream, &Welcome::Err(reason)).await
 }
 
-/// Checks a [`Welcome`].
-pub(crate) fn check(answer: &[u8]) -> Result<(), String> {
-    match postcard::take_from_bytes::<Welcome>(answer) {
+/// Decodes a [`Welcome`], and fails if the connection was refused.
+pub(crate) fn check_welcome(response: &[u8]) -> Result<(), String> {
+    match postcard::take_from_bytes::<Welcome>(response) {
         Ok((welcome, [])) => welcome,
-        // The welcome of a node of `raftbare-server` begins in the same way, and is longer.
+        // The handshake response of another `raftbare-server` service has the same prefix, but is longer.
         _ => Err("the other end is not a key-value server: check the address and its port".into()),
     }
 }

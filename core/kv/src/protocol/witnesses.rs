@@ -22,36 +22,42 @@ pub struct Witnesses {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Witness {
     pub id: u64,
-    /// Its device or address.
+    /// The witness's endpoint: a serial device or `HOST:PORT`.
     pub place: String,
-    /// Number of records that the flash of a board can still take.
+    /// How many more records the flash of a board can store.
     pub writes_left: Option<u64>,
     pub state: State,
 }
 
+/// The part that a witness currently plays.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum State {
-    /// The server knows of no problem. Only the leader knows more.
+    /// This follower knows of no problem. Only the leader has more detail.
     Votes,
-    /// The servers commit without it.
+    /// The servers form a quorum without the witness.
     Rests,
-    /// The leader commits with it, so no other server can take over.
+    /// The leader needs the witness for its quorum, so no other server can take over.
     StandsIn,
-    /// It knows of writes that only this absent server has.
+    /// The witness has acknowledged writes that only this unavailable server stores.
     WaitsFor(u64),
-    /// It does not answer, or is not the expected one.
+    /// The witness is unreachable, or is not the expected witness.
     Unusable,
+    /// `--witness` names the witness, but it is not a member yet.
     NotAdded,
 }
 
 impl Witnesses {
-    /// Returns the report of a server. `named` is the value of its `--witness`.
-    pub(crate) fn of(status: &Status, named: Option<&(u64, String)>, has_new_format: bool) -> Self {
+    /// Builds a server's report. `configured` is the value of its `--witness` flag.
+    pub(crate) fn of(
+        status: &Status,
+        configured: Option<&(u64, String)>,
+        has_new_format: bool,
+    ) -> Self {
         let members = status.members.iter().filter(|it| it.is_witness);
         let mut all: Vec<_> = members.map(|it| Witness::of(it, status)).collect();
-        if let Some((id, place)) = named
+        if let Some((id, place)) = configured
             .cloned()
-            .filter(|named| all.iter().all(|it| it.id != named.0))
+            .filter(|configured| all.iter().all(|it| it.id != configured.0))
         {
             all.push(Witness {
                 id,
@@ -66,7 +72,7 @@ impl Witnesses {
                 Problem::WitnessInUse { .. }
                     | Problem::WitnessAhead { .. }
                     | Problem::WitnessWaits { .. }
-            ) || all.iter().any(|it| disables(*problem, it.id))
+            ) || all.iter().any(|it| makes_unusable(*problem, it.id))
         };
         let mut problems: Vec<_> = status
             .problems
@@ -75,7 +81,7 @@ impl Witnesses {
             .filter(concerns)
             .map(explain)
             .collect();
-        if named.is_some() && !has_new_format {
+        if configured.is_some() && !has_new_format {
             problems.push(NEEDS_NEW_FORMAT.into());
         }
         Self { all, problems }
@@ -92,7 +98,13 @@ impl Witness {
             _ => None,
         };
         let state = match status.problems.iter().find_map(state_of) {
-            _ if status.problems.iter().any(|it| disables(*it, member.id)) => State::Unusable,
+            _ if status
+                .problems
+                .iter()
+                .any(|it| makes_unusable(*it, member.id)) =>
+            {
+                State::Unusable
+            }
             Some(state) => state,
             None if status.role == Role::Leader => State::Rests,
             None => State::Votes,
@@ -106,8 +118,8 @@ impl Witness {
     }
 }
 
-/// Returns whether this problem keeps a server from using the witness with this number.
-fn disables(problem: Problem, id: u64) -> bool {
+/// Returns whether `problem` prevents a server from using witness `id`.
+fn makes_unusable(problem: Problem, id: u64) -> bool {
     match problem {
         Problem::Unreachable { node }
         | Problem::RefusedBy { node }
@@ -132,7 +144,7 @@ impl fmt::Display for State {
     }
 }
 
-/// Indented lines, each after a line break.
+/// Writes indented lines, each preceded by a line break.
 impl fmt::Display for Witnesses {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for Witness {

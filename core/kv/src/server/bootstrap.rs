@@ -1,4 +1,4 @@
-//! The beginning of a cluster: one node creates it, and the leader lists the stores of all members in the roster.
+//! Bootstrap: one node creates the cluster, and the leader then registers each member's store ID in the membership.
 
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -11,36 +11,39 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 use crate::client::inspect;
-use crate::handlers::leader::is_settled;
-use crate::protocol::{About, Status};
+use crate::handlers::leader::is_ready_leader;
+use crate::protocol::{NodeInfo, Status};
 
-/// The first voters of this node's cluster, if it knows them. They tell clusters apart that have no identity yet.
+/// The initial voters of this node's cluster, once they are known. They distinguish clusters that have no cluster ID yet.
 #[derive(Debug, Default)]
-pub(crate) struct Founders(OnceLock<Vec<u64>>);
+pub(crate) struct InitialVoters(OnceLock<Vec<u64>>);
 
-impl Founders {
+impl InitialVoters {
     pub(crate) fn get(&self) -> Option<&Vec<u64>> {
         self.0.get()
     }
 
-    /// Creates a cluster of these voters, if there are any and the log is empty. Then reads the founders from the log.
+    /// Bootstraps a cluster of `voters`, if there are any and the log is empty. Then reads the initial voters from the log.
     ///
-    /// `is_alone`: this node is the only voter, so the service creates the cluster, after it has listened.
-    pub(crate) fn begin<M: StateMachine>(
+    /// With `is_single_voter`, the service bootstraps instead, after it has waited for an existing cluster to contact this
+    /// node.
+    pub(crate) fn bootstrap<M: StateMachine>(
         &self,
         inside: &mut Inside<'_, M>,
         voters: &[u64],
-        is_alone: bool,
+        is_single_voter: bool,
     ) {
         let node = inside.engine.replica().node();
-        if is_alone && node.config().voters.is_empty() {
-            info!("the store is empty: this node founds a cluster, unless another one lists it");
+        if is_single_voter && node.config().voters.is_empty() {
+            info!(
+                "the store is empty: bootstrapping a cluster, unless an existing cluster has this node as a member"
+            );
             self.0.get_or_init(|| vec![node.id().get()]);
         } else if inside
             .engine
             .found(&voters.iter().copied().map(NodeId::new).collect::<Vec<_>>())
         {
-            info!(?voters, "the store is empty: this node founds a cluster");
+            info!(?voters, "the store is empty: bootstrapping a cluster");
         }
         let log = inside.engine.replica().node().log();
         if let Some((_, first)) = log.get_position_and_config(LogIndex::new(1)) {
@@ -49,19 +52,19 @@ impl Founders {
         }
     }
 
-    /// Refuses a node with other founders. A new node belongs to the first cluster that calls it as a founder.
+    /// Refuses a peer with different initial voters. A new node adopts the first set of initial voters that includes it.
     pub(crate) fn check(
         &self,
         (from, to): (u64, u64),
-        others: &[u64],
+        peer_voters: &[u64],
         is_new: bool,
     ) -> Result<(), String> {
-        if is_new && others.contains(&to) {
-            self.0.get_or_init(|| others.to_vec());
+        if is_new && peer_voters.contains(&to) {
+            self.0.get_or_init(|| peer_voters.to_vec());
         }
         match self.get() {
-            Some(own) if own != others => Err(format!(
-                "node {from} belongs to another cluster than node {to}: one was created with {others:?}, the other with {own:?}. \
+            Some(own) if own != peer_voters => Err(format!(
+                "node {from} belongs to another cluster than node {to}: one was created with {peer_voters:?}, the other with {own:?}. \
                  Check --peers, and whether a node with --create-cluster has started without its volume. `status` shows \
                  both clusters: until you know which has your data, delete no data directory"
             )),
@@ -70,43 +73,44 @@ impl Founders {
     }
 }
 
-/// Lists the members in the roster whenever this node leads, and returns when all are there.
+/// Registers members in the replicated membership while this node is the leader. Returns once all are registered.
 ///
-/// The first row ends the format of versions up to 0.1.3, so it waits until all members run a later one.
-pub(crate) async fn list_members<M: StateMachine + Send>(
+/// The first registration ends the format of versions up to 0.1.3, so it waits until all members run a later version.
+pub(crate) async fn register_members<M: StateMachine + Send>(
     node: &Access<M>,
-    (own_id, own): (u64, About),
+    (own_id, own): (u64, NodeInfo),
 ) {
-    let (mut logged, mut rounds) = (String::new(), 0);
-    while let Some(Some(ids)) = node.visit(|it| unlisted(&it)).await {
-        let mut rows = Vec::new();
+    let (mut logged, mut failed_rounds) = (String::new(), 0);
+    while let Some(Some(ids)) = node.visit(|it| unregistered(&it)).await {
+        let mut members = Vec::new();
         for &id in &ids {
-            match row(node, id, (id == own_id).then_some(own)).await {
-                Ok(row) => rows.push(row),
+            match describe_member(node, id, (id == own_id).then_some(own)).await {
+                Ok(member) => members.push(member),
                 Err(_) if node.has_roster() => {}
                 Err(reason) => {
-                    // The first nodes usually start some seconds apart.
-                    rounds += 1;
-                    if rounds > 25 && reason != logged {
+                    // The initial nodes usually start a few seconds apart, so do not warn at once.
+                    failed_rounds += 1;
+                    if failed_rounds > 25 && reason != logged {
                         warn!(
                             "the cluster keeps the format of version 0.1.3, and cannot recognise a wrong store or add a witness: {reason}"
                         );
                         logged = reason;
                     }
-                    rows.clear();
+                    members.clear();
                     break;
                 }
             }
         }
-        if !rows.is_empty() {
-            node.visit(move |mut it| list(&mut it, &ids, rows)).await;
+        if !members.is_empty() {
+            node.visit(move |mut it| register(&mut it, &ids, members))
+                .await;
         }
         sleep(Duration::from_millis(200)).await;
     }
 }
 
-/// Returns the members that this node must list now. `None`: the roster has all.
-fn unlisted<M: StateMachine>(inside: &Inside<'_, M>) -> Option<Vec<u64>> {
+/// Returns the members that this node must register now, or `None` if all are registered.
+fn unregistered<M: StateMachine>(inside: &Inside<'_, M>) -> Option<Vec<u64>> {
     let roster = inside.engine.replicated().roster();
     let members = inside
         .engine
@@ -118,50 +122,55 @@ fn unlisted<M: StateMachine>(inside: &Inside<'_, M>) -> Option<Vec<u64>> {
     let ids: Vec<_> = members.filter(|id| roster.get(*id).is_none()).collect();
     match ids.is_empty() && roster.cluster().is_some() {
         true => None,
-        false if is_settled(inside) => Some(ids),
+        false if is_ready_leader(inside) => Some(ids),
         false => Some(Vec::new()),
     }
 }
 
-async fn row<M: StateMachine + Send>(
+/// Builds the membership entry of node `id`, or says why it cannot be registered yet. `own` is set if `id` is this node.
+async fn describe_member<M: StateMachine + Send>(
     node: &Access<M>,
     id: u64,
-    own: Option<About>,
+    own: Option<NodeInfo>,
 ) -> Result<Member, String> {
     let address = node.address(id).unwrap_or_default();
-    let about = match own {
+    let info = match own {
         Some(own) => own,
         None => match inspect(&address).await {
-            Ok((status, about)) if status.id == id && is_follower(node, &status) => {
-                about.ok_or(format!("node {id} runs an old version"))?
+            Ok((status, info)) if status.id == id && has_same_leader(node, &status) => {
+                info.ok_or(format!("node {id} runs an old version"))?
             }
             _ => return Err(format!("node {id} does not answer")),
         },
     };
-    match about.keeps_old_format && !node.has_roster() {
+    match info.keeps_old_format && !node.has_roster() {
         true => Err(format!(
             "node {id} runs with --keep-old-format or --store redb"
         )),
         false => Ok(Member {
             id,
             address,
-            store: about.store,
+            store: info.store_id,
             standing: Standing::Member,
         }),
     }
 }
 
-fn is_follower<M: StateMachine + Send>(node: &Access<M>, other: &Status) -> bool {
+fn has_same_leader<M: StateMachine + Send>(node: &Access<M>, other: &Status) -> bool {
     let own = node.status().borrow();
     (other.term, other.leader) == (own.term, own.leader)
 }
 
-fn list<M: StateMachine>(inside: &mut Inside<'_, M>, asked: &[u64], rows: Vec<Member>) {
-    // A node of an old version can have been added meanwhile.
-    if unlisted(inside).as_deref() == Some(asked) {
-        info!(members = ?asked, "lists the stores of the members");
-        for row in rows {
-            inside.engine.list(row, inside.now_ms);
+fn register<M: StateMachine>(
+    inside: &mut Inside<'_, M>,
+    expected_ids: &[u64],
+    members: Vec<Member>,
+) {
+    // A node with an old version may have been added in the meantime.
+    if unregistered(inside).as_deref() == Some(expected_ids) {
+        info!(members = ?expected_ids, "registering the members' store IDs");
+        for member in members {
+            inside.engine.list(member, inside.now_ms);
         }
     }
 }

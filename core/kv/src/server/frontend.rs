@@ -1,4 +1,4 @@
-//! [`Front`]: the greetings and the clients of a node. Everything behind them is the service.
+//! [`Frontend`]: performs the handshake on each incoming connection, serves clients, and hands peers to the service.
 
 use std::io;
 use std::sync::Arc;
@@ -13,36 +13,37 @@ use crate::handlers::leader::not_leader;
 use crate::protocol::findings::Findings;
 use crate::protocol::transport::{self, VERSION, read_hello, read_value, refuse, write_value};
 use crate::protocol::witnesses::{NEEDS_NEW_FORMAT, Witnesses};
-use crate::protocol::{About, Answer, Hello, Request, Welcome, encode};
-use crate::server::bootstrap::Founders;
+use crate::protocol::{Answer, Hello, NodeInfo, Request, Welcome, encode};
+use crate::server::bootstrap::InitialVoters;
 use crate::util::failure;
 use crate::v1::Machine;
 use crate::{handlers, v1};
 
-/// A connection without a request for this time is closed. A client that is still there connects again.
-const IDLE: Duration = Duration::from_secs(60);
+/// A client connection that is idle for this time is closed. The client reconnects when it needs to.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The beginning of a node's greeting: who calls whom, the version, and the founders. The greeting of the service follows.
-type Prefix = (Hello, u8, Option<Vec<u64>>);
+/// The start of a peer's handshake: both node IDs, the protocol version, and the initial voters. The service's handshake
+/// follows.
+type HandshakePrefix = (Hello, u8, Option<Vec<u64>>);
 
-/// This node, as it greets others.
+/// This node's side of the handshake with its peers.
 #[derive(Debug)]
-pub(crate) struct Caller {
+pub(crate) struct Handshake {
     pub(crate) id: u64,
-    pub(crate) founders: Founders,
+    pub(crate) initial_voters: InitialVoters,
 }
 
-impl Dialect for Caller {
+impl Dialect for Handshake {
     fn prefix(&self, to: u64) -> Vec<u8> {
-        encode::<Prefix>(&(
+        encode::<HandshakePrefix>(&(
             Hello::Node { from: self.id, to },
             VERSION,
-            self.founders.get().cloned(),
+            self.initial_voters.get().cloned(),
         ))
     }
 
-    fn check(&self, answer: &[u8]) -> Result<(), String> {
-        transport::check(answer)
+    fn check(&self, response: &[u8]) -> Result<(), String> {
+        transport::check_welcome(response)
     }
 
     fn explain(&self, problem: Problem) -> String {
@@ -50,34 +51,37 @@ impl Dialect for Caller {
     }
 }
 
+/// The state that all incoming connections of a node share.
 #[derive(Debug)]
-pub(crate) struct Front {
+pub(crate) struct Frontend {
     pub(crate) node: Access<Machine>,
-    pub(crate) about: About,
-    caller: Arc<Caller>,
+    /// This node's identities. `cluster_id` is always `None` here; each status response fills it in.
+    pub(crate) info: NodeInfo,
+    handshake: Arc<Handshake>,
+    /// Caches that the cluster has the format of version 0.1.4. It never goes back to `false`.
     has_new_format: AtomicBool,
     /// The value of `--witness`.
     witness: Option<(u64, String)>,
 }
 
-impl Front {
+impl Frontend {
     pub(crate) fn new(
         node: Access<Machine>,
-        caller: Arc<Caller>,
+        handshake: Arc<Handshake>,
         keeps_old_format: bool,
         witness: Option<(u64, String)>,
     ) -> Self {
-        let (store, run) = node.identities();
-        let about = About {
-            store,
-            run,
-            cluster: None,
+        let (store_id, incarnation) = node.identities();
+        let info = NodeInfo {
+            store_id,
+            incarnation,
+            cluster_id: None,
             keeps_old_format,
         };
         Self {
             node,
-            about,
-            caller,
+            info,
+            handshake,
             has_new_format: false.into(),
             witness,
         }
@@ -97,25 +101,26 @@ impl Front {
                 true if self.has_new_format().await => {
                     Box::pin(self.node.serve(incoming, &hello)).await
                 }
-                // It tries again.
+                // The service's client needs the new format. It retries when the connection closes.
                 true => Ok(()),
                 false => self.serve_client(incoming).await,
             };
         };
-        let new = postcard::take_from_bytes::<Prefix>(&hello).ok();
-        let founders = new.as_ref().and_then(|(it, _)| it.2.as_deref());
-        match (self.welcome(from, to, founders), new) {
+        let decoded = postcard::take_from_bytes::<HandshakePrefix>(&hello).ok();
+        let initial_voters = decoded.as_ref().and_then(|(it, _)| it.2.as_deref());
+        match (self.admit_peer(from, to, initial_voters), decoded) {
             (Ok(()), Some((_, hello))) => Box::pin(self.node.serve(incoming, hello)).await,
             (Ok(()), None) => v1::serve_node(&self.node, incoming, from).await,
-            (Err(reason), new) => {
-                self.node.observe(new.map_or(&[], |it| it.1));
+            (Err(reason), decoded) => {
+                self.node.observe(decoded.map_or(&[], |it| it.1));
                 refuse(&self.node, incoming, reason).await
             }
         }
     }
 
-    fn welcome(&self, from: u64, to: u64, founders: Option<&[u64]>) -> Welcome {
-        let id = self.caller.id;
+    /// Refuses a peer that has dialled the wrong node, is unknown, or belongs to another cluster.
+    fn admit_peer(&self, from: u64, to: u64, initial_voters: Option<&[u64]>) -> Welcome {
+        let id = self.handshake.id;
         if to != id {
             return Err(format!(
                 "this is node {id}, not node {to}: the addresses in --peers are mixed up"
@@ -127,16 +132,16 @@ impl Front {
             ));
         }
         let is_new = self.node.status().borrow().term == 0;
-        founders.map_or(Ok(()), |it| {
-            self.caller.founders.check((from, to), it, is_new)
+        initial_voters.map_or(Ok(()), |it| {
+            self.handshake.initial_voters.check((from, to), it, is_new)
         })
     }
 
-    /// Serves a witness that joins. Its row in the roster would end the old format, so it must wait for the new one.
+    /// Serves a joining witness. Its membership entry would end the old format, so it must wait for the new format.
     async fn serve_witness(&self, incoming: Incoming, hello: &[u8]) -> io::Result<()> {
         if !self.has_new_format().await {
             self.node.log_refusal(&incoming, NEEDS_NEW_FORMAT);
-            // Its first greeting is harmless, and the answer tells it that the cluster is not ready.
+            // The witness's first handshake is harmless, and the response tells it that the cluster is not ready.
             if Access::<Machine>::is_joining(hello) {
                 return Ok(());
             }
@@ -145,8 +150,8 @@ impl Front {
     }
 
     async fn serve_client(&self, incoming: Incoming) -> io::Result<()> {
-        let Some(_place) = self.node.place() else {
-            let id = self.caller.id;
+        let Some(_permit) = self.node.place() else {
+            let id = self.handshake.id;
             let reason = format!(
                 "node {id} has no room for more clients: close some, or let it open more files (`ulimit -n`)"
             );
@@ -155,52 +160,52 @@ impl Front {
         let mut stream = incoming.stream;
         write_value(&mut stream, &Welcome::Ok(())).await?;
         loop {
-            let mut answer = self
-                .answer(timeout(IDLE, read_value(&mut stream)).await??)
+            let mut response = self
+                .dispatch(timeout(IDLE_TIMEOUT, read_value(&mut stream)).await??)
                 .await;
-            if let Answer::NotLeader(Some(leader)) = &mut answer {
+            if let Answer::NotLeader(Some(leader)) = &mut response {
                 leader.address = self.node.address(leader.id);
             }
-            if let Answer::Status(_) = answer {
-                let about = About {
-                    cluster: self.cluster().await,
-                    ..self.about
+            if let Answer::Status(_) = response {
+                let info = NodeInfo {
+                    cluster_id: self.cluster_id().await,
+                    ..self.info
                 };
                 let status = self.node.status().borrow().clone();
                 let witnesses =
-                    Witnesses::of(&status, self.witness.as_ref(), about.cluster.is_some());
+                    Witnesses::of(&status, self.witness.as_ref(), info.cluster_id.is_some());
                 let findings = Findings::of(&status, witnesses);
-                write_value(&mut stream, &(answer, about, findings)).await?;
+                write_value(&mut stream, &(response, info, findings)).await?;
             } else {
-                write_value(&mut stream, &answer).await?;
+                write_value(&mut stream, &response).await?;
             }
         }
     }
 
-    async fn answer(&self, request: Request) -> Answer {
+    async fn dispatch(&self, request: Request) -> Answer {
         let (role, leader) = {
             let status = self.node.status().borrow();
             (status.role, status.leader)
         };
         let is_status = matches!(request, Request::Status);
-        // The service could pass a request on, but the direct way is faster from the second one on.
+        // The service could forward the request, but a redirect makes all later requests faster.
         if role != Role::Leader && !is_status {
             return not_leader(leader);
         }
         match is_status || self.has_new_format().await {
-            true => handlers::answer(&self.node, request).await,
-            false => Box::pin(v1::answer(&self.node, request)).await,
+            true => handlers::handle(&self.node, request).await,
+            false => Box::pin(v1::handle(&self.node, request)).await,
         }
     }
 
     async fn has_new_format(&self) -> bool {
-        if !self.has_new_format.load(Relaxed) && self.cluster().await.is_some() {
+        if !self.has_new_format.load(Relaxed) && self.cluster_id().await.is_some() {
             self.has_new_format.store(true, Relaxed);
         }
         self.has_new_format.load(Relaxed)
     }
 
-    async fn cluster(&self) -> Option<u64> {
+    async fn cluster_id(&self) -> Option<u64> {
         self.node
             .visit(|it| it.engine.replicated().roster().cluster())
             .await?

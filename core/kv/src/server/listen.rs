@@ -1,4 +1,4 @@
-//! The sockets of a node: see `raftbare_server::internal::listen`.
+//! The listening sockets of a node. Wraps the server crate's listener, so that errors name this binary's flags.
 
 use raftbare_server::internal::listen::{self, Settings};
 use tokio::net::TcpListener;
@@ -11,7 +11,7 @@ const SETTINGS: Settings = Settings {
     has_tls: false,
 };
 
-/// Opens the sockets of the node that others reach at `address`, or those at `chosen`, if it is given.
+/// Binds the sockets for the advertised `address`, or for `chosen` if it is given.
 pub async fn listen(address: &str, chosen: Option<&str>) -> Result<Vec<TcpListener>, Failure> {
     Ok(listen::listen(address, chosen, SETTINGS).await?)
 }

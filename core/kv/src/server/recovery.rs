@@ -1,10 +1,10 @@
-//! `recover`: goes on with one stopped server, after a majority or the newest writes are lost.
+//! `recover`: makes one stopped server the only member, after quorum loss or the loss of the newest writes.
 
 use std::path::PathBuf;
 
 use raftbare_server::custom::{self, Witnesses};
 
-use crate::server::open;
+use crate::server::open_store;
 use crate::store::Form;
 use crate::util::failure::Failure;
 
@@ -12,10 +12,11 @@ use crate::util::failure::Failure;
 pub struct Options {
     pub id: u64,
     pub dir: PathBuf,
-    /// All other members.
+    /// The node IDs of all other members.
     pub others: Vec<u64>,
-    /// The number of a witness, and its device or address.
+    /// The node ID of a witness, and its serial device or address.
     pub witness: Option<(u64, String)>,
+    /// Whether to recover without fencing the witness.
     pub is_witness_lost: bool,
 }
 
@@ -33,6 +34,6 @@ pub async fn run(options: Options) -> Result<(), Failure> {
         true => Witnesses::Lost,
         false => Witnesses::Dismiss(options.witness),
     };
-    let store = open(id, &options.dir, Form::Log, true)?;
+    let store = open_store(id, &options.dir, Form::Log, true)?;
     Ok(custom::recover(id, store, &options.others, witnesses).await?)
 }

@@ -11,12 +11,14 @@ use crate::util::signals::StopSignals;
 
 #[derive(Debug, Clone)]
 pub struct Options {
+    /// The advertised address, at which the servers reach the witness.
     pub address: String,
     pub dir: PathBuf,
-    /// The number of the witness, and the address of a server that adds it.
+    /// The witness's node ID, and the address of a server that adds it to the cluster.
     pub join: Option<(u64, String)>,
+    /// The address to bind, if it does not follow from `address`.
     pub listen: Option<String>,
-    /// Stop when standard input ends.
+    /// Whether to stop when standard input closes.
     pub stops_with_stdin: bool,
 }
 
@@ -33,9 +35,9 @@ pub async fn serve(options: Options) -> Result<(), Failure> {
     let run = async { Err(builder.start().await?.stopped().await.into()) };
     tokio::select! {
         result = run => result,
-        // It stores its record before each answer, so it can end at any time.
+        // A witness persists its record before each response, so it can stop at any time.
         () = signals.next_or_end_of_stdin(options.stops_with_stdin) => {
-            info!("a signal stops this witness");
+            info!("shutdown requested");
             Ok(())
         }
     }

@@ -1,10 +1,11 @@
-//! How a command ends when it does not end well.
+//! [`Failure`]: the error of a subcommand, with its exit code.
 
 use std::fmt;
 
 use raftbare_server::{Problem, Stop};
 
-/// Why, for people, and as an exit code for scripts.
+/// Why a subcommand failed: a message for the operator, and an exit code for scripts.
+#[doc(alias = "Error")]
 #[derive(Debug)]
 pub struct Failure {
     pub code: u8,
@@ -12,11 +13,11 @@ pub struct Failure {
 }
 
 impl Failure {
-    /// The reader of the output is gone, as after `| head -1`. The command ends early, and counts as successful.
+    /// Standard output was closed, as after `| head -1`. The command ends early, and counts as successful.
     pub const UNREAD: u8 = 0;
     /// The request could not be fulfilled.
     pub const FAILED: u8 = 1;
-    /// Wrong usage: also clap's code.
+    /// Invalid usage. clap exits with the same code.
     pub const USAGE: u8 = 2;
     /// The store cannot be used, or has failed.
     pub const STORE: u8 = 3;
@@ -56,7 +57,7 @@ impl fmt::Display for Failure {
 
 impl std::error::Error for Failure {}
 
-/// Returns the text of a problem, with the remedy that this program has.
+/// Describes a problem, with a remedy in terms of this binary's subcommands.
 pub(crate) fn explain(problem: Problem) -> String {
     match problem {
         Problem::NotJoined => "this node is not a member of a cluster: it waits for `add-node`, or for a node with --create-cluster".into(),

@@ -10,12 +10,12 @@ pub fn print_line(line: impl Display) -> Result<(), Failure> {
     print(format_args!("{line}\n"))
 }
 
-/// Writes this text to standard output, at once.
+/// Writes `text` to standard output, and flushes it.
 pub fn print(text: impl Display) -> Result<(), Failure> {
     let mut stdout = stdout().lock();
     let written = write!(stdout, "{text}").and_then(|()| stdout.flush());
     written.map_err(|error| match error.kind() {
-        ErrorKind::BrokenPipe => Failure::new(Failure::UNREAD, "nobody reads the output"),
+        ErrorKind::BrokenPipe => Failure::new(Failure::UNREAD, "standard output is closed"),
         _ => Failure::failed(format!("cannot write to standard output: {error}")),
     })
 }

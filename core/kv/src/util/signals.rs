@@ -6,8 +6,10 @@ use tokio::sync::oneshot;
 
 use crate::util::failure::Failure;
 
-/// Receives Ctrl-C and the signal that `kill` and service managers send, from the moment it is made. Until then they
-/// end the process at once, afterwards they never do: keep receiving, so that a second Ctrl-C has an effect.
+/// Receives Ctrl-C (`SIGINT`) and `SIGTERM`.
+///
+/// Once this value has been created, these signals no longer terminate the process. Keep calling [`next`](Self::next) during
+/// shutdown, so that a second Ctrl-C has an effect.
 #[derive(Debug)]
 pub struct StopSignals {
     #[cfg(unix)]
@@ -33,7 +35,7 @@ impl StopSignals {
             let interrupt = tokio::signal::windows::ctrl_c()?;
             Ok(Self { interrupt })
         };
-        let cannot = |error: io::Error| format!("cannot receive signals: {error}");
+        let cannot = |error: io::Error| format!("cannot install the signal handlers: {error}");
         signals().map_err(|error| Failure::failed(cannot(error)))
     }
 
@@ -48,7 +50,7 @@ impl StopSignals {
         let _ = self.interrupt.recv().await;
     }
 
-    /// Waits for the next signal, or with `also_by_stdin` for the end of standard input.
+    /// Waits for the next signal or, if `also_by_stdin` is set, for standard input to close.
     pub(crate) async fn next_or_end_of_stdin(&mut self, also_by_stdin: bool) {
         tokio::select! {
             () = self.next() => {}
@@ -59,7 +61,7 @@ impl StopSignals {
 
 async fn end_of_stdin() {
     let (ended, end) = oneshot::channel();
-    // A thread of its own: reading standard input cannot be given up.
+    // A read from standard input cannot be cancelled, so it needs a detached thread.
     thread::spawn(move || {
         let _ = io::copy(&mut io::stdin(), &mut io::sink());
         let _ = ended.send(());

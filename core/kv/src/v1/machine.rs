@@ -1,4 +1,4 @@
-//! [`Machine`]: the pairs, or the old state from which they will be taken.
+//! [`Machine`]: the state machine that servers run. It applies commands of both formats.
 
 use raftbare_server::{Context, StateMachine};
 use raftbare_service::driver::ReplicatedState as _;
@@ -6,15 +6,15 @@ use raftbare_service::engine::{LastWrite, Predecessor};
 use serde::{Deserialize, Serialize};
 
 use super::state::{MANY_SESSIONS, State};
-use crate::handlers::number_in_log;
+use crate::handlers::seq_in_log;
 use crate::pairs::{Outcome, Pairs, Write};
 use crate::protocol::encode;
 
-/// [`Pairs`], in a cluster that can still have the old format. Both have the same bytes.
+/// [`Pairs`], for a cluster that may still have the old format. A `Machine` encodes to the same bytes as its `Pairs`.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Machine {
     pairs: Pairs,
-    /// Empty once the cluster has the new format.
+    /// The state in the old format. It is empty once the cluster has the new format.
     #[serde(skip)]
     pub(super) old: State,
 }
@@ -25,7 +25,7 @@ impl StateMachine for Machine {
     const SERVICE_NAME: &str = Pairs::SERVICE_NAME;
 
     const PREDECESSOR: Option<Predecessor<Self>> = Some(Predecessor {
-        // The writes of a service also begin with 3, and are longer.
+        // The service's write entries also start with 3, but are longer than one byte.
         owns: |entry| matches!(entry, [0..=2, ..] | [3]),
         apply: |it, index, entry| it.old.apply(index, entry).map(drop),
         save: |it, bytes| it.old.save(bytes),
@@ -40,12 +40,13 @@ impl StateMachine for Machine {
 }
 
 impl Machine {
+    /// Moves the pairs out of the old state, and returns its sessions for the service to adopt.
     fn hand_over(&mut self) -> Vec<LastWrite> {
         let old = std::mem::take(&mut self.old);
         self.pairs = old.pairs;
         let sessions = old.sessions.into_iter().map(|(session, last)| LastWrite {
             session,
-            number: number_in_log(last.number),
+            number: seq_in_log(last.number),
             answer: encode(&last.outcome),
         });
         sessions.collect()
@@ -92,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_row_of_the_roster_ends_the_old_format() {
+    fn the_first_membership_entry_ends_the_old_format() {
         let mut state = Replicated::default();
         apply(&mut state, 1, &encode(&Command::Open));
         apply(&mut state, 2, &put(1, "first"));
@@ -117,7 +118,7 @@ mod tests {
         assert!(Replicated::<Pairs>::default().load(&new).is_ok());
         assert_eq!(state.machine().as_ref().0["key"], "before");
         assert_eq!(
-            [1, 2].map(|it| state.is_overtaken(1, number_in_log(it))),
+            [1, 2].map(|it| state.is_overtaken(1, seq_in_log(it))),
             [true, false]
         );
     }

@@ -1,4 +1,4 @@
-//! Nodes of old versions, and the addresses in their log.
+//! Peers that run old versions, and the addresses that the old log format stores.
 
 use std::io;
 use std::time::Duration;
@@ -27,20 +27,21 @@ pub(crate) async fn serve_node(
     node.serve_without_card(incoming, from).await
 }
 
-/// Passes on the addresses of added nodes, as long as the cluster has the old format.
+/// Feeds the addresses of added nodes to the transport, for as long as the cluster has the old format.
 pub(crate) async fn learn_addresses(node: &Access<Machine>) {
-    let mut addresses = node.visit(|it| in_log(&it)).await;
+    let mut addresses = node.visit(|it| addresses_in_log(&it)).await;
     while let Some(known) = addresses {
         known
             .into_iter()
             .for_each(|(id, address)| node.set_address(id, address));
         sleep(Duration::from_millis(100)).await;
-        addresses = node.visit(|it| in_state(&it)).await.flatten();
+        addresses = node.visit(|it| addresses_in_state(&it)).await.flatten();
     }
 }
 
-/// A node that has just started must find the others before it knows what is committed.
-fn in_log(inside: &Inside<'_, Machine>) -> Vec<(u64, String)> {
+/// Returns the addresses in the log, committed or not: a restarted node must reach its peers before it learns the commit
+/// index.
+fn addresses_in_log(inside: &Inside<'_, Machine>) -> Vec<(u64, String)> {
     let replica = inside.engine.replica();
     let entries = replica.node().log().entries().iter_with_positions();
     let payloads = entries.filter_map(|(position, _)| replica.payload(position));
@@ -53,7 +54,8 @@ fn in_log(inside: &Inside<'_, Machine>) -> Vec<(u64, String)> {
     addresses.collect()
 }
 
-fn in_state(inside: &Inside<'_, Machine>) -> Option<Vec<(u64, String)>> {
+/// Returns the applied addresses, or `None` once the cluster has the new format.
+fn addresses_in_state(inside: &Inside<'_, Machine>) -> Option<Vec<(u64, String)>> {
     let state = inside.engine.replicated();
     state.is_inherited().then(|| {
         state

@@ -1,4 +1,4 @@
-//! The requests that need old commands while the cluster has the old format.
+//! Request handlers that propose old-format commands, for a cluster that has not been upgraded yet.
 
 use raftbare::replica::Refusal;
 use raftbare::{LogPosition, NodeId};
@@ -8,13 +8,13 @@ use raftbare_server::custom::{Access, Inside};
 use super::machine::Machine;
 use super::state::{Command, State};
 use crate::handlers;
-use crate::handlers::leader::{self, is_settled, refused, repeat};
-use crate::handlers::membership::{Candidate, lacks};
+use crate::handlers::leader::{self, is_ready_leader, refused, retry};
+use crate::handlers::membership::{Candidate, catch_up_progress};
 use crate::pairs::Outcome;
 use crate::protocol::{Answer, MAX_COMMAND, Request, encode};
 
-/// Answers a request at the leader.
-pub(crate) async fn answer(node: &Access<Machine>, request: Request) -> Answer {
+/// Handles a request on the leader.
+pub(crate) async fn handle(node: &Access<Machine>, request: Request) -> Answer {
     let answer = match request {
         Request::Open => open(node).await,
         Request::Write {
@@ -36,9 +36,9 @@ pub(crate) async fn answer(node: &Access<Machine>, request: Request) -> Answer {
         Request::AddNode { id, address } => add(node, id, address).await,
         request => {
             let mut status = node.status().clone();
-            // The service would pass a read on to the next leader, which may not understand it.
+            // The service would forward a read to the next leader, which may run an old version.
             tokio::select! {
-                answer = handlers::answer(node, request) => Ok(answer),
+                answer = handlers::handle(node, request) => Ok(answer),
                 _ = status.wait_for(|it| it.role != Role::Leader) => Err(Answer::Unknown),
             }
         }
@@ -59,15 +59,15 @@ async fn write(
     (session, number): (u64, u64),
     command: Command,
 ) -> Result<Answer, Answer> {
-    let begun = leader::visit(node, move |mut it| {
+    let proposed = leader::visit(node, move |mut it| {
         let old = &it.engine.machine().old;
         Ok((
             old.sessions.contains_key(&session),
             propose(&mut it, &command)?,
         ))
     });
-    let (had_session, position) = begun.await?;
-    // If the session has expired meanwhile, nobody knows whether that was before the write or after it.
+    let (had_session, position) = proposed.await?;
+    // If the session expired in the meantime, it is unknown whether that happened before or after the write.
     outcome(node, position, move |it| {
         it.outcome_of(session, number)
             .or((!had_session).then_some(Outcome::NoSession))
@@ -89,7 +89,7 @@ async fn outcome(
         .await
         .is_ok();
     let outcome = leader::visit(node, move |Inside { engine, .. }| {
-        // In another term, another entry can have this index.
+        // In another term, a different entry may have this index.
         let is_applied =
             engine.applied() >= index && engine.replica().node().current_term() == position.term;
         let is_known = is_applied && engine.replicated().is_inherited();
@@ -101,32 +101,32 @@ async fn outcome(
 }
 
 async fn add(node: &Access<Machine>, id: u64, address: String) -> Result<Answer, Answer> {
-    let candidate = Candidate::find(node, id, &address).await?;
-    // Without identities, only some nodes of other clusters can be told from former members.
+    let candidate = Candidate::probe(node, id, &address).await?;
+    // Without cluster IDs, only some nodes of other clusters can be distinguished from former members.
     let leader = node.status().borrow().leader;
-    let is_stranger = candidate.about.is_some_and(|it| it.cluster.is_some())
+    let is_foreign = candidate.info.is_some_and(|it| it.cluster_id.is_some())
         || (candidate.status.role == "leader" && leader != Some(id));
-    let stranger = is_stranger.then(|| candidate.of_another_cluster());
+    let foreign = is_foreign.then(|| candidate.of_another_cluster());
     let command = Command::Address {
         id,
         address: address.clone(),
     };
     let prepared = leader::visit(node, move |mut it| {
         check_format(&it)?;
-        stranger.map_or(Ok(()), Err)?;
-        // Nobody waits for it: the configuration comes after it in the log.
+        foreign.map_or(Ok(()), Err)?;
+        // There is no need to wait for this command: the new configuration follows it in the log.
         propose(&mut it, &command)
     });
     prepared.await?;
     node.set_address(id, address);
-    let added = repeat(node, move |inside| {
+    let added = retry(node, move |inside| {
         let (replica, id) = (inside.engine.replica_mut(), NodeId::new(id));
-        if leader::committed(replica).is_some_and(|it| it.voters.contains(&id)) {
+        if leader::committed_config(replica).is_some_and(|it| it.voters.contains(&id)) {
             return Answer::Changed;
         }
         replica
             .add_member(id)
-            .map_or_else(refused, |_| lacks(replica, id))
+            .map_or_else(refused, |_| catch_up_progress(replica, id))
     });
     Ok(added.await)
 }
@@ -144,7 +144,7 @@ fn propose(inside: &mut Inside<'_, Machine>, command: &Command) -> Result<LogPos
 }
 
 fn check_format(inside: &Inside<'_, Machine>) -> Result<(), Answer> {
-    match is_settled(inside) && inside.engine.replicated().is_inherited() {
+    match is_ready_leader(inside) && inside.engine.replicated().is_inherited() {
         true => Ok(()),
         false => Err(leader::not_ready()),
     }

@@ -13,9 +13,9 @@ pub use crate::protocol::encode;
 /// A command in the log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Opens a session: its number is the index of this command (thesis §6.3).
+    /// Opens a session, whose ID is the log index of this command (thesis §6.3).
     Open,
-    /// The write with this number of a session. It may be in the log several times, and is done once.
+    /// A write with its session ID and sequence number. It may be in the log several times, but is applied once.
     Write {
         session: u64,
         number: u64,
@@ -23,29 +23,31 @@ pub enum Command {
     },
     /// The address of a node that was added.
     Address { id: u64, address: String },
-    /// From now on, [`MANY_SESSIONS`] are kept. Version 0.1.0 cannot read this command, nor the state after it, and stops.
+    /// Raises the session limit to [`MANY_SESSIONS`]. Version 0.1.0 can read neither this command nor the resulting state,
+    /// and stops.
     KeepManySessions,
 }
 
-/// The last write of a client, so that a command that comes twice is done once.
+/// A client's latest write, kept for deduplication.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Session {
-    /// The number of the last write, and what came of it.
+    /// The sequence number of the latest write.
     pub(super) number: u64,
+    /// The outcome of that write, which a duplicate gets too.
     pub(super) outcome: Outcome,
-    /// The index of the last command. The session that was not used for the longest time is dropped first.
+    /// The log index of the session's latest command. The least recently used session is evicted first.
     used: u64,
 }
 
-/// Most sessions that are kept at first, as in version 0.1.0.
+/// The initial session limit, as in version 0.1.0.
 const FEW_SESSIONS: usize = 1_000;
-/// Most sessions that are kept after [`Command::KeepManySessions`].
+/// The session limit after [`Command::KeepManySessions`].
 pub const MANY_SESSIONS: usize = 20_000;
 
-/// The first bytes of a state that keeps many sessions. No other state begins so: the index of its last command is no number.
-const MANY: [u8; 10] = [0xff; 10];
+/// The prefix of a snapshot with the raised session limit. It is an invalid varint, so no other snapshot starts with it.
+const MANY_SESSIONS_PREFIX: [u8; 10] = [0xff; 10];
 
-/// The pairs, and what the nodes know of their clients and of each other.
+/// The replicated state: the pairs, the client sessions, and the addresses of added nodes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct State {
     /// The index of the last command.
@@ -68,7 +70,7 @@ impl ReplicatedState for State {
 
     fn save(&self, bytes: &mut Vec<u8>) -> Result<(), FormatError> {
         if self.keeps_many_sessions {
-            bytes.extend(MANY);
+            bytes.extend(MANY_SESSIONS_PREFIX);
         }
         let start = std::mem::take(bytes);
         *bytes = postcard::to_extend(self, start).map_err(|_| FormatError)?;
@@ -76,7 +78,7 @@ impl ReplicatedState for State {
     }
 
     fn load(&mut self, bytes: &[u8]) -> Result<(), FormatError> {
-        let many = bytes.strip_prefix(&MANY);
+        let many = bytes.strip_prefix(&MANY_SESSIONS_PREFIX);
         *self = postcard::from_bytes(many.unwrap_or(bytes)).map_err(|_| FormatError)?;
         self.keeps_many_sessions = many.is_some();
         Ok(())
@@ -101,12 +103,12 @@ impl State {
             b'p' => drop(self.pairs.0.insert(text(key)?, text(row)?)),
             b's' => {
                 let session = postcard::from_bytes(row).map_err(|it| it.to_string())?;
-                let id = number(key).ok_or("a session without a number")?;
+                let id = number(key).ok_or("a session row has an invalid ID")?;
                 self.sessions.insert(id, session);
             }
             b'a' => {
                 let address = postcard::from_bytes(row).map_err(|it| it.to_string())?;
-                let id = number(key).ok_or("an address without a number")?;
+                let id = number(key).ok_or("an address row has an invalid node ID")?;
                 self.addresses.insert(id, address);
             }
             other => return Err(format!("a row of the unknown kind {other}")),
@@ -136,17 +138,17 @@ impl State {
     }
 
     fn open(&mut self, index: u64) -> Outcome {
-        let most = match self.keeps_many_sessions {
+        let limit = match self.keeps_many_sessions {
             true => MANY_SESSIONS,
             false => FEW_SESSIONS,
         };
-        if self.sessions.len() >= most {
+        if self.sessions.len() >= limit {
             let oldest = self.sessions.iter().min_by_key(|(_, session)| session.used);
             if let Some(oldest) = oldest.map(|(&id, _)| id) {
                 self.sessions.remove(&oldest);
             }
         }
-        self.keep(index, 0, Outcome::Opened(index), index);
+        self.update_session(index, 0, Outcome::Opened(index), index);
         Outcome::Opened(index)
     }
 
@@ -161,11 +163,11 @@ impl State {
             true => session.outcome.clone(),
             false => self.pairs.write(write),
         };
-        self.keep(id, number, outcome.clone(), index);
+        self.update_session(id, number, outcome.clone(), index);
         outcome
     }
 
-    fn keep(&mut self, id: u64, number: u64, outcome: Outcome, used: u64) {
+    fn update_session(&mut self, id: u64, number: u64, outcome: Outcome, used: u64) {
         let session = Session {
             number,
             outcome,
@@ -174,7 +176,7 @@ impl State {
         self.sessions.insert(id, session);
     }
 
-    /// Returns the outcome of a write that has come up in the log. `None`: its session is not there.
+    /// Returns the outcome of a write that has been applied, or `None` if its session does not exist.
     pub(super) fn outcome_of(&self, session: u64, number: u64) -> Option<Outcome> {
         let last = self.sessions.get(&session)?;
         Some(match last.number == number {

@@ -1,7 +1,7 @@
 //! The store of a node: an append-only log, or a redb file as in version 0.1.0.
 //!
-//! The file `node-ID.redb` says which it is. With a log, its only content is `MARKER`: version 0.1.0 refuses that. If the
-//! file was missing, that version would take the node for a new one, which has never voted.
+//! The file `node-ID.redb` exists in both formats. Beside a log, it contains only `MARKER`, which version 0.1.0 refuses to
+//! open. Without that file, version 0.1.0 would start as a new node that has never voted.
 
 mod error;
 mod file;
@@ -29,17 +29,17 @@ pub use tables::{Loaded, Tables};
 const MARKER: &str = "The data of this node are in the folder beside this file that ends with .store. Keep this file.\n\
                       For version 0.1.0, start the node once with `--store redb`.\n";
 
-/// The form of a store.
+/// The storage format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 pub enum Form {
     /// An append-only log: the fastest
     #[default]
     Log,
-    /// The form of version 0.1.0
+    /// The format of version 0.1.0
     Redb,
 }
 
-/// Opens the store in this file, or makes one if there is no such file. A store of the other form is converted first.
+/// Opens the store at `path`, or creates it if the file does not exist. A store in the other format is converted first.
 pub fn open(
     path: &Path,
     id: NodeId,
@@ -47,8 +47,8 @@ pub fn open(
     syncs: bool,
 ) -> Result<(Box<dyn Store>, Loaded), StoreError> {
     let log = path.with_extension("store");
-    let mut file = file::find(path)?;
-    // A conversion can have been killed before it synced the name of this file.
+    let mut file = file::open(path)?;
+    // A conversion may have been killed before it synced this file's directory entry.
     if syncs {
         folder::sync_name(path)?;
     }
@@ -58,22 +58,22 @@ pub fn open(
         None => LogStore::exists(&log)?,
     };
     match (form, file) {
-        (Form::Log, Some(file)) if !has_log => return to_log(path, &log, file, id, syncs),
+        (Form::Log, Some(file)) if !has_log => return convert_to_log(path, &log, file, id, syncs),
         (Form::Log, file) => {
             if !has_log {
                 LogStore::make(&log, owner(id), |_| Ok(()))?;
             }
             if file.is_none() {
-                mark(path)?;
+                write_marker(path)?;
             }
             return open_log(&log, id, syncs);
         }
-        (Form::Redb, _) if has_log => to_redb(path, &log, id)?,
-        (Form::Redb, None) => Tables::make_empty(path, id)?,
-        // It can be left by a crash during the conversion.
-        (Form::Redb, Some(_)) => remove(&log)?,
+        (Form::Redb, _) if has_log => convert_to_redb(path, &log, id)?,
+        (Form::Redb, None) => Tables::create_empty(path, id)?,
+        // A crash during the conversion may have left the log behind.
+        (Form::Redb, Some(_)) => remove_log(&log)?,
     }
-    let made = file::find(path)?;
+    let made = file::open(path)?;
     let file = made.ok_or_else(|| StoreError::other("another process has removed it"))?;
     let (tables, loaded) = Tables::open(file, id, syncs)?;
     Ok((Box::new(tables), loaded))
@@ -91,16 +91,16 @@ fn is_marker(file: &mut File) -> Result<bool, StoreError> {
     Ok(start == MARKER.as_bytes())
 }
 
-/// Says that the store is a log from now on.
-fn mark(path: &Path) -> Result<(), StoreError> {
-    file::make(path, |mut file| {
+/// Writes the marker, which makes the log the authoritative store.
+fn write_marker(path: &Path) -> Result<(), StoreError> {
+    file::create(path, |mut file| {
         file.write_all(MARKER.as_bytes())?;
         Ok(file.sync_all()?)
     })
 }
 
 /// Converts a redb file into a log, and opens that.
-fn to_log(
+fn convert_to_log(
     path: &Path,
     log: &Path,
     file: File,
@@ -108,21 +108,21 @@ fn to_log(
     syncs: bool,
 ) -> Result<(Box<dyn Store>, Loaded), StoreError> {
     let (tables, before) = Tables::open(file, id, true)?;
-    info!(path = %path.display(), "converts the store into a log");
-    remove(log)?;
+    info!(path = %path.display(), "converting the store into a log");
+    remove_log(log)?;
     LogStore::make_with(log, owner(id), tables.identity(), |store| {
         let snapshot = before.stored.snapshot.as_ref();
         let (mut old, len) = (tables.snapshot()?, snapshot.map_or(0, Snapshot::len));
         let mut offset = 0;
         while offset < len || offset == 0 {
-            let part = old.read(offset, (len - offset).min(PART) as usize)?;
+            let part = old.read(offset, (len - offset).min(COPY_CHUNK) as usize)?;
             store.save_own_snapshot(offset, &part)?;
-            offset += PART;
+            offset += COPY_CHUNK;
         }
         store.copy(tables.log()?, snapshot)
     })?;
-    // This is the moment at which the log takes the place of the file.
-    mark(path)?;
+    // The commit point of the conversion: the log replaces the redb file.
+    write_marker(path)?;
     let (store, mut loaded) = open_log(log, id, syncs)?;
     // Version 0.1.0 stored the state, too.
     loaded.stored.applied = before.stored.applied;
@@ -130,25 +130,25 @@ fn to_log(
     Ok((store, loaded))
 }
 
-/// Number of bytes of a snapshot that are copied at a time.
-const PART: u64 = 1 << 20;
+/// The number of snapshot bytes that are copied at a time.
+const COPY_CHUNK: u64 = 1 << 20;
 
 /// Converts a log into a redb file.
-fn to_redb(path: &Path, log: &Path, id: NodeId) -> Result<(), StoreError> {
+fn convert_to_redb(path: &Path, log: &Path, id: NodeId) -> Result<(), StoreError> {
     let (store, stored) = LogStore::open(log, owner(id), true)?;
-    info!(path = %path.display(), "converts the log into a redb file");
+    info!(path = %path.display(), "converting the log into a redb file");
     let len = stored.snapshot.as_ref().map_or(0, Snapshot::len);
-    Tables::make(
+    Tables::create(
         path,
         (id, store.identity()),
         store.rows()?,
         (&mut *store.snapshot()?, len),
     )?;
     drop(store);
-    remove(log)
+    remove_log(log)
 }
 
-fn remove(log: &Path) -> Result<(), StoreError> {
+fn remove_log(log: &Path) -> Result<(), StoreError> {
     match LogStore::exists(log)? {
         true => Ok(fs::remove_dir_all(log)?),
         false => Ok(()),

@@ -10,7 +10,7 @@ use raftbare_kit::{Processes, kv, wait};
 use crate::{KV, errors, kv, said};
 
 /// The leader logs this when its cluster gets an identity.
-pub(crate) const LISTED: &str = "lists the stores";
+pub(crate) const LISTED: &str = "registering the members";
 
 /// Processes with one `--dir`. Servers and clients get the current `addresses` as `--peers`.
 pub(crate) struct Nodes {
@@ -74,7 +74,7 @@ impl Nodes {
         self[id].signal(Signal::TERM);
         assert!(self[id].wait().success());
         let log = self[id].log();
-        assert!(log.contains("node stops"), "{log}");
+        assert!(log.contains("node stopped"), "{log}");
         log
     }
 

@@ -96,7 +96,7 @@ fn a_folder_that_cannot_be_is_named() {
     std::fs::write(dir.path().join("file"), "").unwrap();
     let (code, error) = said(&serve(&folder, &format!("1={}", ports::address())));
     assert_eq!(code, Some(3), "{error}");
-    let named = format!("cannot create the folder {}: ", folder.display());
+    let named = format!("cannot create the data directory {}: ", folder.display());
     assert!(error.contains(&named), "{error}");
 }
 

@@ -27,13 +27,13 @@ fn a_node_serves_stops_and_comes_back() {
     let error = nodes.refused(&["put", "color", &long]);
     assert_eq!(error, "error: the command is longer than 32768 bytes");
 
-    assert!(nodes.stop(1).contains("founds a cluster"));
+    assert!(nodes.stop(1).contains("bootstrapping a cluster"));
     nodes.start(1, &["--found", "1"]);
     assert_eq!(nodes.client(&["get", "color"]).1, "blue");
     nodes.run(&["delete", "color"]);
     let error = nodes.refused(&["get", "color"]);
     assert_eq!(error, "error: there is no key \"color\"");
-    assert!(!nodes.stop(1).contains("founds a cluster"));
+    assert!(!nodes.stop(1).contains("bootstrapping a cluster"));
 }
 
 /// Clients reach the node where it listens, though `--peers` names another address.
@@ -160,7 +160,7 @@ fn a_cluster_shows_its_nodes_and_ends() {
     // All have stopped in good order.
     for id in 1..=3 {
         let log = std::fs::read_to_string(dir.path().join(format!("node-{id}.log"))).unwrap();
-        assert!(log.contains("node stops"), "{log}");
+        assert!(log.contains("node stopped"), "{log}");
     }
 }
 
@@ -185,7 +185,7 @@ fn no_node_outlives_its_cluster() {
     };
     until_all_log("listens");
     cluster.kill();
-    until_all_log("node stops");
+    until_all_log("node stopped");
 }
 
 /// A message that arrives is in the recordings of both nodes.

@@ -1,4 +1,4 @@
-//! [`Feed`]: what the nodes do, as the lines of a recording.
+//! [`Feed`]: broadcasts the nodes' events to open pages, as the lines of a recording.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -9,42 +9,43 @@ use tokio::sync::broadcast::{self, Receiver, Sender};
 
 use crate::record::{Did, line_about};
 
-/// Number of lines that a page gets when it opens: those of some 20 seconds.
+/// The number of lines that a newly opened page receives: about 20 seconds of events.
 const RECENT: usize = 4_096;
 
-/// The lines of all nodes, for all pages that watch.
+/// The event lines of all nodes, for all open pages.
 #[derive(Debug)]
 pub struct Feed {
     recent: Mutex<Recent>,
-    news: Sender<Arc<str>>,
+    live: Sender<Arc<str>>,
 }
 
 #[derive(Debug, Default)]
 struct Recent {
+    /// The latest lines with their node IDs, oldest first. There are at most [`RECENT`].
     lines: VecDeque<(u64, Arc<str>)>,
-    /// The last line before those that says how a node is, and the last that says whether it runs.
-    before: BTreeMap<(u64, Kind), Arc<str>>,
-    /// The nodes that are cut off.
+    /// For each node, the last lines evicted from `lines` that give its state, and whether it is running.
+    evicted: BTreeMap<(u64, Kind), Arc<str>>,
+    /// The nodes that are partitioned from all others.
     cut: BTreeSet<u64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
     State,
-    Life,
+    Liveness,
 }
 
 impl Default for Feed {
     fn default() -> Self {
         Self {
             recent: Mutex::default(),
-            news: broadcast::channel(RECENT).0,
+            live: broadcast::channel(RECENT).0,
         }
     }
 }
 
 impl Feed {
-    /// Takes the lines that a node writes, until its process ends.
+    /// Broadcasts the lines that a node writes, until its process exits.
     pub(crate) async fn follow(self: Arc<Self>, node: u64, output: impl AsyncRead + Unpin) {
         let mut lines = BufReader::new(output).lines();
         while let Ok(Some(line)) = lines.next_line().await {
@@ -53,7 +54,7 @@ impl Feed {
         self.push(node, line_about(node, Did::Crash, None));
     }
 
-    /// Takes note that a node is cut off, or no longer.
+    /// Records that a node was partitioned or reconnected.
     pub fn set_cut(&self, node: u64, is_cut: bool) {
         let text = match is_cut {
             true => "cut off from the others",
@@ -65,7 +66,7 @@ impl Feed {
             true => recent.cut.insert(node),
             false => recent.cut.remove(&node),
         };
-        self.send(recent.line_of_cut());
+        self.send(recent.partition_line());
     }
 
     fn push(&self, node: u64, line: String) {
@@ -75,16 +76,16 @@ impl Feed {
         self.send(line);
     }
 
-    /// Precondition: the lock is held, so that a new page gets each line once.
+    /// The caller must hold the lock, so that a newly opened page gets each line exactly once.
     fn send(&self, line: Arc<str>) {
-        // Nobody needs to watch.
-        let _ = self.news.send(line);
+        // Sending fails if no page is open, which is fine.
+        let _ = self.live.send(line);
     }
 
-    /// Returns the lines up to now, and those that follow.
+    /// Returns the recent lines, and a receiver for all later lines.
     pub(super) fn watch(&self) -> (String, Receiver<Arc<str>>) {
         let recent = self.lock();
-        (recent.text(), self.news.subscribe())
+        (recent.text(), self.live.subscribe())
     }
 
     fn lock(&self) -> MutexGuard<'_, Recent> {
@@ -102,24 +103,24 @@ impl Recent {
             return;
         };
         if line.contains(r#""now":"#) {
-            self.before.insert((node, Kind::State), line.clone());
+            self.evicted.insert((node, Kind::State), line.clone());
         }
         if [r#""did":"start""#, r#""did":"crash""#]
             .iter()
             .any(|did| line.contains(did))
         {
-            self.before.insert((node, Kind::Life), line);
+            self.evicted.insert((node, Kind::Liveness), line);
         }
     }
 
-    fn line_of_cut(&self) -> Arc<str> {
+    fn partition_line(&self) -> Arc<str> {
         json!({ "cut": self.cut }).to_string().into()
     }
 
     fn text(&self) -> String {
         let lines = self.lines.iter().map(|(_, line)| line);
-        let cut = self.line_of_cut();
-        let all = self.before.values().chain(lines).chain([&cut]);
+        let cut = self.partition_line();
+        let all = self.evicted.values().chain(lines).chain([&cut]);
         all.flat_map(|line| [line, "\n"]).collect()
     }
 }
@@ -153,11 +154,11 @@ mod tests {
     fn a_page_knows_who_is_cut_off() {
         let feed = Feed::default();
         feed.set_cut(2, true);
-        let (before, mut news) = feed.watch();
-        assert!(before.ends_with("{\"cut\":[2]}\n"), "{before}");
+        let (evicted, mut live) = feed.watch();
+        assert!(evicted.ends_with("{\"cut\":[2]}\n"), "{evicted}");
         feed.set_cut(2, false);
-        let note = news.try_recv().unwrap();
+        let note = live.try_recv().unwrap();
         assert!(note.contains("connected again"), "{note}");
-        assert_eq!(&*news.try_recv().unwrap(), r#"{"cut":[]}"#);
+        assert_eq!(&*live.try_recv().unwrap(), r#"{"cut":[]}"#);
     }
 }

@@ -1,11 +1,12 @@
-//! The part of HTTP/1.1 that the page needs: one short request on each connection, and an answer that ends with it.
+//! The subset of HTTP/1.1 that the page needs: one short request per connection, and a response that ends with the
+//! connection.
 
 use std::collections::BTreeMap;
 use std::io;
 
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
-/// The longest request. It contains the cookies of all other programs at 127.0.0.1.
+/// The maximum request size. A request carries the cookies of every other application on 127.0.0.1.
 const MAX_REQUEST: u64 = 1 << 18;
 
 #[derive(Debug)]
@@ -28,7 +29,7 @@ impl Request {
         Err(io::Error::other("the request is too long, or not complete"))
     }
 
-    /// Returns `None` if more bytes must come.
+    /// Returns `None` if the request is incomplete.
     fn parse(bytes: &[u8]) -> io::Result<Option<Self>> {
         let mut headers = [httparse::EMPTY_HEADER; 64];
         let mut head = httparse::Request::new(&mut headers);
@@ -56,22 +57,22 @@ impl Request {
         }))
     }
 
-    /// Returns the header with this name in lower case.
+    /// Returns a header's value. `name` must be in lower case.
     pub(super) fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name).map(String::as_str)
     }
 }
 
-/// Sends an answer. Its body continues until the connection is closed.
-pub(super) async fn answer(
+/// Sends a response. Its body continues until the connection is closed.
+pub(super) async fn respond(
     to: &mut (impl AsyncWrite + Unpin),
     status: &str,
-    kind: &str,
+    content_type: &str,
     body: &str,
 ) -> io::Result<()> {
-    // By this policy, no other page can lay its own over the buttons.
+    // `frame-ancestors 'none'` prevents clickjacking of the buttons.
     let text = format!(
-        "HTTP/1.1 {status}\r\nContent-Type: {kind}; charset=utf-8\r\nContent-Security-Policy: frame-ancestors 'none'\r\n\
+        "HTTP/1.1 {status}\r\nContent-Type: {content_type}; charset=utf-8\r\nContent-Security-Policy: frame-ancestors 'none'\r\n\
          Cache-Control: no-store\r\nConnection: close\r\n\r\n{body}"
     );
     to.write_all(text.as_bytes()).await

@@ -19,7 +19,7 @@ pub(super) async fn read_or_build() -> Result<String, Failure> {
     page.map_err(|error| Failure::failed(format!("cannot read {}: {error}", file.display())))
 }
 
-/// The page lies in the folder of all that cargo builds, like this program.
+/// Returns the path of the page, which is in cargo's target directory, like this binary.
 fn file() -> Result<PathBuf, Failure> {
     let program = std::env::current_exe();
     let program = program.map_err(|error| Failure::failed(error.to_string()))?;

@@ -1,4 +1,4 @@
-//! [`Site`]: serves the page, what the nodes do, and the buttons.
+//! [`Site`]: the HTTP routes for the page, the event stream and the buttons.
 
 use std::io;
 use std::sync::Arc;
@@ -12,19 +12,20 @@ use tokio::sync::mpsc::Sender;
 use tokio::time::timeout;
 
 use super::Feed;
-use super::http::{Request, answer};
+use super::http::{Request, respond};
 
 /// The effect of a button on a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Verb {
-    /// End the process: no goodbye, no last write.
+    /// Kill the process, without a graceful shutdown.
     Kill,
-    /// Let it stop in good order.
+    /// Shut the node down gracefully.
     Stop,
     Start,
-    /// Lose everything that it sends to other nodes, and they to it.
+    /// Partition the node from all others, in both directions.
     Cut,
+    /// Heal the partition.
     Mend,
 }
 
@@ -45,26 +46,29 @@ pub(super) struct Site {
     pub(super) acts: Sender<Act>,
 }
 
-/// The status of an answer, and its text.
-type Plain = (&'static str, &'static str);
+/// The status line and the plain-text body of a response.
+type TextResponse = (&'static str, &'static str);
 
 /// A browser opens connections before it needs them.
-const IDLE: Duration = Duration::from_secs(60);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Site {
     pub(super) async fn serve(self, listener: TcpListener) {
         let site = Arc::new(self);
-        accept(listener, move |stream, _| site.clone().take(stream)).await;
+        accept(listener, move |stream, _| {
+            site.clone().handle_connection(stream)
+        })
+        .await;
     }
 
-    async fn take(self: Arc<Self>, mut stream: TcpStream) -> io::Result<()> {
+    async fn handle_connection(self: Arc<Self>, mut stream: TcpStream) -> io::Result<()> {
         stream.set_nodelay(true)?;
-        let request = timeout(IDLE, Request::read(&mut stream)).await??;
+        let request = timeout(IDLE_TIMEOUT, Request::read(&mut stream)).await??;
         let (status, text) = match (&*request.method, &*request.path) {
-            _ if !self.is_own(&request) => {
+            _ if !self.is_same_origin(&request) => {
                 ("403 Forbidden", "only the page of this server can do that")
             }
-            ("GET", "/") => return answer(&mut stream, "200 OK", "text/html", &self.html).await,
+            ("GET", "/") => return respond(&mut stream, "200 OK", "text/html", &self.html).await,
             (_, "/events" | "/acts") if !self.has_token(&request) => (
                 "401 Unauthorized",
                 "open the address that the server has printed",
@@ -73,29 +77,30 @@ impl Site {
             ("POST", "/acts") => self.act(&request.body).await,
             _ => ("404 Not Found", "there is no such page"),
         };
-        answer(&mut stream, status, "text/plain", text).await
+        respond(&mut stream, status, "text/plain", text).await
     }
 
-    /// Returns `false` for requests under another name: a website can let its own name lead to this machine.
-    fn is_own(&self, request: &Request) -> bool {
+    /// Returns `false` for a foreign `Host` or `Origin`, which defeats DNS rebinding and cross-site requests.
+    fn is_same_origin(&self, request: &Request) -> bool {
         let names = ["127.0.0.1", "localhost"].map(|name| format!("{name}:{}", self.port));
-        let is_own = |host: Option<&str>| names.iter().any(|name| host == Some(name));
+        let is_same_origin = |host: Option<&str>| names.iter().any(|name| host == Some(name));
         let origin = request.header("origin");
-        is_own(request.header("host")) && origin.is_none_or(|it| is_own(it.strip_prefix("http://")))
+        is_same_origin(request.header("host"))
+            && origin.is_none_or(|it| is_same_origin(it.strip_prefix("http://")))
     }
 
     fn has_token(&self, request: &Request) -> bool {
         request.header("authorization") == Some(&format!("Bearer {}", self.token))
     }
 
-    /// Sends the lines up to now, and each new one. A page that reads too slowly loses its connection, and begins again.
+    /// Streams the recent lines, then each new line. A page that reads too slowly is disconnected, and reconnects.
     async fn send_events(&self, mut stream: TcpStream) -> io::Result<()> {
-        let (before, mut news) = self.feed.watch();
-        answer(&mut stream, "200 OK", "application/jsonl", &before).await?;
+        let (before, mut live) = self.feed.watch();
+        respond(&mut stream, "200 OK", "application/jsonl", &before).await?;
         let mut text = String::new();
-        while let Ok(line) = news.recv().await {
+        while let Ok(line) = live.recv().await {
             text.extend([&line, "\n"]);
-            if news.is_empty() {
+            if live.is_empty() {
                 stream
                     .write_all(std::mem::take(&mut text).as_bytes())
                     .await?;
@@ -104,7 +109,7 @@ impl Site {
         Ok(())
     }
 
-    async fn act(&self, body: &[u8]) -> Plain {
+    async fn act(&self, body: &[u8]) -> TextResponse {
         let Ok(act) = serde_json::from_slice(body) else {
             return ("400 Bad Request", "there is no such button");
         };
@@ -158,7 +163,7 @@ mod tests {
             [host.clone()].into_iter().chain(more).collect::<Vec<_>>()
         };
         assert_eq!(ask(port, "GET /", &with(&[])).await, "HTTP/1.1 200");
-        // A website whose name leads here.
+        // DNS rebinding: a foreign name that resolves to this machine.
         let refused = [other, token.clone()];
         assert_eq!(ask(port, "GET /", &refused).await, "HTTP/1.1 403");
         assert_eq!(ask(port, "GET /events", &refused).await, "HTTP/1.1 403");

@@ -7,7 +7,7 @@ use raftbare_server::internal::store::{self, Cause};
 
 use crate::util::failure::Failure;
 
-/// A store has failed. The node must not promise anything after this.
+/// A storage failure. The node must not acknowledge anything afterwards.
 #[derive(Debug)]
 pub struct StoreError(store::StoreError);
 
@@ -59,13 +59,13 @@ impl From<redb::Error> for StoreError {
         Self(match error {
             redb::Error::DatabaseAlreadyOpen => store::StoreError::in_use(),
             redb::Error::Io(error) => match store::StoreError::from(error) {
-                // An fsync can have reported this. Unlike the log, redb does not write its last pages again when it opens.
+                // This error may come from an fsync. Unlike the log, redb does not rewrite its last pages when it is opened.
                 full if full.cause() == Cause::Full => {
                     store::StoreError::other(format!("{full}: free some space"))
                 }
                 error => error,
             },
-            // No file of these programs has one of these.
+            // No version writes a file that causes these errors, so the file is damaged.
             error @ (redb::Error::Corrupted(_)
             | redb::Error::UpgradeRequired(_)
             | redb::Error::TableTypeMismatch { .. }

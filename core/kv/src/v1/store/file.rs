@@ -1,4 +1,4 @@
-//! The file of a store: found, made, locked, synced.
+//! Opens and creates the file `node-ID.redb`, and provides a redb backend without fsync.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
@@ -12,9 +12,9 @@ use super::StoreError;
 use crate::folder;
 
 /// Opens the file of a store. Returns `None` if the file does not exist.
-pub(super) fn find(path: &Path) -> Result<Option<File>, StoreError> {
+pub(super) fn open(path: &Path) -> Result<Option<File>, StoreError> {
     let cannot = |error: io::Error| StoreError::other(format!("cannot open it: {error}"));
-    // Only "not found" means that there is no store. After any other error, there may be one that is out of reach.
+    // Only "not found" means that there is no store. After any other error, a store may exist but be inaccessible.
     let found = match fs::symlink_metadata(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         found => found.map_err(cannot)?,
@@ -26,16 +26,16 @@ pub(super) fn find(path: &Path) -> Result<Option<File>, StoreError> {
         }
         file => file.map_err(cannot)?,
     };
-    // redb would take an empty file for a new store.
+    // redb would treat an empty file as a new store.
     if file.metadata().map_err(cannot)?.len() == 0 {
         return Err(StoreError::damaged("the file is empty"));
     }
     Ok(Some(file))
 }
 
-/// Puts a new file in place, once `fill` has written it: if the power fails meanwhile, there is no store rather than
-/// half of one.
-pub(super) fn make(
+/// Creates a file atomically: `fill` writes a temporary file, which is then renamed. A power failure never leaves a partial
+/// store.
+pub(super) fn create(
     path: &Path,
     fill: impl FnOnce(File) -> Result<(), StoreError>,
 ) -> Result<(), StoreError> {
@@ -47,11 +47,11 @@ pub(super) fn make(
         .open(&new)?;
     fill(file)?;
     fs::rename(&new, path)?;
-    let folder = path.parent().unwrap_or(Path::new(""));
-    Ok(folder::sync(folder)?)
+    let dir = path.parent().unwrap_or(Path::new(""));
+    Ok(folder::sync(dir)?)
 }
 
-/// A file that is never synced, to measure the cost of syncs. A power failure can take everything.
+/// A backend that skips fsync, for benchmarks. A power failure can lose all data.
 #[derive(Debug)]
 pub(super) struct Unsynced(pub(super) FileBackend);
 

@@ -6,18 +6,18 @@ use redb::{Database, Durability, ReadableDatabase, StorageError};
 use super::StoreError;
 use super::schema::{ABOUT, LOG, SNAPSHOTS, area};
 
-/// The rows that the current snapshot has replaced. They do no harm: they can be removed in small steps, so that batches
-/// need not wait for the removal of all.
+/// The rows that the current snapshot has made obsolete. They are harmless, so they are removed in small steps that do not
+/// delay batches.
 #[derive(Debug)]
 pub(super) struct Replaced {
-    /// Index of the last log record that the snapshot contains.
+    /// The last log index that the snapshot covers. `None` once no rows up to it remain.
     log: Option<u64>,
-    /// The area without the current snapshot.
+    /// The snapshot area that holds the previous snapshot. `None` once it is empty or in use again.
     area: Option<u8>,
 }
 
 impl Replaced {
-    /// Finds the rows that the current snapshot can have left.
+    /// Finds the rows that the current snapshot may have made obsolete.
     pub(super) fn find(database: &Database) -> Result<Self, StoreError> {
         let transaction = database.begin_read()?;
         let mut stored = Stored::<Vec<u8>>::default();
@@ -32,26 +32,26 @@ impl Replaced {
         })
     }
 
-    /// Takes note that the next snapshot comes in: its area is in use.
-    pub(super) fn keep_next_snapshot(&mut self) {
+    /// Excludes the spare area from cleanup, because the next snapshot is being written to it.
+    pub(super) fn spare_next_area(&mut self) {
         self.area = None;
     }
 
-    /// Removes rows with about this number of bytes. Returns whether some are left.
+    /// Removes rows of about `bytes` bytes in total. Returns whether any remain.
     pub(super) fn remove(&mut self, database: &Database, bytes: usize) -> Result<bool, StoreError> {
         let mut transaction = database.begin_write()?;
-        // The next batch makes this durable. If it gets lost, the rows are removed after a restart.
+        // The next batch makes this transaction durable. If it is lost, the rows are removed after the restart.
         transaction.set_durability(Durability::None)?;
         if let Some(last) = self.log {
             let mut log = transaction.open_table(LOG)?;
             let rows = log.extract_from_if(1..=last, |_, _| true)?;
-            if !take(rows.map(|row| Ok(row?.1.value().len())), bytes)? {
+            if !consume_rows(rows.map(|row| Ok(row?.1.value().len())), bytes)? {
                 self.log = None;
             }
         } else if let Some(area) = self.area {
             let mut snapshots = transaction.open_table(SNAPSHOTS)?;
             let rows = snapshots.extract_from_if((area, 0)..=(area, u64::MAX), |_, _| true)?;
-            if !take(rows.map(|row| Ok(row?.1.value().len())), bytes)? {
+            if !consume_rows(rows.map(|row| Ok(row?.1.value().len())), bytes)? {
                 self.area = None;
             }
         }
@@ -60,8 +60,8 @@ impl Replaced {
     }
 }
 
-/// Takes rows with about this number of bytes, given their lengths. Returns whether there can be more.
-fn take(
+/// Consumes `rows`, given as their lengths, up to about `bytes` bytes. Returns whether more may remain.
+fn consume_rows(
     mut rows: impl Iterator<Item = Result<usize, StorageError>>,
     bytes: usize,
 ) -> Result<bool, StoreError> {

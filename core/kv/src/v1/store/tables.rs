@@ -1,4 +1,4 @@
-//! [`Tables`]: a store in the form of version 0.1.0, one redb file with a durable transaction per batch.
+//! [`Tables`]: a store in the format of version 0.1.0, one redb file with a durable transaction per batch.
 
 use std::fs::File;
 use std::path::Path;
@@ -20,10 +20,10 @@ use super::replaced::Replaced;
 use super::schema::{ABOUT, LOG, SNAPSHOTS, STATE, area};
 use crate::v1::state::State;
 
-/// Number of bytes in a row of an own snapshot.
-const PART: usize = 1 << 14;
-/// Number of bytes that are removed in one step.
-const STEP: usize = 1 << 18;
+/// The size of a row of a locally taken snapshot.
+const SNAPSHOT_ROW_BYTES: usize = 1 << 14;
+/// The number of bytes that one cleanup step removes.
+const CLEAN_STEP_BYTES: usize = 1 << 18;
 
 /// The content of a store.
 #[derive(Debug)]
@@ -42,7 +42,7 @@ pub(super) fn owner(id: NodeId) -> Owner {
 pub struct Tables {
     pub(super) database: Database,
     identity: u64,
-    /// Rows to remove.
+    /// Obsolete rows that cleanup has yet to remove.
     replaced: Option<Replaced>,
 }
 
@@ -56,21 +56,21 @@ impl Tables {
         }
     }
 
-    /// Puts an empty store in place.
-    pub(super) fn make_empty(path: &Path, id: NodeId) -> Result<(), StoreError> {
-        info!(path = %path.display(), "makes an empty store");
-        file::make(path, |file| Self::open(file, id, true).map(drop))
+    /// Creates an empty store atomically.
+    pub(super) fn create_empty(path: &Path, id: NodeId) -> Result<(), StoreError> {
+        info!(path = %path.display(), "creating an empty store");
+        file::create(path, |file| Self::open(file, id, true).map(drop))
     }
 
-    /// Puts a store in place, with these rows and this snapshot.
-    pub(super) fn make(
+    /// Creates a store atomically, with these log rows and this snapshot.
+    pub(super) fn create(
         path: &Path,
         (id, identity): (NodeId, u64),
         rows: impl IntoIterator<Item = (u64, Vec<u8>)>,
         snapshot: (&mut dyn ReadSnapshot, u64),
     ) -> Result<(), StoreError> {
         let (snapshot, len) = snapshot;
-        file::make(path, |file| {
+        file::create(path, |file| {
             let (tables, _) = Self::open(file, id, true)?;
             tables.write(|transaction| {
                 transaction
@@ -81,8 +81,8 @@ impl Tables {
                     log.insert(key, &value[..])?;
                 }
                 let mut snapshots = transaction.open_table(SNAPSHOTS)?;
-                for offset in (0..len).step_by(PART) {
-                    let part = (len - offset).min(PART as u64);
+                for offset in (0..len).step_by(SNAPSHOT_ROW_BYTES) {
+                    let part = (len - offset).min(SNAPSHOT_ROW_BYTES as u64);
                     let part = snapshot.read(offset, part as usize)?;
                     snapshots.insert((0, offset), &part[..])?;
                 }
@@ -95,11 +95,11 @@ impl Tables {
     pub fn open_on(backend: impl StorageBackend, id: NodeId) -> Result<(Self, Loaded), StoreError> {
         let mut builder = Database::builder();
         builder.set_cache_size(64 << 20);
-        // Otherwise redb trusts the pages of a store that was closed in good order, even if they are damaged.
+        // Otherwise redb trusts the pages of a cleanly closed store, even if they are damaged.
         builder.set_check_integrity_on_open(true);
         let database = builder.create_with_backend(backend)?;
         let transaction = database.begin_write()?;
-        take_possession(&transaction, owner(id))?;
+        check_or_set_owner(&transaction, owner(id))?;
         let (identity, is_new) = identity(&transaction)?;
         let mut stored = load_log(&transaction)?;
         transaction.open_table(SNAPSHOTS)?;
@@ -119,7 +119,7 @@ impl Tables {
         ))
     }
 
-    /// Makes all of these changes, or none. When this returns `Ok`, they are on the disk.
+    /// Runs `change` in one transaction, which is durable when this returns `Ok`.
     fn write(
         &self,
         change: impl FnOnce(&WriteTransaction) -> Result<(), StoreError>,
@@ -167,14 +167,14 @@ impl Tables {
         if batch.snapshot().is_some() {
             self.replaced = Some(Replaced::find(&self.database)?);
         } else if let (Some(replaced), Some(_)) = (&mut self.replaced, batch.chunk()) {
-            replaced.keep_next_snapshot();
+            replaced.spare_next_area();
         }
         Ok(())
     }
 
     fn save_own_snapshot(&mut self, offset: u64, bytes: &[u8]) -> Result<(), StoreError> {
         if let Some(replaced) = &mut self.replaced {
-            replaced.keep_next_snapshot();
+            replaced.spare_next_area();
         }
         self.write(|transaction| {
             let next = 1 - area(&transaction.open_table(ABOUT)?)?;
@@ -182,21 +182,24 @@ impl Tables {
             if offset == 0 {
                 clear(&mut snapshots, next)?;
             }
-            for (part, offset) in bytes.chunks(PART).zip((offset..).step_by(PART)) {
+            for (part, offset) in bytes
+                .chunks(SNAPSHOT_ROW_BYTES)
+                .zip((offset..).step_by(SNAPSHOT_ROW_BYTES))
+            {
                 snapshots.insert((next, offset), part)?;
             }
             Ok(())
         })
     }
 
-    /// Removes some of the rows that a snapshot has replaced.
+    /// Removes some of the rows that a snapshot has replaced. Returns whether any remain.
     fn clean(&mut self) -> Result<bool, StoreError> {
         let Some(mut replaced) = self.replaced.take() else {
             return Ok(false);
         };
-        let is_left = replaced.remove(&self.database, STEP)?;
-        self.replaced = is_left.then_some(replaced);
-        Ok(is_left)
+        let has_more = replaced.remove(&self.database, CLEAN_STEP_BYTES)?;
+        self.replaced = has_more.then_some(replaced);
+        Ok(has_more)
     }
 }
 
@@ -268,8 +271,8 @@ fn read_snapshot(
     }
 }
 
-/// Checks the owner of a store. A new store gets this one.
-fn take_possession(transaction: &WriteTransaction, owner: Owner) -> Result<(), StoreError> {
+/// Checks that the store belongs to `owner`. A new store is assigned to `owner`.
+fn check_or_set_owner(transaction: &WriteTransaction, owner: Owner) -> Result<(), StoreError> {
     let mut about = transaction.open_table(ABOUT)?;
     let Some(id) = about.get("id")?.map(|it| it.value()) else {
         about.insert("id", owner.id.get())?;
@@ -280,7 +283,7 @@ fn take_possession(transaction: &WriteTransaction, owner: Owner) -> Result<(), S
     Ok(owner.check(Owner { id, format })?)
 }
 
-/// Returns the identity of a store, and whether it is new. Versions up to 0.1.3 stored none.
+/// Returns the store ID, and whether it was just generated. Versions up to 0.1.3 stored no ID.
 fn identity(transaction: &WriteTransaction) -> Result<(u64, bool), StoreError> {
     let mut about = transaction.open_table(ABOUT)?;
     if let Some(identity) = about.get("identity")? {
@@ -319,7 +322,7 @@ fn load_state(
     Ok(state)
 }
 
-/// Makes the changes of a batch, but leaves the rows that a new snapshot [replaces](Replaced).
+/// Writes a batch, but leaves the rows that a new snapshot [replaces](Replaced) for later cleanup.
 fn save_batch(transaction: &WriteTransaction, batch: &Batch<Payload>) -> Result<(), StoreError> {
     if let Some(chunk) = batch.chunk() {
         let next = 1 - area(&transaction.open_table(ABOUT)?)?;
