@@ -11,7 +11,7 @@ use std::process::ExitCode;
 
 use clap::Parser as _;
 
-use self::args::{Cli, Command, Peers};
+use self::args::{Cli, ClusterArgs, Command, Peers, RecoverArgs, ServeArgs, WitnessArgs};
 use crate::client::survey;
 use crate::lab::{bench, check, cluster, growth, watched};
 use crate::pairs::{Outcome, Write};
@@ -56,79 +56,9 @@ pub fn main() -> ExitCode {
 
 async fn run(command: Command) -> Result<(), Failure> {
     match command {
-        Command::Cluster {
-            dir,
-            port,
-            seconds,
-            kill_every,
-            record,
-            watch,
-            witness,
-        } => {
-            let name = if witness {
-                "raftbare-kv-witness"
-            } else {
-                "raftbare-kv"
-            };
-            let dir = dir.unwrap_or_else(|| std::env::temp_dir().join(name));
-            let options = cluster::Options {
-                dir,
-                port,
-                seconds,
-                kill_every,
-                records: record,
-                watches: watch,
-                has_witness: witness,
-            };
-            cluster::run(options).await
-        }
-        Command::Serve {
-            id,
-            peers,
-            dir,
-            create_cluster,
-            witness,
-            listen,
-            snapshot_after,
-            store,
-            keep_old_format,
-            no_sync,
-            stop_with_stdin,
-            record,
-            show,
-        } => {
-            let options = server::Options {
-                id,
-                peers: peers.by_id()?,
-                dir,
-                found: create_cluster.into_iter().flat_map(|list| list.0).collect(),
-                witness: witness.map(|(id, place)| (id, lists::with_brackets(place))),
-                snapshot_after,
-                form: store,
-                syncs: !no_sync,
-                records: record,
-                shows: show,
-                stops_with_stdin: stop_with_stdin,
-            };
-            server::serve_with(options, listen.as_deref(), keep_old_format).await
-        }
-        Command::Witness {
-            address,
-            dir,
-            join,
-            id,
-            listen,
-            stop_with_stdin,
-        } => {
-            let options = witness::Options {
-                address: lists::with_brackets(address),
-                dir,
-                join: id.zip(join.map(lists::with_brackets)),
-                listen,
-                stops_with_stdin: stop_with_stdin,
-            };
-            witness::serve(options).await
-        }
+        Command::Cluster(args) => run_cluster(args).await,
+        Command::Serve(args) => run_server(args).await,
+        Command::Witness(args) => run_witness(args).await,
         Command::Watch { nodes, program } => watched::run(nodes, program).await,
         Command::Get { key, peers } => match peers.client()?.get(&key).await? {
             Some(value) => print_line(value),
@@ -156,41 +86,12 @@ async fn run(command: Command) -> Result<(), Failure> {
             peers.client()?.add_node(id, &address).await?;
             print_line(format_args!("node {id} is a voter"))
         }
-        Command::RemoveNode { id, peers } => {
-            let mut client = peers.client()?;
-            let was_member = client.is_member(id).await?;
-            client.remove_node(id).await?;
-            match was_member {
-                true => print_line(format_args!("node {id} is out of the cluster")),
-                // Not an error, so that a script can retry a removal.
-                false => print_line(format_args!(
-                    "node {id} is not a member, so nothing was removed: `status` lists the members"
-                )),
-            }
-        }
+        Command::RemoveNode { id, peers } => remove_node(&peers, id).await,
         Command::Transfer { id, peers } => {
             peers.client()?.transfer_leadership(id).await?;
             print_line(format_args!("node {id} leads"))
         }
-        Command::Recover {
-            id,
-            dir,
-            others,
-            witness,
-            without_witness,
-        } => {
-            let options = recovery::Options {
-                id,
-                dir,
-                others: others.into_iter().flat_map(|list| list.0).collect(),
-                witness: witness.map(|(id, place)| (id, lists::with_brackets(place))),
-                is_witness_lost: without_witness,
-            };
-            recovery::run(options).await?;
-            print_line(format_args!(
-                "node {id} is the only member: start it without --witness, then add nodes with node IDs that were never used"
-            ))
-        }
+        Command::Recover(args) => recover(args).await,
         Command::Status { peers } => show_status(&peers.by_id()?).await,
         Command::Check { files } => check::run(&files),
         Command::Bench { dir, seconds, keys } => {
@@ -200,6 +101,89 @@ async fn run(command: Command) -> Result<(), Failure> {
                 None => bench::run(&dir, seconds).await,
             }
         }
+    }
+}
+
+async fn run_cluster(args: ClusterArgs) -> Result<(), Failure> {
+    let name = if args.witness {
+        "raftbare-kv-witness"
+    } else {
+        "raftbare-kv"
+    };
+    let dir = args.dir.unwrap_or_else(|| std::env::temp_dir().join(name));
+    let options = cluster::Options {
+        dir,
+        port: args.port,
+        seconds: args.seconds,
+        kill_every: args.kill_every,
+        records: args.record,
+        watches: args.watch,
+        has_witness: args.witness,
+    };
+    cluster::run(options).await
+}
+
+async fn run_server(args: ServeArgs) -> Result<(), Failure> {
+    let options = server::Options {
+        id: args.id,
+        peers: args.peers.by_id()?,
+        dir: args.dir,
+        found: args
+            .create_cluster
+            .into_iter()
+            .flat_map(|list| list.0)
+            .collect(),
+        witness: args
+            .witness
+            .map(|(id, place)| (id, lists::with_brackets(place))),
+        snapshot_after: args.snapshot_after,
+        form: args.store,
+        syncs: !args.no_sync,
+        records: args.record,
+        shows: args.show,
+        stops_with_stdin: args.stop_with_stdin,
+    };
+    server::serve_with(options, args.listen.as_deref(), args.keep_old_format).await
+}
+
+async fn run_witness(args: WitnessArgs) -> Result<(), Failure> {
+    let options = witness::Options {
+        address: lists::with_brackets(args.address),
+        dir: args.dir,
+        join: args.id.zip(args.join.map(lists::with_brackets)),
+        listen: args.listen,
+        stops_with_stdin: args.stop_with_stdin,
+    };
+    witness::serve(options).await
+}
+
+async fn recover(args: RecoverArgs) -> Result<(), Failure> {
+    let id = args.id;
+    let options = recovery::Options {
+        id,
+        dir: args.dir,
+        others: args.others.into_iter().flat_map(|list| list.0).collect(),
+        witness: args
+            .witness
+            .map(|(id, place)| (id, lists::with_brackets(place))),
+        is_witness_lost: args.without_witness,
+    };
+    recovery::run(options).await?;
+    print_line(format_args!(
+        "node {id} is the only member: start it without --witness, then add nodes with node IDs that were never used"
+    ))
+}
+
+async fn remove_node(peers: &Peers, id: u64) -> Result<(), Failure> {
+    let mut client = peers.client()?;
+    let was_member = client.is_member(id).await?;
+    client.remove_node(id).await?;
+    match was_member {
+        true => print_line(format_args!("node {id} is out of the cluster")),
+        // Not an error, so that a script can retry a removal.
+        false => print_line(format_args!(
+            "node {id} is not a member, so nothing was removed: `status` lists the members"
+        )),
     }
 }
 

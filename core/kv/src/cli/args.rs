@@ -36,94 +36,11 @@ pub(crate) struct Cli {
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Start three nodes on this machine and show a table of them
-    Cluster {
-        /// The directory for their stores and logs [default: raftbare-kv, or raftbare-kv-witness, in the system's temporary
-        /// directory]
-        #[arg(long)]
-        dir: Option<PathBuf>,
-        /// The port of node 1; the other nodes use the following ports. 0 picks free ports
-        #[arg(long, default_value_t = 7001)]
-        port: u16,
-        /// Stop after this number of seconds instead of at Ctrl-C
-        #[arg(long)]
-        seconds: Option<u64>,
-        /// Kill the leader at this interval
-        #[arg(long, value_name = "SECONDS")]
-        kill_every: Option<u64>,
-        /// Record each node to node-ID.jsonl in the data directory, for `check`. For the visualizer, join the files with `cat`
-        #[arg(long)]
-        record: bool,
-        /// Also show the nodes in the browser, where you can kill and partition them. The first run builds the visualizer,
-        /// which needs Node.js and a few minutes
-        #[arg(long, conflicts_with = "record")]
-        watch: bool,
-        /// Make node 3 a witness: it votes, and stores no commands
-        #[arg(long, conflicts_with = "record")]
-        witness: bool,
-    },
+    Cluster(ClusterArgs),
     /// Run one node
-    Serve {
-        /// The ID of this node
-        #[arg(long)]
-        id: u64,
-        #[command(flatten)]
-        peers: Peers,
-        /// The data directory
-        #[arg(long, default_value = "raftbare-kv-data")]
-        dir: PathBuf,
-        /// Bootstrap a new cluster with these voters. Use it on one node only; ignored if the store is not empty
-        #[arg(long, alias = "found", value_parser = lists::ids, value_name = "ID,ID,...")]
-        create_cluster: Vec<List<u64>>,
-        /// A third voter for two servers: the serial device of a board, or the HOST:PORT of `witness`. Pass it to both
-        /// servers, and leave it out of `--create-cluster`
-        #[arg(long, value_parser = lists::witness, value_name = "ID=PLACE")]
-        witness: Option<Peer>,
-        /// Listen on this address instead of this node's address in `--peers`
-        #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
-        listen: Option<String>,
-        /// Take a snapshot and compact the log after this many commands, even if the log is still smaller than the state
-        #[arg(long, default_value_t = 1_000_000, value_name = "COMMANDS")]
-        snapshot_after: u64,
-        /// The storage format. An existing store is converted
-        #[arg(long, default_value = "log")]
-        store: Form,
-        /// Keep the cluster readable for versions up to 0.1.3, so that you can roll back after all nodes are upgraded
-        #[arg(long)]
-        keep_old_format: bool,
-        /// Do not fsync (benchmarks only): a power failure can lose all data
-        #[arg(long)]
-        no_sync: bool,
-        /// Exit when standard input closes, so that the node stops with its parent process
-        #[arg(long)]
-        stop_with_stdin: bool,
-        /// Record this node to node-ID.jsonl in the data directory, for `check` and the visualizer
-        #[arg(long)]
-        record: bool,
-        /// Write the recording to standard output
-        #[arg(long, hide = true, conflicts_with = "record")]
-        show: bool,
-    },
+    Serve(ServeArgs),
     /// Run a witness: the third voter of two servers, which stores no commands
-    Witness {
-        /// The address at which the servers reach this witness
-        #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
-        address: String,
-        /// The data directory. Never start from an older copy of it
-        #[arg(long, default_value = "raftbare-witness-data")]
-        dir: PathBuf,
-        /// Ask this server to add the witness. The servers then need no `--witness`
-        #[arg(long, value_parser = lists::address, value_name = "HOST:PORT", requires = "id")]
-        join: Option<String>,
-        /// The node ID to join with. It must never have been used in this cluster
-        #[arg(long, requires = "join")]
-        id: Option<u64>,
-        /// Listen on this address instead of `--address`
-        #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
-        listen: Option<String>,
-        /// Exit when standard input closes, so that the witness stops with its parent process
-        #[arg(long)]
-        stop_with_stdin: bool,
-    },
+    Witness(WitnessArgs),
     /// Start your own service as a cluster on this machine, and show it in the browser
     Watch {
         /// The number of nodes
@@ -183,23 +100,7 @@ pub(crate) enum Command {
         peers: Peers,
     },
     /// Recover from quorum loss: make one stopped server the only member. Writes that only the other servers had are lost
-    Recover {
-        /// The node ID of this server
-        #[arg(long)]
-        id: u64,
-        /// The data directory of this server
-        #[arg(long, default_value = "raftbare-kv-data")]
-        dir: PathBuf,
-        /// All other members, including a witness. They can never rejoin
-        #[arg(long, required = true, value_parser = lists::ids, value_name = "ID,ID,...")]
-        others: Vec<List<u64>>,
-        /// As for `serve`. The witness must be reachable, so that it can be fenced against the other servers
-        #[arg(long, value_parser = lists::witness, value_name = "ID=PLACE")]
-        witness: Option<Peer>,
-        /// The witness is lost, too. Make sure that it and the other servers stay off
-        #[arg(long, conflicts_with = "witness")]
-        without_witness: bool,
-    },
+    Recover(RecoverArgs),
     /// Show the role and the progress of each node
     Status {
         #[command(flatten)]
@@ -225,6 +126,117 @@ pub(crate) enum Command {
         #[arg(long, conflicts_with = "seconds")]
         keys: Option<u64>,
     },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ClusterArgs {
+    /// The directory for their stores and logs [default: raftbare-kv, or raftbare-kv-witness, in the system's temporary
+    /// directory]
+    #[arg(long)]
+    pub(super) dir: Option<PathBuf>,
+    /// The port of node 1; the other nodes use the following ports. 0 picks free ports
+    #[arg(long, default_value_t = 7001)]
+    pub(super) port: u16,
+    /// Stop after this number of seconds instead of at Ctrl-C
+    #[arg(long)]
+    pub(super) seconds: Option<u64>,
+    /// Kill the leader at this interval
+    #[arg(long, value_name = "SECONDS")]
+    pub(super) kill_every: Option<u64>,
+    /// Record each node to node-ID.jsonl in the data directory, for `check`. For the visualizer, join the files with `cat`
+    #[arg(long)]
+    pub(super) record: bool,
+    /// Also show the nodes in the browser, where you can kill and partition them. The first run builds the visualizer,
+    /// which needs Node.js and a few minutes
+    #[arg(long, conflicts_with = "record")]
+    pub(super) watch: bool,
+    /// Make node 3 a witness: it votes, and stores no commands
+    #[arg(long, conflicts_with = "record")]
+    pub(super) witness: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ServeArgs {
+    /// The ID of this node
+    #[arg(long)]
+    pub(super) id: u64,
+    #[command(flatten)]
+    pub(super) peers: Peers,
+    /// The data directory
+    #[arg(long, default_value = "raftbare-kv-data")]
+    pub(super) dir: PathBuf,
+    /// Bootstrap a new cluster with these voters. Use it on one node only; ignored if the store is not empty
+    #[arg(long, alias = "found", value_parser = lists::ids, value_name = "ID,ID,...")]
+    pub(super) create_cluster: Vec<List<u64>>,
+    /// A third voter for two servers: the serial device of a board, or the HOST:PORT of `witness`. Pass it to both
+    /// servers, and leave it out of `--create-cluster`
+    #[arg(long, value_parser = lists::witness, value_name = "ID=PLACE")]
+    pub(super) witness: Option<Peer>,
+    /// Listen on this address instead of this node's address in `--peers`
+    #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
+    pub(super) listen: Option<String>,
+    /// Take a snapshot and compact the log after this many commands, even if the log is still smaller than the state
+    #[arg(long, default_value_t = 1_000_000, value_name = "COMMANDS")]
+    pub(super) snapshot_after: u64,
+    /// The storage format. An existing store is converted
+    #[arg(long, default_value = "log")]
+    pub(super) store: Form,
+    /// Keep the cluster readable for versions up to 0.1.3, so that you can roll back after all nodes are upgraded
+    #[arg(long)]
+    pub(super) keep_old_format: bool,
+    /// Do not fsync (benchmarks only): a power failure can lose all data
+    #[arg(long)]
+    pub(super) no_sync: bool,
+    /// Exit when standard input closes, so that the node stops with its parent process
+    #[arg(long)]
+    pub(super) stop_with_stdin: bool,
+    /// Record this node to node-ID.jsonl in the data directory, for `check` and the visualizer
+    #[arg(long)]
+    pub(super) record: bool,
+    /// Write the recording to standard output
+    #[arg(long, hide = true, conflicts_with = "record")]
+    pub(super) show: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct WitnessArgs {
+    /// The address at which the servers reach this witness
+    #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
+    pub(super) address: String,
+    /// The data directory. Never start from an older copy of it
+    #[arg(long, default_value = "raftbare-witness-data")]
+    pub(super) dir: PathBuf,
+    /// Ask this server to add the witness. The servers then need no `--witness`
+    #[arg(long, value_parser = lists::address, value_name = "HOST:PORT", requires = "id")]
+    pub(super) join: Option<String>,
+    /// The node ID to join with. It must never have been used in this cluster
+    #[arg(long, requires = "join")]
+    pub(super) id: Option<u64>,
+    /// Listen on this address instead of `--address`
+    #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
+    pub(super) listen: Option<String>,
+    /// Exit when standard input closes, so that the witness stops with its parent process
+    #[arg(long)]
+    pub(super) stop_with_stdin: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct RecoverArgs {
+    /// The node ID of this server
+    #[arg(long)]
+    pub(super) id: u64,
+    /// The data directory of this server
+    #[arg(long, default_value = "raftbare-kv-data")]
+    pub(super) dir: PathBuf,
+    /// All other members, including a witness. They can never rejoin
+    #[arg(long, required = true, value_parser = lists::ids, value_name = "ID,ID,...")]
+    pub(super) others: Vec<List<u64>>,
+    /// As for `serve`. The witness must be reachable, so that it can be fenced against the other servers
+    #[arg(long, value_parser = lists::witness, value_name = "ID=PLACE")]
+    pub(super) witness: Option<Peer>,
+    /// The witness is lost, too. Make sure that it and the other servers stay off
+    #[arg(long, conflicts_with = "witness")]
+    pub(super) without_witness: bool,
 }
 
 #[derive(Debug, Args)]
