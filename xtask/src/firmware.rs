@@ -52,7 +52,7 @@ pub(crate) struct Options {
 
 #[derive(Debug, Subcommand)]
 enum Task {
-    /// Build the firmware of a board, or of all, and say how large it is
+    /// Build the firmware of one board or of all boards, and show its size
     Build {
         /// Board to build for
         #[arg(value_parser = PossibleValuesParser::new(boards::names()))]
@@ -73,7 +73,7 @@ enum Task {
     Check,
     /// Run a program on emulated Picos, with buttons, power failures and checks from a script
     Emulate(emulate::Options),
-    /// Build the firmware of a board, and write it to the one at the probe
+    /// Build the firmware of a board, and flash it through the attached debug probe
     Flash {
         /// Board to flash
         #[arg(value_parser = PossibleValuesParser::new(boards::names()))]
@@ -81,7 +81,7 @@ enum Task {
     },
     /// Run a witness on an emulated board, and print its serial devices for two servers
     Witness {
-        /// Folder for its flash [default: target/witness]
+        /// Directory for its flash [default: target/witness]
         #[arg(long, value_name = "FOLDER")]
         dir: Option<PathBuf>,
     },
@@ -155,7 +155,7 @@ pub(crate) fn clippy_commands() -> Result<Vec<Command>> {
     Ok(commands)
 }
 
-/// Checks the core on an emulated one, and runs every script.
+/// Checks the core on an emulated microcontroller, and runs every script.
 pub(crate) fn tests() -> Result<()> {
     linker_scripts::check()?;
     checks::all()?;

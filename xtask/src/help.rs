@@ -1,4 +1,4 @@
-//! The help of `cargo xtask`: commands in groups. The steps of `test` are in its own help.
+//! The help text of `cargo xtask`, with the commands in groups. `test --help` lists the steps of `test`.
 
 use clap::Command;
 

@@ -62,7 +62,7 @@ enum Task {
     Paper,
     /// Check that the servers compile for Windows; with `--wine`, test them
     Windows(windows::Options),
-    /// Restore, recover, move and replace the nodes of a service under its clients
+    /// Restore, recover, move and replace the nodes of a service under client load
     Faults(faults::Options),
     /// Check the core for microcontrollers without atomic operations, or for other targets; installs missing ones
     Targets {
@@ -92,7 +92,7 @@ enum Task {
     /// They are in target/release-files, with their checksums. On two cores this takes about 15 minutes when nothing is
     /// built yet. It needs Node.js, and installs missing targets.
     Release,
-    /// Kill, stop and disconnect real servers and check their answers
+    /// Kill, pause and partition real servers, and check their responses
     Chaos(chaos::Options),
     /// Show exact numbers of messages, entries and timers
     Counts,
@@ -104,7 +104,7 @@ enum Task {
     },
     /// Show the lines of the core that no test covers; needs cargo-llvm-cov
     Coverage,
-    /// Change the core in one place at a time, and show which changes no test notices
+    /// Run mutation tests on the core, and show the mutants that survive
     Mutants(mutants::Options),
     /// Simulate clusters with random faults
     #[command(disable_help_flag = true)]

@@ -89,8 +89,8 @@ const MODULES: [Module; 4] = [
     },
 ];
 
-/// How many steps of how many worlds must have the same hash in both builds of the simulator: 10^7 basic ones, and of
-/// each other kind some. Only a long run takes all worlds, and other runs a fifth.
+/// The steps and seeds whose hashes must match in both builds of the simulator: 10^7 steps of basic worlds, and some of each
+/// other kind. Only a long run uses all seeds; other runs use a fifth.
 const TRACES: [(&str, u64, u64); 4] = [
     ("basic", 100_000, 100),
     ("options", 20_000, 30),
@@ -176,7 +176,7 @@ fn folder() -> PathBuf {
     target_dir().join("npm")
 }
 
-/// Installs what the lock file in a folder says, unless that is there already.
+/// Installs the packages in a directory's lock file, unless they are installed already.
 pub(crate) fn install_packages(folder: &Path) -> Result<()> {
     let wanted = fs::read_to_string(folder.join("package-lock.json"))?;
     let done = folder.join("node_modules/.raftbare-installed");
@@ -186,7 +186,7 @@ pub(crate) fn install_packages(folder: &Path) -> Result<()> {
     run(npm()
         .current_dir(folder)
         .args(["ci", "--no-audit", "--no-fund"]))?;
-    fs::write(done, wanted).context("cannot note that the packages are installed")
+    fs::write(done, wanted).context("cannot record that the packages are installed")
 }
 
 /// Finds Chromium; on Debian, root gets it from packages.
@@ -196,7 +196,7 @@ pub(crate) fn find_browser() -> Result<PathBuf> {
 }
 
 /// Installs the development dependencies and makes the package. Returns the packed file, which is always
-/// `npm/raftbare.tgz` in the folder of builds.
+/// `npm/raftbare.tgz` in the target directory.
 pub(crate) fn pack_all() -> Result<PathBuf> {
     require_node()?;
     install_packages(&js())?;
@@ -215,7 +215,7 @@ pub(crate) fn pack_all() -> Result<PathBuf> {
     Ok(folder().join("raftbare.tgz"))
 }
 
-/// Installs the packed file beside a copy of the tests. Returns their folder, and the command that runs them.
+/// Installs the packed file beside a copy of the tests. Returns their directory, and the command that runs them.
 fn consumer(name: &str, packed: &Path) -> Result<(PathBuf, Command)> {
     let browser = find_browser()?;
     let consumer = folder().join(name);
@@ -232,7 +232,7 @@ fn consumer(name: &str, packed: &Path) -> Result<(PathBuf, Command)> {
     Ok((consumer, node))
 }
 
-/// Installs the packed file in a folder with a program that uses it.
+/// Installs the packed file in a directory with a program that uses it.
 pub(crate) fn install_packed(packed: &Path, folder: &Path) -> Result<()> {
     run(npm()
         .current_dir(folder)
@@ -240,7 +240,7 @@ pub(crate) fn install_packed(packed: &Path, folder: &Path) -> Result<()> {
         .arg(packed))
 }
 
-/// The command that runs the tests of a folder in which the packed file is installed.
+/// The command that runs the tests of a directory in which the packed file is installed.
 pub(crate) fn node_tests(folder: &Path, packed: &Path, browser: &Path) -> Command {
     let mut command = program("node");
     command

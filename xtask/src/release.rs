@@ -1,4 +1,4 @@
-//! `cargo xtask release`: the files that users install, in one folder, with their checksums.
+//! `cargo xtask release`: the files that users install, in one directory, with their checksums.
 //!
 //! May import `firmware`, `npm`, `setup` and `util`.
 
@@ -64,7 +64,7 @@ pub(crate) fn run() -> Result<()> {
     Ok(())
 }
 
-/// The programs without the folders of this machine in their messages, and without debug information.
+/// Builds the binaries without debug information, and without this machine's paths in their messages.
 fn server() -> Result<Vec<File>> {
     let host = host()?;
     run_command(
@@ -108,7 +108,7 @@ fn images() -> Result<Vec<File>> {
     Ok(images.collect())
 }
 
-/// Copies the files to an empty folder, and writes their checksums.
+/// Copies the files to an empty directory, and writes their checksums.
 fn collect(files: &[File], folder: &Path) -> Result<()> {
     if folder.exists() {
         fs::remove_dir_all(folder)?;
@@ -121,7 +121,7 @@ fn collect(files: &[File], folder: &Path) -> Result<()> {
     checksums::write(folder, files.iter().map(|file| &file.name))
 }
 
-/// Checks the folder as a user would: every file is there and has its checksum, and the server starts.
+/// Checks the directory as a user would: every file is there and has its checksum, and the server starts.
 fn check(files: &[File], folder: &Path) -> Result<()> {
     let sums = fs::read_to_string(folder.join(SUMS))?;
     ensure!(sums.lines().count() == files.len(), "{SUMS} is incomplete");

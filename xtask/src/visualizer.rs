@@ -1,4 +1,4 @@
-//! `cargo xtask visualizer`: the page that shows Raft, made of nothing but the packed npm package; and its tests.
+//! `cargo xtask visualizer`: builds, serves and tests the visualizer, which is built on the packed npm package.
 //!
 //! The page is one file, `target/visualizer/raft.html`, which opens without a server, too.
 //!
@@ -28,10 +28,10 @@ pub(crate) struct Options {
     /// Only build the page
     #[arg(long)]
     no_serve: bool,
-    /// Write the page and its picture for shared links into this folder, for any web server
+    /// Write the page and its picture for shared links into this directory, for any web server
     #[arg(long, value_name = "FOLDER", group = "task")]
     site: Option<PathBuf>,
-    /// The address that the folder will have. Most programs only show the picture of a link if you give it
+    /// The URL at which the directory will be served. Most applications need it to show a link preview
     #[arg(long, requires = "site", value_parser = web_address)]
     url: Option<String>,
     /// Update the screenshots of the README, and do not serve the page
@@ -42,7 +42,7 @@ pub(crate) struct Options {
     measure: bool,
 }
 
-/// Folders in `wasm/visualizer` that the page does not need.
+/// Directories in `wasm/visualizer` that the page does not need.
 const LEFT_OUT: [&str; 2] = ["node_modules", "screenshots"];
 
 /// The screenshot that shared links show.
@@ -142,7 +142,7 @@ fn in_browser(build: &Path, page: &Path) -> Result<Command> {
     Ok(command)
 }
 
-/// Builds the page. Returns the folder with its sources and tools, and its file.
+/// Builds the page. Returns the directory with its sources and tools, and its file.
 fn built() -> Result<(PathBuf, PathBuf)> {
     let (build, page) = (folder().join("build"), folder().join("raft.html"));
     prepare(&build, &npm::pack_all()?)?;
@@ -176,7 +176,7 @@ fn site() -> PathBuf {
     folder().join("site")
 }
 
-/// Replaces the sources in a folder, and installs their packages, the packed npm package among them.
+/// Replaces the sources in a directory, and installs their packages, the packed npm package among them.
 fn prepare(build: &Path, packed: &Path) -> Result<()> {
     fs::create_dir_all(build)?;
     let old = fs::read_dir(build)?.flatten().map(|entry| entry.path());
@@ -203,7 +203,7 @@ fn prepare(build: &Path, packed: &Path) -> Result<()> {
     npm::install_packed(packed, build)
 }
 
-/// A program of a package, in the build folder.
+/// A command for an executable of an npm package in the build directory.
 fn tool(build: &Path, name: &str) -> Command {
     let file = match name {
         "typescript" => "typescript/bin/tsc",
@@ -217,7 +217,7 @@ fn tool(build: &Path, name: &str) -> Command {
     command
 }
 
-/// Builds the page, and makes one file of it.
+/// Builds the page, and inlines everything into one file.
 fn make_page(build: &Path, page: &Path) -> Result<()> {
     let dist = folder().join("dist");
     run_command(
@@ -235,7 +235,7 @@ fn make_page(build: &Path, page: &Path) -> Result<()> {
     write_site(page, &site(), "")
 }
 
-/// Writes the page as `index.html`, and the picture for shared links. `url` is that of the folder, or empty.
+/// Writes the page as `index.html`, and the picture for shared links. `url` is that of the directory, or empty.
 fn write_site(page: &Path, folder: &Path, url: &str) -> Result<()> {
     let picture = format!(r#"<meta property="og:image" content="{url}{PREVIEW}" />"#);
     let html = fs::read_to_string(page)?.replacen("<title>", &format!("{picture}<title>"), 1);
@@ -246,14 +246,14 @@ fn write_site(page: &Path, folder: &Path, url: &str) -> Result<()> {
     Ok(())
 }
 
-/// Reads the address of a folder on the web. The result ends with a slash.
+/// Reads the address of a directory on the web. The result ends with a slash.
 fn web_address(text: &str) -> Result<String> {
     let rest = text
         .strip_prefix("https://")
         .or(text.strip_prefix("http://"));
     ensure!(
         rest.is_some_and(|it| !it.is_empty() && !it.contains(['"', '<', '>', ' ', '#', '?'])),
-        "give the address of the folder, beginning with https://, and without spaces, quotes, ? or #"
+        "give the address of the directory, beginning with https://, and without spaces, quotes, ? or #"
     );
     Ok(format!("{}/", text.trim_end_matches('/')))
 }

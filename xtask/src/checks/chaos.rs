@@ -1,4 +1,4 @@
-//! `cargo xtask chaos`: the processes of a service and of the key-value server, broken on purpose for as long as one likes.
+//! `cargo xtask chaos`: injects faults into the processes of a service and of the key-value server, for a chosen time.
 
 use crate::util::process::{cargo, run as run_command};
 use anyhow::Result;
@@ -10,12 +10,12 @@ pub(crate) struct Options {
     /// Run for this number of minutes
     #[arg(long, default_value_t = 1)]
     minutes: u64,
-    /// Choose the faults by this number [default: a random one]
+    /// The seed for the faults [default: random]
     #[arg(long)]
     seed: Option<u64>,
 }
 
-/// The test `chaos` of the server, for longer than `kv` runs it.
+/// Runs the test `chaos` for longer than the ordinary test run does.
 pub(crate) fn run(options: &Options) -> Result<()> {
     let seconds = options.minutes.saturating_mul(60);
     let seed = options

@@ -25,7 +25,7 @@ fn example(name: &str) -> Result<Command> {
     Ok(process::program(workspace::example(name)?))
 }
 
-/// The loop in one thread: it must end with three nodes that agree.
+/// Runs the single-threaded example, which must end with three nodes that agree.
 pub(crate) fn three_nodes(example: &mut Command) -> Result<()> {
     let output = run_and_read(example)?;
     if !ends_in_agreement(&output) {
@@ -36,7 +36,7 @@ pub(crate) fn three_nodes(example: &mut Command) -> Result<()> {
     Ok(())
 }
 
-/// Whether the last three lines tell of a leader and its followers, and all end with the same `, value …`.
+/// Returns whether the last three lines show a leader and its followers, all with the same `, value …`.
 fn ends_in_agreement(output: &str) -> bool {
     let last: Vec<_> = output.lines().rev().take(3).collect();
     let mut values = last.iter().map(|line| line.rsplit_once(", value "));
@@ -47,7 +47,7 @@ fn ends_in_agreement(output: &str) -> bool {
         && last.iter().filter(|line| line.contains(" leader ")).count() == 1
 }
 
-/// The replicated counter: at its end three nodes tell the same count.
+/// Runs the replicated counter, which must end with the same count on three nodes.
 pub(crate) fn counter(example: &mut Command) -> Result<()> {
     let output = run_and_read(example)?;
     let counts: Vec<_> = output
@@ -60,7 +60,7 @@ pub(crate) fn counter(example: &mut Command) -> Result<()> {
             .iter()
             .any(|&count| count != counts[0] || count == "0")
     {
-        bail!("counter does not tell one count three times, but: {counts:?}");
+        bail!("counter did not print the same count three times: {counts:?}");
     }
     Ok(())
 }
@@ -92,7 +92,7 @@ fn first_command(readme: &str) -> Option<&str> {
     readme.split_once("```sh\n")?.1.lines().next()
 }
 
-/// Whether rows of leaders follow each other, the later one with a higher term and more commits.
+/// Returns whether the output shows a leader, and later a leader with a higher term and more commits.
 fn shows_new_leaders(output: &str) -> bool {
     let leader = |line: &str| {
         let columns: Vec<_> = line.split_whitespace().collect();

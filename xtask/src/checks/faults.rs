@@ -1,4 +1,4 @@
-//! `cargo xtask faults`: a service through restores, recoveries, new addresses, interrupted joins and narrow links.
+//! `cargo xtask faults`: puts a service through restores, recoveries, address changes, interrupted joins and slow links.
 
 use crate::util::process::{cargo, run as run_command};
 use anyhow::Result;
@@ -9,7 +9,7 @@ pub(crate) struct Options {
     /// Run for this number of minutes
     #[arg(long, default_value_t = 10)]
     minutes: u64,
-    /// Choose the faults by this number
+    /// The seed for the faults
     #[arg(long, default_value_t = 1)]
     seed: u64,
 }

@@ -1,5 +1,4 @@
-//! `cargo xtask fuzz`: the fuzz targets, on any toolchain as in the test command, or under libFuzzer for as long as
-//! one likes.
+//! `cargo xtask fuzz`: runs the fuzz targets on their corpus with any toolchain, or searches for new inputs with libFuzzer.
 
 use crate::util::process::{ask, cargo, is_installed, program, root, run, target_dir};
 use anyhow::{Result, bail};
@@ -9,7 +8,7 @@ use std::{fs, process::Command};
 /// The package of the fuzz targets.
 const FOLDER: &str = "tests/fuzz";
 
-/// The targets, and how long an input of each may get.
+/// The targets, each with its maximum input length.
 const TARGETS: [(&str, u32); 4] = [
     ("codec", 256),
     ("node", 600),
@@ -27,7 +26,7 @@ pub(crate) struct Options {
     target: Option<String>,
 }
 
-/// The step of the test command, or what the options ask for.
+/// Runs the corpus, or libFuzzer if the options ask for it.
 pub(crate) fn run_with(options: &Options) -> Result<()> {
     let Some(seconds) = options.seconds else {
         return stable();
@@ -44,12 +43,12 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
     Ok(())
 }
 
-/// The kept inputs, and a fixed number of seeded ones, as in the step `rust`.
+/// Runs the corpus and a fixed number of seeded inputs, as the step `rust` does.
 fn stable() -> Result<()> {
     run(cargo().args(["test", "--locked", "-p", "raftbare-fuzz"]))
 }
 
-/// One target under libFuzzer. New inputs go to the target folder, beside those of earlier runs.
+/// One target under libFuzzer. New inputs go to the target directory, beside those of earlier runs.
 fn libfuzzer(name: &str, seconds: u32, longest: u32) -> Result<()> {
     let build = target_dir().join("libfuzzer");
     let corpus = build.join("corpus").join(name);
@@ -66,7 +65,7 @@ fn libfuzzer(name: &str, seconds: u32, longest: u32) -> Result<()> {
         .arg(format!("-max_len={longest}")))
 }
 
-/// `cargo fuzz` on a nightly compiler, which it needs; or what to install.
+/// Returns `cargo fuzz` on the nightly compiler that it needs, or an error that says what to install.
 fn cargo_fuzz() -> Result<Command> {
     if !is_installed("cargo-fuzz") {
         bail!("cargo-fuzz is missing; install it with `cargo install cargo-fuzz`");

@@ -1,4 +1,4 @@
-//! `cargo xtask paper`: the first test for a newcomer. It needs only Rust, and says what it has shown.
+//! `cargo xtask paper`: the first test for a newcomer. It needs only Rust, and summarizes what was tested.
 
 use crate::util::process::{cargo, run_and_read};
 use anyhow::{Result, ensure};

@@ -1,5 +1,4 @@
-//! `cargo xtask targets`: the core with `defmt` for microcontrollers and WebAssembly, and the simulator, which runs there
-//! too.
+//! `cargo xtask targets`: checks the core (with `defmt`) and the simulator for microcontrollers and WebAssembly.
 
 use crate::{
     setup::toolchain::Toolchain,
@@ -16,13 +15,13 @@ pub(crate) const TARGETS: [&str; 5] = [
     "wasm32-unknown-unknown",
 ];
 
-/// Checks both for the strictest target, which has no atomic operations.
+/// Checks the core and the simulator for the strictest target, which has no atomic operations.
 pub(crate) fn strictest() -> Result<()> {
     build(&TARGETS[..1])
 }
 
-/// Checks both for each of `targets`, in one folder away from the host's builds. The firmware of the boards and the npm
-/// package link them.
+/// Checks the core and the simulator for each of `targets`, in a separate target directory. Linking is tested by the firmware
+/// and the npm package.
 pub(crate) fn build(targets: &[impl AsRef<str>]) -> Result<()> {
     for target in targets {
         run(Toolchain::for_target(target.as_ref())?

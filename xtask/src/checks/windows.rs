@@ -64,7 +64,7 @@ fn wine() -> Result<()> {
         .env("WINEDEBUG", "-all"))
 }
 
-/// Wine 8.0 lacks the library from which Rust takes random numbers. This one forwards the call to its predecessor.
+/// Wine 8.0 lacks the DLL from which Rust gets random numbers. This adds a stub that forwards to the older API.
 fn add_random_numbers(folder: &Path) -> Result<()> {
     let exports = folder.join("bcryptprimitives.def");
     fs::create_dir_all(folder)?;

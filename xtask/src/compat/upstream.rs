@@ -1,8 +1,9 @@
-//! `cargo xtask compat`: the own tests of the published crate whose API is documented, run against the core.
+//! `cargo xtask compat`: runs the test suite of the published crate `raftbare`, whose API the core implements, against the
+//! core.
 //!
-//! Cargo fetches the crate, and its tests are copied into the target folder, never into the repository. Some of
-//! them draw a seed and expect of every draw what holds of most. So all are run several times, with one seed a
-//! round in place of the drawn one: the outcome is the same every time.
+//! Cargo fetches the crate, and its tests are copied into the target directory, never into the repository. Some tests pick a
+//! random seed, and assert what holds only for most seeds. So all tests run several times, with a fixed seed per round, which
+//! makes the outcome reproducible.
 
 use crate::util::{
     console,
@@ -19,7 +20,7 @@ use std::{
 const CRATE: &str = "raftbare";
 const VERSION: &str = "0.2.2";
 
-/// Tests whose expectation contradicts the paper, each with the reason: they are left out. All others count.
+/// The tests that are skipped because they contradict the paper, each with the reason.
 const AGAINST_THE_PAPER: &[(&str, &str)] = &[(
     "dynamic_membership",
     "its network takes up to 1,000 ticks for a vote or an entry, while a candidate waits for 100 to 1,000 only. \
@@ -29,7 +30,7 @@ const AGAINST_THE_PAPER: &[(&str, &str)] = &[(
 /// How often every test is run; the number of the round is its seed.
 const ROUNDS: usize = 20;
 
-/// The code with which the tests draw their seed. The copies have another text in its place.
+/// The code with which the tests pick a random seed. It is replaced in the copies.
 const DRAWS_SEED: &str = "rand::rng().random()";
 const READS_SEED: &str = "std::env::var(\"SEED\").unwrap().parse().unwrap()";
 
@@ -85,7 +86,7 @@ fn check(output: &str) -> Result<usize> {
     }
 }
 
-/// How many lines start with that.
+/// Counts the lines with this prefix.
 fn count(output: &str, start: &str) -> usize {
     output
         .lines()
@@ -103,7 +104,7 @@ fn results(output: &str) -> Vec<(&str, bool)> {
         .collect()
 }
 
-/// Lets cargo fetch the published crate into `folder`, unless it is there, and returns its folder.
+/// Lets cargo fetch the published crate into `folder`, unless it is there, and returns its directory.
 fn fetch(folder: &Path) -> Result<PathBuf> {
     let published = folder.join("vendor").join(CRATE);
     let manifest = fs::read_to_string(published.join("Cargo.toml")).unwrap_or_default();
@@ -162,7 +163,7 @@ fn generate(folder: &Path, published: &Path) -> Result<PathBuf> {
     Ok(folder.to_path_buf())
 }
 
-/// Writes an empty package that belongs to no workspace; files that are right already keep their date.
+/// Writes an empty package that belongs to no workspace. Unchanged files keep their modification times.
 fn write_package(folder: &Path, name: &str, rest: &str) -> Result<()> {
     let manifest = format!(
         "[package]\nname = \"{name}\"\nversion = \"0.0.0\"\nedition = \"2024\"\npublish = false\n\n\

@@ -77,7 +77,7 @@ fn cargo_for(subcommand: &str, name: &str) -> Result<(Command, PathBuf)> {
     Ok((cargo, binaries))
 }
 
-/// Takes a program out of this repository. Modules that it borrows from other folders go with it.
+/// Extracts an example from this repository, with the modules that it includes from other directories.
 fn example(source: &Path) -> Result<Program> {
     let main = fs::read_to_string(source)?;
     let path = |line: &str| {
@@ -109,7 +109,9 @@ fn write_package(name: &str, program: &Program, manifest: &str) -> Result<PathBu
     write(&package.join("Cargo.toml"), &manifest)?;
     write(&package.join("src/main.rs"), &program.main)?;
     for module in &program.modules {
-        let file = module.file_name().context("a module is a file")?;
+        let file = module
+            .file_name()
+            .context("the module's path has no file name")?;
         write(
             &package.join("src").join(file),
             &fs::read_to_string(module)?,
@@ -122,18 +124,18 @@ fn boards() -> PathBuf {
     root().join("embedded-example/boards")
 }
 
-/// A folder for this copy of the repository, outside of it.
+/// A directory for this copy of the repository, outside of it.
 fn folder() -> PathBuf {
     let mut hasher = DefaultHasher::new();
     root().hash(&mut hasher);
     env::temp_dir().join(format!("raftbare-{:016x}", hasher.finish()))
 }
 
-/// Writes a file, unless it has this text: then cargo need not build anew.
+/// Writes a file unless its content is unchanged, so that cargo need not rebuild.
 fn write(path: &Path, text: &str) -> Result<()> {
     if fs::read_to_string(path).is_ok_and(|old| old == text) {
         return Ok(());
     }
-    fs::create_dir_all(path.parent().context("it is in a folder")?)?;
+    fs::create_dir_all(path.parent().context("the path has no parent directory")?)?;
     fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
 }

@@ -20,7 +20,7 @@ pub(crate) struct Board {
     pub(crate) target: &'static str,
     /// The name of the chip for debug probes; `None` for an emulator.
     pub(crate) chip: Option<&'static str>,
-    /// The form in which users install it; `None` for an emulator.
+    /// The image format that users install; `None` for an emulator.
     pub(crate) form: Option<Form>,
     /// The limits for the firmware. They are about 2 % above the present sizes, so that growth is noticed.
     pub(crate) most: Sizes,
@@ -118,7 +118,7 @@ const PICO_2_WITNESS: Board = PICO_2.witness("pico2-witness", Sizes::new(112_300
 /// The feature for boards with a wireless chip.
 const WIRELESS: &[&str] = &["wireless"];
 
-/// Neighbours with the same chip and features are built together.
+/// Adjacent entries with the same chip and features are built together.
 static BOARDS: [Board; 19] = [
     QEMU,
     QEMU.witness("qemu-witness", Sizes::new(94_500, 67_200)),
@@ -186,7 +186,7 @@ pub(crate) enum Form {
 }
 
 impl Form {
-    /// The file in this form, beside the ELF file.
+    /// Returns the path of the image in this format, beside the ELF file.
     pub(crate) fn file(self, elf: &Path) -> PathBuf {
         elf.with_extension(match self {
             Self::Elf => "elf",
@@ -195,9 +195,9 @@ impl Form {
         })
     }
 
-    /// The content of that file.
+    /// Returns the content of the image in this format.
     pub(crate) fn bytes(self, elf: &[u8]) -> Result<Vec<u8>> {
-        let segments = elf::segments(elf).context("the program is no ELF file")?;
+        let segments = elf::segments(elf).context("the program is not an ELF file")?;
         Ok(match self {
             Self::Elf => elf.to_vec(),
             Self::Hex => hex::file(&segments).into_bytes(),

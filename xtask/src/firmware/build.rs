@@ -1,4 +1,4 @@
-//! Building the firmware of a board.
+//! Builds, converts and flashes the firmware of the boards.
 
 use super::boards::{self, Board, Form, find};
 use super::dist;
@@ -88,7 +88,7 @@ pub(crate) fn fast_board(name: &str) -> Result<PathBuf> {
     board_with(name, &["fast-links"])
 }
 
-/// Makes the file that a board takes without a probe from a program of the user; returns where it is.
+/// Converts a user's ELF file to the format that a board accepts without a debug probe. Returns the path of the result.
 pub(crate) fn convert(name: &str, program: &Path) -> Result<PathBuf> {
     let Some(form) = find(name)?.form else {
         bail!("{name} is an emulator: it runs the program as it is");
@@ -102,7 +102,7 @@ pub(crate) fn convert(name: &str, program: &Path) -> Result<PathBuf> {
     Ok(file)
 }
 
-/// Builds the firmware of a board, and writes it to the one at the probe.
+/// Builds the firmware of a board, and flashes it through the attached debug probe.
 pub(crate) fn flash(name: &str) -> Result<()> {
     let Some(chip) = find(name)?.chip else {
         bail!("{name} is an emulator: `cargo xtask firmware` runs it");
@@ -135,7 +135,7 @@ pub(crate) fn flash(name: &str) -> Result<()> {
     run(program("probe-rs").args(["reset", "--chip", chip]))
 }
 
-/// Builds packages of the boards, with features or without; returns the folder of their programs.
+/// Builds packages of the boards, with features or without; returns the directory of their programs.
 pub(crate) fn packages(names: &[&str], target: &str, features: &[&str]) -> Result<PathBuf> {
     let (mut cargo, programs) = cargo_for_packages("build", names, target, features)?;
     run(&mut cargo)?;
@@ -165,7 +165,7 @@ fn cargo_for_packages(
     Ok((cargo, programs))
 }
 
-/// A cargo command for a board, without a manifest yet, and the folder of the programs. All packages share what they depend on.
+/// A cargo command for a board, without a manifest yet, and its output directory. All packages share their dependencies.
 pub(crate) fn cargo_for(subcommand: &str, target: &str) -> Result<(Command, PathBuf)> {
     let folder = target_dir().join("boards");
     let mut cargo = Toolchain::for_target(target)?.cargo(subcommand);
@@ -173,7 +173,7 @@ pub(crate) fn cargo_for(subcommand: &str, target: &str) -> Result<(Command, Path
         .arg("--release")
         // The code is the same without line tables, and compiles faster.
         .env("CARGO_PROFILE_RELEASE_DEBUG", "false")
-        // So the size of the firmware does not depend on the folder that it is built in.
+        // This keeps the firmware's size independent of the build directory.
         .env("CARGO_ENCODED_RUSTFLAGS", remapped_paths().join("\u{1f}"))
         .arg("--target-dir")
         .arg(&folder);
@@ -203,7 +203,7 @@ fn board_with(name: &str, features: &[&str]) -> Result<PathBuf> {
     Ok(finish(board, &programs, &image_name)?.elf)
 }
 
-/// Compiles boards with the same chip and features; returns the folder of their programs.
+/// Compiles boards with the same chip and features; returns the directory of their programs.
 fn compile(boards: &[&Board], features: &[&str]) -> Result<PathBuf> {
     let first = boards.first().context("there is no board")?;
     let names: Vec<_> = boards.iter().map(|board| board.package).collect();
@@ -225,12 +225,16 @@ struct Files {
     image: Option<PathBuf>,
 }
 
-/// Copies the firmware of a board from the folder of the programs, makes the image for users, and checks the sizes.
+/// Copies the firmware of a board from the directory of the programs, makes the image for users, and checks the sizes.
 fn finish(board: &Board, programs: &Path, image_name: &str) -> Result<Files> {
     let name = board.name;
     let built = programs.join(board.program());
     let firmware = target_dir().join("firmware").join(format!("{name}.elf"));
-    fs::create_dir_all(firmware.parent().context("it is in a folder")?)?;
+    fs::create_dir_all(
+        firmware
+            .parent()
+            .context("the path has no parent directory")?,
+    )?;
     fs::copy(&built, &firmware).with_context(|| format!("cannot copy {}", built.display()))?;
     let mut image = None;
     if let Some(form) = board.form {
@@ -245,10 +249,10 @@ fn finish(board: &Board, programs: &Path, image_name: &str) -> Result<Files> {
     })
 }
 
-/// Says how large the firmware of a board is; fails if it is larger than it should be.
+/// Prints the sizes of a board's firmware, and fails if they exceed the limits.
 pub(crate) fn check_sizes(board: &Board, firmware: &Path) -> Result<()> {
     let elf = fs::read(firmware)?;
-    let sizes = Sizes::of(&elf::segments(&elf).context("the firmware is no ELF file")?);
+    let sizes = Sizes::of(&elf::segments(&elf).context("the firmware is not an ELF file")?);
     console::note(&format!(
         "{}: {} bytes of flash, {} of static memory, in {}",
         board.name,

@@ -1,4 +1,4 @@
-//! Programs that check the core on an emulated Cortex-M3, in a time of its own: the same in each run.
+//! Checks of the core on an emulated Cortex-M3. Its clock counts instructions, so each run is deterministic.
 
 use anyhow::{Context, Result, anyhow, ensure};
 use std::{
@@ -17,12 +17,12 @@ use crate::{
 const STEPS: u64 = 100_000;
 const SEEDS: [&str; 2] = ["1", "2"];
 
-/// Builds all of them; returns their folder.
+/// Builds the check binaries, and returns their directory.
 pub(crate) fn compile() -> Result<PathBuf> {
     build::packages(&build::QEMU_CHECKS, "thumbv7m-none-eabi", &[])
 }
 
-/// Runs all of them.
+/// Runs all checks.
 pub(crate) fn all() -> Result<()> {
     Tool::Qemu.require()?;
     let programs = compile()?;
@@ -32,25 +32,25 @@ pub(crate) fn all() -> Result<()> {
     compare_traces(&programs.join("trace"))
 }
 
-/// The same seeds have the same hashes on the host and on the machine, and a second run there is the same to the last
-/// instruction.
+/// Checks that each seed has the same hash on the host and in the emulator, and that a second emulated run is identical down
+/// to the instruction count.
 fn compare_traces(program: &Path) -> Result<()> {
     let steps = share_of(STEPS).to_string();
     let arguments: Vec<&str> = [&*steps].into_iter().chain(SEEDS).collect();
     let host = run_and_read(self::program(workspace::example("trace")?).args(&arguments))?;
-    // Nothing in them depends on the time of this machine, so they can share it.
+    // The runs do not depend on wall-clock time, so they can run in parallel.
     let (first, second) = thread::scope(|scope| {
         let first = scope.spawn(|| emulate(program, &arguments));
         let second = emulate(program, &arguments);
         (first.join(), second)
     });
     let first = first.map_err(|_| anyhow!("the first run has panicked"))??;
-    let (traces, time) = traces_and_time(&first).context("the machine has said nothing")?;
+    let (traces, time) = traces_and_time(&first).context("the emulated machine printed nothing")?;
     ensure!(
         traces == host,
         "the host and the emulated machine do not agree"
     );
-    ensure!(first == second?, "the second run is another one");
+    ensure!(first == second?, "the second run differs from the first");
     console::note(&format!(
         "{} worlds of {steps} steps: the same hashes as on the host, twice, in {time}",
         traces.lines().count()
@@ -58,7 +58,7 @@ fn compare_traces(program: &Path) -> Result<()> {
     Ok(())
 }
 
-/// All lines but the last, and the last.
+/// Splits the output into the traces and its last line, which has the time.
 fn traces_and_time(said: &str) -> Option<(&str, &str)> {
     let start = said.trim_end().rfind('\n')? + 1;
     let (traces, time) = said.split_at_checked(start)?;

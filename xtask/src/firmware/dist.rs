@@ -10,7 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Copies the image of a board, in place of its earlier ones; returns the copy.
+/// Copies a board's image into the directory, replacing earlier versions. Returns the path of the copy.
 pub(crate) fn add(board: &str, image: &Path) -> Result<PathBuf> {
     let folder = target_dir().join("firmware/images");
     fs::create_dir_all(&folder)?;
@@ -19,7 +19,9 @@ pub(crate) fn add(board: &str, image: &Path) -> Result<PathBuf> {
             fs::remove_file(folder.join(name))?;
         }
     }
-    let form = image.extension().context("an image has a form")?;
+    let form = image
+        .extension()
+        .context("the image has no file extension")?;
     let version = env!("CARGO_PKG_VERSION");
     let name = format!("raftbare-{board}-{version}.{}", form.display());
     let copy = folder.join(name);
@@ -28,7 +30,7 @@ pub(crate) fn add(board: &str, image: &Path) -> Result<PathBuf> {
     Ok(copy)
 }
 
-/// The images in the folder, by name.
+/// The images in the directory, by name.
 fn names(folder: &Path) -> Result<Vec<String>> {
     let entries = fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()?;
     let names = entries.iter().map(fs::DirEntry::file_name);

@@ -6,18 +6,18 @@ use object::{
     read::elf::{FileHeader, ProgramHeader},
 };
 
-/// A piece that is loaded.
+/// A loadable segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Segment<'a> {
-    /// Its address in the flash.
+    /// The segment's address in flash.
     pub(crate) address: u32,
     pub(crate) bytes: &'a [u8],
-    /// How long it is in memory.
+    /// The segment's size in memory.
     pub(crate) memory: u32,
     pub(crate) is_writable: bool,
 }
 
-/// The pieces that are loaded; `None` if this is no such file.
+/// Returns the loadable segments, or `None` if this is not a 32-bit ELF file.
 pub(crate) fn segments(elf: &[u8]) -> Option<Vec<Segment<'_>>> {
     let file = FileHeader32::<LittleEndian>::parse(elf).ok()?;
     let segment = |header: &ProgramHeader32<LittleEndian>| {

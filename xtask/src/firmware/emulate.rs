@@ -20,7 +20,7 @@ use std::{
 /// The exit code for a wrong argument, as in clap and in the emulator.
 const BAD_INPUT: i32 = 2;
 
-/// The folders with the tests. Everything else beside them belongs to npm.
+/// The directories with the tests. Everything else beside them belongs to npm.
 const SOURCES: [&str; 3] = ["scripts", "src", "test"];
 const MANIFESTS: [&str; 4] = [
     ".npmrc",
@@ -90,11 +90,11 @@ fn file(program: &Path) -> Result<PathBuf> {
     process::exit(BAD_INPUT)
 }
 
-/// Builds the emulator. Returns its folder.
+/// Builds the emulator. Returns its directory.
 pub(crate) fn emulator() -> Result<PathBuf> {
     require_node()?;
     let folder = target_dir().join("pico");
-    bring(&folder)?;
+    copy_sources(&folder)?;
     run_command(
         program("node")
             .current_dir(&folder)
@@ -103,8 +103,8 @@ pub(crate) fn emulator() -> Result<PathBuf> {
     Ok(folder)
 }
 
-/// Brings the sources to a folder outside of the tree, with the packages that the lock file names.
-fn bring(folder: &Path) -> Result<()> {
+/// Copies the sources out of the source tree, and installs the packages of their lock file.
+fn copy_sources(folder: &Path) -> Result<()> {
     let from = root().join("tests/pico");
     for stale in SOURCES.into_iter().chain(["dist"]) {
         if folder.join(stale).exists() {

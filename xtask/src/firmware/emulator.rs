@@ -17,7 +17,7 @@ pub(crate) fn cluster() -> Result<Command> {
     with_firmware("qemu-mps2")
 }
 
-/// The same program for a witness, whose flash is in this folder.
+/// The same program for a witness, whose flash is in this directory.
 pub(crate) fn witness(folder: &Path) -> Result<Command> {
     let mut witness = with_firmware("qemu-witness")?;
     witness.arg("--witness").arg(folder);
@@ -34,7 +34,7 @@ fn with_firmware(board: &str) -> Result<Command> {
     let mut cluster = program(workspace::binary("raftbare-emulator")?);
     cluster
         .arg(firmware)
-        // The user's folder, to which the names of files are relative, and the user's keyboard.
+        // Inherit the user's working directory, for relative paths, and standard input.
         .current_dir(".")
         .stdin(Stdio::inherit());
     Ok(cluster)

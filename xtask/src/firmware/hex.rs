@@ -1,11 +1,11 @@
-//! Intel HEX: the text form of firmware that programmers of flash take, such as the one on the nRF52840-DK.
+//! Intel HEX: the text format that flash programmers accept, such as the programmer on the nRF52840-DK.
 
 use super::elf::Segment;
 use std::fmt::Write;
 
 const DATA: u8 = 0;
 const END: u8 = 1;
-/// The upper half of the addresses that follow.
+/// The record type that sets the upper 16 bits of the following addresses.
 const UPPER_HALF: u8 = 4;
 
 /// Bytes of data in a line.
@@ -22,7 +22,7 @@ pub(crate) fn file(segments: &[Segment<'_>]) -> String {
                 upper = address >> 16;
                 line(&mut text, 0, UPPER_HALF, &(upper as u16).to_be_bytes());
             }
-            // A line does not cross into the next upper half.
+            // A record must not cross a 64 KiB boundary.
             let room = 0x1_0000 - (address & 0xffff) as usize;
             let (data, rest) = bytes.split_at(LINE.min(room).min(bytes.len()));
             line(&mut text, address as u16, DATA, data);
@@ -34,7 +34,7 @@ pub(crate) fn file(segments: &[Segment<'_>]) -> String {
     text
 }
 
-/// Length, address, kind and data, then a byte that makes the sum of all bytes zero.
+/// Formats a record: length, address, type, data, and a checksum byte that makes the sum of all bytes zero.
 fn line(text: &mut String, address: u16, kind: u8, data: &[u8]) {
     let [high, low] = address.to_be_bytes();
     let mut bytes = vec![data.len() as u8, high, low, kind];

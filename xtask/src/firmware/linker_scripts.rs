@@ -1,4 +1,4 @@
-//! Checks that the linker takes the memory maps of the boards, and refuses those in which the store would hit the program.
+//! Checks that the linker accepts valid memory maps, and rejects those in which the store would overwrite the firmware.
 
 use crate::{
     setup::toolchain::linker,
@@ -7,7 +7,7 @@ use crate::{
 use anyhow::{Result, ensure};
 use std::{fs, path::Path};
 
-/// The regions of a memory map, and what the linker says about them; nothing if they are right.
+/// The regions of a memory map, and the expected linker error, which is empty for a valid map.
 const MAPS: [(&str, &str); 6] = [
     (
         "FLASH : ORIGIN = 256, LENGTH = 1M - 256 \n STORE : ORIGIN = 1M, LENGTH = 44K",
@@ -35,7 +35,7 @@ const MAPS: [(&str, &str); 6] = [
     ),
 ];
 
-/// The same, with a setting after the regions.
+/// Further cases, with a setting after the regions.
 const SPREAD: [(&str, &str, &str); 4] = [
     (MAPS[1].0, "_store_after = 36K;", ""),
     (MAPS[1].0, "_store_after = 40K;", "overlaps FLASH"),

@@ -1,4 +1,4 @@
-//! `cargo xtask pico`: runs the very file that is dropped on a Raspberry Pi Pico on emulated chips, in node.
+//! `cargo xtask pico`: runs the exact image that users copy to a Raspberry Pi Pico, on chips emulated in Node.js.
 
 use crate::{
     firmware,

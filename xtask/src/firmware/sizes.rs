@@ -15,7 +15,7 @@ impl Sizes {
         Self { flash, memory }
     }
 
-    /// Everything in the file is in the flash; everything writable is in the memory.
+    /// Sums the segments: all bytes in the file occupy flash, and all writable segments occupy RAM.
     pub(crate) fn of(segments: &[Segment<'_>]) -> Self {
         let writable = segments.iter().filter(|segment| segment.is_writable);
         Self {
@@ -24,7 +24,7 @@ impl Sizes {
         }
     }
 
-    /// Fails if the firmware of a board takes more than this.
+    /// Fails if the firmware of a board exceeds its limits.
     pub(crate) fn check(&self, board: &str, most: &Self) -> Result<()> {
         let parts = [
             ("flash", self.flash, most.flash),

@@ -1,4 +1,4 @@
-//! UF2: the form in which the boot loader of a Pico takes firmware, when it is dropped on its drive.
+//! UF2: the format in which the boot loader of a Pico accepts firmware that is copied to its drive.
 
 use super::elf::Segment;
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ const MAGIC: [u32; 2] = [0x0a32_4655, 0x9e5d_5157];
 const END: u32 = 0x0ab1_6f30;
 const HAS_FAMILY: u32 = 0x2000;
 
-/// The chips, as their boot loaders know them.
+/// The chip families, as their boot loaders identify them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u32)]
 pub(crate) enum Family {
@@ -19,8 +19,8 @@ pub(crate) enum Family {
     Rp2350 = 0xe48b_ff59,
 }
 
-/// The file for these segments. It has no gaps: the boot ROM of the RP2040 erases a sector with each 16th *block*, and
-/// so leaves out sectors, or erases what it has just written, where blocks and pages are not in step.
+/// Returns the UF2 file for these segments. It has no gaps: the RP2040's boot ROM erases a sector at every 16th *block*, so
+/// if blocks and pages are out of step, it skips sectors or erases what it has just written.
 pub(crate) fn file(segments: &[Segment<'_>], family: Family) -> Vec<u8> {
     let mut pages = BTreeMap::<u32, [u8; PAGE as usize]>::new();
     for segment in segments {

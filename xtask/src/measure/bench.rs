@@ -1,10 +1,10 @@
-//! `cargo xtask bench`: this crate next to others of its shape, in times and in instructions; with `--servers`, the key-value
-//! server next to etcd; with `--sqlite` and `--sizes`, replicated SQLite.
-//! `cargo xtask limits`: that its instructions stay within their limits.
+//! `cargo xtask bench` compares the core's time and instruction counts with those of similar crates. With `--servers`, it
+//! compares the key-value server with etcd; with `--sqlite` and `--sizes`, it measures replicated SQLite. `cargo xtask
+//! limits` checks that the instruction counts stay within their limits.
 //!
-//! Times are ratios within one run, and tell something only on an idle machine. Instructions are exact, but for the
-//! standard library of the toolchain, and that the others share; so the limits are shares of what the published crate
-//! of the same name takes for the same.
+//! Times are ratios within one run, and are meaningful only on an idle machine. Instruction counts are exact, but depend on
+//! the toolchain's standard library. All crates share that library, so the limits are fractions of the count of the published
+//! crate `raftbare` for the same workload.
 
 use crate::measure::callgrind::Bench;
 use crate::{
@@ -30,7 +30,7 @@ pub(crate) struct Options {
     /// Run the job queue on SQLite with 20 million jobs, on Linux. It takes about 20 minutes, and 40 GB of disk
     #[arg(long, group = "nodes")]
     sizes: bool,
-    /// More for `--servers`, `--sqlite` or `--sizes`: `-- --help` explains it
+    /// Further arguments for `--servers`, `--sqlite` or `--sizes`; `-- --help` lists them
     #[arg(last = true, requires = "nodes")]
     arguments: Vec<OsString>,
 }
@@ -44,7 +44,7 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
     }
 }
 
-/// Compares three nodes of the key-value server with three of etcd, and leaves a drawing.
+/// Compares three nodes of the key-value server with three nodes of etcd, and writes a chart.
 fn servers(arguments: &[OsString]) -> Result<()> {
     let build = "build --locked --release -p raftbare-kv -p raftbare-server --bin raftbare-kv --example locks";
     run(cargo().args(build.split(' ')))?;
@@ -70,7 +70,7 @@ struct Counted {
     rounds: u64,
     /// Commands, messages or the like in a round.
     units: u64,
-    /// The share of the reference's instructions that this crate may take, and the share that is wanted of it.
+    /// The limit and the goal for this crate, as fractions of the reference's instructions.
     limits: Option<(f64, f64)>,
 }
 
@@ -99,24 +99,24 @@ const COUNTED: [Counted; 8] = [
     counted("repair-terms", 50, 1, None),
 ];
 
-/// Messages for a commit: one call and one reply for each voter but the leader.
+/// Returns the messages per commit: one request and one response for each follower.
 const fn messages(voters: u64) -> f64 {
     2.0 * (voters - 1) as f64
 }
 
-/// Builds the program of `tests/bench`, shows both tables, and leaves a drawing of the first.
+/// Builds the binary of `tests/bench`, prints both tables, and writes a chart of the first table.
 fn run_all() -> Result<()> {
     let folder = built(&["--features", "raft-rs"])?;
     let program_file = folder.join("release/raftbare-bench");
     let drawing = folder.join("speed.svg");
     run(program(&program_file).arg("times").arg(&drawing))?;
-    console::note(&format!("the drawing is {}", drawing.display()));
+    console::note(&format!("the chart is in {}", drawing.display()));
     let bench = Bench::new(program_file)?;
     let crates: Vec<&str> = bench.crates().collect();
     counted_table(&bench, &crates).map(drop)
 }
 
-/// Counts the instructions of this crate and of the reference, and fails if a limit is passed.
+/// Counts the instructions of this crate and of the reference, and fails if a limit is exceeded.
 pub(crate) fn check_limits() -> Result<()> {
     let bench = Bench::new(built(&[])?.join("release/raftbare-bench"))?;
     let (first, last) = (bench.crates().next(), bench.crates().last());
@@ -128,31 +128,31 @@ pub(crate) fn check_limits() -> Result<()> {
             .and_then(|place| own.get(place))
             .map_or(f64::NAN, |row| row.own)
     };
-    let mut passed: Vec<String> = own.iter().filter_map(Shares::passed).collect();
+    let mut exceeded: Vec<String> = own.iter().filter_map(Shares::exceeded).collect();
     let growth = (count_of("commit-101") / messages(101)) / (count_of("commit-3") / messages(3));
     println!("instructions per message, 101 voters to 3: {growth:.2} (limit 1.20)");
     if growth.is_nan() || growth > 1.2 {
-        passed.push(format!(
+        exceeded.push(format!(
             "a message costs {growth:.2} times as much with 101 voters as with 3"
         ));
     }
     let terms = count_of("repair-terms") / count_of("repair");
     println!("a repair after 1,000 more terms: {terms:.2} (limit 1.15)");
     if terms.is_nan() || terms > 1.15 {
-        passed.push(format!(
+        exceeded.push(format!(
             "a repair costs {terms:.2} times as much in a log of 1,000 terms"
         ));
     }
     ensure!(
-        passed.is_empty(),
+        exceeded.is_empty(),
         "more instructions than the limits allow:\n  {}\n  \
          see where they go with callgrind, or raise the limit in xtask/src/measure/bench.rs and say why",
-        passed.join("\n  ")
+        exceeded.join("\n  ")
     );
     Ok(())
 }
 
-/// Builds the program, and names the folder that it is in.
+/// Builds the binary, and returns its directory.
 fn built(features: &[&str]) -> Result<PathBuf> {
     let folder = target_dir().join("bench");
     run(cargo()
@@ -174,7 +174,7 @@ struct Shares {
 
 impl Shares {
     /// The error message, if the share is over its limit.
-    fn passed(&self) -> Option<String> {
+    fn exceeded(&self) -> Option<String> {
         let limit = self.limit?;
         let Self { unit, share, .. } = self;
         let is_within = *share <= limit;
@@ -232,14 +232,14 @@ mod tests {
 
     #[test]
     fn a_share_over_its_limit_is_told_and_what_is_no_number_too() {
-        assert_eq!(shares(0.5).passed(), None);
+        assert_eq!(shares(0.5).exceeded(), None);
         let told = "commit: 0.501 of the reference, limit 0.500";
-        assert_eq!(shares(0.501).passed().as_deref(), Some(told));
-        assert!(shares(f64::NAN).passed().is_some());
+        assert_eq!(shares(0.501).exceeded().as_deref(), Some(told));
+        assert!(shares(f64::NAN).exceeded().is_some());
         let without = Shares {
             limit: None,
             ..shares(9.0)
         };
-        assert_eq!(without.passed(), None);
+        assert_eq!(without.exceeded(), None);
     }
 }

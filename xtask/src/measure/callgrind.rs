@@ -1,4 +1,4 @@
-//! Counting instructions with callgrind: two runs of different lengths, and the difference is the work.
+//! Counts instructions with callgrind. The difference between two runs of different lengths excludes the setup.
 
 use crate::{
     setup::tools::Tool,
@@ -7,7 +7,7 @@ use crate::{
 use anyhow::{Context, Result};
 use std::{fs, path::PathBuf};
 
-/// The program of `tests/bench`, and what it can play.
+/// The binary of `tests/bench`, with its crates and workloads.
 pub(crate) struct Bench {
     program: PathBuf,
     /// The list that the program prints: one crate or workload per line.
@@ -15,7 +15,7 @@ pub(crate) struct Bench {
 }
 
 impl Bench {
-    /// Asks the program what it can play. Installs valgrind if it can.
+    /// Queries the binary for its crates and workloads. Installs valgrind if it is missing and can be installed.
     pub(crate) fn new(file: PathBuf) -> Result<Self> {
         Tool::Valgrind.require()?;
         let list =
@@ -26,7 +26,7 @@ impl Bench {
         })
     }
 
-    /// The crates, the reference first, this one last.
+    /// Returns the crates: the reference first, this crate last.
     pub(crate) fn crates(&self) -> impl Iterator<Item = &str> {
         self.named("crate")
             .filter_map(|words| words.get(1).copied())
@@ -49,7 +49,7 @@ impl Bench {
         lines.filter(move |words| words.first() == Some(&what))
     }
 
-    /// Instructions for a round: what twice as many rounds take more.
+    /// Returns the instructions per round, from the extra cost of a run with twice as many rounds.
     pub(crate) fn per_round(&self, library: &str, workload: &str, rounds: u64) -> Result<f64> {
         let once = self.count(library, workload, rounds)?;
         let twice = self.count(library, workload, 2 * rounds)?;
@@ -73,7 +73,7 @@ impl Bench {
     }
 }
 
-/// The sum in what callgrind has written.
+/// Parses the total from callgrind's output.
 fn instructions_in(counted: &str) -> Option<u64> {
     let line = counted
         .lines()

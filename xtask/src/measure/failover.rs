@@ -17,13 +17,13 @@ use std::{
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
-    /// Kill the leader and the follower in turns, this number of times; 0 leaves that out
+    /// Kill the leader and the follower alternately, this many times; 0 skips the measurement
     #[arg(long, default_value_t = 200)]
     kills: u64,
-    /// Compare the speed with that of three servers, this number of times; 0 leaves that out
+    /// Compare the speed with that of three servers, this many times; 0 skips the measurement
     #[arg(long, default_value_t = 5)]
     rounds: u64,
-    /// A folder on the disk to measure [default: the system's temporary folder]
+    /// A directory on the disk to measure [default: the system's temporary directory]
     #[arg(long)]
     dir: Option<PathBuf>,
 }
@@ -47,7 +47,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     process::run(&mut command)
 }
 
-/// Kills each server once as the leader and once as the follower, and judges no times.
+/// Kills each server once as the leader and once as the follower, without checking timing goals.
 pub(crate) fn test() -> Result<()> {
     let board = board()?;
     let (example, server) = (workspace::example("failover")?, workspace::kv_server()?);
@@ -58,7 +58,7 @@ pub(crate) fn test() -> Result<()> {
 fn board() -> Result<[PathBuf; 2]> {
     ensure!(
         cfg!(unix),
-        "the lines to the board are pseudo-terminals: run this on Linux or macOS"
+        "the serial links to the board are pseudo-terminals: run this on Linux or macOS"
     );
     Tool::Qemu.require()?;
     Ok([

@@ -1,4 +1,4 @@
-//! `cargo xtask mutants`: changes the core in one place at a time, and checks whether a test fails.
+//! `cargo xtask mutants`: mutation testing. It changes the core in one place at a time, and checks that a test fails.
 //!
 //! The tests run in stages, those closest to the file first. A later stage only runs mutants that have survived so far,
 //! so most mutants cost little more than a build of the core. A mutant that survives all stages needs a new test, or a
@@ -57,8 +57,8 @@ fn jobs() -> usize {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum End {
     Killed,
-    /// It ran forever and was killed, or the machine was too busy.
-    TimeIsUp,
+    /// The tests timed out, because the mutant hangs or the machine was too busy.
+    TimedOut,
     Survives,
     DoesNotCompile,
 }
@@ -89,15 +89,15 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
         match ends.is_empty() {
             // The random tests of replicas take longer than all others.
             true => mutants.args(["--", "--", "--skip=chaos"]),
-            // Only what was not killed.
+            // Run only the mutants that have survived so far.
             false => mutants.arg("--iterate"),
         };
         let done = run(mutants.env("PATH", &path));
-        // It fails, too, if mutants survive. That is what one wants to know, and no failure of this task.
+        // The command also fails if mutants survive, which is a result and not an error of this task.
         if !is_complete(&results) {
             return done;
         }
-        note(&mut ends, &results)?;
+        record_results(&mut ends, &results)?;
         if !ends.values().any(|&end| end == End::Survives) {
             break;
         }
@@ -116,7 +116,7 @@ fn nearest_test(file: &str) -> &'static str {
     }
 }
 
-/// Runs the tests over the core as it is: they must pass.
+/// Runs the tests on the unmodified core, where they must pass.
 fn check_unchanged(folder: &Path, (packages, tests): Tests<'_>) -> Result<()> {
     let mut test = cargo();
     test.args(["test", "--quiet", "--locked"]).args(tests);
@@ -128,7 +128,7 @@ fn check_unchanged(folder: &Path, (packages, tests): Tests<'_>) -> Result<()> {
 fn mutants(options: &Options, folder: &Path, (packages, tests): Tests<'_>) -> Command {
     let mut mutants = cargo();
     mutants
-        // Each copy has its own target folder.
+        // Each copy has its own target directory.
         .env_remove("CARGO_TARGET_DIR")
         // Most of the time is spent in building: unoptimised, without line numbers, and only these tests.
         .env("CARGO_PROFILE_DEV_DEBUG", "0")
@@ -151,10 +151,10 @@ fn is_complete(results: &Path) -> bool {
 }
 
 /// Adds the results of this run. A mutant that was killed once stays killed.
-fn note(ends: &mut Ends, results: &Path) -> Result<()> {
+fn record_results(ends: &mut Ends, results: &Path) -> Result<()> {
     for (list, end) in [
         ("caught.txt", End::Killed),
-        ("timeout.txt", End::TimeIsUp),
+        ("timeout.txt", End::TimedOut),
         ("missed.txt", End::Survives),
         ("unviable.txt", End::DoesNotCompile),
     ] {
@@ -172,7 +172,7 @@ fn report(ends: &Ends) {
     for (mutant, &end) in ends {
         match end {
             End::Survives => println!("survives: {mutant}"),
-            End::TimeIsUp => println!("time is up: {mutant}"),
+            End::TimedOut => println!("timed out: {mutant}"),
             End::Killed | End::DoesNotCompile => {}
         }
         let file = mutant.split(':').next().unwrap_or(mutant);

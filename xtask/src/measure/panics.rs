@@ -1,10 +1,8 @@
-//! `cargo xtask panics`: where the core could panic on a microcontroller, what it weighs there, and how much stack
-//! it takes.
+//! `cargo xtask panics`: finds where the core could panic on a microcontroller, and measures its code size and stack use.
 //!
-//! Two programs that call all of it (`xtask/footprint`) are linked for a Cortex-M3, with one optimisation over
-//! everything. A panic is a call of a function of the panic machinery, so the list of these calls is complete. None
-//! may come from the source of the core. Those inside of the containers of `alloc` and the like are kept in a list,
-//! which must not grow.
+//! Two binaries that call the core's whole API (`xtask/footprint`) are linked for a Cortex-M3 with link-time optimization.
+//! Every panic is a call into the panic machinery, so the list of these calls is complete. No call may come from the core's
+//! own source. Calls inside libraries such as `alloc` are kept in a baseline, which must not grow.
 
 mod program;
 
@@ -21,11 +19,11 @@ use std::{collections::BTreeMap, fs, path::PathBuf};
 
 const TARGET: &str = "thumbv7m-none-eabi";
 const FOLDER: &str = "xtask/footprint";
-const KEPT: &str = "xtask/footprint/panics.txt";
+const BASELINE: &str = "xtask/footprint/panics.txt";
 /// Limit for the code size of a node with all of its documented API. This includes the optional extensions, even when
 /// they are disabled.
-const MOST_TEXT: u64 = 33_100;
-const WANTED_TEXT: u64 = 28_000;
+const MAX_TEXT: u64 = 33_100;
+const TARGET_TEXT: u64 = 28_000;
 
 /// Functions that always panic. Their callers are the places where panics come from.
 const PANICKING: [&str; 14] = [
@@ -48,7 +46,7 @@ const PANICKING: [&str; 14] = [
 /// The function that is called if memory is exhausted.
 const OUT_OF_MEMORY: &str = "core::panicking::panic_nounwind_fmt";
 
-/// Functions of the library that check what their caller gives: if one panics, the caller is to blame.
+/// Library functions that check their arguments. Their panics are attributed to the caller.
 const CHECKING: [&str; 6] = [
     "::index",
     "::index_mut",
@@ -64,12 +62,12 @@ struct Site {
     /// The function that is called.
     kind: String,
     frames: Vec<Frame>,
-    /// The function that it is in.
+    /// The function that contains the call.
     function: String,
 }
 
 impl Site {
-    /// The source of the core that panics, if it does so itself.
+    /// Returns the source location in the core, if the core itself panics.
     fn own(&self) -> Option<&Frame> {
         let is_checking = |frame: &&Frame| CHECKING.iter().any(|end| frame.function.ends_with(end));
         let frame = self.frames.iter().find(|frame| !is_checking(frame))?;
@@ -78,7 +76,7 @@ impl Site {
         (is_own(frame) && !is_merged).then_some(frame)
     }
 
-    /// The file of the library that panics, without what depends on the machine.
+    /// Returns the library file that panics, without the machine-specific part of its path.
     fn library(&self) -> String {
         if self.frames.first().is_some_and(is_own) {
             return "alloc/src/alloc.rs".into();
@@ -88,7 +86,7 @@ impl Site {
         let file = file
             .rsplit_once("/registry/src/")
             .map_or(file, |(_, rest)| rest);
-        // A registry's folder and a version are no matter.
+        // Ignore the registry's directory and the crate's version.
         let parts: Vec<&str> = file
             .split('/')
             .filter(|part| !part.starts_with("index."))
@@ -96,7 +94,7 @@ impl Site {
         parts.join("/")
     }
 
-    /// The last line of the core on the way there, or the function that was not inlined.
+    /// Returns the innermost line of the core that leads to the panic, or else the function that was not inlined.
     fn way(&self) -> String {
         match self.frames.iter().find(|frame| is_own(frame)) {
             Some(frame) => place(frame),
@@ -122,12 +120,12 @@ pub(crate) fn run_all() -> Result<()> {
     let node = fs::read(folder.join("node"))?;
     let node = Program::read(&node)?;
     println!(
-        "code of a node, all of the documented API: {} bytes of at most {MOST_TEXT}; wanted {WANTED_TEXT}",
+        "code of a node, all of the documented API: {} bytes of at most {MAX_TEXT}; wanted {TARGET_TEXT}",
         node.text
     );
-    if node.text > MOST_TEXT {
+    if node.text > MAX_TEXT {
         bail!(
-            "a node takes {} bytes of code, and {MOST_TEXT} are the most",
+            "a node takes {} bytes of code, but the limit is {MAX_TEXT}",
             node.text
         );
     }
@@ -139,10 +137,10 @@ pub(crate) fn run_all() -> Result<()> {
     let mut sites = panic_sites(&node)?;
     sites.extend(panic_sites(&whole)?);
     check_own(&sites)?;
-    check_kept(&sites, &compiler)
+    check_baseline(&sites, &compiler)
 }
 
-/// Builds both programs. Returns their folder, and the name of the compiler.
+/// Builds both programs. Returns their directory, and the name of the compiler.
 fn build() -> Result<(PathBuf, String)> {
     let toolchain = Toolchain::for_target(TARGET)?;
     let folder = target_dir().join("footprint");
@@ -182,7 +180,9 @@ fn panic_sites(program: &Program<'_>) -> Result<Vec<Site>> {
         }
     }
     if sites.is_empty() {
-        bail!("no function panics, which cannot be: the relocations of the program were not read");
+        bail!(
+            "found no panics at all, which is implausible: the relocations of the program were not read"
+        );
     }
     Ok(sites)
 }
@@ -205,7 +205,7 @@ fn check_own(sites: &[Site]) -> Result<()> {
 }
 
 /// The counts by file of the library. The kind is left out: the compiler merges panicking functions with equal code,
-/// and which name remains depends on the folder of the build.
+/// and which name remains depends on the directory of the build.
 fn counts(sites: &[Site]) -> BTreeMap<String, usize> {
     let mut counts = BTreeMap::new();
     for site in sites {
@@ -214,7 +214,7 @@ fn counts(sites: &[Site]) -> BTreeMap<String, usize> {
     counts
 }
 
-fn check_kept(sites: &[Site], compiler: &str) -> Result<()> {
+fn check_baseline(sites: &[Site], compiler: &str) -> Result<()> {
     let counts = counts(sites);
     let mut text = format!("compiler {compiler}\n");
     for (library, count) in &counts {
@@ -229,12 +229,12 @@ fn check_kept(sites: &[Site], compiler: &str) -> Result<()> {
     println!("panics inside of the library: {}", sites.len());
     let found = target_dir().join("footprint/panics.txt");
     fs::write(&found, &text)?;
-    let kept =
-        fs::read_to_string(root().join(KEPT)).with_context(|| format!("cannot read {KEPT}"))?;
+    let kept = fs::read_to_string(root().join(BASELINE))
+        .with_context(|| format!("cannot read {BASELINE}"))?;
     let (head, rows) = kept.split_once('\n').unwrap_or_default();
     if head != format!("compiler {compiler}") {
         console::note(&format!(
-            "{KEPT} was written with {head}; this is {compiler}, so they are not compared"
+            "{BASELINE} was written with {head}; this is {compiler}, so they are not compared"
         ));
         return Ok(());
     }
@@ -245,7 +245,7 @@ fn check_kept(sites: &[Site], compiler: &str) -> Result<()> {
         .collect();
     if !more.is_empty() {
         bail!(
-            "there are new ways to panic inside of the library:\n{}\nif they must be, copy {} to {KEPT}",
+            "there are new ways to panic inside of the library:\n{}\nif they are unavoidable, copy {} to {BASELINE}",
             more.join("\n"),
             found.display()
         );
@@ -253,7 +253,7 @@ fn check_kept(sites: &[Site], compiler: &str) -> Result<()> {
     Ok(())
 }
 
-/// Whether a row is new, or counts more than the kept one of its file.
+/// Returns whether a row is new, or has a higher count than the baseline for its file.
 fn grows(row: &str, kept: &str) -> bool {
     let parse = |row: &str| -> Option<(usize, String)> {
         let (count, rest) = row.trim().split_once("  ")?;
@@ -266,8 +266,7 @@ fn grows(row: &str, kept: &str) -> bool {
     known.is_none_or(|(known, _)| count > known)
 }
 
-/// Shows the most stack that each entry point can take, with all it calls; the allocator is not counted, nor what
-/// happens in a panic.
+/// Prints the maximum stack use of each entry point, including its callees. The allocator and panic handling are not counted.
 fn stacks(program: &Program<'_>) {
     let Some(start) = program.functions.iter().position(|it| it.name == "start") else {
         return;
@@ -296,7 +295,7 @@ struct Depths<'a, 'b> {
 }
 
 impl Depths<'_, '_> {
-    /// The most stack from this function on, and whether there is a circle in it, which is counted once.
+    /// Returns the maximum stack use of a function and its callees, and whether they recurse. A cycle is counted once.
     fn of(&mut self, function: usize, way: &mut Vec<usize>) -> (u64, bool) {
         if let Some(&known) = self.known.get(&function) {
             return known;
@@ -371,7 +370,7 @@ mod tests {
 
     #[test]
     fn the_kept_list_names_its_compiler() {
-        let kept = fs::read_to_string(root().join(KEPT)).unwrap();
+        let kept = fs::read_to_string(root().join(BASELINE)).unwrap();
         assert!(kept.starts_with("compiler 1."), "{kept}");
     }
 }

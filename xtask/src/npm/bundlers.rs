@@ -1,7 +1,7 @@
 //! `cargo xtask bundlers`: builds a small program with the packed npm package and every bundler that it supports, and
-//! runs what they made.
+//! runs the bundles.
 //!
-//! `wasm/js/bundlers/package-lock.json` names the bundlers. They take several hundred megabytes, so this is no step of
+//! `wasm/js/bundlers/package-lock.json` names the bundlers. They take several hundred megabytes, so this is not a step of
 //! `test`.
 
 use crate::{

@@ -1,7 +1,7 @@
 //! `cargo xtask package`: packs the crates as for a registry, and builds and runs programs against the packed files.
 //!
-//! The programs are in `xtask/consumer` and in the README. They are laid out beside the unpacked crates, outside every
-//! workspace, so that nothing of this workspace can help them.
+//! The programs are in `xtask/consumer` and in the README. They are placed beside the unpacked crates, outside every
+//! workspace, so that they cannot depend on anything else in this workspace.
 
 use crate::{
     firmware::cargo_like_boards,
@@ -19,7 +19,7 @@ use std::{
 
 /// The microcontroller for which the `no_std` program is linked.
 const BOARD: &str = "thumbv7m-none-eabi";
-/// The crates, from bottom to top.
+/// The crates, in dependency order.
 const CRATES: [&str; 3] = ["raftbare", "raftbare-service", "raftbare-server"];
 /// Files that every packed crate must contain.
 const REQUIRED: [&str; 5] = [
@@ -96,7 +96,7 @@ fn unpack(file: &Path, folder: &Path) -> Result<()> {
         fs::remove_dir_all(folder)?;
     }
     fs::create_dir_all(folder)?;
-    // `m`: the packed files are dated years back, which cargo would take for "nothing has changed".
+    // `m` resets the modification times. The packed files are dated years back, so cargo would not rebuild them.
     let mut tar = program("tar");
     tar.arg("-xmzf")
         .arg(file)
@@ -112,7 +112,7 @@ fn unpack(file: &Path, folder: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Copies the program `name` beside the unpacked core and returns its folder.
+/// Copies the program `name` beside the unpacked core and returns its directory.
 fn lay_out(name: &str, folder: &Path) -> Result<PathBuf> {
     let from = root().join("xtask/consumer").join(name);
     let to = folder.join(name);
@@ -132,7 +132,7 @@ fn lay_out(name: &str, folder: &Path) -> Result<PathBuf> {
     Ok(to)
 }
 
-/// Lets `command` work in the folder of another package, which builds into `build`.
+/// Runs `command` in the directory of another package, with `build` as its target directory.
 fn in_package<'a>(command: &'a mut Command, package: &Path, build: &Path) -> &'a mut Command {
     let manifest = package.join("Cargo.toml");
     command

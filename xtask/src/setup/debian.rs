@@ -1,4 +1,4 @@
-//! Packages of Debian: whether this process can install them, and doing so.
+//! Detects and installs Debian packages.
 
 use crate::util::{
     console,
@@ -7,17 +7,17 @@ use crate::util::{
 use anyhow::Result;
 use std::fs;
 
-/// Whether a tool is there.
+/// Whether a tool is installed, and otherwise how to get it.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Found {
     Ready,
-    /// These packages of Debian bring it.
+    /// These Debian packages provide the tool.
     Debian(Vec<&'static str>),
-    /// A person must do this.
+    /// The user must install the tool. The text says how.
     Missing(String),
 }
 
-/// Installs packages of Debian.
+/// Installs Debian packages with `apt-get`.
 pub(crate) fn install(packages: &[&str]) -> Result<()> {
     console::note(&format!("installing from Debian: {}", packages.join(" ")));
     let apt = || {

@@ -4,10 +4,10 @@ use crate::util::process::{ask, is_installed, program};
 use anyhow::{Result, bail};
 use std::{env, path::PathBuf};
 
-/// The oldest node that the tools of the package run on.
+/// The oldest Node.js version that the package's tools support.
 const NODE: (u32, u32) = (20, 19);
 
-/// How browsers are called, in the order in which they are looked for. The one without windows takes a third less time.
+/// The names of browser executables, in search order. The headless shell takes a third less time.
 const BROWSERS: [&str; 5] = [
     "chromium-headless-shell",
     "chromium",
@@ -31,7 +31,7 @@ pub(crate) fn require_node() -> Result<()> {
     Ok(())
 }
 
-/// The first two numbers of `v20.19.4`.
+/// Parses the major and minor version from a text such as `v20.19.4`.
 fn version(text: &str) -> Option<(u32, u32)> {
     let mut numbers = text.strip_prefix('v')?.split('.');
     let mut next = || numbers.next()?.parse().ok();

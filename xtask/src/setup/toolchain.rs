@@ -1,8 +1,8 @@
-//! Which toolchain builds for a cross target: the one place that decides, and installs what is missing.
+//! Selects the toolchain for a cross target, and installs what is missing.
 //!
-//! In this order: the active toolchain has the target; else `micromamba` brings the sources of its library; else, on
-//! Debian as root, Debian's packages bring a compiler and those sources; else, where rustup manages the toolchain, rustup
-//! adds the target; else a message says what to install.
+//! In order of preference: the active toolchain, if it has the target; the standard library's sources from `micromamba`;
+//! Debian's compiler and sources, if this is root on Debian; `rustup target add`. If none applies, an error says what to
+//! install.
 
 mod conda;
 
@@ -25,7 +25,7 @@ use std::{
     sync::LazyLock,
 };
 
-/// Debian's compiler, cargo, clippy and library sources, newer than its plain packages of these names.
+/// Debian's packages for the compiler, cargo, clippy and the library sources. They are newer than its default Rust packages.
 const DEBIAN_PACKAGES: [&str; 4] = ["rustc-web", "cargo-web", "rust-web-clippy", "rust-web-src"];
 const DEBIAN_BIN: &str = "/usr/bin";
 
@@ -67,7 +67,7 @@ enum Plan {
     Debian,
     /// Added by rustup first.
     RustupAdd,
-    /// A person must install something.
+    /// The user must install something.
     Tell,
 }
 
@@ -127,7 +127,7 @@ impl Toolchain {
         }
     }
 
-    /// `cargo <subcommand>` for the target, free of what the outer cargo and the user set for host builds.
+    /// `cargo <subcommand>` for the target, without the environment that the outer cargo and the user set for host builds.
     pub(crate) fn cargo(&self, subcommand: &str) -> Command {
         let mut command = if self.debian_linker.is_some() {
             program(Path::new(DEBIAN_BIN).join("cargo"))
@@ -196,7 +196,7 @@ impl Toolchain {
     }
 }
 
-/// Flags for the compiler, so that panics name files by their packages, and not by the folders of this machine.
+/// Flags for the compiler, so that panics name files by their packages, and not by the directories of this machine.
 pub(crate) fn remapped_paths() -> Vec<String> {
     let sources = cargo_home().map(|home| home.join("registry/src"));
     let registries = sources.and_then(|folder| fs::read_dir(folder).ok());
@@ -217,8 +217,8 @@ fn cargo_home() -> Option<PathBuf> {
     env::var_os("CARGO_HOME").map(PathBuf::from).or_else(home)
 }
 
-/// Whether a cross build may see this variable: settings of cargo's network, home and terminal yes, but no flags,
-/// wrappers and toolchain choices that are meant for another compiler.
+/// Returns whether a cross build inherits this variable. Cargo's network, home and terminal settings are inherited; flags,
+/// wrappers and toolchain overrides are not, because they are meant for another compiler.
 fn is_inherited(name: &str) -> bool {
     const KEPT: [&str; 7] = [
         "CARGO_HOME",

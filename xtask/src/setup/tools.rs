@@ -1,4 +1,4 @@
-//! The programs that steps need: which are missing, and how to get them.
+//! Detects and installs the external tools that steps need.
 
 use crate::{
     setup::{
@@ -9,7 +9,7 @@ use crate::{
 };
 use anyhow::{Result, bail};
 
-/// Something that not every machine has.
+/// A prerequisite that a machine may lack.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Tool {
     /// A browser for the pages.
@@ -68,7 +68,7 @@ impl Tool {
                         "this clone lacks the released versions: run `git fetch --unshallow`"
                             .to_owned(),
                     ),
-                    None => Found::Missing("this is no clone of the git repository".to_owned()),
+                    None => Found::Missing("this is not a clone of the git repository".to_owned()),
                 }
             }
             Self::MinGw => by_package(
@@ -103,7 +103,7 @@ impl Tool {
         }
     }
 
-    /// Whether steps run without the tool, and leave out the tests that need it.
+    /// Returns whether steps can run without the tool, by skipping the tests that need it.
     pub(crate) fn is_optional(self) -> bool {
         self == Self::Namespaces
     }

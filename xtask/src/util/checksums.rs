@@ -1,4 +1,4 @@
-//! The checksums beside files for users, in the form that `sha256sum -c` takes.
+//! Checksums of release files, in the format of `sha256sum -c`.
 
 use anyhow::{Context, Result};
 use sha2::{Digest, Sha256};
@@ -7,7 +7,7 @@ use std::{fs, path::Path};
 /// The name of the file with the checksums.
 pub(crate) const SUMS: &str = "SHA256SUMS";
 
-/// Writes the checksums of these files into their folder.
+/// Writes the checksums of these files into their directory.
 pub(crate) fn write(folder: &Path, names: impl IntoIterator<Item = impl AsRef<str>>) -> Result<()> {
     let mut sums = String::new();
     for name in names {

@@ -1,4 +1,4 @@
-//! Messages between the outputs of the commands. They go to standard error, in colour only on a terminal.
+//! xtask's own messages. They go to standard error, and are coloured only on a terminal.
 
 use std::{io::IsTerminal, sync::LazyLock};
 
@@ -7,7 +7,7 @@ static COLOURED: LazyLock<bool> = LazyLock::new(|| {
     !unwanted && std::io::stderr().is_terminal()
 });
 
-/// The looks a text can have.
+/// A text style.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Look {
     Bold,
@@ -16,7 +16,7 @@ pub(crate) enum Look {
     Bad,
 }
 
-/// `text` in that look, or as it is where colours are not wanted.
+/// Returns `text` in the given style, or unchanged if colours are off.
 pub(crate) fn paint(look: Look, text: &str) -> String {
     if !*COLOURED {
         return text.to_owned();
@@ -30,22 +30,22 @@ pub(crate) fn paint(look: Look, text: &str) -> String {
     format!("\x1b[{code}m{text}\x1b[0m")
 }
 
-/// The headline of a part of a command: its place among all parts, so that a reader sees how far the command is.
+/// Returns the heading of one part of a task, with its position among all parts.
 pub(crate) fn title(number: usize, count: usize, name: &str, what: &str) -> String {
     format!("=== {number} of {count}, {name}: {what}")
 }
 
-/// A command line, before it runs.
+/// Prints a command line before it runs.
 pub(crate) fn command(line: &str) {
     eprintln!("{}", paint(Look::Dim, &format!("$ {line}")));
 }
 
-/// Something worth knowing while a step runs.
+/// Prints a note while a step runs.
 pub(crate) fn note(text: &str) {
     eprintln!("{} {text}", paint(Look::Bold, "note:"));
 }
 
-/// Why a task failed, with every cause on a line of its own.
+/// Prints an error, with each cause on its own line.
 pub(crate) fn error(error: &anyhow::Error) {
     eprintln!("{} {error}", paint(Look::Bad, "error:"));
     for cause in error.chain().skip(1) {

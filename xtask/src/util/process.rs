@@ -1,4 +1,4 @@
-//! Running programs and knowing folders: the only file that starts a process.
+//! Builds and runs child processes, and locates the workspace and its target directory.
 
 use crate::util::console;
 use anyhow::{Context, Result, bail, ensure};
@@ -10,44 +10,44 @@ use std::{
     process::{Command, Stdio},
 };
 
-/// The root folder of the workspace.
+/// The root directory of the workspace.
 pub(crate) fn root() -> PathBuf {
     let xtask = env::var_os("CARGO_MANIFEST_DIR")
         .map_or_else(|| PathBuf::from(env!("CARGO_MANIFEST_DIR")), PathBuf::from);
     xtask.parent().map_or(xtask.clone(), Path::to_path_buf)
 }
 
-/// The target folder: the user's `CARGO_TARGET_DIR`, or `target` in the workspace.
+/// The target directory: the user's `CARGO_TARGET_DIR`, or `target` in the workspace.
 pub(crate) fn target_dir() -> PathBuf {
     // `join` keeps an absolute path as it is.
     root().join(env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
 }
 
-/// The cargo that runs this task, in the root of the workspace.
+/// A command for the cargo that started this task, as [`program`] prepares it.
 pub(crate) fn cargo() -> Command {
     program(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
 }
 
-/// A program in the root of the workspace, without standard input.
+/// A command that runs in the workspace root, without standard input.
 pub(crate) fn program(name: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new(name);
     command.current_dir(root()).stdin(Stdio::null());
     command
 }
 
-/// npm, in the root of the workspace.
+/// A command for npm, as [`program`] prepares it.
 pub(crate) fn npm() -> Command {
     program(if cfg!(windows) { "npm.cmd" } else { "npm" })
 }
 
-/// Whether a program of that name can be found.
+/// Returns whether an executable with this name is in `PATH`.
 pub(crate) fn is_installed(name: &str) -> bool {
     let name = format!("{name}{}", env::consts::EXE_SUFFIX);
     env::var_os("PATH")
         .is_some_and(|path| env::split_paths(&path).any(|dir| dir.join(&name).is_file()))
 }
 
-/// Shows the command, runs it with its output streaming through, and fails if it does.
+/// Prints and runs the command, with its output passed through. Fails if the command fails.
 pub(crate) fn run(command: &mut Command) -> Result<()> {
     let line = shown(command);
     console::command(&line);
@@ -98,7 +98,7 @@ pub(crate) fn run_and_read(command: &mut Command) -> Result<String> {
     Ok(text)
 }
 
-/// Standard output of a command that may fail, without showing anything.
+/// Runs a command silently, and returns its standard output whatever its exit code.
 pub(crate) fn read(command: &mut Command) -> Result<String> {
     let output = command
         .stderr(Stdio::null())
@@ -114,7 +114,7 @@ pub(crate) fn ask(command: &mut Command) -> Option<String> {
     output.status.success().then(|| text.trim().to_owned())
 }
 
-/// The command as a person would type it in the root of the workspace.
+/// Formats the command as you would type it in the workspace root.
 pub(crate) fn shown(command: &Command) -> String {
     let own_cargo = env::var_os("CARGO").is_some_and(|cargo| cargo == command.get_program());
     let program = if own_cargo {

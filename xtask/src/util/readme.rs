@@ -1,4 +1,4 @@
-//! Finds the programs in READMEs, and runs those that are servers.
+//! Extracts the code blocks of READMEs, and runs the server examples among them.
 
 use crate::util::process::root;
 use anyhow::{Context, Result, ensure};
@@ -10,9 +10,9 @@ use std::{
     process::{Child, ChildStdout, Command, Stdio},
 };
 
-/// The port in the program of the main README: that of node 1 is one higher.
+/// The base port of the main README's example. Node 1 listens on the next port.
 const PORT: &str = "7100";
-/// The environment variable that replaces it, so that a compiled program can use any free ports.
+/// The environment variable that replaces [`PORT`], so that the compiled example can use any free ports.
 const VARIABLE: &str = "RAFTBARE_PORT";
 
 /// Returns the program, ready for [`run`].
@@ -38,7 +38,7 @@ pub(crate) fn blocks<'a>(page: &'a str, language: &str) -> impl Iterator<Item = 
     })
 }
 
-/// Reserves ports for an application that derives those of its nodes from one, and returns the first.
+/// Reserves consecutive ports for an application that derives its nodes' ports from a base port. Returns the base port.
 pub(crate) fn first_port() -> u16 {
     raftbare_ports::consecutive(7).start
 }

@@ -1,4 +1,4 @@
-//! Recordings that the tests have made pass through `raftbare-kv check`.
+//! Runs `raftbare-kv check` on the recordings that tests produce.
 
 use crate::util::{
     process::{program, run},

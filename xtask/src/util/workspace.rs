@@ -7,7 +7,7 @@ use crate::util::process::{cargo, run, target_dir};
 use anyhow::Result;
 use std::{env::consts::EXE_SUFFIX, path::PathBuf, process::Command};
 
-/// `cargo build`, which still lacks its targets.
+/// `cargo build` for the whole workspace. The caller selects the targets.
 pub(crate) fn cargo_build() -> Command {
     let mut command = cargo();
     command.args(["build", "--locked", "--workspace", "--profile=test"]);

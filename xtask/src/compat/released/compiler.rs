@@ -39,7 +39,7 @@ pub(super) struct Compiler {
     rustc: PathBuf,
     pub(super) libraries: Libraries,
     pub(super) flags: Vec<String>,
-    /// The name of the folder for the results, inside that of a release.
+    /// The name of the directory for the results, inside that of a release.
     pub(super) variant: &'static str,
 }
 

@@ -13,7 +13,7 @@ use std::{
 pub(super) struct Libraries {
     /// The file of each library, by the name that programs use.
     pub(super) files: BTreeMap<String, PathBuf>,
-    /// The values of `-L`: folders with indirect dependencies, native libraries and linker scripts.
+    /// The values of `-L`: directories with indirect dependencies, native libraries and linker scripts.
     pub(super) search: BTreeSet<String>,
     /// The programs and examples of the build, by their main source file.
     programs: BTreeMap<PathBuf, PathBuf>,

@@ -115,7 +115,7 @@ fn tests_of_new_examples(tree: &Path, seen: &mut HashSet<Vec<Vec<u8>>>) -> BTree
     EXAMPLES.into_iter().filter_map(if_new).collect()
 }
 
-/// Returns a folder with the released tests and today's package, whose pages and examples are the released ones.
+/// Returns a directory with the released tests and today's package, whose pages and examples are the released ones.
 fn install(release: Release, packed: &Path) -> Result<PathBuf> {
     let js = release.sources()?.join(JS);
     let folder = emptied(release.folder().join("npm"))?;

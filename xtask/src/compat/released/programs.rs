@@ -21,7 +21,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-/// Runs a program, whose command has an empty working folder, and checks the result.
+/// Runs a program, whose command has an empty working directory, and checks the result.
 type Check = fn(&mut Command) -> Result<()>;
 
 /// The examples of all releases: name, source and check.
@@ -81,7 +81,7 @@ pub(super) fn test(compiler: &Compiler) -> Result<()> {
 struct Programs<'a> {
     compiler: &'a Compiler,
     release: Release,
-    /// The code of all programs that have run.
+    /// The code of every program that has run, so that duplicates are skipped.
     seen: &'a mut HashSet<String>,
 }
 
@@ -196,7 +196,7 @@ fn decode(command: &mut Command) -> Result<()> {
     Ok(())
 }
 
-/// Another command for the same program, in the same working folder.
+/// Another command for the same program, in the same working directory.
 fn again(command: &Command, arguments: &[&str]) -> Result<Command> {
     let mut again = program(command.get_program());
     again.args(arguments).current_dir(working_folder(command)?);

@@ -16,9 +16,10 @@ use std::path::{Path, PathBuf};
 const KV: &str = "core/examples/kv";
 const KV_RELEASE: Release = RELEASES[0];
 
-/// Programs that the tests run in several versions: the name in their environment variables, and the source.
+/// A binary that the tests run in several versions: the name in its environment variables, and its main source file.
 type Program = (&'static str, &'static str);
 const KV_MAIN: Program = ("KV", "core/examples/kv/src/main.rs");
+/// The key-value server has moved since 0.1.4, so a later release also needs this path.
 const KV_MAIN_TODAY: Program = ("KV", "core/kv/src/main.rs");
 const SUM: Program = ("SUM", "tests/released/examples/sum.rs");
 const SUM_SQLITE: Program = ("SUM_SQLITE", "tests/released/examples/sum_sqlite.rs");

@@ -9,7 +9,7 @@ use std::{
 };
 
 impl Release {
-    /// The folder for everything that is made from this release.
+    /// The directory for everything that is made from this release.
     pub(super) fn folder(self) -> PathBuf {
         target_dir().join("released").join(self.version)
     }
@@ -44,7 +44,7 @@ impl Release {
     }
 }
 
-/// Creates a folder, or removes everything in it.
+/// Creates a directory, or removes everything in it.
 pub(super) fn emptied(folder: PathBuf) -> Result<PathBuf> {
     if folder.exists() {
         fs::remove_dir_all(&folder)?;

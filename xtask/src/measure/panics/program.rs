@@ -1,4 +1,4 @@
-//! A linked program for a microcontroller: its functions, their callers, and source lines.
+//! The call graph of a linked firmware: its functions, their callers, and source locations.
 
 use addr2line::Context;
 use anyhow::{Context as _, Result, bail};
@@ -8,11 +8,11 @@ use object::{
 };
 use std::collections::BTreeMap;
 
-/// A piece of the program that is called.
+/// A function in the linked binary.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Function {
     pub(crate) name: String,
-    /// Bytes of stack that it needs, if the compiler reports them.
+    /// The size of the function's stack frame, if the compiler reports it.
     pub(crate) stack: Option<u64>,
 }
 
@@ -21,12 +21,12 @@ pub(crate) struct Function {
 pub(crate) struct Call {
     /// The address of the instruction.
     pub(crate) at: u64,
-    /// Both as numbers of [`Program::functions`].
+    /// The caller and the callee, as indices into [`Program::functions`].
     pub(crate) from: usize,
     pub(crate) to: usize,
 }
 
-/// A place in the source: a function that may be inlined, and where it says what the next inner one does.
+/// A source location: a function, which may be inlined, and the line at which it calls the next inner frame.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Frame {
     pub(crate) function: String,
@@ -37,7 +37,7 @@ pub(crate) struct Frame {
 type Slice<'a> = EndianSlice<'a, LittleEndian>;
 
 pub(crate) struct Program<'a> {
-    /// Those that are left open have no stack.
+    /// All functions. Those that the linker left undefined use no stack.
     pub(crate) functions: Vec<Function>,
     pub(crate) calls: Vec<Call>,
     /// Bytes of machine code.
@@ -48,7 +48,7 @@ pub(crate) struct Program<'a> {
 impl<'a> Program<'a> {
     /// Reads an ELF file that was linked with its relocations.
     pub(crate) fn read(bytes: &'a [u8]) -> Result<Self> {
-        let file = object::File::parse(bytes).context("this is no ELF file")?;
+        let file = object::File::parse(bytes).context("this is not an ELF file")?;
         let text = file.section_by_name(".text").context("there is no code")?;
         let mut functions = Vec::new();
         let mut by_address = BTreeMap::new();
@@ -143,7 +143,7 @@ fn demangled(name: &str) -> String {
     format!("{:#}", rustc_demangle::demangle(name))
 }
 
-/// The stack sizes that the compiler has written: for each function an address, and a number with seven bits per byte.
+/// Parses the stack sizes that the compiler emits: for each function, an address and a LEB128 size.
 fn stack_sizes(file: &object::File<'_>) -> Result<BTreeMap<u64, u64>> {
     let mut sizes = BTreeMap::new();
     let Some(section) = file.section_by_name(".stack_sizes") else {
