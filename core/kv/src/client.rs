@@ -17,7 +17,7 @@ use crate::pairs::{Outcome, Write};
 use crate::protocol::findings::Findings;
 use crate::protocol::transport::{connect, read_frame, write_value};
 use crate::protocol::witnesses::Witnesses;
-use crate::protocol::{Answer, Hello, NodeInfo, Request, Status};
+use crate::protocol::{Answer, Hello, NodeIdentity, Request, Status};
 use crate::util::failure::Failure;
 
 /// How long to wait for one response before trying another node.
@@ -236,7 +236,7 @@ impl Client {
 async fn round_trip(
     stream: &mut BufReader<Stream>,
     request: &Request,
-) -> io::Result<(Answer, Option<NodeInfo>, Findings)> {
+) -> io::Result<(Answer, Option<NodeIdentity>, Findings)> {
     let round_trip = async {
         write_value(stream, request).await?;
         let frame = read_frame(stream).await?;
@@ -256,7 +256,7 @@ pub async fn status(address: &str) -> io::Result<Status> {
 }
 
 /// As [`status`], with the node's identities if its version has them.
-pub(crate) async fn inspect(address: &str) -> io::Result<(Status, Option<NodeInfo>)> {
+pub(crate) async fn inspect(address: &str) -> io::Result<(Status, Option<NodeIdentity>)> {
     let (status, info, _) = fetch_status(address).await?;
     Ok((status, info))
 }
@@ -284,7 +284,7 @@ pub async fn has_new_format(address: &str) -> bool {
     matches!(inspect(address).await, Ok((_, Some(info))) if info.cluster_id.is_some())
 }
 
-async fn fetch_status(address: &str) -> io::Result<(Status, Option<NodeInfo>, Findings)> {
+async fn fetch_status(address: &str) -> io::Result<(Status, Option<NodeIdentity>, Findings)> {
     let mut stream = buffered(connect(address, &Hello::Client).await?);
     match round_trip(&mut stream, &Request::Status).await? {
         (Answer::Status(status), info, findings) => Ok((*status, info, findings)),

@@ -141,7 +141,7 @@ impl fmt::Display for Status {
 
 /// The identities of a node. They follow [`Answer::Status`] in its frame; versions up to 0.1.3 neither send nor read them.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub(crate) struct NodeInfo {
+pub(crate) struct NodeIdentity {
     /// The ID of the node's store. It changes if the data directory is lost.
     pub(crate) store_id: u64,
     /// The ID of the node's process. It changes with every restart.

@@ -191,7 +191,7 @@ async fn start(
     node.visit(move |mut it| {
         shared
             .initial_voters
-            .bootstrap(&mut it, &voters, is_single_voter)
+            .bootstrap(&mut it, &voters, is_single_voter);
     })
     .await;
     let frontend = Arc::new(Frontend::new(

@@ -12,14 +12,14 @@ use crate::client::witness;
 use crate::handlers::leader::{
     CHANGE_TIMEOUT, committed_config, is_ready_leader, not_ready, refused, retry, visit,
 };
-use crate::protocol::{Answer, NodeInfo, Status};
+use crate::protocol::{Answer, NodeIdentity, Status};
 
 /// A running node that the operator wants to add.
 #[derive(Debug)]
 pub(crate) struct Candidate {
     pub(crate) status: Status,
     /// The node's identities. `None` if it runs a version up to 0.1.3.
-    pub(crate) info: Option<NodeInfo>,
+    pub(crate) info: Option<NodeIdentity>,
 }
 
 impl Candidate {
@@ -66,15 +66,17 @@ impl Candidate {
 
     /// Returns the candidate's store ID, if it may join this cluster.
     fn check<M: StateMachine>(&self, inside: &Inside<'_, M>) -> Result<u64, Answer> {
-        let (id, roster) = (self.status.id, inside.engine.replicated().roster());
+        let (id, membership) = (self.status.id, inside.engine.replicated().membership());
         let too_old = || {
             Answer::Refused(format!(
                 "node {id} runs a version that cannot read the log of this cluster: update it"
             ))
         };
         let info = self.info.ok_or_else(too_old)?;
-        let is_listed = roster.get(id).is_some_and(|it| it.store == info.store_id);
-        match is_listed || self.status.last == 0 || info.cluster_id == roster.cluster() {
+        let is_listed = membership
+            .get(id)
+            .is_some_and(|it| it.store == info.store_id);
+        match is_listed || self.status.last == 0 || info.cluster_id == membership.cluster() {
             true => Ok(info.store_id),
             false if is_ready_leader(inside) => Err(self.of_another_cluster()),
             false => Err(not_ready()),

@@ -6,13 +6,13 @@ use std::time::Duration;
 use raftbare::{LogIndex, NodeId};
 use raftbare_server::StateMachine;
 use raftbare_server::custom::{Access, Inside};
-use raftbare_service::engine::{Member, Standing};
+use raftbare_service::engine::{Member, MemberState};
 use tokio::time::sleep;
 use tracing::{info, warn};
 
 use crate::client::inspect;
 use crate::handlers::leader::is_ready_leader;
-use crate::protocol::{NodeInfo, Status};
+use crate::protocol::{NodeIdentity, Status};
 
 /// The initial voters of this node's cluster, once they are known. They distinguish clusters that have no cluster ID yet.
 #[derive(Debug, Default)]
@@ -41,7 +41,7 @@ impl InitialVoters {
             self.0.get_or_init(|| vec![node.id().get()]);
         } else if inside
             .engine
-            .found(&voters.iter().copied().map(NodeId::new).collect::<Vec<_>>())
+            .bootstrap(&voters.iter().copied().map(NodeId::new).collect::<Vec<_>>())
         {
             info!(?voters, "the store is empty: bootstrapping a cluster");
         }
@@ -78,7 +78,7 @@ impl InitialVoters {
 /// The first registration ends the format of versions up to 0.1.3, so it waits until all members run a later version.
 pub(crate) async fn register_members<M: StateMachine + Send>(
     node: &Access<M>,
-    (own_id, own): (u64, NodeInfo),
+    (own_id, own): (u64, NodeIdentity),
 ) {
     let (mut logged, mut failed_rounds) = (String::new(), 0);
     while let Some(Some(ids)) = node.visit(|it| unregistered(&it)).await {
@@ -111,7 +111,7 @@ pub(crate) async fn register_members<M: StateMachine + Send>(
 
 /// Returns the members that this node must register now, or `None` if all are registered.
 fn unregistered<M: StateMachine>(inside: &Inside<'_, M>) -> Option<Vec<u64>> {
-    let roster = inside.engine.replicated().roster();
+    let membership = inside.engine.replicated().membership();
     let members = inside
         .engine
         .replica()
@@ -119,8 +119,8 @@ fn unregistered<M: StateMachine>(inside: &Inside<'_, M>) -> Option<Vec<u64>> {
         .config()
         .unique_nodes()
         .map(NodeId::get);
-    let ids: Vec<_> = members.filter(|id| roster.get(*id).is_none()).collect();
-    match ids.is_empty() && roster.cluster().is_some() {
+    let ids: Vec<_> = members.filter(|id| membership.get(*id).is_none()).collect();
+    match ids.is_empty() && membership.cluster().is_some() {
         true => None,
         false if is_ready_leader(inside) => Some(ids),
         false => Some(Vec::new()),
@@ -131,7 +131,7 @@ fn unregistered<M: StateMachine>(inside: &Inside<'_, M>) -> Option<Vec<u64>> {
 async fn describe_member<M: StateMachine + Send>(
     node: &Access<M>,
     id: u64,
-    own: Option<NodeInfo>,
+    own: Option<NodeIdentity>,
 ) -> Result<Member, String> {
     let address = node.address(id).unwrap_or_default();
     let info = match own {
@@ -151,7 +151,7 @@ async fn describe_member<M: StateMachine + Send>(
             id,
             address,
             store: info.store_id,
-            standing: Standing::Member,
+            standing: MemberState::Member,
         }),
     }
 }
@@ -170,7 +170,7 @@ fn register<M: StateMachine>(
     if unregistered(inside).as_deref() == Some(expected_ids) {
         info!(members = ?expected_ids, "registering the members' store IDs");
         for member in members {
-            inside.engine.list(member, inside.now_ms);
+            inside.engine.propose_member(member, inside.now_ms);
         }
     }
 }

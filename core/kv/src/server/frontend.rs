@@ -13,7 +13,7 @@ use crate::handlers::leader::not_leader;
 use crate::protocol::findings::Findings;
 use crate::protocol::transport::{self, VERSION, read_hello, read_value, refuse, write_value};
 use crate::protocol::witnesses::{NEEDS_NEW_FORMAT, Witnesses};
-use crate::protocol::{Answer, Hello, NodeInfo, Request, Welcome, encode};
+use crate::protocol::{Answer, Hello, NodeIdentity, Request, Welcome, encode};
 use crate::server::bootstrap::InitialVoters;
 use crate::util::failure;
 use crate::v1::Machine;
@@ -56,7 +56,7 @@ impl Dialect for Handshake {
 pub(crate) struct Frontend {
     pub(crate) node: Access<Machine>,
     /// This node's identities. `cluster_id` is always `None` here; each status response fills it in.
-    pub(crate) info: NodeInfo,
+    pub(crate) info: NodeIdentity,
     handshake: Arc<Handshake>,
     /// Caches that the cluster has the format of version 0.1.4. It never goes back to `false`.
     has_new_format: AtomicBool,
@@ -72,7 +72,7 @@ impl Frontend {
         witness: Option<(u64, String)>,
     ) -> Self {
         let (store_id, incarnation) = node.identities();
-        let info = NodeInfo {
+        let info = NodeIdentity {
             store_id,
             incarnation,
             cluster_id: None,
@@ -167,7 +167,7 @@ impl Frontend {
                 leader.address = self.node.address(leader.id);
             }
             if let Answer::Status(_) = response {
-                let info = NodeInfo {
+                let info = NodeIdentity {
                     cluster_id: self.cluster_id().await,
                     ..self.info
                 };
@@ -207,7 +207,7 @@ impl Frontend {
 
     async fn cluster_id(&self) -> Option<u64> {
         self.node
-            .visit(|it| it.engine.replicated().roster().cluster())
+            .visit(|it| it.engine.replicated().membership().cluster())
             .await?
     }
 }

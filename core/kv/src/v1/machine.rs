@@ -64,7 +64,7 @@ impl AsRef<Pairs> for Machine {
 
 #[cfg(test)]
 mod tests {
-    use raftbare_service::engine::{Member, Replicated, Standing, entry_of};
+    use raftbare_service::engine::{Member, MemberState, Replicated, member_entry};
 
     use super::super::state::Command;
     use super::*;
@@ -105,9 +105,9 @@ mod tests {
             id: 1,
             address: "here:1".into(),
             store: u64::MAX,
-            standing: Standing::Member,
+            standing: MemberState::Member,
         };
-        let row = entry_of(row).unwrap();
+        let row = member_entry(row).unwrap();
         assert!(
             State::default().apply(5, &row).is_err(),
             "an old node must stop here"
