@@ -35,25 +35,25 @@ pub use stop::Stop;
 #[doc(hidden)]
 pub use crate::compat::Leaving;
 
-use apply::State;
+use apply::Applier;
 pub(crate) use apply::command_at;
-use snapshots::Saving;
-use store_latency::Pace;
+use snapshots::Snapshots;
+use store_latency::StoreLatency;
 
 /// A replica with its timer, its store and its state.
 #[derive(Debug)]
 pub struct Driver<S, P> {
     options: Options,
     replica: Replica<P>,
-    state: State<S>,
+    applier: Applier<S>,
     random: Random,
     /// When the replica's timer ends.
     timer_ms: u64,
-    pace: Pace,
+    store_latency: StoreLatency,
     /// The batch that is stored, until the replica has it back.
     stored: Option<Batch<P>>,
     chunks: VecDeque<(NodeId, ChunkToSend)>,
-    saving: Saving,
+    snapshots: Snapshots,
     /// The last turn has left work for the next one.
     has_more: bool,
     /// Most commands that are applied in one turn, so that heartbeats need not wait.
@@ -72,16 +72,16 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     ) -> Result<Self, StoredError> {
         options.replica.node.asynchronous_storage = true;
         let mut random = Random::new(options.seed);
-        let saving = Saving::new(&options, &mut random);
+        let snapshots = Snapshots::new(&options, &mut random);
         Ok(Self {
-            state: State::new(state, stored.applied.get(), options.guard),
+            applier: Applier::new(state, stored.applied.get(), options.guard),
             replica: Replica::restart(id, options.replica.clone(), stored)?,
             timer_ms: now_ms.saturating_add(options.random_timeout(&mut random)),
             random,
-            pace: Pace::default(),
+            store_latency: StoreLatency::default(),
             stored: None,
             chunks: VecDeque::new(),
-            saving,
+            snapshots,
             has_more: false,
             commands_per_turn: 256,
             stop: None,
@@ -101,27 +101,27 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
 
     /// The state with all commands applied that this node knows to be committed. It can be old.
     pub fn state(&self) -> &S {
-        &self.state.value
+        &self.applier.state
     }
 
     /// Returns both, for proposals that follow from the state.
     pub(crate) fn parts(&mut self) -> (&mut Replica<P>, &S) {
-        (&mut self.replica, &self.state.value)
+        (&mut self.replica, &self.applier.state)
     }
 
     /// Returns whether the state has all commands that the replica has given out: not while it is loaded or stalls.
     pub fn is_current(&self) -> bool {
-        self.state.is_current()
+        self.applier.is_current()
     }
 
     /// Returns the index up to which the state has all commands.
     pub fn applied(&self) -> u64 {
-        self.state.applied(&self.replica)
+        self.applier.applied(&self.replica)
     }
 
     /// Returns when the store got the batch that it is writing.
     pub(crate) fn batch_began_ms(&self) -> Option<u64> {
-        self.pace.began_ms
+        self.store_latency.began_ms
     }
 
     /// Returns whether the next turn begins with a timeout.
@@ -137,38 +137,38 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     pub fn begin_turn(&mut self, now_ms: u64) -> Result<bool, Stop> {
         self.stop.map_or(Ok(()), Err)?;
         self.has_more = false;
-        self.pace.pass(now_ms);
-        let has_ended = self.is_timer_due(now_ms);
+        self.store_latency.set_time(now_ms);
+        let has_timed_out = self.is_timer_due(now_ms);
         if now_ms >= self.timer_ms {
             self.timer_ms = u64::MAX;
         }
-        if has_ended {
+        if has_timed_out {
             self.replica.handle_timeout();
         }
-        Ok(has_ended)
+        Ok(has_timed_out)
     }
 
     /// Ends a turn: applies the committed commands, and gives out what must happen at once.
     pub fn outputs(
         &mut self,
         now_ms: u64,
-        mut run: impl FnMut(Event<'_, S, P>),
+        mut emit: impl FnMut(Event<'_, S, P>),
     ) -> Result<(), Stop> {
-        let result = self.execute(now_ms, &mut run);
+        let result = self.execute(now_ms, &mut emit);
         if let Err(stop) = result {
             self.stop = Some(stop);
         }
         result
     }
 
-    fn execute(&mut self, now_ms: u64, run: &mut impl FnMut(Event<'_, S, P>)) -> Result<(), Stop> {
-        self.state
-            .catch_up(&self.replica, self.commands_per_turn, run);
+    fn execute(&mut self, now_ms: u64, emit: &mut impl FnMut(Event<'_, S, P>)) -> Result<(), Stop> {
+        self.applier
+            .catch_up(&self.replica, self.commands_per_turn, emit);
         // A node whose state stalls leaves elections to the others.
-        let patience = if self.stall().is_some() { 3 } else { 1 };
+        let timeout_factor = if self.stall().is_some() { 3 } else { 1 };
         let outputs = match self.stored.take() {
             Some(batch) => {
-                self.pace.end();
+                self.store_latency.end();
                 self.replica.persisted(batch)
             }
             None => self.replica.outputs(),
@@ -177,24 +177,29 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         for output in outputs {
             match output {
                 replica::Output::SetTimer(role) => {
-                    let wait_ms = timeout(role, &self.options, &mut self.random, &mut self.pace);
+                    let wait_ms = timeout(
+                        role,
+                        &self.options,
+                        &mut self.random,
+                        &mut self.store_latency,
+                    );
                     let wait_ms = if role.is_leader() {
                         wait_ms
                     } else {
-                        wait_ms.saturating_mul(patience)
+                        wait_ms.saturating_mul(timeout_factor)
                     };
                     self.timer_ms = now_ms.saturating_add(wait_ms);
                 }
-                replica::Output::Send(to, envelope) => run(Event::Send(to, envelope)),
+                replica::Output::Send(to, envelope) => emit(Event::Send(to, envelope)),
                 replica::Output::SendChunk(to, chunk) => self.chunks.push_back((to, chunk)),
-                replica::Output::LoadSnapshot(snapshot) => self.state.replace_by(snapshot),
+                replica::Output::LoadSnapshot(snapshot) => self.applier.schedule_load(snapshot),
                 replica::Output::Apply {
                     position,
                     payload,
                     ticket,
                 } => {
-                    self.saving.note_command(payload.as_ref());
-                    self.state.take(position, payload, ticket, run);
+                    self.snapshots.record_command(payload.as_ref());
+                    self.applier.on_committed(position, payload, ticket, emit);
                     commands = commands.saturating_add(1);
                     if commands >= self.commands_per_turn {
                         self.has_more = true;
@@ -205,18 +210,18 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
                     position,
                     config,
                     ticket,
-                } => run(Event::ConfigCommitted {
+                } => emit(Event::ConfigCommitted {
                     position,
                     config,
                     ticket,
                 }),
-                replica::Output::Rejected(ticket) => run(Event::Rejected(ticket)),
-                replica::Output::Unknown(ticket) => run(Event::Unknown(ticket)),
-                replica::Output::ReadReady(ticket) => run(Event::ReadReady(ticket)),
-                replica::Output::ReadLost(ticket) => run(Event::ReadLost(ticket)),
+                replica::Output::Rejected(ticket) => emit(Event::Rejected(ticket)),
+                replica::Output::Unknown(ticket) => emit(Event::Unknown(ticket)),
+                replica::Output::ReadReady(ticket) => emit(Event::ReadReady(ticket)),
+                replica::Output::ReadLost(ticket) => emit(Event::ReadLost(ticket)),
             }
         }
-        self.has_more |= self.state.can_catch_up(&self.replica);
+        self.has_more |= self.applier.can_catch_up(&self.replica);
         self.check_stall()
     }
 
@@ -230,20 +235,20 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
                 self.stop = Some(Stop::StoreFailed);
             }
             Done::Saved(new) => {
-                self.saving.is_busy = false;
+                self.snapshots.is_busy = false;
                 self.replica.finish_snapshot(new);
             }
             Done::NotSaved(new) => {
-                self.saving.is_busy = false;
+                self.snapshots.is_busy = false;
                 self.replica.abandon_snapshot(new);
             }
-            Done::Loaded(snapshot, bytes) if self.state.awaits(&snapshot) => {
-                let result = self.state.value.load(&bytes);
+            Done::Loaded(snapshot, bytes) if self.applier.awaits(&snapshot) => {
+                let result = self.applier.state.load(&bytes);
                 self.end_load(&snapshot, result.map_err(Into::into));
             }
-            Done::Decoded(snapshot, state) if self.state.awaits(&snapshot) => {
+            Done::Decoded(snapshot, state) if self.applier.awaits(&snapshot) => {
                 self.end_load(&snapshot, state.as_ref().map(drop).map_err(|it| *it));
-                return Some(core::mem::replace(&mut self.state.value, state.ok()?));
+                return Some(core::mem::replace(&mut self.applier.state, state.ok()?));
             }
             Done::Loaded(..) => {}
             Done::Decoded(_, state) => return state.ok(),
@@ -259,7 +264,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         if let Some((to, chunk)) = self.chunks.pop_front() {
             return Some(Job::SendChunk(to, chunk));
         }
-        if let Some(snapshot) = self.state.begin_load() {
+        if let Some(snapshot) = self.applier.begin_load() {
             return Some(Job::Load(snapshot));
         }
         if let Some(job) = self.next_snapshot_job() {
@@ -272,8 +277,8 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
             self.has_more = true;
             return None;
         }
-        self.saving.note_batch(&batch);
-        self.pace.begin();
+        self.snapshots.record_batch(&batch);
+        self.store_latency.begin();
         Some(Job::Store(batch))
     }
 
@@ -287,11 +292,16 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
 }
 
 /// Returns how long a node waits in this role.
-fn timeout(role: Role, options: &Options, random: &mut Random, pace: &mut Pace) -> u64 {
+fn timeout(
+    role: Role,
+    options: &Options,
+    random: &mut Random,
+    store_latency: &mut StoreLatency,
+) -> u64 {
     let wait_ms = match role {
         Role::Leader => return options.heartbeat_ms,
         Role::Candidate => options.random_timeout(random) >> 1,
         Role::Follower => options.random_timeout(random),
     };
-    wait_ms.saturating_add(pace.patience_ms())
+    wait_ms.saturating_add(store_latency.extra_timeout_ms())
 }

@@ -26,8 +26,9 @@ mod leader;
 mod members;
 mod migrations;
 mod options;
+mod receive;
 mod replay;
-pub(crate) mod reports;
+mod reports;
 mod requests;
 mod retry;
 mod turn;
@@ -44,8 +45,9 @@ pub use crate::maintenance::poison_recovery::PoisonRecovery;
 pub use crate::maintenance::session_expiry::SessionExpiry;
 pub use crate::predecessor::{LastWrite, Predecessor};
 pub use crate::state::membership::{Member, MemberState, Membership};
+pub use crate::state::metadata::{MetadataRows, SessionRow};
 pub use crate::state::replicated::{Replicated, marker};
-pub use crate::state::sessions::{MetadataRows, SessionRow, Written};
+pub use crate::state::sessions::Written;
 pub use crate::state::stored_membership::{member_entry, membership_in_log};
 pub use admission::{Admission, Proposal, Rejection};
 pub use error::{Error, Refused, RequestId};
@@ -64,9 +66,9 @@ pub use crate::compat::{
     Veto, entry_of, roster_in_log,
 };
 
-use error::End;
-use leader::Leading;
-use members::{Changes, Steps};
+use error::Response;
+use leader::LeaderState;
+use members::{ChangeExecutor, PendingChanges};
 use migrations::Migrations;
 use reports::Reports;
 use requests::Requests;
@@ -87,12 +89,12 @@ pub struct Engine<M, P> {
     /// Most bytes of a command.
     max_command: usize,
     pub(crate) timeout_ms: u64,
-    about: Option<NodeInfo>,
-    retires_numbers: bool,
+    node_info: Option<NodeInfo>,
+    retires_node_ids: bool,
     requests: Requests,
-    leading: Leading,
-    changes: Changes,
-    steps: Steps,
+    leader_state: LeaderState,
+    changes: PendingChanges,
+    change_executor: ChangeExecutor,
     pub(crate) reports: Reports,
     /// The last version that this node has proposed as the leader.
     proposed: (Term, u32),
@@ -102,7 +104,7 @@ pub struct Engine<M, P> {
     random: Random,
     /// Frames that leave in the next turn.
     pub(crate) frames: Vec<(NodeId, Vec<u8>)>,
-    ends: Vec<End>,
+    responses: Vec<Response>,
 }
 
 impl<M: RawMachine, P: Payload> Engine<M, P> {
@@ -137,25 +139,25 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             driver: Driver::restart(id, state, options.driver, stored, now_ms)?,
             max_command: max_entry.saturating_sub(ENTRY_OVERHEAD),
             timeout_ms: options.timeout_ms,
-            about: options.about,
-            retires_numbers: options.retires_numbers,
+            node_info: options.about,
+            retires_node_ids: options.retires_numbers,
             requests,
-            leading: Leading::new(options.max_writers),
-            changes: Changes::default(),
-            steps: Steps::default(),
+            leader_state: LeaderState::new(options.max_writers),
+            changes: PendingChanges::default(),
+            change_executor: ChangeExecutor::default(),
             reports: Reports::default(),
             proposed: (Term::ZERO, 0),
             migrations: None,
             clock: Clock::default(),
             random,
             frames: Vec::new(),
-            ends: Vec::new(),
+            responses: Vec::new(),
         })
     }
 
     /// Replaces [`Options::about`].
-    pub fn set_node_info(&mut self, about: NodeInfo) {
-        self.about = Some(about);
+    pub fn set_node_info(&mut self, info: NodeInfo) {
+        self.node_info = Some(info);
     }
 
     /// Limits the commands that one turn applies, for a runtime that must regain control in time. Default: 256.
@@ -246,7 +248,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Proposes the row of a node for the roster, once. Returns whether it is in the log: not if another node leads.
     pub fn propose_member(&mut self, member: Member, now_ms: u64) -> bool {
         let time_ms = self.time_ms(now_ms);
-        members::tell(self.replica_mut(), member, time_ms)
+        members::propose_member(self.replica_mut(), member, time_ms)
     }
 
     /// See [`Driver::is_timer_due`].
@@ -292,10 +294,10 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// When [`outputs`](Self::outputs) must be called, if nothing happens before.
     pub fn deadline(&self, now_ms: u64) -> u64 {
         let leader = self.replica().node().leader_id();
-        if self.requests.has_new_question(leader) {
+        if self.requests.has_unsent_reads(leader) {
             return now_ms;
         }
-        let wake_ms = self.wakes_at().filter(|_| !self.leading.is_waking());
+        let wake_ms = self.wakes_at().filter(|_| !self.leader_state.is_waking());
         let wake_ms = wake_ms.map(|at| self.clock.local_time(at));
         // A leader that cannot take the entry now soon can.
         let soon_ms = now_ms.saturating_add(Self::SOON_MS);

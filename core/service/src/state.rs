@@ -14,6 +14,7 @@
 pub(crate) mod clock;
 pub(crate) mod entry;
 pub(crate) mod membership;
+pub(crate) mod metadata;
 pub(crate) mod replicated;
 pub(crate) mod sessions;
 pub(crate) mod stored_membership;

@@ -36,7 +36,7 @@ struct Outline {
 enum Step {
     Element(usize),
     /// In a tuple.
-    Place(usize),
+    TupleField(usize),
     Field(&'static str),
     Key(String),
 }
@@ -44,8 +44,8 @@ enum Step {
 impl Step {
     fn after(&self, path: &str) -> String {
         match self {
-            Self::Element(place) => format!("{path}[{place}]"),
-            Self::Place(place) => format!("{path}.{place}"),
+            Self::Element(position) => format!("{path}[{position}]"),
+            Self::TupleField(position) => format!("{path}.{position}"),
             Self::Field(name) => format!("{path}.{name}"),
             Self::Key(key) => format!("{path}[{key}]"),
         }
@@ -74,7 +74,7 @@ impl Outline {
             .iter()
             .take(MAX_TEXT)
             .map(|(step, part)| match step {
-                Step::Element(_) | Step::Place(_) => part.text(),
+                Step::Element(_) | Step::TupleField(_) => part.text(),
                 Step::Field(name) => format!("{name}: {}", part.text()),
                 Step::Key(key) => format!("{key}: {}", part.text()),
             });
@@ -98,10 +98,10 @@ impl Outline {
                 other.text()
             ));
         }
-        let place = (0..self.parts.len().max(other.parts.len()))
+        let position = (0..self.parts.len().max(other.parts.len()))
             .find(|&at| self.parts.get(at) != other.parts.get(at))?;
         for (has, lacks) in [(self, other), (other, self)] {
-            if let Some((step, part)) = has.parts.get(place)
+            if let Some((step, part)) = has.parts.get(position)
                 && lacks.parts.iter().all(|it| it.0 != *step)
             {
                 return Some(format!(
@@ -111,7 +111,7 @@ impl Outline {
                 ));
             }
         }
-        let (one, other) = (self.parts.get(place)?, other.parts.get(place)?);
+        let (one, other) = (self.parts.get(position)?, other.parts.get(position)?);
         match one.0 == other.0 {
             true => one.1.contrast(&other.1, &one.0.after(path)),
             false => Some(format!("`{path}` has its keys in another order")),
@@ -126,7 +126,7 @@ impl Outline {
         let step = match field {
             Some(name) => Step::Field(name),
             None if self.brackets.0 == "[" => Step::Element(self.parts.len()),
-            None => Step::Place(self.parts.len()),
+            None => Step::TupleField(self.parts.len()),
         };
         self.parts.push((step, value.serialize(Outliner)?));
         Ok(())

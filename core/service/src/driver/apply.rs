@@ -1,4 +1,4 @@
-//! [`State`]: the replicated state of this node, and its place in the log.
+//! [`Applier`]: the replicated state of this node, and its place in the log.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -12,23 +12,23 @@ use super::{Event, ReplicatedState};
 
 /// The state of this node.
 #[derive(Debug)]
-pub(super) struct State<S> {
-    pub(super) value: S,
+pub(super) struct Applier<S> {
+    pub(super) state: S,
     loading: Loading,
     /// The replica has given out entries that the state lacks. They are taken from the log later.
     is_behind: bool,
     /// While the state is behind, the index up to which it has all entries. That of a database can be ahead of the log.
-    last: u64,
+    last_applied: u64,
     is_paused: bool,
     /// The state is behind only because of a pause.
-    is_excused: bool,
+    is_only_paused: bool,
     /// The proposals among the entries that it lacks.
     tickets: VecDeque<Ticket>,
     /// The highest index of an [`Event::Applied`]. A state that is rebuilt does not report commands again.
-    reported: u64,
+    last_reported: u64,
     pub(super) stall: Option<Stall>,
     /// The commands that are known to fail. They are not tried again.
-    pub(super) suspects: Vec<Stall>,
+    pub(super) known_failures: Vec<Stall>,
     guard: Option<Guard>,
     /// Whether a state that a command has spoiled is rebuilt.
     pub(super) can_rebuild: bool,
@@ -39,26 +39,26 @@ pub(super) struct State<S> {
 enum Loading {
     None,
     /// A command has failed halfway, so the state must be rebuilt.
-    Spoiled,
+    Poisoned,
     /// No job has begun yet.
     Wanted(Snapshot),
     Begun(Snapshot),
 }
 
-impl<S: ReplicatedState> State<S> {
+impl<S: ReplicatedState> Applier<S> {
     /// Takes a state that has all commands up to this index.
-    pub(super) fn new(value: S, last: u64, guard: Option<Guard>) -> Self {
+    pub(super) fn new(state: S, last_applied: u64, guard: Option<Guard>) -> Self {
         Self {
-            value,
+            state,
             loading: Loading::None,
             is_behind: false,
-            last,
+            last_applied,
             is_paused: false,
-            is_excused: false,
+            is_only_paused: false,
             tickets: VecDeque::new(),
-            reported: last,
+            last_reported: last_applied,
             stall: None,
-            suspects: Vec::new(),
+            known_failures: Vec::new(),
             guard,
             can_rebuild: false,
         }
@@ -69,55 +69,58 @@ impl<S: ReplicatedState> State<S> {
         !self.is_behind
     }
 
-    pub(super) fn keeps_up(&self) -> bool {
-        !self.is_behind || self.is_excused
+    pub(super) fn is_current_or_paused(&self) -> bool {
+        !self.is_behind || self.is_only_paused
     }
 
     pub(super) fn fall_behind(&mut self) {
-        (self.is_behind, self.is_excused) = (true, false);
+        (self.is_behind, self.is_only_paused) = (true, false);
     }
 
     pub(super) fn set_paused<P: Payload>(&mut self, is_paused: bool, replica: &Replica<P>) {
         self.is_paused = is_paused;
         if is_paused && !self.is_behind {
-            self.last = replica.applied().get();
-            (self.is_behind, self.is_excused) = (true, true);
+            self.last_applied = replica.applied().get();
+            (self.is_behind, self.is_only_paused) = (true, true);
         }
     }
 
     pub(super) fn is_poisoned(&self) -> bool {
-        matches!(self.loading, Loading::Spoiled)
+        matches!(self.loading, Loading::Poisoned)
     }
 
     /// Returns whether the state lacks commands that it had before.
     pub(super) fn is_rebuilding(&self) -> bool {
-        self.is_poisoned() || self.last < self.reported
+        self.is_poisoned() || self.last_applied < self.last_reported
     }
 
     /// Returns whether this process has applied the command at this index, or a later one.
     pub(super) fn has_applied(&self, index: u64) -> bool {
-        index <= self.reported
+        index <= self.last_reported
     }
 
     /// Returns whether [`catch_up`](Self::catch_up) has work.
     pub(super) fn can_catch_up<P: Payload>(&self, replica: &Replica<P>) -> bool {
-        let is_free = matches!(self.loading, Loading::None) && self.stall.is_none();
-        self.is_behind && is_free && !self.is_paused && self.last <= replica.applied().get()
+        let is_ready = matches!(self.loading, Loading::None) && self.stall.is_none();
+        self.is_behind
+            && is_ready
+            && !self.is_paused
+            && self.last_applied <= replica.applied().get()
     }
 
     /// Returns the index up to which all entries are applied.
     pub(super) fn applied<P: Payload>(&self, replica: &Replica<P>) -> u64 {
         match self.is_behind {
-            true => self.last,
+            true => self.last_applied,
             false => replica.applied().get(),
         }
     }
 
     /// Takes note that a snapshot must take the place of the state. A replica counts it as applied at once.
-    pub(super) fn replace_by(&mut self, snapshot: Snapshot) {
+    pub(super) fn schedule_load(&mut self, snapshot: Snapshot) {
         self.fall_behind();
         // A database can have it already.
-        if self.last < snapshot.position().index.get() {
+        if self.last_applied < snapshot.position().index.get() {
             self.loading = Loading::Wanted(snapshot);
         }
     }
@@ -142,21 +145,21 @@ impl<S: ReplicatedState> State<S> {
         self.loading = Loading::None;
         self.stall = result.err().map(|fault| Stall { index, fault });
         if result.is_ok() {
-            self.last = index;
+            self.last_applied = index;
         }
     }
 
     /// Applies a command, unless the state is behind.
-    pub(super) fn take<P: Payload>(
+    pub(super) fn on_committed<P: Payload>(
         &mut self,
         position: LogPosition,
         payload: &P,
         ticket: Option<Ticket>,
-        run: &mut impl FnMut(Event<'_, S, P>),
+        emit: &mut impl FnMut(Event<'_, S, P>),
     ) {
         self.tickets.extend(ticket);
         if !self.is_behind {
-            self.apply(position, payload, run);
+            self.apply(position, payload, emit);
         }
     }
 
@@ -165,31 +168,31 @@ impl<S: ReplicatedState> State<S> {
         &mut self,
         replica: &Replica<P>,
         max: usize,
-        run: &mut impl FnMut(Event<'_, S, P>),
+        emit: &mut impl FnMut(Event<'_, S, P>),
     ) {
         // If the log begins later, the order to load its snapshot is on its way.
-        let has_entries = self.last >= replica.node().log().snapshot_position().index.get();
+        let has_entries = self.last_applied >= replica.node().log().snapshot_position().index.get();
         for _ in 0..max {
             if !(has_entries && self.can_catch_up(replica)) {
                 break;
             }
-            let next = self.last.saturating_add(1);
+            let next = self.last_applied.saturating_add(1);
             match command_at(replica, next) {
                 _ if next > replica.applied().get() => self.is_behind = false,
-                Some((position, payload)) => self.apply(position, payload, run),
-                None => self.last = next,
+                Some((position, payload)) => self.apply(position, payload, emit),
+                None => self.last_applied = next,
             }
         }
-        self.drop_tickets(run);
+        self.drop_tickets(emit);
     }
 
     /// Ends the proposals that a snapshot has covered.
-    fn drop_tickets<P>(&mut self, run: &mut impl FnMut(Event<'_, S, P>)) {
+    fn drop_tickets<P>(&mut self, emit: &mut impl FnMut(Event<'_, S, P>)) {
         while let Some(&ticket) = self.tickets.front()
-            && ticket.position().index.get() <= self.last
+            && ticket.position().index.get() <= self.last_applied
         {
             self.tickets.pop_front();
-            run(Event::Unknown(ticket));
+            emit(Event::Unknown(ticket));
         }
     }
 
@@ -197,45 +200,45 @@ impl<S: ReplicatedState> State<S> {
         &mut self,
         position: LogPosition,
         payload: &P,
-        run: &mut impl FnMut(Event<'_, S, P>),
+        emit: &mut impl FnMut(Event<'_, S, P>),
     ) {
         let index = position.index.get();
-        self.last = index.saturating_sub(1);
-        self.drop_tickets(run);
-        let Some(outcome) = self.attempt(index, payload.as_ref()) else {
+        self.last_applied = index.saturating_sub(1);
+        self.drop_tickets(emit);
+        let Some(outcome) = self.try_apply(index, payload.as_ref()) else {
             return self.fall_behind();
         };
-        self.last = index;
-        if index > self.reported {
-            self.reported = index;
+        self.last_applied = index;
+        if index > self.last_reported {
+            self.last_reported = index;
             let is_own = self
                 .tickets
                 .front()
                 .is_some_and(|it| it.position() == position);
-            run(Event::Applied {
+            emit(Event::Applied {
                 position,
                 ticket: is_own.then(|| self.tickets.pop_front()).flatten(),
                 outcome,
-                state: &self.value,
+                state: &self.state,
             });
         }
     }
 
     /// Applies a command. `None`: the state stalls, or is spoiled.
-    fn attempt(&mut self, index: u64, command: &[u8]) -> Option<S::Outcome> {
-        let suspect = self.suspects.iter().find(|it| it.index == index);
-        if suspect.is_some() && !self.value.skips(index) {
-            self.stall = suspect.copied();
+    fn try_apply(&mut self, index: u64, command: &[u8]) -> Option<S::Outcome> {
+        let failure = self.known_failures.iter().find(|it| it.index == index);
+        if failure.is_some() && !self.state.skips(index) {
+            self.stall = failure.copied();
             return None;
         }
         let mut result = Err(Fault::Panicked);
-        let mut apply = || result = self.value.apply(index, command).map_err(Into::into);
+        let mut apply = || result = self.state.apply(index, command).map_err(Into::into);
         self.guard.unwrap_or(|_, apply| apply())(index, &mut apply);
         match result {
             Ok(outcome) => return Some(outcome),
             Err(fault @ (Fault::Panicked | Fault::Unreadable)) if self.can_rebuild => {
-                self.suspects.push(Stall { index, fault });
-                (self.loading, self.last) = (Loading::Spoiled, 0);
+                self.known_failures.push(Stall { index, fault });
+                (self.loading, self.last_applied) = (Loading::Poisoned, 0);
             }
             Err(fault) => self.stall = Some(Stall { index, fault }),
         }

@@ -9,22 +9,22 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     /// Continues with a state that has all entries up to this index, or stalls there with a fault. Returns the old state.
     pub(crate) fn continue_at(&mut self, index: u64, state: S, fault: Option<Fault>) -> S {
         let old = self.adopt(index, state);
-        self.state.fall_behind();
-        self.state.stall = fault.map(|fault| Stall { index, fault });
+        self.applier.fall_behind();
+        self.applier.stall = fault.map(|fault| Stall { index, fault });
         old
     }
 
     pub(crate) fn is_poisoned(&self) -> bool {
-        self.state.is_poisoned()
+        self.applier.is_poisoned()
     }
 
     pub(crate) fn set_paused(&mut self, is_paused: bool) {
         self.has_more = true;
-        self.state.set_paused(is_paused, &self.replica);
+        self.applier.set_paused(is_paused, &self.replica);
     }
 
     /// Returns whether the state is current, or would be without a pause.
-    pub(crate) fn keeps_up(&self) -> bool {
-        self.state.keeps_up()
+    pub(crate) fn is_current_or_paused(&self) -> bool {
+        self.applier.is_current_or_paused()
     }
 }

@@ -11,22 +11,22 @@ use super::{Driver, ReplicatedState, Stop};
 impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     /// Returns the entry before which the state waits.
     pub fn stall(&self) -> Option<Stall> {
-        self.state.stall
+        self.applier.stall
     }
 
     /// Returns whether the state lacks commands that it had before. Nobody should see it then.
     pub fn is_rebuilding(&self) -> bool {
-        self.state.is_rebuilding()
+        self.applier.is_rebuilding()
     }
 
     /// Returns whether this process has applied the command at this index, even if it has rebuilt its state since.
     pub(crate) fn has_applied(&self, index: u64) -> bool {
-        self.state.has_applied(index)
+        self.applier.has_applied(index)
     }
 
     /// Returns an error if waiting cannot help.
     pub(super) fn check_stall(&self) -> Result<(), Stop> {
-        let Some(Stall { index, fault }) = self.state.stall else {
+        let Some(Stall { index, fault }) = self.applier.stall else {
             return Ok(());
         };
         let is_needed = self.options.keeps_vote && self.replica.node().peers().next().is_some();
@@ -39,39 +39,40 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     }
 
     pub(super) fn end_load(&mut self, snapshot: &Snapshot, result: Result<(), Fault>) {
-        self.state.end_load(snapshot.position().index.get(), result);
+        self.applier
+            .end_load(snapshot.position().index.get(), result);
         if result == Err(Fault::Unreadable) {
             self.stop = Some(Stop::UnreadableSnapshot);
         }
     }
 
     /// Lets the state stall before this command, as if it had panicked.
-    pub(crate) fn suspect(&mut self, index: u64) {
+    pub(crate) fn halt_before(&mut self, index: u64) {
         let (fault, start) = (
             Fault::Panicked,
             self.replica.node().log().snapshot_position(),
         );
-        self.state
-            .suspects
+        self.applier
+            .known_failures
             .retain(|it| it.index > start.index.get());
-        self.state.suspects.push(Stall { index, fault });
+        self.applier.known_failures.push(Stall { index, fault });
     }
 
     /// Promises that [`rebuild`](Self::rebuild) is called in each turn.
     pub(crate) fn allow_rebuilds(&mut self) {
-        self.state.can_rebuild = true;
+        self.applier.can_rebuild = true;
     }
 
     /// Ends the stall. The caller must remove its cause from the state.
     pub(crate) fn resume(&mut self) -> &mut S {
         self.has_more = true;
-        self.state.stall = None;
-        &mut self.state.value
+        self.applier.stall = None;
+        &mut self.applier.state
     }
 
     /// Continues with a state that has all entries up to this index. Returns the old one.
     pub(crate) fn adopt(&mut self, index: u64, state: S) -> S {
-        self.state.end_load(index, Ok(()));
+        self.applier.end_load(index, Ok(()));
         mem::replace(self.resume(), state)
     }
 
@@ -79,18 +80,18 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     fn is_settled(&self) -> bool {
         let stored = self.replica.snapshot();
         let start = stored.map_or(LogPosition::ZERO, Snapshot::position);
-        self.saving.is_settled(stored) && start == self.replica.node().log().snapshot_position()
+        self.snapshots.is_settled(stored) && start == self.replica.node().log().snapshot_position()
     }
 
     /// Begins to rebuild a spoiled state from the snapshot and the log. Returns the spoiled one.
     pub(crate) fn rebuild(&mut self, blank: impl FnOnce(&S) -> S) -> Option<S> {
-        if !(self.state.is_poisoned() && self.is_settled()) {
+        if !(self.applier.is_poisoned() && self.is_settled()) {
             return None;
         }
-        let spoiled = self.adopt(0, blank(self.state()));
+        let poisoned = self.adopt(0, blank(self.state()));
         if let Some(snapshot) = self.replica.snapshot() {
-            self.state.replace_by(snapshot.clone());
+            self.applier.schedule_load(snapshot.clone());
         }
-        Some(spoiled)
+        Some(poisoned)
     }
 }

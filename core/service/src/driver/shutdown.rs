@@ -9,7 +9,7 @@ use raftbare::replica::{Payload, Replica};
 #[derive(Debug)]
 pub struct GracefulShutdown {
     /// The nodes that were asked to take over.
-    asked: Vec<NodeId>,
+    tried: Vec<NodeId>,
     /// Until then, the node waits for the next leader, so that this one can have its vote.
     end_ms: u64,
     election_ms: u64,
@@ -20,7 +20,7 @@ impl GracefulShutdown {
     #[must_use]
     pub fn new(now_ms: u64, election_ms: u64) -> Self {
         Self {
-            asked: Vec::new(),
+            tried: Vec::new(),
             end_ms: now_ms.saturating_add(election_ms),
             election_ms,
         }
@@ -36,11 +36,11 @@ impl GracefulShutdown {
             return false;
         }
         // The node with the longest log can take over at once. One that does not answer costs some heartbeats.
-        let others = replica.servers().filter(|id| !self.asked.contains(id));
+        let others = replica.servers().filter(|id| !self.tried.contains(id));
         let Some(next) = others.max_by_key(|id| node.match_index(*id)) else {
             return true;
         };
-        self.asked.push(next);
+        self.tried.push(next);
         self.end_ms = now_ms.saturating_add(self.election_ms);
         let _ = replica.transfer_leadership(next);
         false

@@ -1,4 +1,4 @@
-//! [`Saving`]: snapshots of the own state, when one is due and how it is made.
+//! [`Snapshots`]: snapshots of the own state, when one is due and how it is made.
 
 use alloc::vec::Vec;
 
@@ -9,7 +9,7 @@ use crate::random::Random;
 
 /// The snapshots of a driver.
 #[derive(Debug)]
-pub(super) struct Saving {
+pub(super) struct Snapshots {
     /// A snapshot is being made or stored.
     pub(super) is_busy: bool,
     /// The newest snapshot that a batch has brought into use, or is about to.
@@ -20,16 +20,16 @@ pub(super) struct Saving {
     delay: u64,
 }
 
-impl Saving {
+impl Snapshots {
     /// The commands since the last snapshot stay in memory. A new one is due when they have this part of its bytes, and
     /// at most a quarter more.
-    const PART: u64 = 6;
+    const SIZE_DIVISOR: u64 = 6;
 
     /// But at least and at most at these bytes.
     const UNSAVED_BYTES: (u64, u64) = (16 << 20, 256 << 20);
 
     /// Number of bytes that a command takes in addition, in memory and in the log.
-    const ENTRY: u64 = 64;
+    const ENTRY_OVERHEAD: u64 = 64;
 
     /// Snapshots keep the disk busy for a while. If the nodes make theirs at different times, a majority stays fast.
     const MAX_DELAY: u64 = 64;
@@ -48,21 +48,21 @@ impl Saving {
     }
 
     /// Takes note that the store gets this batch.
-    pub(super) fn note_batch<P>(&mut self, batch: &Batch<P>) {
+    pub(super) fn record_batch<P>(&mut self, batch: &Batch<P>) {
         if let Some(snapshot) = batch.snapshot() {
             self.stored = Some(snapshot.clone());
         }
     }
 
     /// Returns whether no other snapshot is about to take the place of this one.
-    pub(super) fn is_settled(&self, present: Option<&Snapshot>) -> bool {
-        !self.is_busy && (self.stored.is_none() || self.stored.as_ref() == present)
+    pub(super) fn is_settled(&self, current: Option<&Snapshot>) -> bool {
+        !self.is_busy && (self.stored.is_none() || self.stored.as_ref() == current)
     }
 
     /// Takes note that this command was applied.
-    pub(super) fn note_command(&mut self, command: &[u8]) {
+    pub(super) fn record_command(&mut self, command: &[u8]) {
         let len = u64::try_from(command.len()).unwrap_or(u64::MAX);
-        let len = len.saturating_add(Self::ENTRY);
+        let len = len.saturating_add(Self::ENTRY_OVERHEAD);
         self.unsaved_bytes = self.unsaved_bytes.saturating_add(len);
     }
 
@@ -73,7 +73,7 @@ impl Saving {
             Some(bytes) => bytes,
             // Until the version is agreed, the old program can be put back, as long as it can read the snapshot.
             None if is_ahead => max,
-            None => (last / Self::PART).clamp(min, max),
+            None => (last / Self::SIZE_DIVISOR).clamp(min, max),
         };
         let more = bytes.saturating_mul(self.delay) / 256;
         self.unsaved_bytes >= bytes.saturating_add(more)
@@ -86,7 +86,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         let last = self.replica.node().log().snapshot_position().index;
         let is_new = self.replica.applied() > last;
         if is_new {
-            self.saving.unsaved_bytes = u64::MAX;
+            self.snapshots.unsaved_bytes = u64::MAX;
         }
         is_new
     }
@@ -96,15 +96,15 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         let last = self.replica.snapshot().map_or(0, Snapshot::len);
         let is_ahead = self.state().is_ahead();
         let is_due =
-            self.saving.is_due(last, is_ahead, &self.options) || self.replica.wants_snapshot();
-        if self.saving.is_busy || !is_due || !self.state.is_current() {
+            self.snapshots.is_due(last, is_ahead, &self.options) || self.replica.wants_snapshot();
+        if self.snapshots.is_busy || !is_due || !self.applier.is_current() {
             return None;
         }
         let new = self.replica.begin_snapshot()?;
-        self.saving.unsaved_bytes = 0;
-        self.saving.is_busy = true;
+        self.snapshots.unsaved_bytes = 0;
+        self.snapshots.is_busy = true;
         if self.options.has_copy {
-            self.saving.delay = self.random.below(Saving::MAX_DELAY);
+            self.snapshots.delay = self.random.below(Snapshots::MAX_DELAY);
             return Some(Job::SaveCopy(new));
         }
         let mut bytes = Vec::new();

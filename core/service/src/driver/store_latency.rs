@@ -1,19 +1,19 @@
-//! [`Pace`]: how long the store takes, so that nodes do not give up an election while votes are being stored.
+//! [`StoreLatency`]: how long the store takes, so that nodes do not give up an election while votes are being stored.
 
 /// The time of the last batches.
 #[derive(Debug, Default)]
-pub(super) struct Pace {
+pub(super) struct StoreLatency {
     now_ms: u64,
     /// When the present batch began.
     pub(super) began_ms: Option<u64>,
     store_ms: u64,
 }
 
-impl Pace {
+impl StoreLatency {
     /// A stall of the disk must not keep a node from electing a new leader for long.
     const MAX_MS: u64 = 3_000;
 
-    pub(super) fn pass(&mut self, now_ms: u64) {
+    pub(super) fn set_time(&mut self, now_ms: u64) {
         self.now_ms = now_ms;
     }
 
@@ -34,9 +34,9 @@ impl Pace {
 
     /// Returns how long a node should wait for others in addition to its usual timeout: a vote can wait for a batch, and is
     /// then stored itself. Each call forgets a little of what was slow.
-    pub(super) fn patience_ms(&mut self) -> u64 {
-        let patience_ms = self.store_ms().min(Self::MAX_MS).saturating_mul(2);
+    pub(super) fn extra_timeout_ms(&mut self) -> u64 {
+        let extra_timeout_ms = self.store_ms().min(Self::MAX_MS).saturating_mul(2);
         self.store_ms = self.store_ms.saturating_sub(self.store_ms.div_ceil(64));
-        patience_ms
+        extra_timeout_ms
     }
 }

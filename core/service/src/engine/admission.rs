@@ -9,7 +9,7 @@ use raftbare::replica::{Payload, Replica};
 use serde::{Deserialize, Serialize};
 
 use super::error::Error;
-use super::requests::Ask;
+use super::requests::LeaderRequest;
 use crate::driver::command_at;
 use crate::state::entry::Entry;
 use crate::state::replicated::Replicated;
@@ -24,7 +24,7 @@ pub enum Rejection {
 
 /// Decides which commands enter the log.
 pub trait Admission<M, P> {
-    fn judge(&mut self, trial: &Proposal<'_, M, P>) -> Result<(), Rejection>;
+    fn judge(&mut self, proposal: &Proposal<'_, M, P>) -> Result<(), Rejection>;
 }
 
 /// Admits all commands.
@@ -63,15 +63,15 @@ impl<M, P: Payload> Proposal<'_, M, P> {
 }
 
 /// A write that was refused.
-pub(super) struct Vetoed {
+pub(super) struct Rejected {
     pub(super) session: u64,
-    pub(super) number: u64,
-    pub(super) veto: Rejection,
+    pub(super) seq: u64,
+    pub(super) rejection: Rejection,
 }
 
 impl From<Rejection> for Error {
-    fn from(veto: Rejection) -> Self {
-        match veto {
+    fn from(rejection: Rejection) -> Self {
+        match rejection {
             Rejection::Full => Self::Full,
             Rejection::Panics => Self::Panics,
         }
@@ -79,29 +79,29 @@ impl From<Rejection> for Error {
 }
 
 /// Tries a request, if it is a write. Precondition: the state is current.
-pub(super) fn hold<M, P>(
-    judge: &mut impl Admission<M, P>,
+pub(super) fn check<M, P>(
+    admission: &mut impl Admission<M, P>,
     (replica, state): (&Replica<P>, &Replicated<M>),
-    ask: &Ask<'_>,
+    request: &LeaderRequest<'_>,
     time_ms: u64,
-) -> Option<Vetoed> {
-    let &Ask::Write {
+) -> Option<Rejected> {
+    let &LeaderRequest::Write {
         session,
-        number,
-        open_from,
+        seq,
+        first_unacked,
         command,
-    } = ask
+    } = request
     else {
         return None;
     };
     let entry = Entry::Write {
         session,
-        number,
-        open_from,
+        seq,
+        first_unacked,
         time_ms,
         command,
     };
-    let veto = judge
+    let rejection = admission
         .judge(&Proposal {
             state,
             replica,
@@ -109,9 +109,9 @@ pub(super) fn hold<M, P>(
             entry,
         })
         .err()?;
-    Some(Vetoed {
+    Some(Rejected {
         session,
-        number,
-        veto,
+        seq,
+        rejection,
     })
 }

@@ -72,7 +72,7 @@ impl fmt::Display for Error {
 impl core::error::Error for Error {}
 
 /// The end of a request.
-pub(super) type End = (RequestId, Result<Vec<u8>, Error>);
+pub(super) type Response = (RequestId, Result<Vec<u8>, Error>);
 
 /// Why a change of the members is refused for good.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

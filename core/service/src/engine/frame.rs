@@ -37,23 +37,23 @@ impl<P: Payload> Packet<'_, P> {
 pub(super) enum Frame<'a> {
     Write {
         session: u64,
-        number: u64,
-        open_from: u64,
+        seq: u64,
+        first_unacked: u64,
         #[serde(serialize_with = "format::at_once")]
         command: &'a [u8],
     },
     /// `None`: the session has expired.
-    Written {
+    WriteResult {
         session: u64,
-        number: u64,
-        answer: Option<&'a [u8]>,
+        seq: u64,
+        response: Option<&'a [u8]>,
     },
     Read {
-        question: u64,
+        read_id: u64,
     },
     /// The state must have all commands up to this index.
     ReadIndex {
-        question: u64,
+        read_id: u64,
         index: u64,
     },
     /// A change of the members. Without a number, nobody waits for the answer.
@@ -61,31 +61,31 @@ pub(super) enum Frame<'a> {
         id: Option<RequestId>,
         change: Change,
     },
-    Changed {
+    ChangeProgress {
         id: RequestId,
         progress: Progress,
     },
     /// The leader takes no command with more bytes than this.
     TooLong {
         session: u64,
-        number: u64,
+        seq: u64,
         max: usize,
     },
     /// The leader cannot read this command. Versions before 0.1.4 drop this frame.
     Unreadable {
         session: u64,
-        number: u64,
+        seq: u64,
     },
     /// For any member, which answers with its own report if it is asked. Versions before 0.1.4 drop this frame, too.
     Report {
         report: Report,
-        asks: bool,
+        wants_reply: bool,
     },
     /// The command has failed its trial. Versions before 0.1.4 drop this frame, too.
-    Vetoed {
+    Rejected {
         session: u64,
-        number: u64,
-        veto: Rejection,
+        seq: u64,
+        rejection: Rejection,
     },
     /// Follows a report: no process of the sender has ever applied the command at which its state has panicked. Versions
     /// before 0.1.5 drop this frame.

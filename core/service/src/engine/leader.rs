@@ -1,4 +1,4 @@
-//! [`Leading`]: what other nodes wait for, while this one leads.
+//! [`LeaderState`]: what other nodes wait for, while this one leads.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -6,37 +6,37 @@ use alloc::vec::Vec;
 use raftbare::replica::{Payload, ReadTicket, Replica, Ticket};
 use raftbare::{NodeId, Term};
 
-use super::requests::Ask;
-use super::retry::FEW_BYTES;
+use super::requests::LeaderRequest;
+use super::retry::SMALL_COMMAND_BYTES;
 use crate::state::entry::Entry;
 
 /// The requests that this node has taken into its log.
 #[derive(Debug)]
-pub(super) struct Leading {
+pub(super) struct LeaderState {
     /// Which node gets the answer to a write of this session and number.
     writes: VecDeque<(NodeId, u64, u64)>,
     /// Most of them. Others ask again.
     max_writes: usize,
     /// The long commands that are in the log and not applied yet, each with its term, session and number.
-    long: Vec<(Ticket, (Term, u64, u64))>,
-    reads: Vec<(ReadTicket, Reader)>,
+    large_writes: Vec<(Ticket, (Term, u64, u64))>,
+    reads: Vec<(ReadTicket, ReadOrigin)>,
     /// The entry that brings the time to the state machine.
     wake: Option<Ticket>,
 }
 
 /// The node that has asked for a read index, if not this one, and the number of its question.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Reader {
+pub(super) struct ReadOrigin {
     pub(super) from: Option<NodeId>,
-    pub(super) question: u64,
+    pub(super) read_id: u64,
 }
 
-impl Leading {
+impl LeaderState {
     pub(super) fn new(max_writes: usize) -> Self {
         Self {
             writes: VecDeque::new(),
             max_writes,
-            long: Vec::new(),
+            large_writes: Vec::new(),
             reads: Vec::new(),
             wake: None,
         }
@@ -44,47 +44,47 @@ impl Leading {
 
     /// Takes a request of this node, or of another one. Returns whether it is taken: not if another node leads, or if too
     /// many requests are waiting.
-    pub(super) fn lead<P: Payload>(
+    pub(super) fn accept<P: Payload>(
         &mut self,
         replica: &mut Replica<P>,
-        ask: Ask<'_>,
+        request: LeaderRequest<'_>,
         from: Option<NodeId>,
         time_ms: u64,
     ) -> bool {
-        match ask {
-            Ask::Write {
+        match request {
+            LeaderRequest::Write {
                 session,
-                number,
-                open_from,
+                seq,
+                first_unacked,
                 command,
             } => {
                 let entry = Entry::Write {
                     session,
-                    number,
-                    open_from,
+                    seq,
+                    first_unacked,
                     time_ms,
                     command,
                 };
-                let is_taken = match command.len() > FEW_BYTES {
-                    true => self.propose_once(replica, &entry, session, number),
+                let is_accepted = match command.len() > SMALL_COMMAND_BYTES {
+                    true => self.propose_once(replica, &entry, session, seq),
                     false => entry.propose(replica).is_some(),
                 };
-                let writer = from.map(|from| (from, session, number));
-                let writer = writer.filter(|it| is_taken && !self.writes.contains(it));
-                if let Some(writer) = writer {
-                    self.writes.push_back(writer);
+                let origin = from.map(|from| (from, session, seq));
+                let origin = origin.filter(|it| is_accepted && !self.writes.contains(it));
+                if let Some(origin) = origin {
+                    self.writes.push_back(origin);
                     if self.writes.len() > self.max_writes {
                         self.writes.pop_front();
                     }
                 }
-                is_taken
+                is_accepted
             }
-            Ask::Read { question } => {
+            LeaderRequest::Read { read_id } => {
                 let Ok(ticket) = replica.read() else {
                     return false;
                 };
-                let reader = Reader { from, question };
-                self.reads.push((ticket, reader));
+                let origin = ReadOrigin { from, read_id };
+                self.reads.push((ticket, origin));
                 true
             }
         }
@@ -96,14 +96,14 @@ impl Leading {
         replica: &mut Replica<P>,
         entry: &Entry<'_>,
         session: u64,
-        number: u64,
+        seq: u64,
     ) -> bool {
-        let name = (replica.node().current_term(), session, number);
-        if self.long.iter().all(|it| it.1 != name) {
+        let key = (replica.node().current_term(), session, seq);
+        if self.large_writes.iter().all(|it| it.1 != key) {
             let Some(ticket) = entry.propose(replica) else {
                 return false;
             };
-            self.long.push((ticket, name));
+            self.large_writes.push((ticket, key));
         }
         true
     }
@@ -120,23 +120,23 @@ impl Leading {
     }
 
     /// Returns the node that waits for the answer to this write.
-    pub(super) fn take_writer(&mut self, session: u64, number: u64) -> Option<NodeId> {
-        let place = self
+    pub(super) fn take_write_origin(&mut self, session: u64, seq: u64) -> Option<NodeId> {
+        let position = self
             .writes
             .iter()
-            .position(|it| (it.1, it.2) == (session, number))?;
-        self.writes.remove(place).map(|(from, ..)| from)
+            .position(|it| (it.1, it.2) == (session, seq))?;
+        self.writes.remove(position).map(|(from, ..)| from)
     }
 
     /// Returns who waits for this read.
-    pub(super) fn take_reader(&mut self, ticket: ReadTicket) -> Option<Reader> {
-        let place = self.reads.iter().position(|it| it.0 == ticket)?;
-        Some(self.reads.remove(place).1)
+    pub(super) fn take_read_origin(&mut self, ticket: ReadTicket) -> Option<ReadOrigin> {
+        let position = self.reads.iter().position(|it| it.0 == ticket)?;
+        Some(self.reads.remove(position).1)
     }
 
     /// Takes note of the end of a proposal.
-    pub(super) fn end(&mut self, ticket: Ticket) {
-        self.long.retain(|it| it.0 != ticket);
+    pub(super) fn on_proposal_done(&mut self, ticket: Ticket) {
+        self.large_writes.retain(|it| it.0 != ticket);
         self.wake.take_if(|it| *it == ticket);
     }
 }

@@ -1,4 +1,4 @@
-//! Changes of the members: [`Changes`] asks the leader for them, and [`Steps`] carries them out there.
+//! Changes of the members: [`PendingChanges`] asks the leader for them, and [`ChangeExecutor`] carries them out there.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -7,7 +7,7 @@ use raftbare::replica::{Payload, Refusal, Replica, Ticket};
 use raftbare::{ClusterConfig, LogPosition, NodeId};
 use serde::{Deserialize, Serialize};
 
-use super::error::{End, Error, Refused, RequestId};
+use super::error::{Error, Refused, RequestId, Response};
 use crate::state::entry::Entry;
 use crate::state::membership::{Member, MemberState, Membership};
 
@@ -38,116 +38,116 @@ pub(super) type Progress = Result<bool, Refused>;
 
 /// The changes that were asked for at this node.
 #[derive(Debug, Default)]
-pub(super) struct Changes {
-    waiting: Vec<Waiting>,
+pub(super) struct PendingChanges {
+    pending: Vec<PendingChange>,
     /// When this node may tell the leader of itself again.
-    introduce_ms: u64,
+    register_at_ms: u64,
 }
 
 #[derive(Debug)]
-struct Waiting {
+struct PendingChange {
     id: RequestId,
     change: Change,
-    ask_ms: u64,
+    send_at_ms: u64,
     /// When it ends, unless a leader answers before.
-    end_ms: u64,
+    deadline_ms: u64,
 }
 
-impl Changes {
+impl PendingChanges {
     /// The steps of a change take some entries in the log each.
-    const ASK_MS: u64 = 100;
+    const POLL_MS: u64 = 100;
 
     pub(super) fn begin(&mut self, id: RequestId, change: Change, now_ms: u64, timeout_ms: u64) {
-        let end_ms = now_ms.saturating_add(timeout_ms);
-        self.waiting.push(Waiting {
+        let deadline_ms = now_ms.saturating_add(timeout_ms);
+        self.pending.push(PendingChange {
             id,
             change,
-            ask_ms: now_ms,
-            end_ms,
+            send_at_ms: now_ms,
+            deadline_ms,
         });
     }
 
     /// Lets the oldest request for this change time out now.
     pub(super) fn cancel_change(&mut self, change: &Change) {
-        let mut open = self.waiting.iter_mut().filter(|it| it.end_ms > 0);
-        if let Some(waiting) = open.find(|it| it.change == *change) {
-            (waiting.ask_ms, waiting.end_ms) = (u64::MAX, 0);
+        let mut open = self.pending.iter_mut().filter(|it| it.deadline_ms > 0);
+        if let Some(pending) = open.find(|it| it.change == *change) {
+            (pending.send_at_ms, pending.deadline_ms) = (u64::MAX, 0);
         }
     }
 
     /// Returns whether this node, a voter, must tell the leader of itself now.
-    pub(super) fn must_introduce(
+    pub(super) fn must_register(
         &mut self,
         id: u64,
-        about: &NodeInfo,
-        roster: &Membership,
+        info: &NodeInfo,
+        membership: &Membership,
         now_ms: u64,
     ) -> bool {
-        let is_due = now_ms >= self.introduce_ms && !is_known(id, about, roster);
+        let is_due = now_ms >= self.register_at_ms && !is_registered(id, info, membership);
         if is_due {
-            self.introduce_ms = now_ms.saturating_add(Self::ASK_MS);
+            self.register_at_ms = now_ms.saturating_add(Self::POLL_MS);
         }
         is_due
     }
 
     /// Gives out the changes for which the leader must be asked now.
-    pub(super) fn ask(&mut self, now_ms: u64) -> Vec<(Option<RequestId>, Change)> {
-        let due = self.waiting.iter_mut().filter(|it| it.ask_ms <= now_ms);
-        let asked = due.map(|it| {
-            it.ask_ms = now_ms.saturating_add(Self::ASK_MS);
+    pub(super) fn take_due(&mut self, now_ms: u64) -> Vec<(Option<RequestId>, Change)> {
+        let due = self.pending.iter_mut().filter(|it| it.send_at_ms <= now_ms);
+        let requests = due.map(|it| {
+            it.send_at_ms = now_ms.saturating_add(Self::POLL_MS);
             (Some(it.id), it.change.clone())
         });
-        asked.collect()
+        requests.collect()
     }
 
     /// Takes the leader's answer. Returns the end of the request, if this is it.
-    pub(super) fn note_progress(
+    pub(super) fn on_change_progress(
         &mut self,
         id: RequestId,
         progress: Progress,
         now_ms: u64,
         timeout_ms: u64,
-    ) -> Option<End> {
-        let place = self
-            .waiting
+    ) -> Option<Response> {
+        let position = self
+            .pending
             .iter()
-            .position(|it| it.id == id && it.end_ms > 0)?;
+            .position(|it| it.id == id && it.deadline_ms > 0)?;
         if progress == Ok(false) {
-            let waiting = self.waiting.get_mut(place)?;
-            waiting.end_ms = now_ms.saturating_add(timeout_ms);
+            let pending = self.pending.get_mut(position)?;
+            pending.deadline_ms = now_ms.saturating_add(timeout_ms);
             return None;
         }
-        self.waiting.remove(place);
+        self.pending.remove(position);
         let end = progress.map(|_| Vec::new());
         Some((id, end.map_err(Error::Refused)))
     }
 
     /// Ends the changes for which no leader has answered for too long.
-    pub(super) fn end(&mut self, now_ms: u64, ends: &mut Vec<End>) {
-        self.waiting.retain(|it| {
-            let waits = now_ms < it.end_ms;
-            if !waits {
-                ends.push((it.id, Err(Error::TimedOut)));
+    pub(super) fn time_out(&mut self, now_ms: u64, responses: &mut Vec<Response>) {
+        self.pending.retain(|it| {
+            let keep = now_ms < it.deadline_ms;
+            if !keep {
+                responses.push((it.id, Err(Error::TimedOut)));
             }
-            waits
+            keep
         });
     }
 
     /// When something must be asked, or has waited for too long.
     pub(super) fn deadline(&self, leader: Option<NodeId>) -> u64 {
-        let times = self.waiting.iter().map(|it| match leader {
-            Some(_) => it.ask_ms.min(it.end_ms),
-            None => it.end_ms,
+        let times = self.pending.iter().map(|it| match leader {
+            Some(_) => it.send_at_ms.min(it.deadline_ms),
+            None => it.deadline_ms,
         });
         times.min().unwrap_or(u64::MAX)
     }
 }
 
 /// Returns whether the roster says the same of this voter as it does itself, or has another node under its number.
-fn is_known(id: u64, about: &NodeInfo, roster: &Membership) -> bool {
-    roster.get(id).is_some_and(|it| {
-        let is_same = it.address == about.address && it.standing == MemberState::Member;
-        is_same || it.store != about.store || it.standing == MemberState::Removed
+fn is_registered(id: u64, info: &NodeInfo, membership: &Membership) -> bool {
+    membership.get(id).is_some_and(|it| {
+        let is_same = it.address == info.address && it.standing == MemberState::Member;
+        is_same || it.store != info.store || it.standing == MemberState::Removed
     })
 }
 
@@ -156,11 +156,11 @@ fn is_known(id: u64, about: &NodeInfo, roster: &Membership) -> bool {
 /// Each step follows from the members and the roster as they are, and who wants the change asks until it is done. So a new
 /// leader continues where the old one has stopped.
 #[derive(Debug, Default)]
-pub(super) struct Steps {
+pub(super) struct ChangeExecutor {
     /// A node that is being added.
     adding: Option<(Ticket, u64)>,
     /// A node that was taken out again, because it was silent.
-    silent: Option<u64>,
+    unreachable_node: Option<u64>,
     /// The node whose removal this leader has last put into the log, and the position of that entry.
     removed: Option<(u64, LogPosition)>,
     /// The node whose removal was last asked for, and the time until which it is not added. Each would undo the steps of the
@@ -168,12 +168,12 @@ pub(super) struct Steps {
     leaving: Option<(u64, u64)>,
 }
 
-impl Steps {
+impl ChangeExecutor {
     /// Takes the next step of a change. `None`: this node does not lead.
-    pub(super) fn take<P: Payload>(
+    pub(super) fn step<P: Payload>(
         &mut self,
         replica: &mut Replica<P>,
-        roster: &Membership,
+        membership: &Membership,
         change: &Change,
         time_ms: u64,
     ) -> Option<Progress> {
@@ -188,9 +188,9 @@ impl Steps {
                     store: *store,
                     standing: MemberState::Joining,
                 };
-                self.add(replica, roster, new, time_ms)
+                self.add(replica, membership, new, time_ms)
             }
-            Change::Remove(id) => self.remove(replica, roster, *id, time_ms),
+            Change::Remove(id) => self.remove(replica, membership, *id, time_ms),
         })
     }
 
@@ -198,12 +198,12 @@ impl Steps {
     fn add<P: Payload>(
         &mut self,
         replica: &mut Replica<P>,
-        roster: &Membership,
+        membership: &Membership,
         mut new: Member,
         time_ms: u64,
     ) -> Progress {
         let id = NodeId::new(new.id);
-        let old = roster.get(new.id);
+        let old = membership.get(new.id);
         if old.is_some_and(|it| it.store != new.store || it.standing == MemberState::Removed) {
             return Err(Refused::NumberUsed);
         }
@@ -211,7 +211,7 @@ impl Steps {
         if self.leaving.is_some_and(is_leaving) || self.is_removing(replica, new.id) {
             return Ok(false);
         }
-        if self.silent.take_if(|it| *it == new.id).is_some() {
+        if self.unreachable_node.take_if(|it| *it == new.id).is_some() {
             return Err(Refused::Silent);
         }
         let config = replica.node().config();
@@ -221,17 +221,17 @@ impl Steps {
             let is_done = has_address && old.is_some_and(|it| it.standing == MemberState::Member);
             if !is_done {
                 new.standing = MemberState::Member;
-                tell(replica, new, time_ms);
+                propose_member(replica, new, time_ms);
             }
             return Ok(is_done);
         }
         if !has_address {
-            tell(replica, new, time_ms);
+            propose_member(replica, new, time_ms);
             return Ok(false);
         }
         match replica.add_member(id) {
             Ok(ticket) => self.adding = Some((ticket, new.id)),
-            Err(refusal) => check(refusal)?,
+            Err(refusal) => fail_if_permanent(refusal)?,
         }
         Ok(false)
     }
@@ -240,24 +240,24 @@ impl Steps {
     fn remove<P: Payload>(
         &mut self,
         replica: &mut Replica<P>,
-        roster: &Membership,
+        membership: &Membership,
         id: u64,
         time_ms: u64,
     ) -> Progress {
-        self.leaving = Some((id, time_ms.saturating_add(5 * Changes::ASK_MS)));
+        self.leaving = Some((id, time_ms.saturating_add(5 * PendingChanges::POLL_MS)));
         let is_out = |config: &ClusterConfig| {
             !config.contains(NodeId::new(id)) && !config.is_joint_consensus()
         };
         if !is_out(replica.node().config())
             && let Err(refusal) = replica.remove_member(NodeId::new(id))
         {
-            check(refusal)?;
+            fail_if_permanent(refusal)?;
         }
         // A node that is still joining is out at once. Its row must follow before it asks to be added again.
         if !is_out(replica.node().config()) {
             return Ok(false);
         }
-        let old = roster.get(id);
+        let old = membership.get(id);
         let is_done = old.is_some_and(|it| it.standing == MemberState::Removed);
         let member = Member {
             id,
@@ -265,7 +265,7 @@ impl Steps {
             store: old.map_or(0, |it| it.store),
             standing: MemberState::Removed,
         };
-        if !is_done && !self.is_removing(replica, id) && tell(replica, member, time_ms) {
+        if !is_done && !self.is_removing(replica, id) && propose_member(replica, member, time_ms) {
             self.removed = Some((id, replica.node().log().last_position()));
         }
         Ok(is_done)
@@ -281,19 +281,23 @@ impl Steps {
     }
 
     /// Takes note of the end of a change: whether the node is a member now.
-    pub(super) fn end(&mut self, ticket: Ticket, is_member: impl FnOnce(NodeId) -> bool) {
+    pub(super) fn on_config_committed(
+        &mut self,
+        ticket: Ticket,
+        is_member: impl FnOnce(NodeId) -> bool,
+    ) {
         if let Some((_, id)) = self.adding.take_if(|it| it.0 == ticket)
             && !is_member(NodeId::new(id))
         {
-            self.silent = Some(id);
+            self.unreachable_node = Some(id);
         }
     }
 }
 
 /// Returns a node that has lost its vote, and is still a member in the roster. If it has asked for its own removal, it
 /// no longer knows a leader to ask for the rest.
-pub(super) fn half_removed(roster: &Membership, config: &ClusterConfig) -> Option<u64> {
-    let members = roster
+pub(super) fn half_removed(membership: &Membership, config: &ClusterConfig) -> Option<u64> {
+    let members = membership
         .members()
         .iter()
         .filter(|it| it.standing == MemberState::Member);
@@ -304,7 +308,7 @@ pub(super) fn half_removed(roster: &Membership, config: &ClusterConfig) -> Optio
 }
 
 /// Returns an error if asking again is useless.
-fn check(refusal: Refusal) -> Result<(), Refused> {
+fn fail_if_permanent(refusal: Refusal) -> Result<(), Refused> {
     match refusal.is_temporary() {
         true => Ok(()),
         false => Err(Refused::Impossible),
@@ -312,6 +316,10 @@ fn check(refusal: Refusal) -> Result<(), Refused> {
 }
 
 /// Puts the row of a node into the log. Returns `false` if there is no room now: the next question comes soon.
-pub(super) fn tell<P: Payload>(replica: &mut Replica<P>, member: Member, time_ms: u64) -> bool {
+pub(super) fn propose_member<P: Payload>(
+    replica: &mut Replica<P>,
+    member: Member,
+    time_ms: u64,
+) -> bool {
     Entry::Member { time_ms, member }.propose(replica).is_some()
 }

@@ -151,7 +151,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         report
     }
 
-    pub(super) fn note_step_hashes(&mut self, from: NodeId, bytes: &[u8]) {
+    pub(super) fn on_step_hashes(&mut self, from: NodeId, bytes: &[u8]) {
         if let Some(it) = self.migrations_mut() {
             it.announced.insert(from, bytes.as_chunks().0.to_vec());
         }

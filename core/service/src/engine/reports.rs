@@ -19,7 +19,7 @@ pub(crate) struct Report {
     pub(crate) applied: u64,
     pub(crate) stall: Option<Stall>,
     /// The index of a command that an operator wants skipped, or 0.
-    pub(crate) order: u64,
+    pub(crate) skip_request: u64,
     pub(crate) checksum: Checksum,
     /// The index of a command at which the node has panicked and which it has never applied, or 0. It has a frame of its
     /// own, because version 0.1.4 drops a report with more bytes.
@@ -38,50 +38,50 @@ pub struct Checksum {
 #[derive(Debug, Default)]
 pub(crate) struct Reports {
     /// Each with the time at which it expires.
-    heard: Vec<(NodeId, u64, Report)>,
+    received: Vec<(NodeId, u64, Report)>,
     /// How often this node has asked in a row, and when it may do so again.
     rounds: u8,
-    ask_ms: u64,
+    next_poll_ms: u64,
     /// This node needs reports for another reason than its version or its stall.
     pub(crate) is_wanted: bool,
     /// Parts of its own report.
-    pub(crate) order: u64,
+    pub(crate) skip_request: u64,
     pub(crate) checksum: Checksum,
     pub(crate) never_applied: u64,
 }
 
 impl Reports {
-    const ASK_MS: u64 = 400;
+    const POLL_MS: u64 = 400;
     /// A member that has not answered this many questions counts as silent.
     const ROUNDS: u8 = 4;
 
-    pub(crate) fn note(&mut self, from: NodeId, report: Report, now_ms: u64) {
-        let end_ms = now_ms.saturating_add(Self::ASK_MS * Self::ROUNDS as u64);
-        match self.heard.iter_mut().find(|it| it.0 == from) {
-            Some(row) => *row = (from, end_ms, report),
-            None => self.heard.push((from, end_ms, report)),
+    pub(crate) fn insert(&mut self, from: NodeId, report: Report, now_ms: u64) {
+        let expires_ms = now_ms.saturating_add(Self::POLL_MS * Self::ROUNDS as u64);
+        match self.received.iter_mut().find(|it| it.0 == from) {
+            Some(row) => *row = (from, expires_ms, report),
+            None => self.received.push((from, expires_ms, report)),
         }
     }
 
     /// Completes the last report of a member.
     pub(crate) fn set_never_applied(&mut self, from: NodeId, index: u64) {
-        if let Some(row) = self.heard.iter_mut().find(|it| it.0 == from) {
+        if let Some(row) = self.received.iter_mut().find(|it| it.0 == from) {
             row.2.never_applied = index;
         }
     }
 
     /// Drops old reports. Returns whether to ask for new ones now.
-    pub(crate) fn must_ask(&mut self, node: &Node, is_needed: bool, now_ms: u64) -> bool {
-        self.heard
+    pub(crate) fn must_poll(&mut self, node: &Node, is_needed: bool, now_ms: u64) -> bool {
+        self.received
             .retain(|it| now_ms < it.1 && node.config().contains(it.0));
         if !(is_needed || self.is_wanted) {
-            (self.rounds, self.ask_ms) = (0, 0);
+            (self.rounds, self.next_poll_ms) = (0, 0);
             return false;
         }
-        let is_due = now_ms >= self.ask_ms && node.leader_id().is_some();
+        let is_due = now_ms >= self.next_poll_ms && node.leader_id().is_some();
         if is_due {
             self.rounds = self.rounds.saturating_add(1);
-            self.ask_ms = now_ms.saturating_add(Self::ASK_MS);
+            self.next_poll_ms = now_ms.saturating_add(Self::POLL_MS);
         }
         is_due
     }
@@ -96,7 +96,7 @@ impl Reports {
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (NodeId, &Report)> {
-        self.heard.iter().map(|it| (it.0, &it.2))
+        self.received.iter().map(|it| (it.0, &it.2))
     }
 
     /// Returns the members whose states are past this index.

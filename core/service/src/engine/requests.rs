@@ -6,33 +6,33 @@ use alloc::vec::Vec;
 use raftbare::{NodeId, Term};
 
 use super::Options;
-use super::error::{End, Error, RequestId};
-use super::retry::{FEW_BYTES, Probe, Retry, retry_at};
+use super::error::{Error, RequestId, Response};
+use super::retry::{Probe, Retry, SMALL_COMMAND_BYTES, retry_at};
 use crate::random::Random;
-use crate::state::sessions::{FIRST_NUMBER, SESSION_MS};
+use crate::state::sessions::{FIRST_SEQ, SESSION_TTL_MS};
 
 /// Requests without an answer.
 #[derive(Debug)]
 pub(super) struct Requests {
     /// Identifies this process in the log, until it was idle for long.
     session: u64,
-    next_number: u64,
+    next_seq: u64,
     /// Whether a write of the session was answered. Until then, none may look as if the session had expired.
     is_open: bool,
     /// The session has ended, since others have taken its place.
-    is_over: bool,
+    is_expired: bool,
     next_id: u64,
     used_ms: u64,
     timeout_ms: u64,
-    max: usize,
+    max_requests: usize,
     /// The term of the leader that was asked.
     term: Term,
     /// In the order in which they came.
     writes: VecDeque<Write>,
     /// Reads that no question to the leader includes yet.
     new_reads: Vec<Read>,
-    question: Option<Question>,
-    questions: u64,
+    read_batch: Option<ReadBatch>,
+    last_read_id: u64,
     probe: Probe,
     /// Reads that wait for the state to have all entries up to an index.
     confirmed: VecDeque<(u64, Vec<Read>)>,
@@ -42,15 +42,15 @@ pub(super) struct Requests {
 struct Write {
     id: RequestId,
     session: u64,
-    number: u64,
+    seq: u64,
     /// For a client elsewhere: it has received the answers to all commands with lower numbers.
-    open_from: Option<u64>,
+    first_unacked: Option<u64>,
     command: Vec<u8>,
     /// It waits until the cluster has agreed on this version.
     version: u32,
     /// When to ask the leader, for the first time or again.
     retry: Retry,
-    end_ms: u64,
+    deadline_ms: u64,
 }
 
 /// A command of a client elsewhere. With the same session and number, it is applied only once.
@@ -66,28 +66,28 @@ pub struct ClientWrite {
 #[derive(Debug)]
 struct Read {
     id: RequestId,
-    end_ms: u64,
+    deadline_ms: u64,
 }
 
 /// A question to the leader: which index must the state have for these reads?
 #[derive(Debug)]
-struct Question {
-    number: u64,
+struct ReadBatch {
+    read_id: u64,
     reads: Vec<Read>,
-    ask_ms: u64,
+    send_at_ms: u64,
 }
 
 /// Something to ask the leader.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Ask<'a> {
+pub(super) enum LeaderRequest<'a> {
     Write {
         session: u64,
-        number: u64,
-        open_from: u64,
+        seq: u64,
+        first_unacked: u64,
         command: &'a [u8],
     },
     Read {
-        question: u64,
+        read_id: u64,
     },
 }
 
@@ -95,19 +95,19 @@ impl Requests {
     pub(super) fn new(session: u64, options: &Options) -> Self {
         Self {
             session,
-            next_number: FIRST_NUMBER,
+            next_seq: FIRST_SEQ,
             is_open: false,
-            is_over: false,
+            is_expired: false,
             // Answers to an earlier process of this node, which can still be on their way, do not fit.
             next_id: session >> 1,
             used_ms: 0,
             timeout_ms: options.timeout_ms,
-            max: options.max_requests,
+            max_requests: options.max_requests,
             term: Term::ZERO,
             writes: VecDeque::new(),
             new_reads: Vec::new(),
-            question: None,
-            questions: session >> 1,
+            read_batch: None,
+            last_read_id: session >> 1,
             probe: Probe::default(),
             confirmed: VecDeque::new(),
         }
@@ -123,25 +123,25 @@ impl Requests {
         let id = self.next_id()?;
         // The answers of an idle session are dropped some time: a new one begins long before that.
         let idle_ms = now_ms.saturating_sub(self.used_ms);
-        let is_idle = self.is_over || idle_ms > SESSION_MS / 24;
-        if is_idle && self.first_own_write().is_none() && self.next_number > FIRST_NUMBER {
+        let is_idle = self.is_expired || idle_ms > SESSION_TTL_MS / 24;
+        if is_idle && self.first_own_write().is_none() && self.next_seq > FIRST_SEQ {
             self.session = random.next();
-            self.next_number = FIRST_NUMBER;
+            self.next_seq = FIRST_SEQ;
             self.is_open = false;
-            self.is_over = false;
+            self.is_expired = false;
         }
         self.used_ms = now_ms;
         self.writes.push_back(Write {
             id,
             session: self.session,
-            number: self.next_number,
-            open_from: None,
+            seq: self.next_seq,
+            first_unacked: None,
             command,
             version,
             retry: Retry::NOW,
-            end_ms: now_ms.saturating_add(self.timeout_ms),
+            deadline_ms: now_ms.saturating_add(self.timeout_ms),
         });
-        self.next_number = self.next_number.saturating_add(1);
+        self.next_seq = self.next_seq.saturating_add(1);
         Ok(id)
     }
 
@@ -156,31 +156,31 @@ impl Requests {
         self.writes.push_back(Write {
             id,
             session: write.session,
-            number: write.number,
-            open_from: Some(write.open_from),
+            seq: write.number,
+            first_unacked: Some(write.open_from),
             command: write.command,
             version,
             retry: Retry::NOW,
-            end_ms: now_ms.saturating_add(self.timeout_ms),
+            deadline_ms: now_ms.saturating_add(self.timeout_ms),
         });
         Ok(id)
     }
 
     /// Returns the number of the first write of this process that has no answer.
     fn first_own_write(&self) -> Option<u64> {
-        let own = self.writes.iter().find(|it| it.open_from.is_none());
-        own.map(|it| it.number)
+        let own = self.writes.iter().find(|it| it.first_unacked.is_none());
+        own.map(|it| it.seq)
     }
 
     pub(super) fn read(&mut self, now_ms: u64) -> Result<RequestId, Error> {
         let id = self.next_id()?;
-        let end_ms = now_ms.saturating_add(self.timeout_ms);
-        self.new_reads.push(Read { id, end_ms });
+        let deadline_ms = now_ms.saturating_add(self.timeout_ms);
+        self.new_reads.push(Read { id, deadline_ms });
         Ok(id)
     }
 
     pub(super) fn next_id(&mut self) -> Result<RequestId, Error> {
-        if self.len() >= self.max {
+        if self.len() >= self.max_requests {
             return Err(Error::Busy);
         }
         self.next_id = self.next_id.wrapping_add(1);
@@ -188,9 +188,9 @@ impl Requests {
     }
 
     fn len(&self) -> usize {
-        let asked = self.question.as_ref().map_or(0, |it| it.reads.len());
+        let batch = self.read_batch.as_ref().map_or(0, |it| it.reads.len());
         let confirmed: usize = self.confirmed.iter().map(|(_, reads)| reads.len()).sum();
-        let reads = self.new_reads.len().saturating_add(asked);
+        let reads = self.new_reads.len().saturating_add(batch);
         self.writes
             .len()
             .saturating_add(reads)
@@ -198,27 +198,54 @@ impl Requests {
     }
 
     /// Gives out all that the leader must be asked now. `ask` returns whether the question has left.
-    pub(super) fn ask(
+    pub(super) fn send_due(
         &mut self,
         term: Term,
         is_leader: bool,
         (applied, version): (u64, u32),
         now_ms: u64,
-        mut ask: impl FnMut(Ask<'_>) -> bool,
+        mut send: impl FnMut(LeaderRequest<'_>) -> bool,
     ) {
         if core::mem::replace(&mut self.term, term) != term {
             // The log of the former leader can end at an index that is never reached.
             self.probe = Probe::default();
-            self.question.take_if(|it| it.number & Probe::MARK != 0);
+            self.read_batch.take_if(|it| it.read_id & Probe::MARK != 0);
             self.writes.iter_mut().for_each(|it| it.retry = Retry::NOW);
-            self.question.iter_mut().for_each(|it| it.ask_ms = now_ms);
+            self.read_batch
+                .iter_mut()
+                .for_each(|it| it.send_at_ms = now_ms);
         }
-        let open_from = match self.is_open {
-            true => self.first_own_write().unwrap_or(self.next_number),
-            false => FIRST_NUMBER,
+        let needs_probe = self.send_writes(is_leader, (applied, version), now_ms, &mut send);
+        if self.read_batch.is_none() && (needs_probe || !self.new_reads.is_empty()) {
+            self.begin_read_batch(needs_probe, now_ms);
+        }
+        if let Some(batch) = self
+            .read_batch
+            .as_mut()
+            .filter(|it| it.send_at_ms <= now_ms)
+        {
+            let is_sent = send(LeaderRequest::Read {
+                read_id: batch.read_id,
+            });
+            batch.send_at_ms = retry_at(now_ms, is_sent);
+        }
+    }
+
+    /// Sends the writes that are due. Returns whether a retry is waiting for a new [`Probe`].
+    fn send_writes(
+        &mut self,
+        is_leader: bool,
+        (applied, version): (u64, u32),
+        now_ms: u64,
+        send: &mut impl FnMut(LeaderRequest<'_>) -> bool,
+    ) -> bool {
+        let first_unacked = match self.is_open {
+            true => self.first_own_write().unwrap_or(self.next_seq),
+            false => FIRST_SEQ,
         };
         let lengths = self.writes.iter().map(|it| it.command.len());
-        let may_be_slow = !is_leader && lengths.fold(0, usize::saturating_add) > FEW_BYTES;
+        let may_be_slow =
+            !is_leader && lengths.fold(0, usize::saturating_add) > SMALL_COMMAND_BYTES;
         let is_behind = applied < self.probe.index;
         let mut needs_probe = false;
         for write in self.writes.iter_mut().filter(|it| it.retry.at_ms <= now_ms) {
@@ -233,153 +260,154 @@ impl Requests {
             }
             // It can be in the log from now on, so it must not be refused any more.
             write.version = 0;
-            let is_asked = ask(Ask::Write {
+            let is_sent = send(LeaderRequest::Write {
                 session: write.session,
-                number: write.number,
-                open_from: write.open_from.unwrap_or(open_from),
+                seq: write.seq,
+                first_unacked: write.first_unacked.unwrap_or(first_unacked),
                 command: &write.command,
             });
-            write.retry = match is_leader && is_asked {
+            write.retry = match is_leader && is_sent {
                 true => Retry::NEVER,
                 false => Retry {
-                    at_ms: retry_at(now_ms, is_asked),
-                    question: self.questions.wrapping_add(1) | Probe::MARK,
+                    at_ms: retry_at(now_ms, is_sent),
+                    first_probe: self.last_read_id.wrapping_add(1) | Probe::MARK,
                 },
             };
         }
-        if self.question.is_none() && (needs_probe || !self.new_reads.is_empty()) {
-            self.questions = self.questions.wrapping_add(1);
-            let (number, reads) = match needs_probe {
-                true => (self.questions | Probe::MARK, Vec::new()),
-                false => (
-                    self.questions & !Probe::MARK,
-                    core::mem::take(&mut self.new_reads),
-                ),
-            };
-            self.question = Some(Question {
-                number,
-                reads,
-                ask_ms: now_ms,
-            });
-        }
-        if let Some(question) = self.question.as_mut().filter(|it| it.ask_ms <= now_ms) {
-            let is_asked = ask(Ask::Read {
-                question: question.number,
-            });
-            question.ask_ms = retry_at(now_ms, is_asked);
-        }
+        needs_probe
+    }
+
+    /// Prepares the next read index request: a probe, or one request for all new reads.
+    fn begin_read_batch(&mut self, is_probe: bool, now_ms: u64) {
+        self.last_read_id = self.last_read_id.wrapping_add(1);
+        let (read_id, reads) = match is_probe {
+            true => (self.last_read_id | Probe::MARK, Vec::new()),
+            false => (
+                self.last_read_id & !Probe::MARK,
+                core::mem::take(&mut self.new_reads),
+            ),
+        };
+        self.read_batch = Some(ReadBatch {
+            read_id,
+            reads,
+            send_at_ms: now_ms,
+        });
     }
 
     /// Takes note of what the log has decided about a write, and ends its requests.
-    pub(super) fn note_written(
+    pub(super) fn on_write_result(
         &mut self,
         session: u64,
-        number: u64,
-        answer: Option<&[u8]>,
-        ends: &mut Vec<End>,
+        seq: u64,
+        response: Option<&[u8]>,
+        responses: &mut Vec<Response>,
     ) {
-        while let Some(write) = self.take_write(session, number) {
-            let is_own = write.open_from.is_none();
-            self.is_open |= is_own && answer.is_some();
-            self.is_over |= is_own && answer.is_none();
-            let answer = answer.map(<[u8]>::to_vec).ok_or(match is_own {
+        while let Some(write) = self.take_write(session, seq) {
+            let is_own = write.first_unacked.is_none();
+            self.is_open |= is_own && response.is_some();
+            self.is_expired |= is_own && response.is_none();
+            let response = response.map(<[u8]>::to_vec).ok_or(match is_own {
                 true => Error::TimedOut,
                 false => Error::UnknownSession,
             });
-            ends.push((write.id, answer));
+            responses.push((write.id, response));
             // If a client repeats a long command, all its requests share one entry.
-            if write.command.len() <= FEW_BYTES {
+            if write.command.len() <= SMALL_COMMAND_BYTES {
                 break;
             }
         }
     }
 
     /// Ends the writes that need a higher version than this.
-    pub(super) fn refuse_above(&mut self, version: u32, ends: &mut Vec<End>) {
-        while let Some(place) = self.writes.iter().position(|it| it.version > version) {
-            let write = self.writes.remove(place);
-            ends.extend(write.map(|it| (it.id, Err(Error::NeedsVersion(it.version)))));
+    pub(super) fn reject_above(&mut self, version: u32, responses: &mut Vec<Response>) {
+        while let Some(position) = self.writes.iter().position(|it| it.version > version) {
+            let write = self.writes.remove(position);
+            responses.extend(write.map(|it| (it.id, Err(Error::NeedsVersion(it.version)))));
         }
     }
 
     /// Ends a write that was not taken into the log. Returns its request.
-    pub(super) fn end_write(&mut self, session: u64, number: u64) -> Option<RequestId> {
-        self.take_write(session, number).map(|it| it.id)
+    pub(super) fn remove_write(&mut self, session: u64, seq: u64) -> Option<RequestId> {
+        self.take_write(session, seq).map(|it| it.id)
     }
 
-    fn take_write(&mut self, session: u64, number: u64) -> Option<Write> {
+    fn take_write(&mut self, session: u64, seq: u64) -> Option<Write> {
         // Usually, the first ones are answered first.
         let mut writes = self.writes.iter();
-        let place = writes.position(|it| it.number == number && it.session == session)?;
-        self.writes.remove(place)
+        let position = writes.position(|it| it.seq == seq && it.session == session)?;
+        self.writes.remove(position)
     }
 
     /// Takes the leader's answer to a question.
-    pub(super) fn note_read_index(&mut self, question: u64, index: u64) {
-        if let Some(asked) = self.question.take_if(|it| it.number == question) {
-            match question & Probe::MARK {
-                0 => self.confirmed.push_back((index, asked.reads)),
-                _ => self.probe = Probe { question, index },
+    pub(super) fn on_read_index(&mut self, read_id: u64, index: u64) {
+        if let Some(batch) = self.read_batch.take_if(|it| it.read_id == read_id) {
+            match read_id & Probe::MARK {
+                0 => self.confirmed.push_back((index, batch.reads)),
+                _ => self.probe = Probe { read_id, index },
             }
         }
     }
 
     /// Ends reads whose index the state has, and requests that have waited for too long.
-    pub(super) fn end(&mut self, applied: u64, now_ms: u64, ends: &mut Vec<End>) {
+    pub(super) fn finish_due(&mut self, applied: u64, now_ms: u64, responses: &mut Vec<Response>) {
         self.confirmed.retain(|(index, reads)| {
-            let is_fresh = *index <= applied;
-            if is_fresh {
-                ends.extend(reads.iter().map(|it| (it.id, Ok(Vec::new()))));
+            let is_ready = *index <= applied;
+            if is_ready {
+                responses.extend(reads.iter().map(|it| (it.id, Ok(Vec::new()))));
             }
-            !is_fresh
+            !is_ready
         });
-        if now_ms < self.first_end() {
+        if now_ms < self.first_timeout() {
             return;
         }
-        let mut waits = |id, end_ms| {
-            let waits = now_ms < end_ms;
-            if !waits {
-                ends.push((id, Err(Error::TimedOut)));
+        let mut keep = |id, deadline_ms| {
+            let keep = now_ms < deadline_ms;
+            if !keep {
+                responses.push((id, Err(Error::TimedOut)));
             }
-            waits
+            keep
         };
-        self.writes.retain(|it| waits(it.id, it.end_ms));
+        self.writes.retain(|it| keep(it.id, it.deadline_ms));
         for reads in self
             .confirmed
             .iter_mut()
             .map(|(_, reads)| reads)
-            .chain(self.question.iter_mut().map(|it| &mut it.reads))
+            .chain(self.read_batch.iter_mut().map(|it| &mut it.reads))
             .chain([&mut self.new_reads])
         {
-            reads.retain(|it| waits(it.id, it.end_ms));
+            reads.retain(|it| keep(it.id, it.deadline_ms));
         }
     }
 
     /// When the first request ends without an answer. Each list is in the order of time.
-    fn first_end(&self) -> u64 {
-        let write = self.writes.front().map(|it| it.end_ms);
-        let asked = self.question.as_ref().map(|it| &it.reads);
+    fn first_timeout(&self) -> u64 {
+        let write = self.writes.front().map(|it| it.deadline_ms);
+        let batch = self.read_batch.as_ref().map(|it| &it.reads);
         let confirmed = self.confirmed.iter().map(|(_, reads)| reads);
-        let reads = confirmed.chain(asked).chain([&self.new_reads]);
-        let first_reads = reads.filter_map(|it| Some(it.first()?.end_ms));
+        let reads = confirmed.chain(batch).chain([&self.new_reads]);
+        let first_reads = reads.filter_map(|it| Some(it.first()?.deadline_ms));
         first_reads.chain(write).min().unwrap_or(u64::MAX)
     }
 
     pub(super) fn session_and_seq(&self, id: RequestId) -> Option<(u64, u64)> {
         let write = self.writes.iter().find(|it| it.id == id)?;
-        Some((write.session, write.number))
+        Some((write.session, write.seq))
     }
 
     /// Returns whether reads wait for a question that can leave now.
-    pub(super) fn has_new_question(&self, leader: Option<NodeId>) -> bool {
-        leader.is_some() && self.question.is_none() && !self.new_reads.is_empty()
+    pub(super) fn has_unsent_reads(&self, leader: Option<NodeId>) -> bool {
+        leader.is_some() && self.read_batch.is_none() && !self.new_reads.is_empty()
     }
 
     /// When something must be asked, or has waited for too long.
     pub(super) fn deadline(&self, leader: Option<NodeId>) -> u64 {
-        let question = self.question.iter().map(|it| it.ask_ms);
-        let asks = self.writes.iter().map(|it| it.retry.at_ms).chain(question);
-        let first_ask = asks.filter(|_| leader.is_some()).min().unwrap_or(u64::MAX);
-        first_ask.min(self.first_end())
+        let read_batch = self.read_batch.iter().map(|it| it.send_at_ms);
+        let sends = self
+            .writes
+            .iter()
+            .map(|it| it.retry.at_ms)
+            .chain(read_batch);
+        let first_send = sends.filter(|_| leader.is_some()).min().unwrap_or(u64::MAX);
+        first_send.min(self.first_timeout())
     }
 }

@@ -5,158 +5,35 @@ use alloc::vec::Vec;
 use raftbare::NodeId;
 use raftbare::replica::Payload;
 
-use super::admission::{self, Admission, Vetoed};
+use super::admission::{self, Admission};
 use super::error::{Error, RequestId};
 use super::frame::{Frame, Packet};
 use super::members::{Change, NodeInfo, Progress, half_removed};
-use super::requests::Ask;
+use super::requests::LeaderRequest;
 use super::retry::Probe;
 use super::{Engine, Output, Stop};
 use crate::driver::Event;
 use crate::raw::RawMachine;
 use crate::state::entry::Entry;
-use crate::state::sessions::{RECEIPT, Written};
+use crate::state::sessions::{ACK_ONLY, Written};
 
 impl<M: RawMachine, P: Payload> Engine<M, P> {
-    /// Takes a packet that has arrived from a node. Other bytes are dropped.
-    pub fn receive(&mut self, from: NodeId, bytes: &[u8], now_ms: u64) {
-        self.receive_with(&mut (), from, bytes, now_ms);
-    }
-
-    /// As [`receive`](Self::receive), with a judge for new commands.
-    pub fn receive_with(
-        &mut self,
-        judge: &mut impl Admission<M, P>,
-        from: NodeId,
-        bytes: &[u8],
-        now_ms: u64,
-    ) {
-        let frame = match Frame::decode(bytes) {
-            Some(Ok(frame)) => frame,
-            Some(Err(_)) => return,
-            None => {
-                let _ = self.replica_mut().receive(bytes);
-                return;
-            }
-        };
-        let time_ms = self.time_ms(now_ms);
-        let ask = match frame {
-            // The sender asks again.
-            Frame::Write { .. } if !(self.is_leader() && self.takes_commands()) => return,
-            Frame::Write {
-                session,
-                number: RECEIPT,
-                open_from,
-                command: [],
-            } => {
-                return self.acknowledge(session, open_from, now_ms);
-            }
-            Frame::StepHashes(bytes) => return self.note_step_hashes(from, bytes),
-            Frame::Report { report, asks } => {
-                let report = self.pair_with_steps(from, report);
-                self.reports.note(from, report, now_ms);
-                if asks {
-                    self.report_to(from, false);
-                }
-                return;
-            }
-            Frame::NeverApplied { index } => return self.reports.set_never_applied(from, index),
-            Frame::Write {
-                session,
-                number,
-                open_from,
-                command,
-            } => {
-                if let Err(error) = self.check_command(command) {
-                    let frame = match error {
-                        Error::TooLong(max) => Frame::TooLong {
-                            session,
-                            number,
-                            max,
-                        },
-                        _ => Frame::Unreadable { session, number },
-                    };
-                    return self.send(from, &frame);
-                }
-                Ask::Write {
-                    session,
-                    number,
-                    open_from,
-                    command,
-                }
-            }
-            Frame::TooLong {
-                session,
-                number,
-                max,
-            } => return self.refuse(session, number, Error::TooLong(max)),
-            Frame::Unreadable { session, number } => {
-                return self.refuse(session, number, Error::Unreadable);
-            }
-            Frame::Vetoed {
-                session,
-                number,
-                veto,
-            } => return self.refuse(session, number, veto.into()),
-            Frame::Read { question } => Ask::Read { question },
-            Frame::Written {
-                session,
-                number,
-                answer,
-            } => {
-                let ends = &mut self.ends;
-                return self.requests.note_written(session, number, answer, ends);
-            }
-            Frame::ReadIndex { question, index } => {
-                return self.requests.note_read_index(question, index);
-            }
-            Frame::Change { id, change } => {
-                let progress = self.take_step(&change, time_ms);
-                if let (Some(id), Some(progress)) = (id, progress) {
-                    self.send(from, &Frame::Changed { id, progress });
-                }
-                return;
-            }
-            Frame::Changed { id, progress } => {
-                return self.note_progress(id, progress, now_ms);
-            }
-        };
-        let (replica, state) = self.driver.parts();
-        if let Some(Vetoed {
-            session,
-            number,
-            veto,
-        }) = admission::hold(judge, (replica, state), &ask, time_ms)
-        {
-            return self.send(
-                from,
-                &Frame::Vetoed {
-                    session,
-                    number,
-                    veto,
-                },
-            );
-        }
-        // If this node does not lead, or has no room, the other one asks again.
-        let _ = self.leading.lead(replica, ask, Some(from), time_ms);
-    }
-
     /// Lets the cluster drop the answers to the writes of a session below this number. The request can get lost.
-    pub fn acknowledge(&mut self, session: u64, open_from: u64, now_ms: u64) {
-        let (number, command, time_ms) = (RECEIPT, &[][..], self.time_ms(now_ms));
+    pub fn acknowledge(&mut self, session: u64, first_unacked: u64, now_ms: u64) {
+        let (seq, command, time_ms) = (ACK_ONLY, &[][..], self.time_ms(now_ms));
         match self
             .replica()
             .node()
             .leader_id()
-            .filter(|_| open_from > number)
+            .filter(|_| first_unacked > seq)
         {
             Some(leader) if !self.is_leader() => {
                 self.send(
                     leader,
                     &Frame::Write {
                         session,
-                        number,
-                        open_from,
+                        seq,
+                        first_unacked,
                         command,
                     },
                 );
@@ -164,8 +41,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             Some(_) if self.takes_commands() => {
                 Entry::Write {
                     session,
-                    number,
-                    open_from,
+                    seq,
+                    first_unacked,
                     time_ms,
                     command,
                 }
@@ -176,9 +53,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Ends a write that the leader has refused.
-    fn refuse(&mut self, session: u64, number: u64, error: Error) {
-        let id = self.requests.end_write(session, number);
-        self.ends.extend(id.map(|id| (id, Err(error))));
+    pub(super) fn fail_write(&mut self, session: u64, seq: u64, error: Error) {
+        let id = self.requests.remove_write(session, seq);
+        self.responses.extend(id.map(|id| (id, Err(error))));
     }
 
     /// Sends a frame at the end of this turn.
@@ -187,64 +64,65 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Carries out the next step of a change, if this node leads.
-    fn take_step(&mut self, change: &Change, time_ms: u64) -> Option<Progress> {
+    pub(super) fn step_change(&mut self, change: &Change, time_ms: u64) -> Option<Progress> {
         // The roster must be the present one.
         if !self.driver.is_current() {
             return None;
         }
         let (replica, state) = self.driver.parts();
-        self.steps
-            .take(replica, state.membership(), change, time_ms)
+        self.change_executor
+            .step(replica, state.membership(), change, time_ms)
     }
 
-    fn note_progress(&mut self, id: RequestId, progress: Progress, now_ms: u64) {
+    pub(super) fn on_change_progress(&mut self, id: RequestId, progress: Progress, now_ms: u64) {
         let changes = &mut self.changes;
-        let end = changes.note_progress(id, progress, now_ms, self.timeout_ms);
-        self.ends.extend(end);
+        let end = changes.on_change_progress(id, progress, now_ms, self.timeout_ms);
+        self.responses.extend(end);
     }
 
     /// Lets the node do all that is due, and gives out what must happen at once.
     ///
     /// Call this after the inputs, and at the [`deadline`](Self::deadline). Pass on all frames that have arrived before:
     /// if the timeout came first, a busy node would take its leader for dead.
-    pub fn outputs(&mut self, now_ms: u64, run: impl FnMut(Output<'_, P>)) -> Result<(), Stop> {
-        self.outputs_with(&mut (), now_ms, run)
+    pub fn outputs(&mut self, now_ms: u64, emit: impl FnMut(Output<'_, P>)) -> Result<(), Stop> {
+        self.outputs_with(&mut (), now_ms, emit)
     }
 
     /// As [`outputs`](Self::outputs), with a judge for new commands.
     pub fn outputs_with(
         &mut self,
-        judge: &mut impl Admission<M, P>,
+        admission: &mut impl Admission<M, P>,
         now_ms: u64,
-        mut run: impl FnMut(Output<'_, P>),
+        mut emit: impl FnMut(Output<'_, P>),
     ) -> Result<(), Stop> {
         self.driver.begin_turn(now_ms)?;
         // A snapshot can have brought a later time.
         self.clock.set(self.time_ms(now_ms), now_ms);
-        self.use_reports(now_ms);
-        self.ask_leader(judge, now_ms);
-        self.ask_for_changes(now_ms);
+        self.exchange_reports(now_ms);
+        self.forward_requests(admission, now_ms);
+        self.forward_changes(now_ms);
         self.wake_machine(now_ms);
         let version = self.replicated().version();
-        let applied = self.apply_committed(now_ms, &mut run);
+        let applied = self.apply_committed(now_ms, &mut emit);
         if self.replicated().version() > version {
             // After that, this node needs no branches for older versions.
             self.driver.save_soon();
         }
         let applied_index = self.applied();
-        self.requests.end(applied_index, now_ms, &mut self.ends);
-        self.changes.end(now_ms, &mut self.ends);
+        self.requests
+            .finish_due(applied_index, now_ms, &mut self.responses);
+        self.changes.time_out(now_ms, &mut self.responses);
         for (to, bytes) in self.frames.drain(..) {
-            run(Output::Send(to, Packet::Frame(bytes)));
+            emit(Output::Send(to, Packet::Frame(bytes)));
         }
-        for (id, answer) in self.ends.drain(..) {
-            run(Output::Answer(id, answer));
+        for (id, response) in self.responses.drain(..) {
+            emit(Output::Answer(id, response));
         }
         applied
     }
 
     /// Sends the requests of this node to the leader.
-    fn ask_leader(&mut self, judge: &mut impl Admission<M, P>, now_ms: u64) {
+    fn forward_requests(&mut self, admission: &mut impl Admission<M, P>, now_ms: u64) {
         let node = self.replica().node();
         let (id, term) = (node.id(), node.current_term());
         let Some(leader) = node.leader_id() else {
@@ -255,75 +133,81 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             (self.applied(), self.agreed_version()),
             self.takes_commands(),
         );
-        let ((replica, state), mut vetoed) = (self.driver.parts(), Vec::new());
-        let (leading, frames) = (&mut self.leading, &mut self.frames);
-        self.requests.ask(term, leader == id, known, now_ms, |ask| {
-            if leader == id {
-                let may = takes_commands || matches!(ask, Ask::Read { .. });
-                if may && let Some(write) = admission::hold(judge, (replica, state), &ask, time_ms)
-                {
-                    vetoed.push(write);
-                    return true;
+        let ((replica, state), mut rejected) = (self.driver.parts(), Vec::new());
+        let (leader_state, frames) = (&mut self.leader_state, &mut self.frames);
+        self.requests
+            .send_due(term, leader == id, known, now_ms, |request| {
+                if leader == id {
+                    let can_accept =
+                        takes_commands || matches!(request, LeaderRequest::Read { .. });
+                    if can_accept
+                        && let Some(write) =
+                            admission::check(admission, (replica, state), &request, time_ms)
+                    {
+                        rejected.push(write);
+                        return true;
+                    }
+                    return can_accept && leader_state.accept(replica, request, None, time_ms);
                 }
-                return may && leading.lead(replica, ask, None, time_ms);
-            }
-            let frame = match ask {
-                Ask::Write {
-                    session,
-                    number,
-                    open_from,
-                    command,
-                } => Frame::Write {
-                    session,
-                    number,
-                    open_from,
-                    command,
-                },
-                Ask::Read { question } => Frame::Read { question },
-            };
-            frames.extend(frame.encode().map(|bytes| (leader, bytes)));
-            true
-        });
-        for write in vetoed {
-            self.refuse(write.session, write.number, write.veto.into());
+                let frame = match request {
+                    LeaderRequest::Write {
+                        session,
+                        seq,
+                        first_unacked,
+                        command,
+                    } => Frame::Write {
+                        session,
+                        seq,
+                        first_unacked,
+                        command,
+                    },
+                    LeaderRequest::Read { read_id } => Frame::Read { read_id },
+                };
+                frames.extend(frame.encode().map(|bytes| (leader, bytes)));
+                true
+            });
+        for write in rejected {
+            self.fail_write(write.session, write.seq, write.rejection.into());
         }
     }
 
     /// Asks the leader for changes of the members, one of which can be that it learns the address of this node.
-    fn ask_for_changes(&mut self, now_ms: u64) {
+    fn forward_changes(&mut self, now_ms: u64) {
         let node = self.driver.replica().node();
         let id = node.id();
         let Some(leader) = node.leader_id() else {
             return;
         };
-        let roster = self.driver.state().membership();
-        let mut asked = self.changes.ask(now_ms);
-        if let Some(about) = &self.about
+        let membership = self.driver.state().membership();
+        let mut due = self.changes.take_due(now_ms);
+        if let Some(info) = &self.node_info
             && self.driver.is_current()
             && node.config().voters.contains(&id)
-            && self.changes.must_introduce(id.get(), about, roster, now_ms)
+            && self
+                .changes
+                .must_register(id.get(), info, membership, now_ms)
         {
-            let NodeInfo { address, store } = about.clone();
+            let NodeInfo { address, store } = info.clone();
             let id = id.get();
-            asked.push((None, Change::Add { id, address, store }));
+            due.push((None, Change::Add { id, address, store }));
         }
         if leader == id
-            && self.retires_numbers
+            && self.retires_node_ids
             && self.driver.is_current()
-            && let Some(gone) = half_removed(roster, node.config())
+            && let Some(gone) = half_removed(membership, node.config())
         {
-            asked.push((None, Change::Remove(gone)));
+            due.push((None, Change::Remove(gone)));
         }
         let time_ms = self.time_ms(now_ms);
-        for (request, change) in asked {
+        for (request, change) in due {
             if leader != id {
                 let id = request;
                 self.send(leader, &Frame::Change { id, change });
                 continue;
             }
-            let progress = self.take_step(&change, time_ms);
+            let progress = self.step_change(&change, time_ms);
             if let (Some(request), Some(progress)) = (request, progress) {
-                self.note_progress(request, progress, now_ms);
+                self.on_change_progress(request, progress, now_ms);
             }
         }
     }
@@ -332,7 +216,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     fn wake_machine(&mut self, now_ms: u64) {
         let time_ms = self.time_ms(now_ms);
         if self.wakes_at().is_some_and(|at| at <= time_ms) {
-            self.leading.wake(self.driver.replica_mut(), time_ms);
+            self.leader_state.wake(self.driver.replica_mut(), time_ms);
         }
     }
 
@@ -340,15 +224,19 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     fn apply_committed(
         &mut self,
         now_ms: u64,
-        run: &mut impl FnMut(Output<'_, P>),
+        emit: &mut impl FnMut(Output<'_, P>),
     ) -> Result<(), Stop> {
         // A leader's clock runs freely: its own stamps are as old as their way through the log.
         let term = self.replica().node().current_term();
         let own_term = self.is_leader().then_some(term);
         let (mut reads, mut writes) = (Vec::new(), Vec::new());
-        let (leading, steps, clock) = (&mut self.leading, &mut self.steps, &mut self.clock);
+        let (leader_state, change_executor, clock) = (
+            &mut self.leader_state,
+            &mut self.change_executor,
+            &mut self.clock,
+        );
         let result = self.driver.outputs(now_ms, |event| match event {
-            Event::Send(to, envelope) => run(Output::Send(to, Packet::Envelope(envelope))),
+            Event::Send(to, envelope) => emit(Output::Send(to, Packet::Envelope(envelope))),
             Event::Applied {
                 position,
                 ticket,
@@ -356,59 +244,63 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 state,
             } => {
                 writes.extend(outcome);
-                ticket.into_iter().for_each(|it| leading.end(it));
+                ticket
+                    .into_iter()
+                    .for_each(|it| leader_state.on_proposal_done(it));
                 if own_term != Some(position.term) {
                     clock.set(state.time_ms(), now_ms);
                 }
             }
             Event::ConfigCommitted { config, ticket, .. } => {
                 if let Some(ticket) = ticket {
-                    steps.end(ticket, |id| config.contains(id));
+                    change_executor.on_config_committed(ticket, |id| config.contains(id));
                 }
             }
-            Event::Rejected(ticket) | Event::Unknown(ticket) => leading.end(ticket),
-            Event::ReadReady(ticket) => reads.extend(leading.take_reader(ticket)),
-            Event::ReadLost(ticket) => drop(leading.take_reader(ticket)),
+            Event::Rejected(ticket) | Event::Unknown(ticket) => {
+                leader_state.on_proposal_done(ticket)
+            }
+            Event::ReadReady(ticket) => reads.extend(leader_state.take_read_origin(ticket)),
+            Event::ReadLost(ticket) => drop(leader_state.take_read_origin(ticket)),
         });
-        writes.into_iter().for_each(|it| self.answer(it));
-        for reader in reads {
-            let question = reader.question;
-            let index = match question & Probe::MARK {
+        writes.into_iter().for_each(|it| self.respond(it));
+        for origin in reads {
+            let read_id = origin.read_id;
+            let index = match read_id & Probe::MARK {
                 0 => self.replica().applied().get(),
                 _ => self.replica().node().log().last_position().index.get(),
             };
-            match reader.from {
-                None => self.requests.note_read_index(question, index),
-                Some(from) => self.send(from, &Frame::ReadIndex { question, index }),
+            match origin.from {
+                None => self.requests.on_read_index(read_id, index),
+                Some(from) => self.send(from, &Frame::ReadIndex { read_id, index }),
             }
         }
         result
     }
 
     /// Answers a write, for another node or for a user of this one.
-    fn answer(&mut self, written: Written) {
+    fn respond(&mut self, written: Written) {
         let Written {
             session,
-            number,
-            answer,
+            number: seq,
+            answer: response,
             is_skipped,
         } = written;
         if is_skipped {
             // Another node learns it from its own log.
-            self.leading.take_writer(session, number);
-            while let Some(id) = self.requests.end_write(session, number) {
-                self.ends.push((id, Err(Error::Skipped)));
+            self.leader_state.take_write_origin(session, seq);
+            while let Some(id) = self.requests.remove_write(session, seq) {
+                self.responses.push((id, Err(Error::Skipped)));
             }
             return;
         }
-        let answer = answer.as_deref();
+        let response = response.as_deref();
         self.requests
-            .note_written(session, number, answer, &mut self.ends);
-        if let Some(from) = self.leading.take_writer(session, number) {
-            let frame = Frame::Written {
+            .on_write_result(session, seq, response, &mut self.responses);
+        if let Some(from) = self.leader_state.take_write_origin(session, seq) {
+            let frame = Frame::WriteResult {
                 session,
-                number,
-                answer,
+                seq,
+                response,
             };
             self.send(from, &frame);
         }

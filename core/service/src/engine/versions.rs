@@ -76,9 +76,12 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// begins in the version of its programs.
     pub(crate) fn takes_commands(&self) -> bool {
         let (version, versions) = (self.version_in_log(), self.machine().versions_raw());
-        let is_final = || version >= *versions.end() || self.is_version_blocked();
+        let is_settled = || version >= *versions.end() || self.is_version_blocked();
         let is_draining = self.finalization() == Finalization::Draining;
-        self.driver.keeps_up() && version >= *versions.start() && !is_draining && is_final()
+        self.driver.is_current_or_paused()
+            && version >= *versions.start()
+            && !is_draining
+            && is_settled()
     }
 
     /// Returns whether the version of this binary cannot be finalized for now.
@@ -99,32 +102,32 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Asks for the reports that this node needs, and acts on those that it has.
-    pub(super) fn use_reports(&mut self, now_ms: u64) {
+    pub(super) fn exchange_reports(&mut self, now_ms: u64) {
         let is_ahead = self.own_version() > self.replicated().version();
         let is_needed = is_ahead
             || self.stall().is_some()
             || self.migrations().is_some_and(|it| it.wants_reports);
         if self
             .reports
-            .must_ask(self.driver.replica().node(), is_needed, now_ms)
+            .must_poll(self.driver.replica().node(), is_needed, now_ms)
         {
             self.report_to_all(true);
         }
         if let Some(stall) = self.stall() {
-            self.step_aside(stall);
+            self.transfer_leadership_if_behind(stall);
         } else if is_ahead {
             if self.migrations().is_none() {
-                self.agree(now_ms);
+                self.finalize_common_version(now_ms);
             }
             if self.is_version_blocked() {
                 self.requests
-                    .refuse_above(self.agreed_version(), &mut self.ends);
+                    .reject_above(self.agreed_version(), &mut self.responses);
             }
         }
     }
 
     /// Lets the leader raise the version to the highest that all members run.
-    fn agree(&mut self, now_ms: u64) {
+    fn finalize_common_version(&mut self, now_ms: u64) {
         let node = self.replica().node();
         let versions = self
             .replica()
@@ -144,7 +147,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Lets a stalled leader hand over to a member that can apply commands.
-    fn step_aside(&mut self, stall: Stall) {
+    fn transfer_leadership_if_behind(&mut self, stall: Stall) {
         let voters = &self.replica().node().config().voters;
         let next = self
             .reports
@@ -163,14 +166,22 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         servers.all(|id| self.reports.of(id).is_some())
     }
 
-    pub(crate) fn report_to_all(&mut self, asks: bool) {
+    pub(crate) fn report_to_all(&mut self, wants_reply: bool) {
         let peers: Vec<_> = self.replica().servers().collect();
-        peers.into_iter().for_each(|id| self.report_to(id, asks));
+        peers
+            .into_iter()
+            .for_each(|id| self.report_to(id, wants_reply));
     }
 
-    pub(super) fn report_to(&mut self, to: NodeId, asks: bool) {
+    pub(super) fn report_to(&mut self, to: NodeId, wants_reply: bool) {
         let report = self.announce_steps(to, self.report());
-        self.send(to, &Frame::Report { report, asks });
+        self.send(
+            to,
+            &Frame::Report {
+                report,
+                wants_reply,
+            },
+        );
         if let index @ 1.. = report.never_applied {
             self.send(to, &Frame::NeverApplied { index });
         }
@@ -182,7 +193,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             agreed: self.replicated().version(),
             applied: self.applied(),
             stall: self.stall(),
-            order: self.reports.order,
+            skip_request: self.reports.skip_request,
             checksum: self.reports.checksum,
             never_applied: self.reports.never_applied,
         }

@@ -5,31 +5,30 @@ use alloc::collections::{BTreeMap, VecDeque};
 use raftbare::NodeId;
 use raftbare::replica::{Payload, Problem};
 
-use crate::engine::Engine;
-use crate::engine::reports::Checksum;
+use crate::engine::{Checksum, Engine};
 use crate::raw::RawMachine;
 
 /// Compares checksums that nodes with the same version have computed at the same index.
 #[derive(Debug, Default)]
 pub struct ConsistencyCheck {
-    own: Recent,
-    members: BTreeMap<NodeId, Compared>,
+    own: RecentChecksums,
+    members: BTreeMap<NodeId, Comparison>,
 }
 
 #[derive(Debug, Default)]
-struct Compared {
-    checksums: Recent,
+struct Comparison {
+    checksums: RecentChecksums,
     /// The last index at which both states were equal.
-    equal: u64,
+    last_match: u64,
     /// The first index after that at which they were not.
-    unequal: Option<u64>,
+    first_mismatch: Option<u64>,
 }
 
 /// The last checksums of a node. One node can be some of them ahead of another.
 #[derive(Debug, Default)]
-struct Recent(VecDeque<Checksum>);
+struct RecentChecksums(VecDeque<Checksum>);
 
-impl Recent {
+impl RecentChecksums {
     const LEN: usize = 64;
 
     /// Returns whether the checksum is new.
@@ -47,12 +46,17 @@ impl Recent {
     }
 }
 
-impl Compared {
-    fn compare(&mut self, own: &Recent, index: u64) {
+impl Comparison {
+    fn compare(&mut self, own: &RecentChecksums, index: u64) {
         match own.at(index).zip(self.checksums.at(index)) {
-            _ if index <= self.equal => {}
-            Some((own, other)) if own != other => self.unequal = self.unequal.or(Some(index)),
-            Some(_) => (self.equal, self.unequal) = (index, self.unequal.filter(|it| *it > index)),
+            _ if index <= self.last_match => {}
+            Some((own, other)) if own != other => {
+                self.first_mismatch = self.first_mismatch.or(Some(index))
+            }
+            Some(_) => {
+                (self.last_match, self.first_mismatch) =
+                    (index, self.first_mismatch.filter(|it| *it > index))
+            }
             None => {}
         }
     }
@@ -92,15 +96,15 @@ impl ConsistencyCheck {
     /// Returns the last index at which the state of a member was equal to that of this node, or 0.
     #[must_use]
     pub fn equal_at(&self, id: NodeId) -> u64 {
-        self.members.get(&id).map_or(0, |it| it.equal)
+        self.members.get(&id).map_or(0, |it| it.last_match)
     }
 
     pub fn problems(&self) -> impl Iterator<Item = Problem> {
         self.members.iter().filter_map(|(&node, it)| {
             Some(Problem::StatesDiffer {
                 node,
-                after: it.equal,
-                at: it.unequal?,
+                after: it.last_match,
+                at: it.first_mismatch?,
             })
         })
     }

@@ -16,24 +16,24 @@ use crate::engine::Engine;
 use crate::raw::RawMachine;
 use crate::state::entry::Entry;
 use crate::state::replicated::Replicated;
-use crate::state::sessions::{FIRST_NUMBER, RECEIPT};
+use crate::state::sessions::{ACK_ONLY, FIRST_SEQ};
 
 /// For runtimes that catch panics with a [guard](crate::driver::Options::guard).
 #[derive(Debug)]
 pub struct PoisonRecovery {
     /// The end of the log at the last step.
-    seen: LogPosition,
+    scanned_to: LogPosition,
     /// The last index in the log when this process started. A node applies only entries that it has stored, so no earlier
     /// process has applied a later one.
-    inherited: u64,
+    last_index_at_start: u64,
     /// The commands up to that index that no earlier process has applied either.
     never_applied: Vec<u64>,
-    case: Case,
+    incident: Incident,
 }
 
 /// The command before which the state waits.
 #[derive(Debug, Default)]
-struct Case {
+struct Incident {
     index: u64,
     /// The index up to which the log behind it was searched.
     searched: u64,
@@ -49,12 +49,12 @@ impl PoisonRecovery {
         engine.driver.allow_rebuilds();
         panicked
             .iter()
-            .for_each(|index| engine.driver.suspect(*index));
+            .for_each(|index| engine.driver.halt_before(*index));
         Self {
-            seen: LogPosition::ZERO,
-            inherited: engine.replica().node().log().last_position().index.get(),
+            scanned_to: LogPosition::ZERO,
+            last_index_at_start: engine.replica().node().log().last_position().index.get(),
             never_applied: Vec::new(),
-            case: Case::default(),
+            incident: Incident::default(),
         }
     }
 
@@ -75,14 +75,14 @@ impl PoisonRecovery {
         engine: &mut Engine<M, P>,
         now_ms: u64,
     ) -> Option<Replicated<M>> {
-        self.look_ahead(engine);
+        self.scan_for_skips(engine);
         let stall = engine.skippable();
         let evidence = stall.filter(|it| self.was_never_applied(engine, *it));
         engine.reports.never_applied = evidence.map_or(0, |it| it.index);
         let Some(stall) = stall else {
             return engine.driver.rebuild(Replicated::blank);
         };
-        self.case.step(engine, stall.index, now_ms);
+        self.incident.step(engine, stall.index, now_ms);
         None
     }
 
@@ -91,7 +91,8 @@ impl PoisonRecovery {
         let stall = engine
             .skippable()
             .filter(|it| it.fault == Fault::Panicked)?;
-        let has_new_members = self.case.index == stall.index && self.case.has_membership_changed;
+        let has_new_members =
+            self.incident.index == stall.index && self.incident.has_membership_changed;
         if has_new_members || !self.was_never_applied(engine, stall) {
             return Some(engine.replica().node().id());
         }
@@ -108,27 +109,27 @@ impl PoisonRecovery {
         Stall { index, fault }: Stall,
     ) -> bool {
         fault == Fault::Panicked
-            && (index > self.inherited || self.never_applied.contains(&index))
+            && (index > self.last_index_at_start || self.never_applied.contains(&index))
             && !engine.driver.has_applied(index)
     }
 
     /// Finds new orders to skip a command before the state gets there: a corrected program must not apply it either.
-    fn look_ahead<M: RawMachine, P: Payload>(&mut self, engine: &mut Engine<M, P>) {
+    fn scan_for_skips<M: RawMachine, P: Payload>(&mut self, engine: &mut Engine<M, P>) {
         let log = engine.replica().node().log();
-        let seen = core::mem::replace(&mut self.seen, log.last_position());
-        let start = match log.entries().contains(seen) {
-            true => seen.index,
+        let scanned_to = core::mem::replace(&mut self.scanned_to, log.last_position());
+        let start = match log.entries().contains(scanned_to) {
+            true => scanned_to.index,
             false => engine.replica().applied(),
         };
-        for at in (start.get()..=self.seen.index.get()).skip(1) {
+        for at in (start.get()..=self.scanned_to.index.get()).skip(1) {
             if let Some(Entry::Skip { index, .. }) = engine.entry_at(at) {
-                engine.driver.suspect(index);
+                engine.driver.halt_before(index);
             }
         }
     }
 }
 
-impl Case {
+impl Incident {
     fn step<M: RawMachine, P: Payload>(
         &mut self,
         engine: &mut Engine<M, P>,
@@ -143,7 +144,7 @@ impl Case {
                 ..Self::default()
             };
         }
-        if self.finds_skip(engine)
+        if self.search_skip_entry(engine)
             && let Some(payload) = command_at(engine.replica(), index).map(|it| it.1.clone())
         {
             *self = Self::default();
@@ -157,7 +158,7 @@ impl Case {
     }
 
     /// Searches the committed entries that are new for the order to skip the command.
-    fn finds_skip<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) -> bool {
+    fn search_skip_entry<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) -> bool {
         let entries = engine.replica().node().log().entries();
         while self.searched < engine.replica().applied().get() {
             self.searched = self.searched.saturating_add(1);
@@ -176,7 +177,7 @@ impl Case {
         let (own, node) = (engine.report(), engine.replica().node());
         let reports = || engine.reports.iter().map(|it| it.1).chain([&own]);
         let has_all = engine.has_all_reports();
-        if reports().any(|it| it.order == self.index) {
+        if reports().any(|it| it.skip_request == self.index) {
             return (has_all || engine.reports.has_waited())
                 && reports().all(|it| it.applied < self.index)
                 && !engine.skip_drops_later_writes();
@@ -205,7 +206,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         } else {
             command.unwrap_or(start)
         };
-        self.driver.suspect(index);
+        self.driver.halt_before(index);
         index
     }
 
@@ -234,31 +235,34 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let writes = |index| match self.entry_at(index)? {
             Entry::Write {
                 session,
-                number,
-                open_from,
+                seq,
+                first_unacked,
                 ..
-            } if number != RECEIPT => Some((session, number, open_from)),
+            } if seq != ACK_ONLY => Some((session, seq, first_unacked)),
             _ => None,
         };
         let start = self.stall().map_or(u64::MAX, |it| it.index);
         let last = self.replica().node().log().last_position().index.get();
-        let Some((session, number, _)) = writes(start) else {
+        let Some((session, seq, _)) = writes(start) else {
             return false;
         };
         let mut later = (start..=last).filter_map(writes);
-        self.replicated().ledger().open_from(session).is_none()
+        self.replicated()
+            .sessions()
+            .first_unacked(session)
+            .is_none()
             && later
-                .find(|it| it.0 == session && it.1 != number)
-                .is_some_and(|it| it.2 > FIRST_NUMBER)
+                .find(|it| it.0 == session && it.1 != seq)
+                .is_some_and(|it| it.2 > FIRST_SEQ)
     }
 
     /// Asks the leader to skip the command at this index. Returns whether this node waits before such a command.
     pub fn request_skip(&mut self, index: u64) -> bool {
-        let waits = self.skippable().is_some_and(|it| it.index == index);
-        if waits {
-            self.reports.order = index;
+        let is_halted = self.skippable().is_some_and(|it| it.index == index);
+        if is_halted {
+            self.reports.skip_request = index;
         }
-        waits
+        is_halted
     }
 
     /// Returns the members whose state would end the stall of this node.

@@ -30,9 +30,9 @@ impl Default for SessionExpiry {
 }
 
 impl SessionExpiry {
-    const PAUSE_MS: u64 = 1_000;
+    const INTERVAL_MS: u64 = 1_000;
     /// Most entries at once, so that commands find room.
-    const RECEIPTS: usize = 256;
+    const MAX_ACKS: usize = 256;
 
     /// Call this before each turn.
     pub fn step<M: RawMachine, P: Payload>(&mut self, engine: &mut Engine<M, P>, now_ms: u64) {
@@ -40,20 +40,20 @@ impl SessionExpiry {
         if now_ms < self.next_ms || M::predecessor_raw().is_some() {
             return;
         }
-        self.next_ms = now_ms.saturating_add(Self::PAUSE_MS);
+        self.next_ms = now_ms.saturating_add(Self::INTERVAL_MS);
         engine.reports.is_wanted = false;
         if !(engine.is_leader() && engine.takes_commands()) {
             return;
         }
-        let (time_ms, ledger) = (engine.time_ms(now_ms), engine.replicated().ledger());
-        let excess = ledger.excess_answers(
+        let (time_ms, sessions) = (engine.time_ms(now_ms), engine.replicated().sessions());
+        let excess = sessions.excess_responses(
             time_ms.saturating_sub(engine.timeout_ms),
             self.max_answer_bytes,
         );
         let before_ms = time_ms.saturating_sub(self.idle_ms);
-        engine.reports.is_wanted = ledger.has_excess_sessions(before_ms, self.max_sessions);
-        for (session, open_from) in excess.into_iter().take(Self::RECEIPTS) {
-            engine.acknowledge(session, open_from, now_ms);
+        engine.reports.is_wanted = sessions.has_excess(before_ms, self.max_sessions);
+        for (session, first_unacked) in excess.into_iter().take(Self::MAX_ACKS) {
+            engine.acknowledge(session, first_unacked, now_ms);
         }
         if engine.reports.is_wanted && engine.has_all_reports() {
             Entry::Expire { time_ms, before_ms }.propose(engine.replica_mut());

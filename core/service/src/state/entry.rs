@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 use raftbare::replica::{Payload, Replica, Ticket};
 use serde::{Deserialize, Serialize};
 
+use super::membership::Member;
 use crate::codec::format::{self, FormatError};
-use crate::state::membership::Member;
 
 /// Most bytes of an entry beside the command.
 pub(crate) const ENTRY_OVERHEAD: usize = 64;
@@ -22,9 +22,9 @@ pub(crate) enum Entry<'a> {
     Write {
         /// The service that has sent it, and its number there: it can be in the log several times, and is applied once.
         session: u64,
-        number: u64,
+        seq: u64,
         /// The sender has received the answers to all commands with lower numbers.
-        open_from: u64,
+        first_unacked: u64,
         time_ms: u64,
         #[serde(serialize_with = "format::at_once")]
         command: &'a [u8],

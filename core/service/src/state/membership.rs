@@ -60,8 +60,8 @@ impl Membership {
 
     #[must_use]
     pub fn get(&self, id: u64) -> Option<&Member> {
-        let place = self.members.binary_search_by_key(&id, |it| it.id);
-        self.members.get(place.ok()?)
+        let position = self.members.binary_search_by_key(&id, |it| it.id);
+        self.members.get(position.ok()?)
     }
 
     /// Returns the same roster with this identity of the cluster, or with none.
@@ -71,14 +71,14 @@ impl Membership {
     }
 
     /// Takes note of a node. A number stays with its first store, and a removed node stays removed.
-    pub(crate) fn note(&mut self, new: Member) {
+    pub(crate) fn update(&mut self, new: Member) {
         if self.cluster == 0 {
             self.cluster = new.store;
         }
         match self.members.binary_search_by_key(&new.id, |it| it.id) {
-            Err(place) => self.members.insert(place, new),
-            Ok(place) => {
-                let old = self.members.get_mut(place);
+            Err(position) => self.members.insert(position, new),
+            Ok(position) => {
+                let old = self.members.get_mut(position);
                 if let Some(old) = old.filter(|it| it.store == new.store) {
                     old.address = new.address;
                     old.standing = old.standing.max(new.standing);

@@ -3,7 +3,7 @@
 //! | Format of a snapshot | Content | Written |
 //! |---|---|---|
 //! | `0, 1` | ledger, state | by version 0 of a state machine, until a command is skipped |
-//! | `0, 2` | ledger, [`Agreed`], version of the program, state | otherwise |
+//! | `0, 2` | ledger, [`Decisions`], version of the program, state | otherwise |
 //! | `0, 3` | roster | if the state and the ledger are in a database |
 
 use alloc::vec::Vec;
@@ -12,35 +12,36 @@ use postcard::de_flavors::Flavor;
 use postcard::ser_flavors::Size;
 use serde::Deserialize;
 
+use super::entry::Entry;
+use super::membership::Membership;
+use super::metadata::{Decisions, Metadata, MetadataRows};
+use super::sessions::{Sessions, Written};
 use crate::codec::format::{self, FormatError};
 use crate::driver::Fault;
 use crate::driver::ReplicatedState;
 use crate::machine::StateMachine;
 use crate::predecessor::Predecessor;
 use crate::raw::RawMachine;
-use crate::state::entry::Entry;
-use crate::state::membership::Membership;
-use crate::state::sessions::{Agreed, Ledger, MetadataRows, Written};
 
 const PLAIN: [u8; 2] = [0, 1];
 const VERSIONED: [u8; 2] = [0, 2];
 const MARKER: [u8; 2] = [0, 3];
 
 /// Number of skipped writes that are remembered.
-const SKIPPED: usize = 256;
+const MAX_SKIPPED: usize = 256;
 
 /// Returns the roster in a snapshot, of which the beginning is enough.
-pub(crate) fn roster_in(snapshot: &[u8]) -> Option<Membership> {
-    let ((format, roster), _) = postcard::take_from_bytes(snapshot).ok()?;
+pub(crate) fn membership_in_snapshot(snapshot: &[u8]) -> Option<Membership> {
+    let ((format, membership), _) = postcard::take_from_bytes(snapshot).ok()?;
     [PLAIN, VERSIONED, MARKER]
         .contains(&format)
-        .then_some(roster)
+        .then_some(membership)
 }
 
 /// Returns the snapshot of a state that is in a database.
-pub fn marker(roster: &Membership) -> Result<Vec<u8>, FormatError> {
+pub fn marker(membership: &Membership) -> Result<Vec<u8>, FormatError> {
     let mut bytes = MARKER.to_vec();
-    format::write(roster, &mut bytes).map(|()| bytes)
+    format::write(membership, &mut bytes).map(|()| bytes)
 }
 
 /// Reads the next value of a snapshot.
@@ -54,7 +55,7 @@ fn take<'a, T: Deserialize<'a>>(
 #[derive(Debug, Clone, Default)]
 pub struct Replicated<M> {
     machine: M,
-    ledger: Ledger,
+    metadata: Metadata,
     /// Most sessions, if there is a limit.
     max_sessions: Option<usize>,
 }
@@ -64,7 +65,7 @@ impl<M: RawMachine> Replicated<M> {
     pub fn new(machine: M) -> Self {
         Self {
             machine,
-            ledger: Ledger::default(),
+            metadata: Metadata::default(),
             max_sessions: None,
         }
     }
@@ -72,14 +73,14 @@ impl<M: RawMachine> Replicated<M> {
     /// Takes a state machine with the ledger that was stored beside it.
     pub fn from_rows(machine: M, rows: MetadataRows) -> Result<Self, FormatError> {
         Ok(Self {
-            ledger: Ledger::from_rows(rows)?,
+            metadata: Metadata::from_rows(rows)?,
             ..Self::new(machine)
         })
     }
 
     /// Returns the ledger, with only the sessions that were used at this cluster time or later.
     pub fn rows(&self, since_ms: u64) -> Result<MetadataRows, FormatError> {
-        self.ledger.rows(since_ms)
+        self.metadata.rows(since_ms)
     }
 
     /// Limits the number of sessions, in which a state remembers the writes that it has applied.
@@ -97,21 +98,21 @@ impl<M: RawMachine> Replicated<M> {
 
     /// Returns the cluster time of the newest command.
     pub fn time_ms(&self) -> u64 {
-        self.ledger.time_ms()
+        self.metadata.time_ms
     }
 
     /// Returns the version on which the cluster has agreed.
     pub fn version(&self) -> u32 {
-        self.ledger.agreed.version
+        self.metadata.decisions.version
     }
 
     /// Returns the indexes of the last 256 commands that were skipped, oldest first.
     pub fn skipped(&self) -> impl Iterator<Item = u64> {
-        self.ledger.agreed.skipped.iter().map(|it| it.0)
+        self.metadata.decisions.skipped.iter().map(|it| it.0)
     }
 
-    pub(crate) fn ledger(&self) -> &Ledger {
-        &self.ledger
+    pub(crate) fn sessions(&self) -> &Sessions {
+        &self.metadata.sessions
     }
 
     /// Returns the state before the first command.
@@ -124,13 +125,10 @@ impl<M: RawMachine> Replicated<M> {
 
     /// Lets the write at this index have no effect when it is applied.
     pub(crate) fn skip(&mut self, index: u64, entry: &[u8]) {
-        if let Ok(Entry::Write {
-            session, number, ..
-        }) = Entry::decode(entry)
-        {
-            let skipped = &mut self.ledger.agreed.skipped;
-            skipped.push((index, session, number));
-            skipped.drain(..skipped.len().saturating_sub(SKIPPED));
+        if let Ok(Entry::Write { session, seq, .. }) = Entry::decode(entry) {
+            let skipped = &mut self.metadata.decisions.skipped;
+            skipped.push((index, session, seq));
+            skipped.drain(..skipped.len().saturating_sub(MAX_SKIPPED));
         }
     }
 
@@ -140,19 +138,19 @@ impl<M: RawMachine> Replicated<M> {
         is_for_new_cluster: bool,
         bytes: &mut Vec<u8>,
     ) -> Result<(), FormatError> {
-        let (agreed, version) = (&self.ledger.agreed, *self.machine.versions_raw().end());
-        let is_plain = version == 0 && *agreed == Agreed::default();
+        let (decisions, version) = (&self.metadata.decisions, *self.machine.versions_raw().end());
+        let is_plain = version == 0 && *decisions == Decisions::default();
         bytes.extend_from_slice(if is_plain { &PLAIN } else { &VERSIONED });
-        let nobody = Membership::default();
-        let roster = if is_for_new_cluster {
-            &nobody
+        let no_members = Membership::default();
+        let membership = if is_for_new_cluster {
+            &no_members
         } else {
             self.membership()
         };
-        format::write(&self.ledger.with_roster(roster), bytes)?;
+        format::write(&self.metadata.with_membership(membership), bytes)?;
         match is_plain {
             true => Ok(()),
-            false => format::write(&(agreed, version), bytes),
+            false => format::write(&(decisions, version), bytes),
         }
     }
 
@@ -160,39 +158,39 @@ impl<M: RawMachine> Replicated<M> {
     fn read_head<'a>(
         &self,
         from: &mut postcard::Deserializer<'a, impl Flavor<'a>>,
-    ) -> Result<(Ledger, u32), Fault> {
+    ) -> Result<(Metadata, u32), Fault> {
         let format @ (PLAIN | VERSIONED) = take(from)? else {
             return Err(Fault::Unreadable);
         };
-        let (mut ledger, mut stored): (Ledger, u32) = (take(from)?, 0);
+        let (mut metadata, mut stored): (Metadata, u32) = (take(from)?, 0);
         if format == VERSIONED {
-            (ledger.agreed, stored) = take(from)?;
+            (metadata.decisions, stored) = take(from)?;
         }
         let versions = self.machine.versions_raw();
-        match ledger.agreed.version {
+        match metadata.decisions.version {
             _ if stored > *versions.end() => Err(Fault::Newer(stored)),
-            agreed if agreed < *versions.start() => Err(Fault::Retired(agreed)),
-            _ => Ok((ledger, stored)),
+            version if version < *versions.start() => Err(Fault::Retired(version)),
+            _ => Ok((metadata, stored)),
         }
     }
 
     /// Returns who is who in the cluster.
     pub fn membership(&self) -> &Membership {
-        self.ledger.membership()
+        &self.metadata.membership
     }
 
     /// Returns whether the sender of a write has moved on to later ones. Such a write gets no answer.
-    pub fn is_overtaken(&self, session: u64, number: u64) -> bool {
-        self.ledger.open_from(session) > Some(number)
+    pub fn is_overtaken(&self, session: u64, seq: u64) -> bool {
+        self.sessions().first_unacked(session) > Some(seq)
     }
 
     /// Returns whether the state still has the format of a [`Predecessor`].
     pub fn is_inherited(&self) -> bool {
-        M::predecessor_raw().is_some() && self.ledger.is_blank()
+        M::predecessor_raw().is_some() && self.metadata.is_empty()
     }
 
     /// Applies an entry of a log that a predecessor can have begun.
-    fn succeed(
+    fn apply_with_predecessor(
         &mut self,
         predecessor: &Predecessor<M>,
         index: u64,
@@ -207,12 +205,12 @@ impl<M: RawMachine> Replicated<M> {
         }
         let sessions = is_inherited.then(|| (predecessor.hand_over)(&mut self.machine));
         // The entry comes first, because it brings the time at which the sessions count as used.
-        let written = self.ledger.apply(&mut self.machine, index, entry)?;
+        let written = self.metadata.apply(&mut self.machine, index, entry)?;
         sessions
             .into_iter()
             .flatten()
-            .for_each(|it| self.ledger.inherit(it));
-        self.ledger.keep_sessions(predecessor.max_sessions);
+            .for_each(|it| self.metadata.sessions.inherit(it, self.metadata.time_ms));
+        self.metadata.sessions.evict_to(predecessor.max_sessions);
         Ok(written)
     }
 }
@@ -240,7 +238,7 @@ impl<M: StateMachine> Replicated<M> {
     /// Reads a snapshot that is not in memory. `None`: only [`load`](ReplicatedState::load) can read it, or say why not.
     pub fn read<'a, F: Flavor<'a>>(from: F) -> Option<Self> {
         let (mut this, mut from) = (Self::default(), postcard::Deserializer::from_flavor(from));
-        (this.ledger, _) = this
+        (this.metadata, _) = this
             .read_head(&mut from)
             .ok()
             .filter(|it| it.1 == M::VERSION)?;
@@ -256,11 +254,11 @@ impl<M: RawMachine> ReplicatedState for Replicated<M> {
 
     fn apply(&mut self, index: u64, command: &[u8]) -> Result<Option<Written>, Fault> {
         if let Some(predecessor) = M::predecessor_raw() {
-            return self.succeed(&predecessor, index, command);
+            return self.apply_with_predecessor(&predecessor, index, command);
         }
-        let written = self.ledger.apply(&mut self.machine, index, command)?;
+        let written = self.metadata.apply(&mut self.machine, index, command)?;
         if let Some(max) = self.max_sessions {
-            self.ledger.keep_sessions(max);
+            self.metadata.sessions.evict_to(max);
         }
         Ok(written)
     }
@@ -279,11 +277,11 @@ impl<M: RawMachine> ReplicatedState for Replicated<M> {
         if let Some(predecessor) = M::predecessor_raw()
             && !(bytes.starts_with(&PLAIN) || bytes.starts_with(&VERSIONED))
         {
-            self.ledger = Ledger::default();
+            self.metadata = Metadata::default();
             return Ok((predecessor.load)(&mut self.machine, bytes)?);
         }
         let mut from = postcard::Deserializer::from_bytes(bytes);
-        let (ledger, stored) = self.read_head(&mut from)?;
+        let (metadata, stored) = self.read_head(&mut from)?;
         let state = from.finalize().map_err(|_| Fault::Unreadable)?;
         let program = *self.machine.versions_raw().end();
         if stored < program {
@@ -292,12 +290,16 @@ impl<M: RawMachine> ReplicatedState for Replicated<M> {
         } else {
             self.machine.load(state)?;
         }
-        self.ledger = ledger;
+        self.metadata = metadata;
         Ok(())
     }
 
     fn skips(&self, index: u64) -> bool {
-        self.ledger.agreed.skipped.iter().any(|it| it.0 == index)
+        self.metadata
+            .decisions
+            .skipped
+            .iter()
+            .any(|it| it.0 == index)
     }
 
     fn is_ahead(&self) -> bool {

@@ -26,7 +26,7 @@ pub struct Engine {
     /// `None` without a seat.
     witness: Option<Witness>,
     /// When it stops protecting its leader.
-    timer_ms: u64,
+    leader_lease_ms: u64,
     /// The servers of its cluster, each with the time at which it counts as gone.
     servers: Vec<(u64, u64)>,
     /// See [`Card::writes_left`].
@@ -47,7 +47,7 @@ impl Engine {
         Self {
             record,
             witness: seated.map(|it| Witness::restart(NodeId::new(it.seat.id), it.promises())),
-            timer_ms: 0,
+            leader_lease_ms: 0,
             servers: Vec::new(),
             writes_left: None,
         }
@@ -75,11 +75,14 @@ impl Engine {
     pub fn receive(&mut self, frame: Sealed, now_ms: u64) -> Step {
         let before = self.record;
         let store = before.map_or(0, |it| it.seat.store);
-        let dismisser = frame.dismisser(store);
+        let dismissed_by = frame.dismissed_by(store);
         let reply = match frame.open(store, 0) {
-            Some(Frame::Ping { server, store: of }) => {
-                if of == store && self.witness.is_some() {
-                    self.note_server(server, now_ms);
+            Some(Frame::Ping {
+                server,
+                store: expected,
+            }) => {
+                if expected == store && self.witness.is_some() {
+                    self.record_ping(server, now_ms);
                 }
                 self.card()
             }
@@ -88,11 +91,11 @@ impl Engine {
                 self.card()
             }
             Some(Frame::Leave) => {
-                self.record.iter_mut().for_each(|it| it.leave(dismisser));
+                self.record.iter_mut().for_each(|it| it.leave(dismissed_by));
                 (self.witness, self.servers) = (None, Vec::new());
                 self.card()
             }
-            Some(Frame::Call(bytes)) => self.answer(&bytes, now_ms).unwrap_or_default(),
+            Some(Frame::Call(bytes)) => self.on_raft_message(&bytes, now_ms).unwrap_or_default(),
             Some(Frame::Card(_) | Frame::Reply(_)) | None => Vec::new(),
         };
         let record = self.record.filter(|_| self.record != before);
@@ -111,24 +114,24 @@ impl Engine {
     }
 
     /// Handles a message of Raft, and returns the bytes of the reply.
-    fn answer(&mut self, bytes: &[u8], now_ms: u64) -> Option<Vec<u8>> {
+    fn on_raft_message(&mut self, bytes: &[u8], now_ms: u64) -> Option<Vec<u8>> {
         let (witness, seat) = (self.witness.as_mut()?, self.record?.seat);
         let message = decode_message(bytes, &Limits::default()).ok()?;
-        if now_ms >= self.timer_ms {
+        if now_ms >= self.leader_lease_ms {
             witness.handle_timeout();
         }
         let server = message.from().get();
-        let answer = witness.handle_message(message);
-        if answer.resets_timer {
-            self.timer_ms = now_ms.saturating_add(Self::TIMEOUT_MS);
+        let output = witness.handle_message(message);
+        if output.resets_timer {
+            self.leader_lease_ms = now_ms.saturating_add(Self::TIMEOUT_MS);
         }
-        self.record = Some(Record::of(seat, witness.record()));
+        self.record = Some(Record::from_raft(seat, witness.record()));
         let mut reply = Vec::new();
-        encode_message(&answer.reply?, &mut reply).ok()?;
+        encode_message(&output.reply?, &mut reply).ok()?;
         Some(Frame::Reply(reply).encode(seat.store, server))
     }
 
-    fn note_server(&mut self, id: u64, now_ms: u64) {
+    fn record_ping(&mut self, id: u64, now_ms: u64) {
         self.servers.retain(|it| it.0 != id && now_ms < it.1);
         if self.servers.len() < Self::MAX_SERVERS {
             let gone_ms = now_ms.saturating_add(3 * Self::PING_MS);

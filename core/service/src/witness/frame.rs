@@ -105,12 +105,12 @@ impl Sealed {
     pub fn open(self, store: u64, server: u64) -> Option<Frame> {
         // A damaged dismissal must not pass for a plain `Leave`, after which any server could claim the recovery.
         let is_complete =
-            self.frame != Frame::Leave || self.tag.is_none() || self.dismisser(store).is_some();
+            self.frame != Frame::Leave || self.tag.is_none() || self.dismissed_by(store).is_some();
         (is_complete && self.frame.checksum(store, server) == self.checksum).then_some(self.frame)
     }
 
     /// Returns the server in the trailer of a [dismissal](Frame::dismissal) for this store.
-    pub(super) fn dismisser(&self, store: u64) -> Option<u64> {
+    pub(super) fn dismissed_by(&self, store: u64) -> Option<u64> {
         let (server, sum) = self.trailer?;
         (sum == checksum(&(store, server))).then_some(server)
     }

@@ -43,7 +43,7 @@ impl Record {
     /// The record of a witness that has just taken a seat.
     #[must_use]
     pub fn new(seat: Seat) -> Self {
-        Self::of(seat, witness::Record::NEW)
+        Self::from_raft(seat, witness::Record::NEW)
     }
 
     /// Returns the bytes: the format and the fields. The store must add a checksum.
@@ -79,9 +79,9 @@ impl Record {
     }
 
     /// Gives up the seat. The first server that dismisses the witness stays in the record.
-    pub(super) fn leave(&mut self, dismisser: Option<u64>) {
-        if dismisser.is_some() && self.dismissed_by().is_none() {
-            (self.term, self.vote) = (Self::FINAL_TERM, dismisser);
+    pub(super) fn leave(&mut self, server: Option<u64>) {
+        if server.is_some() && self.dismissed_by().is_none() {
+            (self.term, self.vote) = (Self::FINAL_TERM, server);
         }
         self.has_left = true;
     }
@@ -94,15 +94,15 @@ impl Record {
         }
     }
 
-    pub(super) fn of(seat: Seat, promises: witness::Record) -> Self {
-        let LogPosition { term, index } = promises.last_position;
+    pub(super) fn from_raft(seat: Seat, raft: witness::Record) -> Self {
+        let LogPosition { term, index } = raft.last_position;
         Self {
             seat,
             has_left: false,
-            term: promises.current_term.get(),
-            vote: promises.voted_for.map(NodeId::get),
+            term: raft.current_term.get(),
+            vote: raft.voted_for.map(NodeId::get),
             last: (term.get(), index.get()),
-            alone: promises.alone.map(NodeId::get),
+            alone: raft.alone.map(NodeId::get),
         }
     }
 

@@ -6,10 +6,10 @@ use alloc::vec::Vec;
 use raftbare::replica::{Payload, Problem, Replica, Trouble};
 use raftbare::{LogIndex, NodeId};
 
-use super::health_report::Pulse;
+use super::health_report::HealthReport;
 use super::leader_change::Cause;
-use super::peers::Contacts;
-use super::stall_log::Diary;
+use super::peers::Peers;
+use super::stall_log::StallLog;
 
 /// The troubles that a node finds itself, in the order of their bits in a pulse.
 const TROUBLES: [Trouble; 5] = [
@@ -21,9 +21,9 @@ const TROUBLES: [Trouble; 5] = [
 ];
 
 /// A trouble that has ended is reported for this time, so that one that recurs is reported without a break.
-const MEMORY_MS: u64 = 5_000;
-const STALLED_MS: u64 = 3_000;
-const STANDSTILL_MS: u64 = 500;
+const HOLD_MS: u64 = 5_000;
+const DISK_STALL_MS: u64 = 3_000;
+const PROCESS_STALL_MS: u64 = 500;
 /// A node that has just started or ended is heard by some nodes only. So a link must look lost for this time.
 const LOST_MS: u64 = 2_000;
 const LAG_MS: u64 = 5_000;
@@ -33,12 +33,12 @@ pub(super) struct Health {
     pub(super) problems: Vec<Problem>,
     /// Since when each link looks lost, by sender and receiver.
     lost: BTreeMap<(NodeId, NodeId), u64>,
-    goals: BTreeMap<NodeId, Goal>,
+    lag_targets: BTreeMap<NodeId, LagTarget>,
 }
 
 /// The end of the leader's log at some time, which a follower has not reached yet.
 #[derive(Debug, Clone, Copy)]
-struct Goal {
+struct LagTarget {
     index: LogIndex,
     since_ms: u64,
     /// Whether the follower is late for this goal, or was late for the one before.
@@ -47,33 +47,33 @@ struct Goal {
 
 impl Health {
     /// Finds the problems of this node, and at a leader those of all members. Returns a pulse with the findings.
-    pub(super) fn examine<P: Payload>(
+    pub(super) fn evaluate<P: Payload>(
         &mut self,
         replica: &Replica<P>,
-        diary: &Diary,
-        contacts: &Contacts,
-    ) -> Pulse {
-        let (node, now_ms) = (replica.node(), diary.now_ms);
+        stall_log: &StallLog,
+        peers: &Peers,
+    ) -> HealthReport {
+        let (node, now_ms) = (replica.node(), stall_log.now_ms);
         let is_member = |it: &(NodeId, _)| node.config().contains(it.0);
-        let mut all: Vec<_> = contacts.pulses(now_ms).filter(is_member).collect();
-        self.follow_goals(replica, all.iter().map(|it| it.0), now_ms);
-        let lagging = self.goals.iter().filter(|it| it.1.lags);
-        let own = Pulse {
-            troubles: troubles_in(diary),
-            hears: contacts.pulses(now_ms).map(|it| it.0.get()).collect(),
+        let mut all: Vec<_> = peers.reports(now_ms).filter(is_member).collect();
+        self.track_lag(replica, all.iter().map(|it| it.0), now_ms);
+        let lagging = self.lag_targets.iter().filter(|it| it.1.lags);
+        let own = HealthReport {
+            troubles: troubles_in(stall_log),
+            hears: peers.reports(now_ms).map(|it| it.0.get()).collect(),
             lagging: lagging.map(|it| it.0.get()).collect(),
-            ..Pulse::default()
+            ..HealthReport::default()
         };
         all.push((node.id(), &own));
         let voters = all.iter().filter(|it| node.config().voters.contains(&it.0));
-        self.follow_links(&voters.copied().collect::<Vec<_>>(), replica, now_ms);
+        self.track_links(&voters.copied().collect::<Vec<_>>(), replica, now_ms);
 
         let concerns = |id| id == node.id() || node.role().is_leader();
         let leader = all.iter().find(|it| Some(it.0) == node.leader_id());
         self.problems.clear();
-        for &(node, pulse) in all.iter().filter(|it| concerns(it.0)) {
+        for &(node, report) in all.iter().filter(|it| concerns(it.0)) {
             let bits = TROUBLES.into_iter().enumerate();
-            let found = bits.filter(|it| pulse.troubles >> it.0 & 1 == 1);
+            let found = bits.filter(|it| report.troubles >> it.0 & 1 == 1);
             let lag = leader.filter(|it| it.1.lagging.contains(&node.get()));
             let troubles = found.map(|it| it.1).chain(lag.map(|_| Trouble::LAGGING));
             self.problems
@@ -93,18 +93,18 @@ impl Health {
     }
 
     /// Notes the links between voters that look lost: the sender is known to send pulses, and the receiver gets none.
-    fn follow_links<P: Payload>(
+    fn track_links<P: Payload>(
         &mut self,
-        pulses: &[(NodeId, &Pulse)],
+        reports: &[(NodeId, &HealthReport)],
         replica: &Replica<P>,
         now_ms: u64,
     ) {
         let (node, before) = (replica.node(), core::mem::take(&mut self.lost));
         let sends =
-            |id: NodeId| id == node.id() || pulses.iter().any(|it| it.1.hears.contains(&id.get()));
+            |id: NodeId| id == node.id() || reports.iter().any(|it| it.1.hears.contains(&id.get()));
         for &from in node.config().voters.iter().filter(|id| sends(**id)) {
-            for &(to, pulse) in pulses {
-                if from != to && !pulse.hears.contains(&from.get()) {
+            for &(to, report) in reports {
+                if from != to && !report.hears.contains(&from.get()) {
                     let since_ms = before.get(&(from, to)).copied().unwrap_or(now_ms);
                     self.lost.insert((from, to), since_ms);
                 }
@@ -113,13 +113,13 @@ impl Health {
     }
 
     /// Lets a leader measure how long each running follower takes to get the entries that it lacks.
-    fn follow_goals<P: Payload>(
+    fn track_lag<P: Payload>(
         &mut self,
         replica: &Replica<P>,
         running: impl Iterator<Item = NodeId>,
         now_ms: u64,
     ) {
-        let (node, before) = (replica.node(), core::mem::take(&mut self.goals));
+        let (node, before) = (replica.node(), core::mem::take(&mut self.lag_targets));
         let last = node.log().last_position().index;
         // Another problem explains why these take no entries.
         let is_excused = |id| {
@@ -134,34 +134,34 @@ impl Health {
             };
             let old = before.get(&id).copied();
             let is_late = old.is_some_and(|it| now_ms.saturating_sub(it.since_ms) >= LAG_MS);
-            let goal = match old.filter(|it| has < it.index) {
-                Some(open) => Goal {
+            let target = match old.filter(|it| has < it.index) {
+                Some(open) => LagTarget {
                     lags: open.lags || is_late,
                     ..open
                 },
-                None => Goal {
+                None => LagTarget {
                     index: last,
                     since_ms: now_ms,
                     lags: is_late,
                 },
             };
-            self.goals.insert(id, goal);
+            self.lag_targets.insert(id, target);
         }
     }
 }
 
 /// Returns the bits of the troubles of this node.
-fn troubles_in(diary: &Diary) -> u32 {
-    let disk = match diary.writing_ms() >= STALLED_MS {
+fn troubles_in(stall_log: &StallLog) -> u32 {
+    let disk = match stall_log.writing_ms() >= DISK_STALL_MS {
         true => Some(Trouble::STALLED_DISK),
-        false => (diary.slow_batch_ms(MEMORY_MS) > 0).then_some(Trouble::SLOW_DISK),
+        false => (stall_log.slow_batch_ms(HOLD_MS) > 0).then_some(Trouble::SLOW_DISK),
     };
-    let standstill = match diary.standstill(MEMORY_MS) {
-        (..STANDSTILL_MS, _) => None,
+    let stall = match stall_log.longest_stall(HOLD_MS) {
+        (..PROCESS_STALL_MS, _) => None,
         (_, Cause::Starvation) => Some(Trouble::STARVED),
         (_, Cause::Busy) => Some(Trouble::BUSY),
         _ => Some(Trouble::PAUSED),
     };
-    let has = |it: &Trouble| [disk, standstill].contains(&Some(*it));
+    let has = |it: &Trouble| [disk, stall].contains(&Some(*it));
     (TROUBLES.iter().rev()).fold(0, |bits, it| bits << 1 | u32::from(has(it)))
 }

@@ -1,19 +1,19 @@
-//! [`Pulse`]: the frame in which a server reports its condition to the others, five times a second.
+//! [`HealthReport`]: the frame in which a server reports its condition to the others, five times a second.
 
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::leader_change::{Account, LeaderChange};
+use super::leader_change::{LeaderChange, TermEnd};
 use crate::codec::format::{self, FormatError};
 
 /// The tag of frames, and a kind that an engine does not know. So every engine, of any version, drops a pulse.
-const HEAD: [u8; 2] = [0x27, 0x40];
+const PREFIX: [u8; 2] = [0x27, 0x40];
 
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(super) struct Pulse {
+pub(super) struct HealthReport {
     /// The end of the sender's last term as the leader. During a handover, that of its present term.
-    pub(super) account: Option<Account>,
+    pub(super) term_end: Option<TermEnd>,
     /// One bit for each trouble of the sender.
     pub(super) troubles: u32,
     /// The nodes whose pulses arrive at the sender.
@@ -24,17 +24,17 @@ pub(super) struct Pulse {
     pub(super) changes: Vec<LeaderChange>,
 }
 
-impl Pulse {
-    pub(super) const EVERY_MS: u64 = 200;
+impl HealthReport {
+    pub(super) const INTERVAL_MS: u64 = 200;
 
     pub(super) fn encode(&self) -> Result<Vec<u8>, FormatError> {
-        let mut bytes = HEAD.to_vec();
+        let mut bytes = PREFIX.to_vec();
         format::write(self, &mut bytes)?;
         Ok(bytes)
     }
 
     /// Reads a pulse. Later versions can append fields.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
-        postcard::from_bytes(bytes.strip_prefix(&HEAD)?).ok()
+        postcard::from_bytes(bytes.strip_prefix(&PREFIX)?).ok()
     }
 }

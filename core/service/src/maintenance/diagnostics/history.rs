@@ -2,7 +2,7 @@
 
 use alloc::collections::{BTreeMap, VecDeque};
 
-use super::leader_change::{Account, Cause, LeaderChange};
+use super::leader_change::{Cause, LeaderChange, TermEnd};
 
 /// The recent changes of the leader. Nodes merge their histories.
 #[derive(Debug, Default)]
@@ -25,7 +25,7 @@ struct Row {
 impl History {
     const LEN: usize = 8;
     /// A cause that arrives within this time is part of the first sentence.
-    const PATIENCE_MS: u64 = 500;
+    const WAIT_FOR_CAUSE_MS: u64 = 500;
 
     pub(super) fn after(first_term: u64) -> Self {
         Self {
@@ -47,22 +47,22 @@ impl History {
 
     /// Adds a change, or its cause. A cause is never replaced.
     pub(super) fn merge(&mut self, change: LeaderChange, now_ms: u64) {
-        let place = self.rows.partition_point(|it| it.change.term < change.term);
+        let position = self.rows.partition_point(|it| it.change.term < change.term);
         let is_full = self.rows.len() >= Self::LEN;
-        match self.rows.get_mut(place) {
+        match self.rows.get_mut(position) {
             Some(row) if row.change.term == change.term => {
                 if row.change.cause.is_none() {
                     row.change = change;
                 }
             }
-            _ if is_full && place == 0 => {}
+            _ if is_full && position == 0 => {}
             _ => {
                 let row = Row {
                     change,
-                    due_ms: now_ms.saturating_add(Self::PATIENCE_MS),
+                    due_ms: now_ms.saturating_add(Self::WAIT_FOR_CAUSE_MS),
                     announced: None,
                 };
-                self.rows.insert(place, row);
+                self.rows.insert(position, row);
                 if is_full {
                     self.drop_oldest();
                 }
@@ -81,17 +81,17 @@ impl History {
     }
 
     /// Completes the change that waits for this account.
-    pub(super) fn complete(&mut self, node: u64, account: Account) {
+    pub(super) fn complete(&mut self, node: u64, term_end: TermEnd) {
         for row in &mut self.rows {
-            row.change.complete(node, account);
+            row.change.complete(node, term_end);
         }
     }
 
     /// Returns a change that is new, or has got its cause, and counts that cause.
     pub(super) fn announce(&mut self, now_ms: u64) -> Option<LeaderChange> {
         let row = self.rows.iter_mut().find(|it| {
-            let is_ripe = it.change.cause.is_some() || now_ms >= it.due_ms;
-            is_ripe && it.change.term > self.first_term && it.announced != Some(it.change)
+            let is_due = it.change.cause.is_some() || now_ms >= it.due_ms;
+            is_due && it.change.term > self.first_term && it.announced != Some(it.change)
         })?;
         let change = *row.announced.insert(row.change);
         change.cause.into_iter().for_each(|it| self.add(it));

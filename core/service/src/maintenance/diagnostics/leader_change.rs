@@ -82,7 +82,7 @@ impl Cause {
 
 /// The end of a term, as its leader saw it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Account {
+pub(super) struct TermEnd {
     pub(super) term: u64,
     /// [`Cause::Unknown`]: the leader was running, and heard a majority.
     pub(super) cause: Cause,
@@ -91,13 +91,13 @@ pub(super) struct Account {
 
 impl LeaderChange {
     /// Joins the account of a node with the view of the new leader, if this change waits for that account.
-    pub(super) fn complete(&mut self, node: u64, account: Account) {
-        if self.cause.is_some() || (self.former, self.former_term) != (Some(node), account.term) {
+    pub(super) fn complete(&mut self, node: u64, term_end: TermEnd) {
+        if self.cause.is_some() || (self.former, self.former_term) != (Some(node), term_end.term) {
             return;
         }
         // Busy followers can be late with a pulse. A link that is lost both ways silences both ends about equally long.
-        let is_brief = |silence_ms: u64| account.duration_ms < STEP_DOWN_MS.min(silence_ms / 2);
-        self.cause = Some(match (account.cause, self.silence_ms) {
+        let is_brief = |silence_ms: u64| term_end.duration_ms < STEP_DOWN_MS.min(silence_ms / 2);
+        self.cause = Some(match (term_end.cause, self.silence_ms) {
             (Cause::NoMajority, Some(0)) => Cause::LinkIncoming,
             (Cause::NoMajority, Some(ms)) if is_brief(ms) => Cause::LinkOutgoing,
             (Cause::NoMajority, Some(_)) => Cause::LinkBothWays,
@@ -105,7 +105,7 @@ impl LeaderChange {
             (cause, _) => cause,
         });
         if self.cause != Some(Cause::LinkOutgoing) {
-            self.duration_ms = account.duration_ms;
+            self.duration_ms = term_end.duration_ms;
         }
     }
 

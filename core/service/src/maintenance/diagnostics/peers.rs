@@ -1,54 +1,54 @@
-//! [`Contacts`]: when this node has heard the others, and what they have reported. All times are those of the diary.
+//! [`Peers`]: when this node has heard the others, and what they have reported. All times are those of the diary.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use raftbare::{Node, NodeId};
 
-use super::health_report::Pulse;
-use super::stall_log::Spell;
+use super::health_report::HealthReport;
+use super::stall_log::Episode;
 
 #[derive(Debug, Default)]
-pub(super) struct Contacts(BTreeMap<NodeId, Contact>);
+pub(super) struct Peers(BTreeMap<NodeId, Peer>);
 
 #[derive(Debug)]
-struct Contact {
+struct Peer {
     heard_ms: u64,
     /// The last silence that has ended.
-    silence: Spell,
+    silence: Episode,
     /// The last pulse, and when it arrived.
-    pulse: Option<(u64, Pulse)>,
+    report: Option<(u64, HealthReport)>,
 }
 
-impl Contacts {
+impl Peers {
     /// A node is silent if nothing arrives for this time: more than between two pulses, less than an election timeout.
     pub(super) const SILENT_MS: u64 = 330;
     /// A pulse is valid for this time.
     const FRESH_MS: u64 = 1_500;
 
     /// Notes that bytes have arrived from a node, which can be a pulse.
-    pub(super) fn on_packet(&mut self, from: NodeId, pulse: Option<Pulse>, now_ms: u64) {
-        let contact = self.0.entry(from).or_insert(Contact {
+    pub(super) fn on_packet(&mut self, from: NodeId, report: Option<HealthReport>, now_ms: u64) {
+        let peer = self.0.entry(from).or_insert(Peer {
             heard_ms: now_ms,
-            silence: Spell::default(),
-            pulse: None,
+            silence: Episode::default(),
+            report: None,
         });
-        let len_ms = now_ms.saturating_sub(core::mem::replace(&mut contact.heard_ms, now_ms));
+        let len_ms = now_ms.saturating_sub(core::mem::replace(&mut peer.heard_ms, now_ms));
         if len_ms >= Self::SILENT_MS {
-            contact.silence = Spell::until(now_ms, len_ms);
+            peer.silence = Episode::until(now_ms, len_ms);
         }
-        if let Some(pulse) = pulse {
-            contact.pulse = Some((now_ms, pulse));
+        if let Some(report) = report {
+            peer.report = Some((now_ms, report));
         }
     }
 
     /// Returns the length of a node's present silence, or of one that has ended within the window, or else 0. `None`: this
     /// process has never heard the node.
     pub(super) fn silence_ms(&self, id: NodeId, window_ms: u64, now_ms: u64) -> Option<u64> {
-        let contact = self.0.get(&id)?;
-        let present = Some(now_ms.saturating_sub(contact.heard_ms));
-        let present = present.filter(|it| *it >= Self::SILENT_MS).unwrap_or(0);
-        Some(present.max(contact.silence.within(window_ms, now_ms)))
+        let peer = self.0.get(&id)?;
+        let current = Some(now_ms.saturating_sub(peer.heard_ms));
+        let current = current.filter(|it| *it >= Self::SILENT_MS).unwrap_or(0);
+        Some(current.max(peer.silence.within(window_ms, now_ms)))
     }
 
     /// As [`silence_ms`](Self::silence_ms), for the voters that this node needs for a majority.
@@ -63,15 +63,15 @@ impl Contacts {
     }
 
     /// Returns the valid pulses, with their senders.
-    pub(super) fn pulses(&self, now_ms: u64) -> impl Iterator<Item = (NodeId, &Pulse)> {
+    pub(super) fn reports(&self, now_ms: u64) -> impl Iterator<Item = (NodeId, &HealthReport)> {
         self.0.iter().filter_map(move |(id, it)| {
-            let (at_ms, pulse) = it.pulse.as_ref()?;
-            (now_ms.saturating_sub(*at_ms) <= Self::FRESH_MS).then_some((*id, pulse))
+            let (at_ms, report) = it.report.as_ref()?;
+            (now_ms.saturating_sub(*at_ms) <= Self::FRESH_MS).then_some((*id, report))
         })
     }
 
     /// Forgets the nodes that are silent and not members.
-    pub(super) fn tidy(&mut self, node: &Node, now_ms: u64) {
+    pub(super) fn prune(&mut self, node: &Node, now_ms: u64) {
         self.0.retain(|id, it| {
             node.config().contains(*id) || now_ms.saturating_sub(it.heard_ms) <= Self::FRESH_MS
         });

@@ -1,4 +1,4 @@
-//! [`Diary`]: what has lately happened to this process: standstills, and long writes of its disk.
+//! [`StallLog`]: what has lately happened to this process: standstills, and long writes of its disk.
 //!
 //! Its clock stands still with the process. So a node that was paused does not blame its disk or its links.
 
@@ -15,12 +15,12 @@ pub struct Times {
 
 /// The last time that something took long.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Spell {
+pub(super) struct Episode {
     len_ms: u64,
     end_ms: u64,
 }
 
-impl Spell {
+impl Episode {
     pub(super) fn until(end_ms: u64, len_ms: u64) -> Self {
         Self { len_ms, end_ms }
     }
@@ -35,22 +35,22 @@ impl Spell {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Diary {
+pub(super) struct StallLog {
     /// The time for which the node was awake.
     pub(super) now_ms: u64,
     /// The time of the process and the totals, at the last step.
     last: (u64, Times),
-    /// One for each of [`Self::STANDSTILLS`]. Those that follow each other closely are added up.
-    standstills: [Spell; 3],
+    /// One for each of [`Self::STALL_CAUSES`]. Those that follow each other closely are added up.
+    stalls: [Episode; 3],
     /// When the disk began its batch: in the time of the process, and in that of the diary.
     batch: Option<(u64, u64)>,
-    slow_batch: Spell,
+    slow_batch: Episode,
 }
 
-impl Diary {
+impl StallLog {
     /// A node takes a step at least this often.
     const STEP_MS: u64 = 100;
-    const STANDSTILLS: [Cause; 3] = [Cause::Starvation, Cause::Busy, Cause::Pause];
+    const STALL_CAUSES: [Cause; 3] = [Cause::Starvation, Cause::Busy, Cause::Pause];
     const SLOW_BATCH_MS: u64 = 500;
 
     pub(super) fn new(now_ms: u64) -> Self {
@@ -78,17 +78,17 @@ impl Diary {
         } else {
             self.now_ms = self.now_ms.saturating_add(Self::STEP_MS / 2);
             let fills = |new: u64, old| new.saturating_sub(old) >= gap_ms / 2;
-            let [starved, busy, paused] = &mut self.standstills;
-            let spell = match fills(times.queued_ms, before.queued_ms) {
+            let [starved, busy, paused] = &mut self.stalls;
+            let episode = match fills(times.queued_ms, before.queued_ms) {
                 true => starved,
                 false if fills(times.process_ms, before.process_ms) => busy,
                 false => paused,
             };
-            let earlier_ms = spell.within(2 * Self::STEP_MS, self.now_ms);
-            *spell = Spell::until(self.now_ms, earlier_ms.saturating_add(gap_ms));
+            let earlier_ms = episode.within(2 * Self::STEP_MS, self.now_ms);
+            *episode = Episode::until(self.now_ms, earlier_ms.saturating_add(gap_ms));
         }
         if self.writing_ms() >= Self::SLOW_BATCH_MS {
-            self.slow_batch = Spell::until(self.now_ms, self.writing_ms());
+            self.slow_batch = Episode::until(self.now_ms, self.writing_ms());
         }
     }
 
@@ -103,9 +103,9 @@ impl Diary {
     }
 
     /// Returns the length and the kind of the longest standstill within this window. The length is 0 if there was none.
-    pub(super) fn standstill(&self, window_ms: u64) -> (u64, Cause) {
-        let lens = self.standstills.map(|it| it.within(window_ms, self.now_ms));
-        let longest = lens.into_iter().zip(Self::STANDSTILLS).max();
+    pub(super) fn longest_stall(&self, window_ms: u64) -> (u64, Cause) {
+        let lens = self.stalls.map(|it| it.within(window_ms, self.now_ms));
+        let longest = lens.into_iter().zip(Self::STALL_CAUSES).max();
         longest.unwrap_or((0, Cause::Pause))
     }
 }

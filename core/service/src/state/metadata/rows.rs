@@ -2,15 +2,16 @@
 
 use alloc::vec::Vec;
 
-use super::{Ledger, Session};
+use super::Metadata;
 use crate::codec::format::{self, FormatError};
 use crate::state::membership::Membership;
+use crate::state::sessions::{Session, Sessions};
 
 /// A ledger in parts.
 #[derive(Debug)]
 pub struct MetadataRows {
     pub roster: Membership,
-    /// The cluster time, the agreed version and the skipped writes.
+    /// The cluster time, the decisions version and the skipped writes.
     pub decisions: Vec<u8>,
     pub sessions: Vec<SessionRow>,
     /// All sessions that were last used before this time have ended.
@@ -25,23 +26,23 @@ pub struct SessionRow {
     pub answers: Vec<u8>,
 }
 
-impl Ledger {
+impl Metadata {
     pub(crate) fn rows(&self, since_ms: u64) -> Result<MetadataRows, FormatError> {
         let mut decisions = Vec::new();
-        format::write(&(self.time_ms, &self.agreed), &mut decisions)?;
+        format::write(&(self.time_ms, &self.decisions), &mut decisions)?;
         let row = |it: &Session| {
             let (id, used_ms, mut answers) = (it.id, it.used_ms, Vec::new());
-            format::write(&(it.open_from, &it.answers), &mut answers)?;
+            format::write(&(it.first_unacked, &it.responses), &mut answers)?;
             Ok(SessionRow {
                 id,
                 used_ms,
                 answers,
             })
         };
-        let changed = self.sessions.iter().filter(|it| it.used_ms >= since_ms);
-        let used = self.sessions.iter().map(|it| it.used_ms);
+        let changed = self.sessions.0.iter().filter(|it| it.used_ms >= since_ms);
+        let used = self.sessions.0.iter().map(|it| it.used_ms);
         Ok(MetadataRows {
-            roster: self.roster.clone(),
+            roster: self.membership.clone(),
             decisions,
             sessions: changed.map(row).collect::<Result<_, _>>()?,
             oldest_ms: used.fold(self.time_ms.saturating_add(1), u64::min),
@@ -49,23 +50,23 @@ impl Ledger {
     }
 
     pub(crate) fn from_rows(mut rows: MetadataRows) -> Result<Self, FormatError> {
-        let (time_ms, agreed) = format::read(&rows.decisions)?;
+        let (time_ms, decisions) = format::read(&rows.decisions)?;
         let session = |row: &SessionRow| {
-            let (open_from, answers) = format::read(&row.answers)?;
+            let (first_unacked, responses) = format::read(&row.answers)?;
             Ok(Session {
                 id: row.id,
                 used_ms: row.used_ms,
-                open_from,
-                answers,
+                first_unacked,
+                responses,
             })
         };
         rows.sessions.sort_unstable_by_key(|it| it.id);
         let sessions = rows.sessions.iter().map(session);
         Ok(Self {
-            sessions: sessions.collect::<Result<_, _>>()?,
-            roster: rows.roster,
+            sessions: Sessions(sessions.collect::<Result<_, _>>()?),
+            membership: rows.roster,
             time_ms,
-            agreed,
+            decisions,
         })
     }
 }

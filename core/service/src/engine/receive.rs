@@ -1,0 +1,140 @@
+//! Incoming packets: hands Raft messages to the replica, and dispatches the frames of the service layer.
+
+use raftbare::NodeId;
+use raftbare::replica::Payload;
+
+use super::Engine;
+use super::admission::{self, Admission, Rejected};
+use super::error::Error;
+use super::frame::Frame;
+use super::requests::LeaderRequest;
+use crate::raw::RawMachine;
+use crate::state::sessions::ACK_ONLY;
+
+impl<M: RawMachine, P: Payload> Engine<M, P> {
+    /// Handles a packet from another node. Bytes that are not a valid packet are dropped.
+    pub fn receive(&mut self, from: NodeId, bytes: &[u8], now_ms: u64) {
+        self.receive_with(&mut (), from, bytes, now_ms);
+    }
+
+    /// Like [`receive`](Self::receive), with admission control for the writes that other nodes forward.
+    pub fn receive_with(
+        &mut self,
+        admission: &mut impl Admission<M, P>,
+        from: NodeId,
+        bytes: &[u8],
+        now_ms: u64,
+    ) {
+        let frame = match Frame::decode(bytes) {
+            Some(Ok(frame)) => frame,
+            Some(Err(_)) => return,
+            None => {
+                let _ = self.replica_mut().receive(bytes);
+                return;
+            }
+        };
+        let time_ms = self.time_ms(now_ms);
+        let request = match frame {
+            // The sender retries.
+            Frame::Write { .. } if !(self.is_leader() && self.takes_commands()) => return,
+            Frame::Write {
+                session,
+                seq: ACK_ONLY,
+                first_unacked,
+                command: [],
+            } => {
+                return self.acknowledge(session, first_unacked, now_ms);
+            }
+            Frame::Write {
+                session,
+                seq,
+                first_unacked,
+                command,
+            } => {
+                if let Err(error) = self.check_command(command) {
+                    return self.send(from, &invalid_command(session, seq, error));
+                }
+                LeaderRequest::Write {
+                    session,
+                    seq,
+                    first_unacked,
+                    command,
+                }
+            }
+            Frame::Read { read_id } => LeaderRequest::Read { read_id },
+            frame => return self.on_frame(from, frame, time_ms, now_ms),
+        };
+        let (replica, state) = self.driver.parts();
+        if let Some(Rejected {
+            session,
+            seq,
+            rejection,
+        }) = admission::check(admission, (replica, state), &request, time_ms)
+        {
+            return self.send(
+                from,
+                &Frame::Rejected {
+                    session,
+                    seq,
+                    rejection,
+                },
+            );
+        }
+        // If this node is not the leader, or its log is full, the sender retries.
+        let _ = self
+            .leader_state
+            .accept(replica, request, Some(from), time_ms);
+    }
+
+    /// Handles every frame but a forwarded write or read.
+    fn on_frame(&mut self, from: NodeId, frame: Frame<'_>, time_ms: u64, now_ms: u64) {
+        match frame {
+            Frame::Write { .. } | Frame::Read { .. } => {}
+            Frame::WriteResult {
+                session,
+                seq,
+                response,
+            } => {
+                self.requests
+                    .on_write_result(session, seq, response, &mut self.responses);
+            }
+            Frame::TooLong { session, seq, max } => {
+                self.fail_write(session, seq, Error::TooLong(max))
+            }
+            Frame::Unreadable { session, seq } => self.fail_write(session, seq, Error::Unreadable),
+            Frame::Rejected {
+                session,
+                seq,
+                rejection,
+            } => self.fail_write(session, seq, rejection.into()),
+            Frame::ReadIndex { read_id, index } => self.requests.on_read_index(read_id, index),
+            Frame::Change { id, change } => {
+                let progress = self.step_change(&change, time_ms);
+                if let (Some(id), Some(progress)) = (id, progress) {
+                    self.send(from, &Frame::ChangeProgress { id, progress });
+                }
+            }
+            Frame::ChangeProgress { id, progress } => self.on_change_progress(id, progress, now_ms),
+            Frame::StepHashes(bytes) => self.on_step_hashes(from, bytes),
+            Frame::Report {
+                report,
+                wants_reply,
+            } => {
+                let report = self.pair_with_steps(from, report);
+                self.reports.insert(from, report, now_ms);
+                if wants_reply {
+                    self.report_to(from, false);
+                }
+            }
+            Frame::NeverApplied { index } => self.reports.set_never_applied(from, index),
+        }
+    }
+}
+
+/// Returns the frame that tells the sender of a write why the leader's validation has failed.
+fn invalid_command(session: u64, seq: u64, error: Error) -> Frame<'static> {
+    match error {
+        Error::TooLong(max) => Frame::TooLong { session, seq, max },
+        _ => Frame::Unreadable { session, seq },
+    }
+}

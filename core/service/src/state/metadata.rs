@@ -1,0 +1,132 @@
+//! [`Metadata`]: the replicated state besides the user's state machine, and what each kind of [`Entry`] does.
+
+use alloc::vec::Vec;
+
+use serde::{Deserialize, Serialize};
+
+use super::entry::Entry;
+use super::membership::Membership;
+use super::sessions::{Sessions, Written};
+use crate::driver::Fault;
+use crate::machine::Context;
+use crate::raw::RawMachine;
+
+mod rows;
+
+pub use rows::{MetadataRows, SessionRow};
+
+/// Part of each snapshot, so the order of the fields is a stored format.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
+pub(super) struct Metadata {
+    /// The membership comes first, so that it can be read from the beginning of a snapshot.
+    pub(super) membership: Membership,
+    /// The cluster time: the highest timestamp of the applied entries.
+    pub(super) time_ms: u64,
+    pub(super) sessions: Sessions,
+    /// The decisions are serialized separately, because snapshots of format 1 do not have them.
+    #[serde(skip)]
+    pub(super) decisions: Decisions,
+}
+
+/// The decisions that the leader has made from the reports of all members.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Decisions {
+    /// The finalized version of the state machine. Never decreases.
+    pub(super) version: u32,
+    /// The last skipped writes as (index, session, sequence number), oldest first. Their retries are skipped, too.
+    pub(super) skipped: Vec<(u64, u64, u64)>,
+}
+
+impl Metadata {
+    /// Returns a value that serializes like this metadata, but with another membership.
+    pub(super) fn with_membership(&self, membership: &Membership) -> impl Serialize {
+        (membership, self.time_ms, &self.sessions)
+    }
+
+    /// Returns whether there are no members and no sessions.
+    pub(super) fn is_empty(&self) -> bool {
+        self.membership.members().is_empty() && self.sessions.0.is_empty()
+    }
+
+    /// Returns an error if this binary must not apply the entry. Runs before anything is modified.
+    fn check(&self, machine: &impl RawMachine, entry: &Entry<'_>) -> Result<(), Fault> {
+        let (versions, decisions) = (machine.versions_raw(), &self.decisions);
+        match *entry {
+            Entry::Version { version, .. } | Entry::Migrate { version, .. }
+                if version > *versions.end() =>
+            {
+                Err(Fault::Newer(version))
+            }
+            Entry::Write { .. } | Entry::Wake { .. } if decisions.version < *versions.start() => {
+                Err(Fault::Retired(decisions.version))
+            }
+            Entry::Skip { index, .. } if decisions.skipped.iter().all(|it| it.0 < index) => {
+                Err(Fault::NotSkipped(index))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Applies a log entry. Returns the outcome of a write, unless its sender has already acknowledged the response.
+    pub(super) fn apply(
+        &mut self,
+        machine: &mut impl RawMachine,
+        index: u64,
+        payload: &[u8],
+    ) -> Result<Option<Written>, Fault> {
+        let entry = Entry::decode(payload)?;
+        let time_ms = entry.time_ms().ok_or(Fault::Unreadable)?;
+        self.check(machine, &entry)?;
+        if let Entry::Write { session, seq, .. } = entry
+            && self
+                .decisions
+                .skipped
+                .iter()
+                .any(|it| (it.1, it.2) == (session, seq))
+        {
+            return Ok(Some(Written {
+                session,
+                number: seq,
+                answer: None,
+                is_skipped: true,
+            }));
+        }
+        self.time_ms = self.time_ms.max(time_ms);
+        let context = Context {
+            index,
+            time_ms: self.time_ms,
+            version: self.decisions.version,
+        };
+        if machine.wakes_at_raw().is_some_and(|at| at <= self.time_ms) {
+            machine.wake_raw(&context);
+        }
+        match entry {
+            Entry::Write {
+                session,
+                seq,
+                first_unacked,
+                command,
+                ..
+            } => {
+                let apply = |response: &mut _| machine.apply_raw(command, &context, response);
+                let sessions = &mut self.sessions;
+                return Ok(sessions.apply_once(
+                    (session, seq),
+                    first_unacked,
+                    self.time_ms,
+                    apply,
+                )?);
+            }
+            Entry::Member { member, .. } => self.membership.update(member),
+            Entry::Version { version, .. } | Entry::Migrate { version, .. } => {
+                let version = version.max(context.version);
+                // The migration runs first: if a step panics, the status must not show the new version.
+                machine.agree_raw(version, matches!(entry, Entry::Migrate { .. }));
+                self.decisions.version = version;
+            }
+            Entry::Expire { before_ms, .. } => self.sessions.expire(before_ms),
+            _ => {}
+        }
+        Ok(None)
+    }
+}
