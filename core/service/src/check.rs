@@ -1,4 +1,4 @@
-//! [`check`]: finds out whether a state machine is deterministic.
+//! [`check`]: tests whether a state machine is deterministic.
 
 use alloc::format;
 use alloc::string::String;
@@ -11,12 +11,13 @@ use crate::machine::{Context, StateMachine};
 use crate::random::Random;
 use crate::raw::RawMachine;
 
-/// A difference between two state machines with the same commands. Its text names the command, and what differs.
+/// A divergence of two state machines that got the same commands. The message names the command and what differs.
 #[derive(Clone, PartialEq, Eq)]
+#[doc(alias("Divergence"))]
 pub struct Difference {
-    /// Number of the command, from 0 on.
+    /// The position of the command in the input, from 0.
     pub command: usize,
-    /// The part that is different.
+    /// The part that differs.
     pub kind: DifferenceKind,
 }
 
@@ -24,7 +25,7 @@ pub struct Difference {
 #[derive(Clone, Copy, Eq)]
 pub struct DifferenceKind {
     part: Part,
-    /// Leaked, because this type is `Copy`. A failed check ends its test.
+    /// The details are leaked, because this type is `Copy`. A failed check ends its test anyway.
     details: &'static str,
 }
 
@@ -32,7 +33,7 @@ pub struct DifferenceKind {
 enum Part {
     Answers,
     States,
-    /// The command, the answer or the state cannot be written as bytes, or not be read again.
+    /// The command, the response or the state does not survive a serialization round trip.
     Format,
 }
 
@@ -65,7 +66,7 @@ impl fmt::Display for Difference {
     }
 }
 
-/// The usual causes of a difference.
+/// The usual causes of a divergence.
 pub const ADVICE: &str = "`apply` must not use a clock, random numbers, statics, the order of a HashMap, or fields that \
      serde skips";
 
@@ -80,8 +81,9 @@ impl core::error::Error for Difference {}
 
 /// Checks that a state machine is deterministic.
 ///
-/// Applies the commands to two machines. The second one is saved and loaded each time, as on a node that restarts.
-/// After each command, answers and states must be equal. Use some thousand commands, as your clients would send them.
+/// Applies the commands to two machines. The second machine is saved and loaded after each command, as on a node that
+/// restarts. Responses and states must be equal after each command. Use a few thousand commands, as your clients would
+/// send them.
 ///
 /// ```
 /// use raftbare_service::{Context, StateMachine, check};
@@ -103,6 +105,7 @@ impl core::error::Error for Difference {}
 /// let commands = (0..100).map(|id| (id, format!("name {id}")));
 /// assert!(check::<Names>(commands, 1).is_err()); // a BTreeMap would pass
 /// ```
+#[doc(alias("determinism"))]
 pub fn check<M: StateMachine>(
     commands: impl IntoIterator<Item = M::Command>,
     seed: u64,
@@ -133,7 +136,7 @@ pub fn check<M: StateMachine>(
     Ok(())
 }
 
-/// Applies a command to both machines, and restarts the second one. Returns what differs.
+/// Applies a command to both machines, and restarts the second machine. Returns what differs.
 fn compare<M: StateMachine>(
     first: &mut M,
     second: &mut M,

@@ -1,9 +1,11 @@
-//! [`Driver`]: a replica with its timer, its store, and the state that follows from its log. This interface can change
-//! between versions.
+//! [`Driver`]: adds timers, snapshots and a state to a Raft replica. **Unstable:** this API can change in any release.
 //!
-//! A runtime is one loop. It passes on everything that has arrived, begins a turn, executes the [outputs](Driver::outputs),
-//! starts the [jobs](Driver::next_job), and waits for the next input or the [deadline](Driver::deadline). All times are in
-//! milliseconds since the start of the process.
+//! Most runtimes use [`Engine`](crate::engine::Engine), which contains a driver. A runtime that uses a driver directly
+//! is one loop: it passes all received messages to the replica, calls [`Driver::begin_turn`], handles the
+//! [outputs](Driver::outputs), starts the [jobs](Driver::next_job), and waits for the next input or the
+//! [deadline](Driver::deadline). All times are milliseconds since the start of the process.
+
+// This module may import only `codec` and `random`. It knows nothing of sessions or of the user's traits.
 
 use alloc::collections::VecDeque;
 
@@ -40,29 +42,31 @@ pub(crate) use apply::command_at;
 use snapshots::Snapshots;
 use store_latency::StoreLatency;
 
-/// A replica with its timer, its store and its state.
+/// A replica with its timer, its storage jobs and its state.
 #[derive(Debug)]
 pub struct Driver<S, P> {
     options: Options,
     replica: Replica<P>,
     applier: Applier<S>,
     random: Random,
-    /// When the replica's timer ends.
+    /// When the election or heartbeat timer expires. `u64::MAX` until the replica sets a new timer.
     timer_ms: u64,
     store_latency: StoreLatency,
-    /// The batch that is stored, until the replica has it back.
+    /// A batch that is durable, and goes back to the replica in the next turn.
     stored: Option<Batch<P>>,
+    /// The snapshot chunks to send, each with its receiver.
     chunks: VecDeque<(NodeId, ChunkToSend)>,
     snapshots: Snapshots,
-    /// The last turn has left work for the next one.
+    /// Whether there is work for another turn right away.
     has_more: bool,
-    /// Most commands that are applied in one turn, so that heartbeats need not wait.
+    /// The maximum number of commands to apply in one turn, so that heartbeats are not delayed. At least 1.
     pub(crate) commands_per_turn: usize,
+    /// The fatal error, if there was any. Never reset.
     stop: Option<Stop>,
 }
 
 impl<S: ReplicatedState, P: Payload> Driver<S, P> {
-    /// Starts a node from what its store holds, with the state at [`Stored::applied`].
+    /// Starts a node from the contents of its store. `state` must be the state at [`Stored::applied`].
     pub fn restart(
         id: NodeId,
         state: S,
@@ -89,37 +93,38 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         })
     }
 
-    /// The consensus part, for its status and for proposals.
+    /// Returns the Raft replica, for its status.
     pub fn replica(&self) -> &Replica<P> {
         &self.replica
     }
 
-    /// See [`replica`](Self::replica).
+    /// Returns the Raft replica, for incoming messages and proposals.
     pub fn replica_mut(&mut self) -> &mut Replica<P> {
         &mut self.replica
     }
 
-    /// The state with all commands applied that this node knows to be committed. It can be old.
+    /// Returns the state at [`applied`](Self::applied). Reading it is a stale read.
     pub fn state(&self) -> &S {
         &self.applier.state
     }
 
-    /// Returns both, for proposals that follow from the state.
+    /// Returns the replica and the state together, for proposals that depend on the state.
     pub(crate) fn parts(&mut self) -> (&mut Replica<P>, &S) {
         (&mut self.replica, &self.applier.state)
     }
 
-    /// Returns whether the state has all commands that the replica has given out: not while it is loaded or stalls.
+    /// Returns whether the state has applied all commands that the replica has delivered. This is `false` while a
+    /// snapshot is loading or apply is halted.
     pub fn is_current(&self) -> bool {
         self.applier.is_current()
     }
 
-    /// Returns the index up to which the state has all commands.
+    /// Returns the last applied index.
     pub fn applied(&self) -> u64 {
         self.applier.applied(&self.replica)
     }
 
-    /// Returns when the store got the batch that it is writing.
+    /// Returns when the store began to write its current batch.
     pub(crate) fn batch_began_ms(&self) -> Option<u64> {
         self.store_latency.began_ms
     }
@@ -127,13 +132,14 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     /// Returns whether the next turn begins with a timeout.
     pub fn is_timer_due(&self, now_ms: u64) -> bool {
         let node = self.replica.node();
-        // A heartbeat has arrived, and the new timer is not among the outputs yet.
+        // A heartbeat has arrived, but its timer reset is not among the outputs yet.
         let is_renewed = node.role().is_follower() && node.actions().set_election_timeout;
         now_ms >= self.timer_ms && !is_renewed
     }
 
-    /// Begins a turn, after all inputs that have arrived: one of them may be the heartbeat for which the timer waits. Returns
-    /// whether the timer has ended.
+    /// Begins a turn. Returns whether the timer has expired.
+    ///
+    /// Pass on all received messages first, because they can include the heartbeat that resets the timer.
     pub fn begin_turn(&mut self, now_ms: u64) -> Result<bool, Stop> {
         self.stop.map_or(Ok(()), Err)?;
         self.has_more = false;
@@ -148,7 +154,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         Ok(has_timed_out)
     }
 
-    /// Ends a turn: applies the committed commands, and gives out what must happen at once.
+    /// Ends a turn: applies the committed commands, and passes each [`Event`] to `emit`.
     pub fn outputs(
         &mut self,
         now_ms: u64,
@@ -164,7 +170,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     fn execute(&mut self, now_ms: u64, emit: &mut impl FnMut(Event<'_, S, P>)) -> Result<(), Stop> {
         self.applier
             .catch_up(&self.replica, self.commands_per_turn, emit);
-        // A node whose state stalls leaves elections to the others.
+        // A node whose apply is halted lets the other nodes win elections.
         let timeout_factor = if self.stall().is_some() { 3 } else { 1 };
         let outputs = match self.stored.take() {
             Some(batch) => {
@@ -225,7 +231,8 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         self.check_stall()
     }
 
-    /// Takes the end of a job. Returns a state that is no longer needed, if there is one: to drop it can take long.
+    /// Reports that a job is complete. If that replaces a state, returns the unused state, because dropping it can be
+    /// slow.
     pub fn finish(&mut self, done: Done<S, P>) -> Option<S> {
         self.has_more = true;
         match done {
@@ -256,7 +263,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         None
     }
 
-    /// Returns the next job. It can be done while the driver goes on.
+    /// Returns the next job. The driver can run more turns while the job is in progress.
     pub fn next_job(&mut self) -> Option<Job<P>> {
         if self.stop.is_some() {
             return None;
@@ -272,7 +279,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         }
         let batch = self.replica.next_batch()?;
         if batch.is_empty() {
-            // Nothing to store, only outputs that wait for their turn.
+            // There is nothing to store, but the batch releases outputs.
             self.stored = Some(batch);
             self.has_more = true;
             return None;
@@ -282,7 +289,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         Some(Job::Store(batch))
     }
 
-    /// When the next turn must begin, if nothing happens before.
+    /// Returns when the next turn is due if no input arrives earlier.
     pub fn deadline(&self, now_ms: u64) -> u64 {
         match self.has_more {
             true => now_ms,
@@ -291,7 +298,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     }
 }
 
-/// Returns how long a node waits in this role.
+/// Returns the heartbeat interval of a leader, or a randomized election timeout for the other roles.
 fn timeout(
     role: Role,
     options: &Options,

@@ -1,8 +1,59 @@
-//! [`Engine`]: a node with a state machine, for runtimes. This interface can change between versions.
+//! [`Engine`]: one node of a replicated state machine, for authors of runtimes.
 //!
-//! A runtime is one loop: it passes on all frames that have arrived, calls [`Engine::outputs`], starts the jobs of
-//! [`Engine::next_job`], and waits for a frame, the end of a job, a request, or [`Engine::deadline`]. All times are in
-//! milliseconds since the start of the process.
+//! **Unstable:** this API can change in any release. To run a state machine on servers or microcontrollers, use
+//! `raftbare-server` or `raftbare-embedded`, which are built on it.
+//!
+//! The engine is sans-io. It adds these things to Raft: reads and writes on any node, retries with deduplication,
+//! linearizable reads, snapshots, membership changes, the cluster time, and rolling upgrades. Your runtime provides the
+//! network, the store and the clock.
+//!
+//! # Order of calls
+//!
+//! Create the engine with [`Engine::restart`], also at the first start. For a new cluster, call [`Engine::bootstrap`] on one
+//! node. Then repeat these steps, which make one *turn*:
+//!
+//! 1. Pass on all inputs, in any order: packets to [`Engine::receive`], completed jobs to [`Engine::finish`], and requests to
+//!    [`Engine::write`], [`Engine::read`] or [`Engine::change_members`].
+//! 2. Run the [maintenance](#maintenance) steps that you use.
+//! 3. Call [`Engine::outputs`]. Send the packets, and deliver the responses. If it returns an error, stop the node.
+//! 4. Call [`Engine::next_job`] until it returns `None`, and start each [`Job`].
+//! 5. Wait for the next input, or until [`Engine::deadline`].
+//!
+//! All times are milliseconds since the start of the process, from a monotonic clock. The network may drop, duplicate, delay
+//! and reorder packets. It must not corrupt them or misreport their sender: the engine authenticates nothing.
+//!
+//! # Durability
+//!
+//! The engine holds back each packet and response until the data on which it depends is durable. It relies on these rules:
+//!
+//! - Report [`Done::Stored`] only after the whole batch is fsynced. [`Batch`](raftbare::replica::Batch) gives the order of
+//!   writes for stores without transactions. If a write fails, report [`Done::Failed`] and do not retry.
+//! - Report [`Done::Saved`] only after the new snapshot is fsynced. Keep the old snapshot until a batch that installs the new
+//!   snapshot is durable.
+//! - Restart a node only with everything that it has reported as stored. A node that has lost its store has forgotten its
+//!   votes: remove it from the cluster, and add it with a node ID that was never used.
+//!
+//! The state machine itself need not be durable. After a restart, the engine loads the snapshot and replays the log.
+//!
+//! # Maintenance
+//!
+//! The engine works without these parts, and a binary that does not call them does not contain them.
+//!
+//! - [`Maintenance::step`] recovers from poison commands, expires idle sessions, and compares the checksums that you
+//!   [record](ConsistencyCheck::record). It is required if your [guard](crate::driver::Options::guard) catches panics.
+//! - [`Diagnostics::step`] explains leader changes. It also needs [each packet](Diagnostics::on_packet), and has its own
+//!   [deadline](Diagnostics::deadline).
+//! - [`GracefulShutdown`](crate::driver::GracefulShutdown) transfers the leadership before the node stops.
+//!
+//! # Example
+//!
+//! This runtime runs three nodes in one thread, with the network and the stores in memory. It is `examples/engine.rs`.
+//!
+//! ```
+#![doc = include_str!("../examples/engine.rs")]
+//! ```
+
+// This module may import `state`, `driver`, `codec` and the state machine traits. It only re-exports `maintenance`.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -34,15 +85,19 @@ mod retry;
 mod turn;
 mod versions;
 
+#[doc(hidden)]
 pub use crate::check::ADVICE;
+#[doc(hidden)]
 pub use crate::codec::outline::{contrast, describe};
 pub use crate::driver::{Done, Fault, Job, Stall, Stop};
+#[doc(hidden)]
 pub use crate::machine::External;
 pub use crate::maintenance::Maintenance;
 pub use crate::maintenance::consistency_check::ConsistencyCheck;
 pub use crate::maintenance::diagnostics::{Cause, Diagnostics, History, LeaderChange, Times};
 pub use crate::maintenance::poison_recovery::PoisonRecovery;
 pub use crate::maintenance::session_expiry::SessionExpiry;
+#[doc(hidden)]
 pub use crate::predecessor::{LastWrite, Predecessor};
 pub use crate::state::membership::{Member, MemberState, Membership};
 pub use crate::state::metadata::{MetadataRows, SessionRow};
@@ -73,44 +128,51 @@ use migrations::Migrations;
 use reports::Reports;
 use requests::Requests;
 
-/// Something that a runtime does at once.
+/// An output of a turn. The runtime can act on it at once: nothing needs to be stored first.
 #[derive(Debug)]
 pub enum Output<'a, P> {
-    /// Send this to a node. It can get lost.
+    /// Send this packet to a node. Delivery may fail.
     Send(NodeId, Packet<'a, P>),
-    /// The end of a request. A read ends with no bytes: the state is as new as the read demands now.
+    /// The response to a request. A write returns the encoded response of the state machine, and a membership change
+    /// returns no bytes. A read also returns no bytes: serve the read from [`Engine::machine`].
+    #[doc(alias("Response"))]
     Answer(RequestId, Result<Vec<u8>, Error>),
 }
 
-/// A node with a state machine.
+/// One node of a replicated state machine, without I/O. The [module documentation](self) has the order of calls.
+///
+/// `M` is the state machine. `P` holds the payload of a log entry, for example `Vec<u8>`.
 #[derive(Debug)]
 pub struct Engine<M, P> {
     pub(crate) driver: Driver<Replicated<M>, P>,
-    /// Most bytes of a command.
+    /// The maximum size of a command, in bytes.
     max_command: usize,
     pub(crate) timeout_ms: u64,
     node_info: Option<NodeInfo>,
+    /// See [`Options::retires_numbers`].
     retires_node_ids: bool,
     requests: Requests,
     leader_state: LeaderState,
     changes: PendingChanges,
     change_executor: ChangeExecutor,
     pub(crate) reports: Reports,
-    /// The last version that this node has proposed as the leader.
+    /// The last version that this node has proposed as the leader, with the term of the proposal.
     proposed: (Term, u32),
-    /// Only for a database.
+    /// The schema migrations. `None` unless the state is in a database.
     migrations: Option<Box<Migrations>>,
     clock: Clock,
     random: Random,
-    /// Frames that leave in the next turn.
+    /// The frames to send at the end of the turn.
     pub(crate) frames: Vec<(NodeId, Vec<u8>)>,
+    /// The responses to emit at the end of the turn.
     responses: Vec<Response>,
 }
 
 impl<M: RawMachine, P: Payload> Engine<M, P> {
     const SOON_MS: u64 = 20;
 
-    /// Starts a node from what its store holds, with the state before the first command.
+    /// Starts a node from the contents of its store, which is empty at the first start. `machine` must be the initial
+    /// state: the engine restores the rest from the snapshot and the log.
     pub fn restart(
         id: NodeId,
         machine: M,
@@ -121,7 +183,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         Self::restart_with(id, Replicated::new(machine), options, stored, now_ms)
     }
 
-    /// Starts a node from what its store holds, with a state that has all commands up to [`Stored::applied`].
+    /// Like [`restart`](Self::restart), with a state that has applied all entries up to [`Stored::applied`].
     pub fn restart_with(
         id: NodeId,
         state: Replicated<M>,
@@ -160,49 +222,58 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.node_info = Some(info);
     }
 
-    /// Limits the commands that one turn applies, for a runtime that must regain control in time. Default: 256.
+    /// Limits the number of commands that one turn applies, which bounds the duration of a turn. Default: 256.
     pub fn set_commands_per_turn(&mut self, max: usize) {
         self.driver.commands_per_turn = max.max(1);
     }
 
-    /// Founds a cluster of these voters. Returns whether it did: not if there is one.
+    /// Bootstraps a cluster with these voters. Returns `false` if this node already has a log, a snapshot or a
+    /// configuration.
+    ///
+    /// Call this on one of the voters, and only for a cluster that has never run. An empty store does not prove that:
+    /// the node may have lost its data, and with it its votes.
+    #[doc(alias("initial_cluster"))]
     pub fn bootstrap(&mut self, voters: &[NodeId]) -> bool {
         self.driver.replica_mut().create_cluster(voters)
     }
 
-    /// The consensus part, for its status and for changes of the membership.
+    /// Returns the Raft replica, for its status.
     pub fn replica(&self) -> &Replica<P> {
         self.driver.replica()
     }
 
-    /// See [`replica`](Self::replica).
+    /// Returns the Raft replica, for operations such as a leadership transfer.
     pub fn replica_mut(&mut self) -> &mut Replica<P> {
         self.driver.replica_mut()
     }
 
-    /// The state with all commands applied that this node knows to be committed. It can be old.
+    /// Returns the state machine at the [last applied index](Self::applied). Without [`read`](Self::read), this is a
+    /// stale read.
+    #[doc(alias("read_stale"))]
     pub fn machine(&self) -> &M {
         self.replicated().machine()
     }
 
-    /// The state, with what a snapshot contains besides.
+    /// Returns the state machine together with its metadata.
     pub fn replicated(&self) -> &Replicated<M> {
         self.driver.state()
     }
 
-    /// Index up to which the state has all commands.
+    /// Returns the last applied index.
     pub fn applied(&self) -> u64 {
         self.driver.applied()
     }
 
-    /// Returns the cluster time, as far as this node knows it.
+    /// Returns this node's estimate of the cluster time.
     pub fn time_ms(&self, now_ms: u64) -> u64 {
         self.clock
             .cluster_time(now_ms)
             .max(self.replicated().time_ms())
     }
 
-    /// Begins to apply a command, whichever node leads. [`Output::Answer`] follows.
+    /// Submits an encoded command. The engine forwards the command to the leader and retries, and the cluster applies
+    /// it at most once. The response is an [`Output::Answer`].
+    #[doc(alias("propose"))]
     pub fn write(&mut self, command: Vec<u8>, now_ms: u64) -> Result<RequestId, Error> {
         self.check_command(&command)?;
         let version = self.version_for(&command);
@@ -210,7 +281,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             .write(command, version, now_ms, &mut self.random)
     }
 
-    /// Begins to apply a command of a client elsewhere, which sends it again until it has the answer.
+    /// Like [`write`](Self::write), for a remote client that has its own session, and retries until it has the
+    /// response.
     pub fn write_for_client(
         &mut self,
         write: ClientWrite,
@@ -221,7 +293,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.requests.write_for_client(write, version, now_ms)
     }
 
-    /// Keeps a command out of the log that no node could apply.
+    /// Validates a command, so that the log gets no command that nodes cannot apply.
     fn check_command(&self, command: &[u8]) -> Result<(), Error> {
         self.check_version()?;
         if command.len() > self.max_command {
@@ -231,47 +303,52 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         checked.map_err(|_| Error::Unreadable)
     }
 
-    /// Begins a linearizable read. [`Output::Answer`] follows when [`machine`](Self::machine) is fresh.
+    /// Begins a linearizable read. When its [`Output::Answer`] is `Ok`, [`machine`](Self::machine) reflects every write
+    /// that completed before this call.
+    #[doc(alias("read_index", "linearizable_read"))]
     pub fn read(&mut self, now_ms: u64) -> Result<RequestId, Error> {
         self.check_version()?;
         self.requests.read(now_ms)
     }
 
-    /// Begins to change the members, whichever node leads. [`Output::Answer`] follows when the change is complete, or if no
-    /// leader answers for [`Options::timeout_ms`].
+    /// Submits a membership change, on any node. An [`Output::Answer`] follows when the change is complete or refused,
+    /// or when no leader has responded for [`Options::timeout_ms`].
     pub fn change_members(&mut self, change: Change, now_ms: u64) -> Result<RequestId, Error> {
         let id = self.requests.next_id()?;
         self.changes.begin(id, change, now_ms, self.timeout_ms);
         Ok(id)
     }
 
-    /// Proposes the row of a node for the roster, once. Returns whether it is in the log: not if another node leads.
+    /// Proposes to add or update a member in the [`Membership`], without retries. Returns whether the entry is in the
+    /// log, which requires that this node is the leader.
     pub fn propose_member(&mut self, member: Member, now_ms: u64) -> bool {
         let time_ms = self.time_ms(now_ms);
         members::propose_member(self.replica_mut(), member, time_ms)
     }
 
-    /// See [`Driver::is_timer_due`].
+    /// Returns whether the next turn begins with a timeout.
     pub fn is_timer_due(&self, now_ms: u64) -> bool {
         self.driver.is_timer_due(now_ms)
     }
 
-    /// Ends the oldest request for this change, because its sender is gone. Steps that the leader has begun go on.
+    /// Cancels the oldest request for this change, because its client is gone. The leader completes the steps that it
+    /// has begun.
     pub fn cancel_change(&mut self, change: &Change) {
         self.changes.cancel_change(change);
     }
 
-    /// Returns how the log names a write that has no answer yet: by session and number.
+    /// Returns the session ID and the sequence number of a pending write, which identify the write in the log.
     pub fn session_and_seq(&self, id: RequestId) -> Option<(u64, u64)> {
         self.requests.session_and_seq(id)
     }
 
-    /// See [`Driver::finish`].
+    /// Reports that a job is complete. If that replaces a state, returns the unused state, because dropping it can be
+    /// slow.
     pub fn finish(&mut self, done: Done<Replicated<M>, P>) -> Option<Replicated<M>> {
         self.driver.finish(done)
     }
 
-    /// See [`Driver::next_job`].
+    /// Returns the next storage job. After each turn, call this until it returns `None`.
     pub fn next_job(&mut self) -> Option<Job<P>> {
         self.driver.next_job()
     }
@@ -291,7 +368,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.driver.is_rebuilding()
     }
 
-    /// When [`outputs`](Self::outputs) must be called, if nothing happens before.
+    /// Returns when to call [`outputs`](Self::outputs) if no input arrives earlier.
     pub fn deadline(&self, now_ms: u64) -> u64 {
         let leader = self.replica().node().leader_id();
         if self.requests.has_unsent_reads(leader) {
@@ -299,7 +376,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
         let wake_ms = self.wakes_at().filter(|_| !self.leader_state.is_waking());
         let wake_ms = wake_ms.map(|at| self.clock.local_time(at));
-        // A leader that cannot take the entry now soon can.
+        // If the timer is overdue, the leader could not append the entry, and retries shortly.
         let soon_ms = now_ms.saturating_add(Self::SOON_MS);
         let wake_ms = wake_ms.map(|at| if at > now_ms { at } else { soon_ms });
         self.driver
@@ -324,20 +401,20 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 }
 
 impl<M: StateMachine, P: Payload> Engine<M, P> {
-    /// Begins to apply a command; see [`write`](Self::write).
+    /// Encodes a command, and submits it with [`write`](Self::write).
     pub fn write_command(&mut self, command: &M::Command, now_ms: u64) -> Result<RequestId, Error> {
         self.write(encode_command::<M>(command)?, now_ms)
     }
 }
 
-/// Returns the bytes of a command, for [`Engine::write`].
+/// Encodes a command for [`Engine::write`].
 pub fn encode_command<M: StateMachine>(command: &M::Command) -> Result<Vec<u8>, Error> {
     let mut bytes = Vec::new();
     format::write(command, &mut bytes).map_err(|_| Error::Unwritable)?;
     Ok(bytes)
 }
 
-/// Returns the command of the state machine in a payload of the log, if there is one.
+/// Returns the user's command in the payload of a log entry, if the entry is a write.
 #[must_use]
 pub fn command_in(payload: &[u8]) -> Option<&[u8]> {
     match Entry::decode(payload) {
@@ -346,22 +423,22 @@ pub fn command_in(payload: &[u8]) -> Option<&[u8]> {
     }
 }
 
-/// Reads a command of a state machine.
+/// Decodes a command.
 pub fn read_command<M: StateMachine>(bytes: &[u8]) -> Result<M::Command, FormatError> {
     format::read(bytes)
 }
 
-/// Reads a query, unless it is nested too deeply.
+/// Decodes a query. Fails if the query is nested too deeply.
 pub fn read_query<M: Queries>(bytes: &[u8]) -> Result<M::Query, FormatError> {
     format::read_nested(bytes, M::MAX_COMMAND_DEPTH)
 }
 
-/// Reads a state that [`RawMachine::save`] has written.
+/// Decodes a state that [`RawMachine::save`] has written.
 pub fn read_state<M: StateMachine>(bytes: &[u8]) -> Result<M, FormatError> {
     format::read(bytes)
 }
 
-/// Reads an answer of a state machine.
+/// Decodes the response to a write.
 pub fn read_answer<M: StateMachine>(bytes: &[u8]) -> Result<M::Answer, FormatError> {
     format::read(bytes)
 }

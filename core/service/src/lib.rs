@@ -1,7 +1,7 @@
 //! Write a state machine once, and run it replicated.
 //!
-//! You implement [`StateMachine`]: a type with the state, and one method that applies a command to it. Every node of a
-//! cluster applies the same commands in the same order, so every node has the same state.
+//! You implement [`StateMachine`]: a type that holds the state, and one method that applies a command to it. Every node
+//! of a cluster applies the same commands in the same order, so every node has the same state.
 //!
 //! ```
 //! use raftbare_service::{Context, StateMachine, check};
@@ -24,18 +24,28 @@
 //! # Ok::<(), raftbare_service::Difference>(())
 //! ```
 //!
-//! This package has no I/O and works without `std`. A runtime connects it to a network, a store and a clock; the
-//! simulator (`raftbare_sim::simulate`) is one.
+//! This crate is sans-io and `no_std`. A runtime connects it to a network, a store and a clock: `raftbare-server`,
+//! `raftbare-embedded` and the simulator (`raftbare_sim::simulate`) are runtimes. To write your own, start at
+//! [`engine`].
 #![no_std]
+#![deny(missing_docs)]
+
+// The layers, from the bottom. A module imports only from earlier rows.
+//
+// codec, random               serialization, and a seeded generator
+// predecessor, machine, raw   the traits that users implement
+// driver                      timers, storage jobs, snapshots and apply, around a Raft replica
+// state                       log entries, sessions (deduplication) and the membership
+// engine                      requests on any node, membership changes, versions
+// maintenance                 optional background work
+// check, witness, compat      the determinism check, the witness, and deprecated names
 
 extern crate alloc;
 
 mod check;
 mod codec;
 mod compat;
-#[doc(hidden)]
 pub mod driver;
-#[doc(hidden)]
 pub mod engine;
 mod machine;
 mod maintenance;

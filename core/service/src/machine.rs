@@ -10,45 +10,49 @@ use serde::{Serialize, de::DeserializeOwned};
 use crate::codec::format::{self, FormatError};
 use crate::predecessor::Predecessor;
 
-/// The circumstances of a command. They are the same on every node.
+/// The context in which a command is applied. It is the same on every node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Context {
-    /// Index of the command in the log.
+    /// The index of the command in the log.
     pub index: u64,
     /// The cluster time in milliseconds.
     ///
-    /// It never goes back, and stands still while all nodes are down. It is a duration, not a date: use it for leases and
-    /// timeouts.
+    /// The cluster time is monotonic, and stops while all nodes are down. It is a duration, not a date: use it for
+    /// leases and timeouts.
     pub time_ms: u64,
-    /// The [version](StateMachine::VERSION) on which the cluster had agreed when the command entered the log.
+    /// The [version](StateMachine::VERSION) that the cluster had finalized when the command entered the log.
     pub version: u32,
 }
 
 /// A replicated state, and the commands that change it.
 ///
-/// The state starts as `Default`. It must depend on nothing but the commands and their [`Context`]: not on the clock,
-/// random numbers, files, or the order of a `HashMap` (use a `BTreeMap`). [`check`](crate::check()) finds such mistakes.
+/// The state starts as `Default`. It must be deterministic, that is, depend only on the commands and their [`Context`]:
+/// not on the clock, random numbers, files, or the order of a `HashMap` (use a `BTreeMap`). [`check`](crate::check())
+/// finds such mistakes.
 ///
-/// Commands, answers and the state are stored and sent in the format of `postcard`. In commands and answers, you can add
-/// variants at the end of an `enum`. Do not remove, reorder or insert fields or variants there: nodes would misread their
-/// logs. With each change of the types or of `apply`, raise [`VERSION`](Self::VERSION).
+/// Commands, responses and the state are stored and sent in the `postcard` format. In commands and responses, you can
+/// add variants at the end of an `enum`. Do not remove, reorder or insert fields or variants there: nodes would misread
+/// their logs. Raise [`VERSION`](Self::VERSION) whenever you change these types or `apply`.
+#[doc(alias("FSM"))]
 pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
-    /// Changes the state.
+    /// A request to change the state.
+    #[doc(alias("Request"))]
     type Command: Serialize + DeserializeOwned;
-    /// The result that the sender of a command gets.
+    /// The response that the sender of a command gets.
+    #[doc(alias("Response", "Output"))]
     type Answer: Serialize + DeserializeOwned;
 
     /// The name of this service. Default: no name.
     ///
-    /// Servers refuse the clients, nodes, folders and backups of a service with another name, even if their bytes happen
-    /// to fit. You can give a running service a name, one node after the other. Never change the name afterwards.
+    /// Servers refuse the clients, peers, data directories and backups of a service with another name, even if their
+    /// bytes happen to decode. You can name a running service in a rolling restart. Never change the name afterwards.
     const SERVICE_NAME: &'static str = "";
 
     /// The version of this state machine. Default: 0.
     ///
-    /// When all members run it, the cluster agrees on it with an entry in the log. [`Context::version`] changes at that
-    /// entry, so every node applies a command in the same way, whenever it does.
+    /// Once all members run this version, the cluster finalizes it with a log entry. [`Context::version`] changes at
+    /// that entry, so every node applies a command in the same way, no matter when.
     ///
     /// ```
     /// use raftbare_service::{Context, StateMachine, decode};
@@ -81,11 +85,12 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
 
     /// The oldest version that `apply` and `upgrade` still support. Default: 0.
     ///
-    /// Raise it when you delete old branches. A node refuses data that needs them. Nodes take a snapshot as soon as a
-    /// version is agreed, and need no older one after that. Backups keep the version of their time.
+    /// Raise this when you delete the code for old versions. A node refuses data that needs the deleted code. Nodes
+    /// take a snapshot as soon as a version is finalized, and need no older version after that. A backup keeps the
+    /// version at which it was taken.
     const OLDEST_VERSION: u32 = 0;
 
-    /// The deepest nesting of a command. Each collection, struct, enum and `Some` is a level.
+    /// The maximum nesting depth of a command. Each collection, struct, enum and `Some` is a level.
     ///
     /// A deeper command is refused before it enters the log, because it could overflow the stack of every node. Lower
     /// the limit for a recursive command on a microcontroller.
@@ -100,51 +105,56 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     /// Applies a committed command.
     ///
     /// This runs on every node, and again after a restart. A server runs it twice, because it keeps two copies of the
-    /// state. So it must not have effects outside of the state: send the mail or switch on the pump because of the state,
-    /// not because this was called.
+    /// state. So it must not have side effects: send the mail or switch on the pump because of the state, not because
+    /// this method was called.
     fn apply(&mut self, command: Self::Command, context: &Context) -> Self::Answer;
 
-    /// Returns the [version](Self::VERSION) that has introduced a command. Default: 0.
+    /// Returns the [version](Self::VERSION) that introduced a command. Default: 0.
     ///
-    /// The command is refused until the cluster has agreed on that version.
+    /// The command is refused until the cluster has finalized that version.
     fn needs_version(command: &Self::Command) -> u32 {
         let _ = command;
         0
     }
 
-    /// Reads a state that an older [version](Self::VERSION) has stored. Default: reads it as it is.
+    /// Decodes a state that an older [version](Self::VERSION) has stored. Default: decodes it as the current type.
     ///
-    /// Use [`decode`](crate::decode) with the old type. Each node calls this at another point of the log. So give new
-    /// fields their `Default` values, and leave them alone in `apply` until their version is agreed.
+    /// Use [`decode`](crate::decode) with the old type. Each node calls this at a different log index. So give new
+    /// fields their `Default` values, and do not change them in `apply` until their version is finalized.
     #[must_use]
+    #[doc(alias("migrate"))]
     fn upgrade(version: u32, state: &[u8]) -> Option<Self> {
         let _ = version;
         format::decode(state)
     }
 
     /// Returns the cluster time at which [`wake`](Self::wake) must run next, or `None` if it need not run.
+    #[doc(alias("timer", "deadline"))]
     fn wakes_at(&self) -> Option<u64> {
         None
     }
 
-    /// Changes the state at the time that [`wakes_at`](Self::wakes_at) has returned, without a command.
+    /// Runs a timer: changes the state without a command, at the time that [`wakes_at`](Self::wakes_at) has returned.
     ///
-    /// It runs before any command of that time or later, and must change what `wakes_at` returns.
+    /// This method runs before any command of that time or later, and must change what `wakes_at` returns.
+    #[doc(alias("tick", "on_timer"))]
     fn wake(&mut self, context: &Context) {
         let _ = context;
     }
 }
 
-/// A [`StateMachine`] that answers queries, so that clients need not fetch all of the state.
+/// A [`StateMachine`] that answers read-only queries, so that clients need not fetch the whole state.
 ///
 /// Queries do not enter the log. You can add variants at the end of both types without a new version.
 pub trait Queries: StateMachine {
-    /// Asks for a part of the state.
+    /// A request for a part of the state.
     type Query: Serialize + DeserializeOwned;
-    /// The result that the sender of a query gets.
+    /// The response to a query.
+    #[doc(alias("QueryResponse"))]
     type Found: Serialize + DeserializeOwned;
 
     /// Answers a query.
+    #[doc(alias("query"))]
     fn find(&self, query: Self::Query) -> Self::Found;
 
     #[doc(hidden)]
@@ -153,14 +163,14 @@ pub trait Queries: StateMachine {
     }
 }
 
-/// The functions of a state that is in a database. This interface can change between versions.
+/// The hooks of a state that lives in a database. Unstable.
 #[derive(Debug)]
 pub struct External<M> {
-    /// Takes the place of [`StateMachine::apply`], because a command can fail there.
+    /// Replaces [`StateMachine::apply`], because a command can fail in a database.
     pub apply: ApplyBytes<M>,
-    /// Runs at the entry with which the cluster agrees on a version. The flag forbids a `DROP TABLE` that cascades.
+    /// Runs at the entry that finalizes a version. The flag forbids a `DROP TABLE` that cascades.
     pub agree: fn(&mut M, u32, bool),
-    /// Returns the part of the runtime that looks after the database.
+    /// Returns the runtime's backend for the database.
     pub keeper: fn() -> Box<dyn Any>,
 }
 

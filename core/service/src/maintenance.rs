@@ -1,4 +1,14 @@
-//! [`Maintenance`]: the steps that a server runs between the turns of its engine. The simulator runs the same ones.
+//! Optional background work that a runtime runs between the turns of its engine. Firmware that does not call it does
+//! not contain it.
+//!
+//! | Module | Job |
+//! |---|---|
+//! | `poison_recovery` | takes the cluster past a command that panics |
+//! | `session_expiry` | bounds the memory of idle sessions |
+//! | `consistency_check` | detects divergence between members |
+//! | `diagnostics` | explains leader changes and health problems; not a part of [`Maintenance`] |
+//!
+//! May import `engine`, `state`, `driver` and `codec`. The engine re-exports these types, but never calls them.
 
 use raftbare::replica::Payload;
 
@@ -15,7 +25,7 @@ use consistency_check::ConsistencyCheck;
 use poison_recovery::PoisonRecovery;
 use session_expiry::SessionExpiry;
 
-/// Recovery from poison commands, session expiry, and the consistency check.
+/// Recovery from poison commands, session expiry, and the consistency check, in one call.
 #[derive(Debug)]
 pub struct Maintenance {
     #[deprecated = "use `poison_recovery()`"]
@@ -31,7 +41,7 @@ pub struct Maintenance {
 
 #[expect(deprecated, reason = "the fields are deprecated only for other crates")]
 impl Maintenance {
-    /// Uses the default limits for sessions.
+    /// Creates the maintenance steps with the default session limits.
     #[must_use]
     pub fn new(healing: PoisonRecovery) -> Self {
         Self {
@@ -63,7 +73,8 @@ impl Maintenance {
         &mut self.comparing
     }
 
-    /// Call this before each turn. Returns a state that is no longer needed.
+    /// Runs the maintenance steps. Call this before each turn. If a rebuild begins, returns the poisoned state, because
+    /// dropping it can be slow.
     pub fn step<M: RawMachine + Default, P: Payload>(
         &mut self,
         engine: &mut Engine<M, P>,

@@ -1,32 +1,37 @@
-//! [`Predecessor`]: an earlier program whose cluster a service takes over. This interface can change between versions.
+//! [`Predecessor`]: the formats of an older application whose cluster a service takes over. Unstable.
 
 use alloc::vec::Vec;
 
 use crate::codec::format::FormatError;
 
-/// The formats of an earlier program, which wrote the log without an engine.
+/// The formats of an older application, which wrote the log without an engine.
 ///
-/// Its nodes can be in one cluster with engines, which add no entries of their own until one of them
-/// [lists](crate::engine::Engine::propose_member) a member. From that entry on, the predecessor's entries have no effect.
+/// Nodes of the predecessor can share a cluster with engines. The engines append no entries of their own until an
+/// engine [proposes a member](crate::engine::Engine::propose_member). From that entry on, the predecessor's entries are
+/// ignored.
 #[derive(Debug)]
 pub struct Predecessor<M> {
-    /// Returns whether an entry has its format.
+    /// Returns whether an entry has the predecessor's format.
     pub owns: fn(&[u8]) -> bool,
     /// Applies the entry at this index.
     pub apply: fn(&mut M, u64, &[u8]) -> Result<(), FormatError>,
-    /// Appends a snapshot. It must not begin with the bytes `0, 1` or `0, 2`.
+    /// Appends a snapshot, which must not begin with the bytes `0, 1` or `0, 2`.
     pub save: fn(&M, &mut Vec<u8>) -> Result<(), FormatError>,
+    /// Replaces the state with a snapshot that `save` has written.
     pub load: fn(&mut M, &[u8]) -> Result<(), FormatError>,
     /// Converts the state, and returns the sessions, which the engine continues.
     pub hand_over: fn(&mut M) -> Vec<LastWrite>,
-    /// The limit for sessions, which stays.
+    /// The predecessor's session limit, which stays in force after the takeover.
     pub max_sessions: usize,
 }
 
 /// The last write of a session.
 #[derive(Debug)]
 pub struct LastWrite {
+    /// The session ID.
     pub session: u64,
+    /// The sequence number of the write.
     pub number: u64,
+    /// The encoded response.
     pub answer: Vec<u8>,
 }

@@ -1,6 +1,6 @@
-//! [`Random`]: numbers that follow from a seed.
+//! [`Random`]: a seeded pseudorandom number generator.
 
-/// The generator `SplitMix64`.
+/// The `SplitMix64` generator.
 #[derive(Debug, Clone)]
 pub(crate) struct Random(u64);
 

@@ -1,4 +1,4 @@
-//! [`RawMachine`]: a state machine in bytes.
+//! [`RawMachine`]: a state machine that works on bytes.
 
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
@@ -7,14 +7,14 @@ use crate::codec::format::{self, FormatError};
 use crate::machine::{Context, StateMachine};
 use crate::predecessor::Predecessor;
 
-/// A [`StateMachine`] whose commands, answers and state are bytes.
+/// A [`StateMachine`] whose commands, responses and state are bytes.
 ///
-/// Implement it for another format or another language. Every `StateMachine` is a `RawMachine`.
+/// Implement this trait for another serialization format or another language. Every `StateMachine` is a `RawMachine`.
 pub trait RawMachine: 'static {
-    /// Applies a committed command, and appends the answer to `answer`.
+    /// Applies a committed command, and appends the response to `answer`.
     ///
-    /// A node that cannot read a command applies nothing more. The others would apply it, so going on without it would
-    /// leave this node with another state.
+    /// If the command cannot be decoded, the node applies nothing more: the other nodes would apply the command, so
+    /// skipping it would make this node diverge.
     fn apply_raw(
         &mut self,
         command: &[u8],
@@ -22,18 +22,20 @@ pub trait RawMachine: 'static {
         answer: &mut Vec<u8>,
     ) -> Result<(), FormatError>;
 
-    /// Returns an error if [`apply_raw`](Self::apply_raw) could not read this command. Default: accepts all commands.
+    /// Returns an error if [`apply_raw`](Self::apply_raw) could not decode this command. Default: accepts all commands.
     ///
-    /// The node that gets a command calls this, and so does the leader. A refused command never enters the log.
+    /// The node that receives a command calls this, and so does the leader. A refused command never enters the log.
     fn check_raw(&self, command: &[u8]) -> Result<(), FormatError> {
         let _ = command;
         Ok(())
     }
 
     /// Appends the state to `bytes`.
+    #[doc(alias("snapshot"))]
     fn save(&self, bytes: &mut Vec<u8>) -> Result<(), FormatError>;
 
-    /// Replaces the state by one that [`save`](Self::save) has written.
+    /// Replaces the state with bytes that [`save`](Self::save) has written.
+    #[doc(alias("restore"))]
     fn load(&mut self, bytes: &[u8]) -> Result<(), FormatError>;
 
     /// Returns the versions from [`StateMachine::OLDEST_VERSION`] to [`StateMachine::VERSION`].
@@ -47,7 +49,7 @@ pub trait RawMachine: 'static {
         0
     }
 
-    /// Replaces the state by one that an older version has written. See [`StateMachine::upgrade`].
+    /// Replaces the state with bytes that an older version has written. See [`StateMachine::upgrade`].
     fn upgrade_raw(&mut self, version: u32, bytes: &[u8]) -> Result<(), FormatError> {
         let _ = version;
         self.load(bytes)

@@ -5,7 +5,8 @@
 //! | `entry` | the payloads of log entries |
 //! | `sessions` | deduplication, so that a retried write is applied once |
 //! | `membership` | the address, store ID and state of each node |
-//! | `replicated` | the user's state machine together with the above, and the snapshot format |
+//! | `metadata` | the sessions, the membership, the cluster time and the finalized version; applies entries |
+//! | `replicated` | the user's state machine together with its metadata, and the snapshot format |
 //! | `stored_membership` | the membership of a node that has not applied its log |
 //! | `clock` | a node's estimate of the cluster time between two entries |
 //!

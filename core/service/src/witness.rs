@@ -1,15 +1,17 @@
-//! A witness for servers, without I/O: its [`Record`], the [`Frame`]s on its lines, and its [`Engine`]. This interface can
-//! change between versions; the bytes do not.
+//! A sans-io witness for servers: its stored [`Record`], the [`Frame`]s on its links, and its [`Engine`]. This API is
+//! unstable; the stored and sent bytes are stable.
 //!
-//! A witness has one line to each server, a serial one or TCP, and only ever answers. A runtime is one loop:
+//! A witness has one link to each server, serial or TCP, and only sends responses. A runtime is one loop:
 //!
-//! 1. Push the bytes of each line into a [`Reader`] of its own.
-//! 2. Give each frame to [`Engine::receive`].
-//! 3. If the [`Step`] has a record, write it to two places, one after the other.
-//! 4. Then send the reply, on the line of the frame.
+//! 1. Push the bytes of each link into its own [`Reader`].
+//! 2. Pass each frame to [`Engine::receive`].
+//! 3. If the [`Step`] has a record, write two copies, one after the other.
+//! 4. Then send the reply, on the link on which the frame arrived.
 //!
-//! With one place, or two in turn, a record that cannot be read after a restart would make the witness vote twice. For the
-//! same reason, complete the second copy at each start, before the first answer.
+//! With a single copy, or two copies written alternately, a record that is unreadable after a restart could make the
+//! witness vote twice. For the same reason, repair the second copy at each start, before the first response.
+//!
+//! Imports only `codec` from this crate.
 
 mod engine;
 mod frame;

@@ -1,4 +1,4 @@
-//! [`Nested`]: reads a value with a limit on its depth, because each level of a recursive type takes room on the stack.
+//! [`Nested`]: a deserializer with a depth limit, so that a recursive type cannot overflow the stack.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -22,7 +22,7 @@ impl<T> Nested<T> {
     }
 }
 
-/// Methods that pass their arguments on, and wrap their visitor.
+/// Defines methods that forward their arguments and wrap their visitor.
 macro_rules! wrap_visitor {
     ($($method:ident($($name:ident: $type:ty),*))*) => {$(
         fn $method<V: Visitor<'de>>(self, $($name: $type,)* visitor: V) -> Result<V::Value, Self::Error> {
@@ -31,7 +31,7 @@ macro_rules! wrap_visitor {
     )*};
 }
 
-/// Methods for values that contain no others.
+/// Defines the methods for scalar values.
 macro_rules! pass_value {
     ($($method:ident($($name:ident: $type:ty)?))*) => {$(
         fn $method<E: Error>(self $(, $name: $type)?) -> Result<Self::Value, E> {
@@ -40,7 +40,7 @@ macro_rules! pass_value {
     )*};
 }
 
-/// Methods for values that contain others.
+/// Defines the methods for compound values.
 macro_rules! enter_value {
     ($($method:ident($access:ident))*) => {$(
         fn $method<A: $access<'de>>(self, content: A) -> Result<Self::Value, A::Error> {

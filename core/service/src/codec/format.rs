@@ -1,4 +1,4 @@
-//! Values as bytes: postcard, without trailing bytes.
+//! Encodes and decodes values with postcard. Trailing bytes are an error.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -8,8 +8,9 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use super::depth::Nested;
 
-/// A command, an answer or a state that cannot be read from its bytes, or not be written as bytes.
+/// A command, a response or a state cannot be decoded or encoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[doc(alias("DecodeError", "EncodeError"))]
 pub struct FormatError;
 
 impl fmt::Display for FormatError {
@@ -20,8 +21,10 @@ impl fmt::Display for FormatError {
 
 impl core::error::Error for FormatError {}
 
-/// Reads the state of an older version, in [`upgrade`](crate::StateMachine::upgrade). `None`: the bytes are of another type.
+/// Decodes the state of an older version, for [`upgrade`](crate::StateMachine::upgrade). Returns `None` if the bytes do
+/// not match the type.
 #[must_use]
+#[doc(alias("deserialize"))]
 pub fn decode<T: DeserializeOwned>(state: &[u8]) -> Option<T> {
     read(state).ok()
 }
@@ -33,12 +36,12 @@ pub(crate) fn write(value: &impl Serialize, bytes: &mut Vec<u8>) -> Result<(), F
     Ok(())
 }
 
-/// Writes bytes with one copy. The result is the same as if serde wrote them one by one.
+/// Serializes bytes with a single copy. The output is the same as if serde wrote each byte separately.
 pub(crate) fn at_once<S: Serializer>(bytes: &[u8], to: S) -> Result<S::Ok, S::Error> {
     to.serialize_bytes(bytes)
 }
 
-/// Reads a value from all of `bytes`.
+/// Decodes a value that fills all of `bytes`.
 pub(crate) fn read<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, FormatError> {
     match postcard::take_from_bytes(bytes) {
         Ok((value, [])) => Ok(value),
@@ -46,7 +49,7 @@ pub(crate) fn read<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, FormatE
     }
 }
 
-/// Reads a value from all of `bytes`, unless it is nested more than `depth` levels deep.
+/// Like [`read`], but fails if the value is nested more than `depth` levels deep.
 pub(crate) fn read_nested<'a, T: Deserialize<'a>>(
     bytes: &'a [u8],
     depth: usize,
@@ -73,7 +76,7 @@ mod tests {
         List(Vec<Tree>),
         Map(BTreeMap<String, Tree>),
         Tuple(i128, Box<Tree>),
-        // An address has another form in formats for people.
+        // An address serializes differently in human-readable formats.
         Struct { at: Ipv4Addr, next: Box<Tree> },
     }
 

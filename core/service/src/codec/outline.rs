@@ -1,4 +1,4 @@
-//! Describes values for people, through serde: a state machine need not implement `Debug`.
+//! Formats and diffs values for error messages. This uses serde, because a state machine need not implement `Debug`.
 
 use alloc::format;
 use alloc::string::String;
@@ -7,24 +7,24 @@ use core::fmt::{Debug, Error};
 
 use serde::ser::{self, Serialize, Serializer};
 
-/// Most characters of a value in a message.
+/// The maximum number of characters of a value in a message.
 const MAX_TEXT: usize = 200;
 
-/// Returns a value much as `Debug` would write it, shortened if it is long.
+/// Formats a value much as `Debug` would, truncated if it is long.
 pub fn describe(value: &impl Serialize) -> String {
     value
         .serialize(Outliner)
         .map_or_else(|_| "?".into(), |it| it.text())
 }
 
-/// Says where two values first differ. `name` stands for the whole.
+/// Describes where two values first differ. `name` is the root of the path in the description.
 pub fn contrast<T: Serialize>(name: &str, one: &T, other: &T) -> Option<String> {
     one.serialize(Outliner)
         .ok()?
         .contrast(&other.serialize(Outliner).ok()?, name)
 }
 
-/// A value: its name or text, and its parts, each with the step that leads to it, such as `.field` or `[7]`.
+/// A value as a tree: its name or text, and its parts, each with a path step such as `.field` or `[7]`.
 #[derive(Default, PartialEq)]
 struct Outline {
     head: String,
@@ -35,7 +35,6 @@ struct Outline {
 #[derive(PartialEq)]
 enum Step {
     Element(usize),
-    /// In a tuple.
     TupleField(usize),
     Field(&'static str),
     Key(String),
@@ -137,7 +136,7 @@ struct Outliner;
 
 type Name = &'static str;
 
-/// Methods whose outline follows from their arguments.
+/// Defines the methods whose outline follows from their arguments.
 macro_rules! begin {
     ($($method:ident($($argument:tt: $type:ty),*) => $outline:expr;)*) => {$(
         fn $method(self, $($argument: $type),*) -> Result<Outline, Error> {
@@ -205,7 +204,7 @@ impl Serializer for Outliner {
     }
 }
 
-/// Traits that take the parts of a value one by one.
+/// Implements the traits that serialize a compound value part by part.
 macro_rules! collect {
     ($($trait:ident::$method:ident($($name:ident)?) => $field:expr;)*) => {$(
         impl ser::$trait for Outline {

@@ -1,4 +1,4 @@
-//! [`Applier`]: the replicated state of this node, and its place in the log.
+//! [`Applier`]: applies committed commands to the state, and catches up from the log after it has fallen behind.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -10,43 +10,45 @@ use super::fault::{Fault, Stall};
 use super::options::Guard;
 use super::{Event, ReplicatedState};
 
-/// The state of this node.
+/// The state, and how far it has applied the log.
 #[derive(Debug)]
 pub(super) struct Applier<S> {
     pub(super) state: S,
     loading: Loading,
-    /// The replica has given out entries that the state lacks. They are taken from the log later.
+    /// Whether the replica has delivered entries that the state has not applied. [`Self::catch_up`] reads those entries
+    /// from the log.
     is_behind: bool,
-    /// While the state is behind, the index up to which it has all entries. That of a database can be ahead of the log.
+    /// The last applied index. Exact only while `is_behind`. For a database, it can be beyond the end of the log.
     last_applied: u64,
     is_paused: bool,
-    /// The state is behind only because of a pause.
+    /// Whether a pause is the only reason for `is_behind`.
     is_only_paused: bool,
-    /// The proposals among the entries that it lacks.
+    /// The tickets of this node's proposals that are committed but not applied, in log order.
     tickets: VecDeque<Ticket>,
-    /// The highest index of an [`Event::Applied`]. A state that is rebuilt does not report commands again.
+    /// The highest index of an [`Event::Applied`]. Never decreases, so a rebuild does not report commands twice.
     last_reported: u64,
+    /// Where and why apply is halted.
     pub(super) stall: Option<Stall>,
-    /// The commands that are known to fail. They are not tried again.
+    /// The commands that are known to fail. Apply halts before such a command instead of retrying it.
     pub(super) known_failures: Vec<Stall>,
     guard: Option<Guard>,
-    /// Whether a state that a command has spoiled is rebuilt.
+    /// Whether a poisoned state is rebuilt. Otherwise apply only halts.
     pub(super) can_rebuild: bool,
 }
 
-/// A snapshot that takes the place of the state.
+/// The progress of replacing the state with a snapshot.
 #[derive(Debug, PartialEq, Eq)]
 enum Loading {
     None,
     /// A command has failed halfway, so the state must be rebuilt.
     Poisoned,
-    /// No job has begun yet.
+    /// The snapshot must be loaded, and no job has started yet.
     Wanted(Snapshot),
     Begun(Snapshot),
 }
 
 impl<S: ReplicatedState> Applier<S> {
-    /// Takes a state that has all commands up to this index.
+    /// Wraps a state that has applied all entries up to this index.
     pub(super) fn new(state: S, last_applied: u64, guard: Option<Guard>) -> Self {
         Self {
             state,
@@ -64,7 +66,7 @@ impl<S: ReplicatedState> Applier<S> {
         }
     }
 
-    /// Returns whether all commands that have come are applied.
+    /// Returns whether all delivered commands are applied.
     pub(super) fn is_current(&self) -> bool {
         !self.is_behind
     }
@@ -108,7 +110,7 @@ impl<S: ReplicatedState> Applier<S> {
             && self.last_applied <= replica.applied().get()
     }
 
-    /// Returns the index up to which all entries are applied.
+    /// Returns the last applied index.
     pub(super) fn applied<P: Payload>(&self, replica: &Replica<P>) -> u64 {
         match self.is_behind {
             true => self.last_applied,
@@ -116,16 +118,16 @@ impl<S: ReplicatedState> Applier<S> {
         }
     }
 
-    /// Takes note that a snapshot must take the place of the state. A replica counts it as applied at once.
+    /// Schedules a snapshot to replace the state. The replica already counts the snapshot as applied.
     pub(super) fn schedule_load(&mut self, snapshot: Snapshot) {
         self.fall_behind();
-        // A database can have it already.
+        // A database can already be past the snapshot.
         if self.last_applied < snapshot.position().index.get() {
             self.loading = Loading::Wanted(snapshot);
         }
     }
 
-    /// Returns the snapshot to read, once.
+    /// Returns the snapshot to load, only once.
     pub(super) fn begin_load(&mut self) -> Option<Snapshot> {
         let Loading::Wanted(snapshot) = &self.loading else {
             return None;
@@ -135,12 +137,12 @@ impl<S: ReplicatedState> Applier<S> {
         Some(snapshot)
     }
 
-    /// Returns whether this snapshot is still the one to load.
+    /// Returns whether this snapshot is being loaded, and no newer snapshot has superseded it.
     pub(super) fn awaits(&self, snapshot: &Snapshot) -> bool {
         matches!(&self.loading, Loading::Begun(wanted) if wanted == snapshot)
     }
 
-    /// Call this when the value was replaced by one with all entries up to this index, or could not be.
+    /// Records that the state was replaced with the state at `index`, or why that has failed.
     pub(super) fn end_load(&mut self, index: u64, result: Result<(), Fault>) {
         self.loading = Loading::None;
         self.stall = result.err().map(|fault| Stall { index, fault });
@@ -149,7 +151,7 @@ impl<S: ReplicatedState> Applier<S> {
         }
     }
 
-    /// Applies a command, unless the state is behind.
+    /// Applies a command that the replica has delivered, unless the state is behind.
     pub(super) fn on_committed<P: Payload>(
         &mut self,
         position: LogPosition,
@@ -163,14 +165,14 @@ impl<S: ReplicatedState> Applier<S> {
         }
     }
 
-    /// Applies up to `max` of the entries that the state lacks.
+    /// Applies up to `max` of the entries that the state has missed.
     pub(super) fn catch_up<P: Payload>(
         &mut self,
         replica: &Replica<P>,
         max: usize,
         emit: &mut impl FnMut(Event<'_, S, P>),
     ) {
-        // If the log begins later, the order to load its snapshot is on its way.
+        // If the log starts after the state, the replica is about to request a snapshot load.
         let has_entries = self.last_applied >= replica.node().log().snapshot_position().index.get();
         for _ in 0..max {
             if !(has_entries && self.can_catch_up(replica)) {
@@ -186,7 +188,7 @@ impl<S: ReplicatedState> Applier<S> {
         self.drop_tickets(emit);
     }
 
-    /// Ends the proposals that a snapshot has covered.
+    /// Reports an unknown outcome for the proposals that a snapshot has covered.
     fn drop_tickets<P>(&mut self, emit: &mut impl FnMut(Event<'_, S, P>)) {
         while let Some(&ticket) = self.tickets.front()
             && ticket.position().index.get() <= self.last_applied
@@ -224,7 +226,7 @@ impl<S: ReplicatedState> Applier<S> {
         }
     }
 
-    /// Applies a command. `None`: the state stalls, or is spoiled.
+    /// Applies a command under the guard. Returns `None` if apply halts or the state is poisoned.
     fn try_apply(&mut self, index: u64, command: &[u8]) -> Option<S::Outcome> {
         let failure = self.known_failures.iter().find(|it| it.index == index);
         if failure.is_some() && !self.state.skips(index) {

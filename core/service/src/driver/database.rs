@@ -1,4 +1,4 @@
-//! A state that is stored on its own: it can be ahead of the log, and needs pauses.
+//! Support for a state in a database, which can be ahead of the log, and sometimes pauses apply.
 
 use raftbare::replica::Payload;
 
@@ -6,7 +6,8 @@ use super::fault::{Fault, Stall};
 use super::{Driver, ReplicatedState};
 
 impl<S: ReplicatedState, P: Payload> Driver<S, P> {
-    /// Continues with a state that has all entries up to this index, or stalls there with a fault. Returns the old state.
+    /// Continues with a state that has applied all entries up to `index`. A `fault` halts apply there. Returns the old
+    /// state.
     pub(crate) fn continue_at(&mut self, index: u64, state: S, fault: Option<Fault>) -> S {
         let old = self.adopt(index, state);
         self.applier.fall_behind();

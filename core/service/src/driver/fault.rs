@@ -1,4 +1,4 @@
-//! [`Fault`]: the reasons why a state cannot follow the log.
+//! [`Stall`] and [`Fault`]: where and why apply is halted. Reports carry both, so they are a wire format.
 
 use core::fmt;
 
@@ -6,21 +6,24 @@ use serde::{Deserialize, Serialize};
 
 use crate::codec::format::FormatError;
 
-/// The reason why an entry was not applied, or a snapshot not loaded.
+/// Why an entry was not applied, or a snapshot was not loaded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Fault {
-    /// The bytes do not match the types of this program.
+    /// The bytes do not match the types of this binary.
     Unreadable,
+    /// The state machine has panicked.
     Panicked,
     /// This node has applied the command at this index, which the cluster has skipped.
     NotSkipped(u64),
-    /// The data is of this version, which is above that of the program.
+    /// The data has this version, which is newer than the binary.
     Newer(u32),
-    /// The data is of this version, which the program no longer supports.
+    /// The data has this version, which the binary no longer supports.
     Retired(u32),
-    /// [`upgrade`](crate::StateMachine::upgrade) has not read an older state.
+    /// [`upgrade`](crate::StateMachine::upgrade) could not decode an older state.
     NoUpgrade {
+        /// The version of the stored state.
         stored: u32,
+        /// The version of this binary.
         program: u32,
     },
 }
@@ -42,9 +45,12 @@ impl From<FormatError> for Fault {
     }
 }
 
-/// The entry before which a state waits. Its node still votes and stores the log.
+/// Where and why apply is halted. The node still votes and stores the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[doc(alias("Halt"))]
 pub struct Stall {
+    /// The index of the entry or snapshot that was not applied.
     pub index: u64,
+    /// The reason.
     pub fault: Fault,
 }

@@ -1,4 +1,4 @@
-//! A state that cannot follow the log: when its node stops, and the ways to go on.
+//! Halted apply: whether the node must stop, and the ways to resume.
 
 use core::mem;
 
@@ -9,12 +9,13 @@ use super::fault::{Fault, Stall};
 use super::{Driver, ReplicatedState, Stop};
 
 impl<S: ReplicatedState, P: Payload> Driver<S, P> {
-    /// Returns the entry before which the state waits.
+    /// Returns where and why apply is halted.
     pub fn stall(&self) -> Option<Stall> {
         self.applier.stall
     }
 
-    /// Returns whether the state lacks commands that it had before. Nobody should see it then.
+    /// Returns whether the state is being rebuilt, and lacks commands that it had before. Do not serve reads from it
+    /// then.
     pub fn is_rebuilding(&self) -> bool {
         self.applier.is_rebuilding()
     }
@@ -24,7 +25,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         self.applier.has_applied(index)
     }
 
-    /// Returns an error if waiting cannot help.
+    /// Returns a fatal error if apply is halted and waiting cannot help.
     pub(super) fn check_stall(&self) -> Result<(), Stop> {
         let Some(Stall { index, fault }) = self.applier.stall else {
             return Ok(());
@@ -46,7 +47,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         }
     }
 
-    /// Lets the state stall before this command, as if it had panicked.
+    /// Makes apply halt before this command, as if the command had panicked.
     pub(crate) fn halt_before(&mut self, index: u64) {
         let (fault, start) = (
             Fault::Panicked,
@@ -58,19 +59,19 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         self.applier.known_failures.push(Stall { index, fault });
     }
 
-    /// Promises that [`rebuild`](Self::rebuild) is called in each turn.
+    /// Enables rebuilds. The caller must then call [`rebuild`](Self::rebuild) in each turn.
     pub(crate) fn allow_rebuilds(&mut self) {
         self.applier.can_rebuild = true;
     }
 
-    /// Ends the stall. The caller must remove its cause from the state.
+    /// Resumes apply. The caller must remove the cause of the halt from the returned state.
     pub(crate) fn resume(&mut self) -> &mut S {
         self.has_more = true;
         self.applier.stall = None;
         &mut self.applier.state
     }
 
-    /// Continues with a state that has all entries up to this index. Returns the old one.
+    /// Continues with a state that has applied all entries up to `index`. Returns the old state.
     pub(crate) fn adopt(&mut self, index: u64, state: S) -> S {
         self.applier.end_load(index, Ok(()));
         mem::replace(self.resume(), state)
@@ -83,7 +84,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         self.snapshots.is_settled(stored) && start == self.replica.node().log().snapshot_position()
     }
 
-    /// Begins to rebuild a spoiled state from the snapshot and the log. Returns the spoiled one.
+    /// Begins to rebuild a poisoned state from the snapshot and the log. Returns the poisoned state.
     pub(crate) fn rebuild(&mut self, blank: impl FnOnce(&S) -> S) -> Option<S> {
         if !(self.applier.is_poisoned() && self.is_settled()) {
             return None;

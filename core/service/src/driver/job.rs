@@ -1,4 +1,4 @@
-//! [`Job`]: work for a store, and its [end](Done).
+//! [`Job`]: storage I/O that the runtime performs, and [`Done`], its completion.
 
 use alloc::vec::Vec;
 
@@ -7,35 +7,42 @@ use raftbare::replica::{Batch, ChunkToSend, NewSnapshot, Snapshot};
 
 use super::fault::Fault;
 
-/// Something that can take time.
+/// Storage I/O for the runtime. A job can run in the background.
 #[derive(Debug)]
 #[expect(
     clippy::large_enum_variant,
     reason = "nearly every job is a batch, and a box for each would cost more than the copy"
 )]
 pub enum Job<P> {
-    /// Store the batch durably, and end with [`Done::Stored`].
+    /// Write the batch and fsync it, then report [`Done::Stored`], or [`Done::Failed`] on an error. Only one batch is
+    /// in progress at a time.
     Store(Batch<P>),
-    /// Read this part of the stored snapshot, and send it to the node. Nothing follows.
+    /// Read this chunk of the stored snapshot, and send it to the node. There is no completion to report.
     SendChunk(NodeId, ChunkToSend),
-    /// Store the second copy of the state as a new snapshot, and end with [`Done::Saved`].
+    /// Like [`Save`](Self::Save), but serialize the runtime's [second copy](super::Options::has_copy) of the state, at
+    /// the position of the snapshot.
     SaveCopy(NewSnapshot),
-    /// Store these bytes as a new snapshot, and end with [`Done::Saved`].
+    /// Pass these bytes to [`NewSnapshot::write`], write them and fsync them, then report [`Done::Saved`], or
+    /// [`Done::NotSaved`] on an error. Keep the old snapshot until a [batch](Batch::snapshot) installs the new
+    /// snapshot.
     Save(NewSnapshot, Vec<u8>),
-    /// Read the stored snapshot, and end with [`Done::Loaded`] or [`Done::Decoded`].
+    /// Read the stored snapshot, then report [`Done::Loaded`] or [`Done::Decoded`].
     Load(Snapshot),
 }
 
-/// The end of a job.
+/// The completion of a [`Job`].
 #[derive(Debug)]
 pub enum Done<S, P> {
+    /// The batch is durable.
     Stored(Batch<P>),
-    /// The batch was not stored, or perhaps not.
+    /// The write has failed, or its outcome is unknown. The node stops.
     Failed(Batch<P>),
+    /// The bytes of the new snapshot are durable.
     Saved(NewSnapshot),
+    /// The new snapshot was not stored. The node continues with its old snapshot.
     NotSaved(NewSnapshot),
-    /// The bytes of the snapshot. The driver decodes the state, and does nothing else meanwhile.
+    /// The bytes of the snapshot. The driver decodes them in the same call, which blocks the node.
     Loaded(Snapshot, Vec<u8>),
-    /// The state in the snapshot, which another thread has decoded.
+    /// The state in the snapshot, decoded by the runtime, for example on another thread.
     Decoded(Snapshot, Result<S, Fault>),
 }

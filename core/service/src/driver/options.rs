@@ -4,33 +4,37 @@ use raftbare::replica::ReplicaOptions;
 
 use crate::random::Random;
 
-/// Runs the command with this index, and catches or records a panic.
+/// Wraps the apply of the command at a log index, to catch or record a panic.
 pub type Guard = fn(u64, &mut dyn FnMut());
 
 /// The settings of a driver.
 #[derive(Debug, Clone)]
 pub struct Options {
-    /// Each process needs another seed, drawn by chance.
+    /// The seed for timeouts and session IDs. Each process needs a fresh random seed.
     pub seed: u64,
+    /// The settings of the Raft replica.
     pub replica: ReplicaOptions,
+    /// The heartbeat interval.
     pub heartbeat_ms: u64,
     /// The shortest election timeout.
     pub election_ms: u64,
-    /// How much longer the longest one is. `None`: twice as long as the shortest.
+    /// The range of the random time that is added to the election timeout. `None`: the same as `election_ms`.
     pub election_more_ms: Option<u64>,
-    /// Whether the runtime keeps a second copy of the state, for [`Job::SaveCopy`](super::Job::SaveCopy). If not, the driver
-    /// encodes the state itself, and does nothing else meanwhile.
+    /// Whether the runtime keeps a second copy of the state, for [`Job::SaveCopy`](super::Job::SaveCopy). Otherwise the
+    /// driver serializes the state itself, which blocks the node.
     pub has_copy: bool,
-    /// A snapshot is due after this number of bytes of commands. `None`: the larger the state, the later.
+    /// A snapshot is due after this many bytes of commands. `None`: the threshold grows with the state.
     pub snapshot_bytes: Option<u64>,
-    /// Whether a node that cannot read a command goes on voting and storing. If not, or if it is alone, it stops.
+    /// Whether a node that cannot decode a command continues to vote and to store the log. Otherwise the node stops, as
+    /// does the only member of a cluster. An engine sets this itself.
     pub keeps_vote: bool,
-    /// A runtime whose guard catches panics must also run [`PoisonRecovery`](crate::engine::PoisonRecovery).
+    /// Wraps each apply. A runtime whose guard catches panics must also run
+    /// [`PoisonRecovery`](crate::engine::PoisonRecovery).
     pub guard: Option<Guard>,
 }
 
 impl Options {
-    /// The defaults for a process with this seed.
+    /// Returns the defaults for a process with this seed.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self {
@@ -46,7 +50,7 @@ impl Options {
         }
     }
 
-    /// Returns how long a follower waits for a leader.
+    /// Returns a randomized election timeout.
     pub(super) fn random_timeout(&self, random: &mut Random) -> u64 {
         let more_ms = self.election_more_ms.unwrap_or(self.election_ms);
         self.election_ms.saturating_add(random.below(more_ms))

@@ -1,22 +1,22 @@
-//! [`GracefulShutdown`]: a node that shuts down hands over its leadership first.
+//! [`GracefulShutdown`]: a leader transfers its leadership before it shuts down.
 
 use alloc::vec::Vec;
 
 use raftbare::NodeId;
 use raftbare::replica::{Payload, Replica};
 
-/// A shutdown that has begun.
+/// A shutdown in progress.
 #[derive(Debug)]
 pub struct GracefulShutdown {
-    /// The nodes that were asked to take over.
+    /// The transfer targets that were already tried.
     tried: Vec<NodeId>,
-    /// Until then, the node waits for the next leader, so that this one can have its vote.
+    /// Until this time, the node waits for a new leader, because the election can need its vote.
     end_ms: u64,
     election_ms: u64,
 }
 
 impl GracefulShutdown {
-    /// Begins a shutdown. An election takes less time than `election_ms` if a majority is up.
+    /// Begins a shutdown. `election_ms` is an upper bound on an election while a majority is up.
     #[must_use]
     pub fn new(now_ms: u64, election_ms: u64) -> Self {
         Self {
@@ -26,7 +26,8 @@ impl GracefulShutdown {
         }
     }
 
-    /// Hands over if this node leads. Returns whether the others need this node no longer.
+    /// Transfers the leadership if this node has it. Call this before each turn, until it returns `true`: then the
+    /// cluster no longer needs this node.
     pub fn hand_over<P: Payload>(&mut self, replica: &mut Replica<P>, now_ms: u64) -> bool {
         let node = replica.node();
         if !node.role().is_leader() {
@@ -35,7 +36,7 @@ impl GracefulShutdown {
         if node.transfer_target().is_some() {
             return false;
         }
-        // The node with the longest log can take over at once. One that does not answer costs some heartbeats.
+        // The node with the longest log can take over at once. An unresponsive target costs a few heartbeats.
         let others = replica.servers().filter(|id| !self.tried.contains(id));
         let Some(next) = others.max_by_key(|id| node.match_index(*id)) else {
             return true;

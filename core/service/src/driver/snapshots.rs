@@ -1,4 +1,4 @@
-//! [`Snapshots`]: snapshots of the own state, when one is due and how it is made.
+//! [`Snapshots`]: decides when this node takes a snapshot for log compaction, and starts the job.
 
 use alloc::vec::Vec;
 
@@ -7,31 +7,32 @@ use raftbare::replica::{Batch, Payload, Snapshot};
 use super::{Driver, Job, Options, ReplicatedState, Stop};
 use crate::random::Random;
 
-/// The snapshots of a driver.
+/// The snapshot schedule.
 #[derive(Debug)]
 pub(super) struct Snapshots {
-    /// A snapshot is being made or stored.
+    /// Whether a snapshot job is in progress.
     pub(super) is_busy: bool,
-    /// The newest snapshot that a batch has brought into use, or is about to.
+    /// The newest snapshot that a batch has installed, or is about to install.
     stored: Option<Snapshot>,
-    /// Number of bytes of the commands that were applied since the last snapshot.
+    /// The size of the commands that were applied since the last snapshot. `u64::MAX` forces a snapshot.
     unsaved_bytes: u64,
-    /// How many more bytes than usual the next snapshot waits for, in parts of 256.
+    /// The jitter that is added to the next threshold, in 256ths of the threshold. Below [`Self::MAX_DELAY`].
     delay: u64,
 }
 
 impl Snapshots {
-    /// The commands since the last snapshot stay in memory. A new one is due when they have this part of its bytes, and
-    /// at most a quarter more.
+    /// The commands since the last snapshot stay in memory. A snapshot is due when they reach the size of the last
+    /// snapshot divided by this number, plus up to a quarter of jitter.
     const SIZE_DIVISOR: u64 = 6;
 
-    /// But at least and at most at these bytes.
+    /// The lower and upper bound of that threshold.
     const UNSAVED_BYTES: (u64, u64) = (16 << 20, 256 << 20);
 
-    /// Number of bytes that a command takes in addition, in memory and in the log.
+    /// The bytes that a command takes besides its payload, in memory and in the log.
     const ENTRY_OVERHEAD: u64 = 64;
 
-    /// Snapshots keep the disk busy for a while. If the nodes make theirs at different times, a majority stays fast.
+    /// A snapshot keeps the disk busy for a while. If the nodes take their snapshots at different times, a majority
+    /// stays fast.
     const MAX_DELAY: u64 = 64;
 
     pub(super) fn new(options: &Options, random: &mut Random) -> Self {
@@ -47,31 +48,32 @@ impl Snapshots {
         }
     }
 
-    /// Takes note that the store gets this batch.
+    /// Records a batch that goes to the store.
     pub(super) fn record_batch<P>(&mut self, batch: &Batch<P>) {
         if let Some(snapshot) = batch.snapshot() {
             self.stored = Some(snapshot.clone());
         }
     }
 
-    /// Returns whether no other snapshot is about to take the place of this one.
+    /// Returns whether no other snapshot is about to replace `current`.
     pub(super) fn is_settled(&self, current: Option<&Snapshot>) -> bool {
         !self.is_busy && (self.stored.is_none() || self.stored.as_ref() == current)
     }
 
-    /// Takes note that this command was applied.
+    /// Counts an applied command towards the threshold.
     pub(super) fn record_command(&mut self, command: &[u8]) {
         let len = u64::try_from(command.len()).unwrap_or(u64::MAX);
         let len = len.saturating_add(Self::ENTRY_OVERHEAD);
         self.unsaved_bytes = self.unsaved_bytes.saturating_add(len);
     }
 
-    /// Returns whether the commands since the last snapshot, which has this length, have enough bytes for a new one.
+    /// Returns whether the threshold is reached. `last` is the size of the last snapshot.
     fn is_due(&self, last: u64, is_ahead: bool, options: &Options) -> bool {
         let (min, max) = Self::UNSAVED_BYTES;
         let bytes = match options.snapshot_bytes {
             Some(bytes) => bytes,
-            // Until the version is agreed, the old program can be put back, as long as it can read the snapshot.
+            // Until the version is finalized, a rollback is possible, but only while the old binary can read the
+            // snapshot.
             None if is_ahead => max,
             None => (last / Self::SIZE_DIVISOR).clamp(min, max),
         };
@@ -81,7 +83,8 @@ impl Snapshots {
 }
 
 impl<S: ReplicatedState, P: Payload> Driver<S, P> {
-    /// Makes a snapshot soon, even if none is due. Returns whether it will: not if the last one has all commands.
+    /// Requests a snapshot even if none is due. Returns `false` if the last snapshot already covers all applied
+    /// entries.
     pub fn save_soon(&mut self) -> bool {
         let last = self.replica.node().log().snapshot_position().index;
         let is_new = self.replica.applied() > last;
@@ -91,7 +94,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         is_new
     }
 
-    /// Begins a snapshot if it is due.
+    /// Begins a snapshot if one is due.
     pub(super) fn next_snapshot_job(&mut self) -> Option<Job<P>> {
         let last = self.replica.snapshot().map_or(0, Snapshot::len);
         let is_ahead = self.state().is_ahead();

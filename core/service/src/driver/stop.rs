@@ -1,21 +1,27 @@
-//! [`Stop`]: the end of a node.
+//! [`Stop`]: the fatal errors of a node.
 
 use core::fmt;
 
-/// Why a node has stopped. It must not go on: restart it from what is stored.
+/// A fatal error. The node must not continue: restart it from its store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
+#[doc(alias("Fatal"))]
 pub enum Stop {
-    /// The state machine could not read the committed command at this index.
+    /// The state machine could not decode the committed command at this index.
     UnreadableCommand(u64),
-    /// The state machine could not read or write a snapshot of its state.
+    /// The state machine could not decode or encode a snapshot.
     UnreadableSnapshot,
     /// A batch was not stored.
     StoreFailed,
-    /// The data is of this version, which is below `OLDEST_VERSION`.
+    /// The data has this version, which is below `OLDEST_VERSION`.
     Retired(u32),
-    /// `upgrade` has not read the state of an older version.
-    NoUpgrade { stored: u32, program: u32 },
+    /// `upgrade` could not decode the state of an older version.
+    NoUpgrade {
+        /// The version of the stored state.
+        stored: u32,
+        /// The version of this binary.
+        program: u32,
+    },
 }
 
 impl fmt::Display for Stop {
@@ -23,21 +29,21 @@ impl fmt::Display for Stop {
         match self {
             Self::UnreadableCommand(index) => write!(
                 f,
-                "this program cannot read the committed command {index}: it needs the version that has written it, or \
-                 a newer one. Or the data is that of another service"
+                "this binary cannot read the committed command {index}: it needs the version that wrote it, or \
+                 a newer one. Or the data belongs to another service"
             ),
             Self::UnreadableSnapshot => f.write_str(
-                "this program cannot read or write a snapshot of its state. If the type of the state has changed, raise \
-                 `VERSION` and implement `upgrade`. Or the data is that of a newer program, or of another service",
+                "this binary cannot read or write a snapshot of its state. If the type of the state has changed, raise \
+                 `VERSION` and implement `upgrade`. Or the data belongs to a newer binary, or to another service",
             ),
             Self::Retired(version) => write!(
                 f,
-                "the data is of version {version}, which is below `OLDEST_VERSION`: first upgrade all nodes with a program \
+                "the data is of version {version}, which is below `OLDEST_VERSION`: first upgrade all nodes to a binary \
                  that still supports version {version}"
             ),
             Self::NoUpgrade { stored, program } => write!(
                 f,
-                "this program of version {program} cannot read the state of version {stored}: let `upgrade` read it"
+                "this binary of version {program} cannot read the state of version {stored}: let `upgrade` read it"
             ),
             Self::StoreFailed => {
                 f.write_str("the store has failed: restart this node when its disk works again")

@@ -1,16 +1,18 @@
-//! [`StoreLatency`]: how long the store takes, so that nodes do not give up an election while votes are being stored.
+//! [`StoreLatency`]: extends election timeouts on slow disks, so that a node does not give up an election while votes
+//! are being stored.
 
-/// The time of the last batches.
+/// The recent write latency of the store.
 #[derive(Debug, Default)]
 pub(super) struct StoreLatency {
     now_ms: u64,
-    /// When the present batch began.
+    /// When the current batch began. `None` while the store is idle.
     pub(super) began_ms: Option<u64>,
+    /// The highest latency of a batch, which decays with each timeout.
     store_ms: u64,
 }
 
 impl StoreLatency {
-    /// A stall of the disk must not keep a node from electing a new leader for long.
+    /// Caps the latency, so that a hung disk does not delay an election for long.
     const MAX_MS: u64 = 3_000;
 
     pub(super) fn set_time(&mut self, now_ms: u64) {
@@ -21,7 +23,7 @@ impl StoreLatency {
         self.began_ms = Some(self.now_ms);
     }
 
-    /// Takes note of the end of the present batch, if there is one.
+    /// Records the end of the current batch, if there is any.
     pub(super) fn end(&mut self) {
         self.store_ms = self.store_ms();
         self.began_ms = None;
@@ -32,8 +34,8 @@ impl StoreLatency {
         self.now_ms.saturating_sub(begun).max(self.store_ms)
     }
 
-    /// Returns how long a node should wait for others in addition to its usual timeout: a vote can wait for a batch, and is
-    /// then stored itself. Each call forgets a little of what was slow.
+    /// Returns the time to add to an election timeout: twice the latency, because a vote can wait for a batch and is
+    /// then stored itself. Each call decays the latency a little.
     pub(super) fn extra_timeout_ms(&mut self) -> u64 {
         let extra_timeout_ms = self.store_ms().min(Self::MAX_MS).saturating_mul(2);
         self.store_ms = self.store_ms.saturating_sub(self.store_ms.div_ceil(64));

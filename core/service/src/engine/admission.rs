@@ -1,7 +1,8 @@
-//! [`Proposal`]: lets a leader try a command on a copy of the state, before the command enters the log.
+//! [`Admission`]: lets the leader reject a command before it enters the log, for example after a dry run on a copy of
+//! the state.
 //!
-//! If the command is ever committed, exactly the entries of this log precede it, so the trial has the same result. Only the
-//! leader decides, so its limits need not be those of other nodes.
+//! If the command is ever committed, exactly the entries of this log precede it, so a dry run has the same result as
+//! the real apply. Only the leader decides, so nodes can have different limits.
 
 use alloc::vec::Vec;
 
@@ -14,16 +15,18 @@ use crate::driver::command_at;
 use crate::state::entry::Entry;
 use crate::state::replicated::Replicated;
 
-/// The reason why a command has failed its trial.
+/// Why admission control has rejected a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Rejection {
-    /// It would make the state too large.
+    /// The command would make the state too large.
     Full,
+    /// The command has panicked in a dry run.
     Panics,
 }
 
-/// Decides which commands enter the log.
+/// Admission control: decides on the leader which commands enter the log.
 pub trait Admission<M, P> {
+    /// Admits or rejects a command.
     fn judge(&mut self, proposal: &Proposal<'_, M, P>) -> Result<(), Rejection>;
 }
 
@@ -37,14 +40,17 @@ impl<M, P> Admission<M, P> for () {
 /// A command that is about to enter the log.
 #[derive(Debug)]
 pub struct Proposal<'a, M, P> {
+    /// The leader's state, which has not applied the [pending](Self::pending) entries.
     pub state: &'a Replicated<M>,
+    /// The leader's replica.
     pub replica: &'a Replica<P>,
+    /// The encoded command.
     pub command: &'a [u8],
     entry: Entry<'a>,
 }
 
 impl<M, P: Payload> Proposal<'_, M, P> {
-    /// Returns the entries between the state and the command, each with its index.
+    /// Returns the entries that are applied after the state and before the command, each with its index.
     pub fn pending(&self) -> impl Iterator<Item = (u64, &[u8])> {
         let indexes = (self.replica.applied().get()..self.index()).skip(1);
         indexes.filter_map(|index| Some((index, command_at(self.replica, index)?.1.as_ref())))
@@ -56,13 +62,13 @@ impl<M, P: Payload> Proposal<'_, M, P> {
         last.index.get().saturating_add(1)
     }
 
-    /// Returns the entry with the command.
+    /// Returns the payload of the log entry that would hold the command.
     pub fn entry(&self) -> Vec<u8> {
         self.entry.encode().unwrap_or_default()
     }
 }
 
-/// A write that was refused.
+/// A write that admission control has rejected.
 pub(super) struct Rejected {
     pub(super) session: u64,
     pub(super) seq: u64,
@@ -78,7 +84,7 @@ impl From<Rejection> for Error {
     }
 }
 
-/// Tries a request, if it is a write. Precondition: the state is current.
+/// Runs admission control if the request is a write. The state must be current.
 pub(super) fn check<M, P>(
     admission: &mut impl Admission<M, P>,
     (replica, state): (&Replica<P>, &Replicated<M>),

@@ -1,4 +1,4 @@
-//! For runtimes whose state is in a database, and so has an index of its own.
+//! Support for runtimes whose state is in a database, which stores its own applied index.
 
 use raftbare::replica::Payload;
 
@@ -8,10 +8,11 @@ use crate::raw::RawMachine;
 use crate::state::replicated::Replicated;
 
 impl<M: RawMachine, P: Payload> Engine<M, P> {
-    /// Continues with a state that has all entries up to this index, which can be ahead of the log. Returns the old state.
+    /// Continues with a state that has applied all entries up to `index`, which can be beyond the end of the log.
+    /// Returns the old state.
     pub fn continue_at(&mut self, index: u64, state: Replicated<M>) -> Replicated<M> {
-        let (agreed, own) = (state.version(), *state.machine().versions_raw().end());
-        let fault = (agreed > own).then_some(Fault::Newer(agreed));
+        let (finalized, own) = (state.version(), *state.machine().versions_raw().end());
+        let fault = (finalized > own).then_some(Fault::Newer(finalized));
         self.driver.continue_at(index, state, fault)
     }
 
@@ -20,9 +21,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.driver.is_poisoned()
     }
 
-    /// Returns whether the other members had the time to report, and no state has reached this index.
+    /// Returns whether the other members have had time to report, and no member has applied this index.
     pub fn lacks_donor(&self, index: u64) -> bool {
-        // A new member asks nobody until it has accepted a snapshot with the membership.
+        // A new member polls nobody until it has installed a snapshot with the configuration.
         let node = self.replica().node();
         let knows_members = node
             .leader_id()
@@ -30,7 +31,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         knows_members && self.reports.has_waited() && self.reports.past(index).next().is_none()
     }
 
-    /// Stops applying commands for a moment, or goes on. All other work continues.
+    /// Pauses or resumes apply. All other work continues.
     pub fn set_paused(&mut self, is_paused: bool) {
         self.driver.set_paused(is_paused);
     }

@@ -1,11 +1,11 @@
-//! The ends of requests.
+//! Request IDs, and the errors with which requests fail.
 
 use alloc::vec::Vec;
 use core::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// The name of a request, unique in the life of the process.
+/// Identifies a request. Unique within the life of the process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct RequestId(pub(super) u64);
 
@@ -13,29 +13,30 @@ pub struct RequestId(pub(super) u64);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Error {
-    /// The command has more bytes than this. It was not applied, and never will be.
+    /// The command is longer than this many bytes. It was not applied, and never will be.
     TooLong(usize),
-    /// The command cannot be written as bytes.
+    /// The command cannot be serialized.
     Unwritable,
-    /// Too many requests are waiting. This one was not begun: try again later.
+    /// Backpressure: too many requests are pending. The request was not submitted, so you can retry it later.
+    #[doc(alias("backpressure"))]
     Busy,
-    /// No answer has come in time. A command can still be applied later, at most once.
+    /// No response has arrived in time. A command can still be applied later, at most once.
     TimedOut,
-    /// The members cannot change in this way.
+    /// The leader has refused the membership change.
     Refused(Refused),
-    /// The state machine cannot read the command, so it has not entered the log.
+    /// The state machine cannot decode the command, so the command has not entered the log.
     Unreadable,
-    /// The session of a client elsewhere has expired, or is newer than the backup from which the cluster was restored.
+    /// The session of a remote client has expired, or is newer than the backup from which the cluster was restored.
     UnknownSession,
-    /// The command needs this version, on which the cluster has not agreed. It has not entered the log.
+    /// The command needs this version, which the cluster has not finalized. The command has not entered the log.
     NeedsVersion(u32),
-    /// This node has no state, because its program is too old. The request was not begun.
+    /// This node cannot apply the log, because its binary is too old. The request was not submitted.
     Outdated,
     /// The state machine could not apply the command, so the cluster has skipped it.
     Skipped,
-    /// The leader has tried the command, and the state would be too large.
+    /// The leader's admission control has rejected the command, because the state would grow too large.
     Full,
-    /// The leader has tried the command, and has panicked.
+    /// The leader's admission control has rejected the command, because a dry run has panicked.
     Panics,
 }
 
@@ -43,7 +44,7 @@ impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::TooLong(max) => write!(f, "the command is longer than {max} bytes"),
-            Self::Unwritable => f.write_str("the command cannot be written as bytes"),
+            Self::Unwritable => f.write_str("the command cannot be serialized"),
             Self::Busy => f.write_str("too many requests are waiting: try again later"),
             Self::TimedOut => f.write_str(
                 "no answer in time: perhaps no majority of the nodes is up. The command can still be applied later, at \
@@ -58,7 +59,7 @@ impl fmt::Display for Error {
                 f,
                 "the command needs version {version}: send it when all nodes run that version"
             ),
-            Self::Outdated => f.write_str("the program of this node is older than the data of its cluster: upgrade it"),
+            Self::Outdated => f.write_str("this node's binary is older than the data of its cluster: upgrade it"),
             Self::Skipped => f.write_str(
                 "`apply` has failed at this command, so it was skipped: the log of each node has the details",
             ),
@@ -71,17 +72,18 @@ impl fmt::Display for Error {
 
 impl core::error::Error for Error {}
 
-/// The end of a request.
+/// A request ID with the result of the request.
 pub(super) type Response = (RequestId, Result<Vec<u8>, Error>);
 
-/// Why a change of the members is refused for good.
+/// Why a membership change is refused. Unlike a timeout, this is the leader's final response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Refused {
-    /// The number belongs to another node, or to one that was removed.
+    /// The node ID belongs to another node, or to a removed node.
+    #[doc(alias("NodeIdUsed"))]
     NumberUsed,
-    /// The new node has not answered, and was taken out again.
+    /// The new node has not responded, and was removed again.
     Silent,
-    /// Nobody would be left, or there would be too many members.
+    /// The cluster would have no members, or too many.
     Impossible,
 }
 
@@ -89,13 +91,13 @@ impl fmt::Display for Refused {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::NumberUsed => {
-                "the number belongs to another node, or to one that was removed: take a number that was never used"
+                "the node ID belongs to another node, or to one that was removed: use an ID that was never used"
             }
             Self::Silent => {
                 "the new node does not answer: check that it is running, and that the members can reach its address"
             }
             Self::Impossible => {
-                "the cluster would have no members, or more than it can have"
+                "the cluster would have no members, or too many"
             }
         })
     }

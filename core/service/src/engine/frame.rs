@@ -1,4 +1,4 @@
-//! [`Packet`] and [`Frame`]: what nodes send each other.
+//! [`Packet`] and [`Frame`]: the wire format between nodes.
 
 use alloc::vec::Vec;
 
@@ -12,18 +12,21 @@ use super::members::{Change, Progress};
 use super::reports::Report;
 use crate::codec::format::{self, FormatError};
 
-/// The first byte of a frame. No envelope of a replica begins with it.
+/// The first byte of a frame. No envelope of a replica begins with this byte.
 const TAG: u8 = 0x27;
 
-/// A packet for another node: an envelope of the replica, or a frame of this layer.
+/// A packet for another node. [Encode](Self::encode) it, and pass the bytes to the receiver's
+/// [`Engine::receive`](super::Engine::receive).
 #[derive(Debug)]
 pub enum Packet<'a, P> {
+    /// A Raft message.
     Envelope(Envelope<'a, P>),
+    /// An encoded message of the service layer, such as a forwarded write.
     Frame(Vec<u8>),
 }
 
 impl<P: Payload> Packet<'_, P> {
-    /// Writes the packet. Returns its length.
+    /// Encodes the packet. Returns the number of bytes written.
     pub fn encode(&self, output: &mut impl Output) -> Result<usize, NoRoom> {
         match self {
             Self::Envelope(envelope) => envelope.encode(output),
@@ -32,7 +35,7 @@ impl<P: Payload> Packet<'_, P> {
     }
 }
 
-/// Requests to the leader, its answers, and reports.
+/// Requests to the leader, its responses, and reports. The order of variants and fields is a wire format.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Frame<'a> {
     Write {
@@ -42,21 +45,22 @@ pub(super) enum Frame<'a> {
         #[serde(serialize_with = "format::at_once")]
         command: &'a [u8],
     },
-    /// `None`: the session has expired.
+    /// The outcome of a write. `response` is `None` if the session has expired.
     WriteResult {
         session: u64,
         seq: u64,
         response: Option<&'a [u8]>,
     },
+    /// Requests a read index.
     Read {
         read_id: u64,
     },
-    /// The state must have all commands up to this index.
+    /// The reads can be served once the state has applied the log up to `index`.
     ReadIndex {
         read_id: u64,
         index: u64,
     },
-    /// A change of the members. Without a number, nobody waits for the answer.
+    /// Requests the next step of a membership change. Without an `id`, the sender expects no response.
     Change {
         id: Option<RequestId>,
         change: Change,
@@ -65,34 +69,34 @@ pub(super) enum Frame<'a> {
         id: RequestId,
         progress: Progress,
     },
-    /// The leader takes no command with more bytes than this.
+    /// The command is longer than the leader's limit of `max` bytes.
     TooLong {
         session: u64,
         seq: u64,
         max: usize,
     },
-    /// The leader cannot read this command. Versions before 0.1.4 drop this frame.
+    /// The leader cannot decode the command. Releases before 0.1.4 drop this frame.
     Unreadable {
         session: u64,
         seq: u64,
     },
-    /// For any member, which answers with its own report if it is asked. Versions before 0.1.4 drop this frame, too.
+    /// Goes to any member, which returns its own report if `wants_reply` is set. Releases before 0.1.4 drop this frame.
     Report {
         report: Report,
         wants_reply: bool,
     },
-    /// The command has failed its trial. Versions before 0.1.4 drop this frame, too.
+    /// Admission control has rejected the command. Releases before 0.1.4 drop this frame.
     Rejected {
         session: u64,
         seq: u64,
         rejection: Rejection,
     },
-    /// Follows a report: no process of the sender has ever applied the command at which its state has panicked. Versions
+    /// Follows a report: no process of the sender has ever applied the command that has panicked at `index`. Releases
     /// before 0.1.5 drop this frame.
     NeverApplied {
         index: u64,
     },
-    /// Precedes a report: four bytes for each step in the schema of a database. Versions before 0.1.5 drop this frame, too.
+    /// Precedes a report: four bytes for each migration step of a database. Releases before 0.1.5 drop this frame.
     StepHashes(&'a [u8]),
 }
 
@@ -103,7 +107,7 @@ impl<'a> Frame<'a> {
         Ok(bytes)
     }
 
-    /// Reads a frame. `None`: the bytes are for the replica.
+    /// Decodes a frame. Returns `None` if the bytes are for the replica.
     pub(super) fn decode(bytes: &'a [u8]) -> Option<Result<Self, FormatError>> {
         let rest = bytes.strip_prefix(&[TAG])?;
         Some(format::read(rest))

@@ -1,4 +1,4 @@
-//! [`LeaderState`]: what other nodes wait for, while this one leads.
+//! [`LeaderState`]: the leader's side of reads and writes. Proposes them, and remembers where their responses go.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -10,23 +10,26 @@ use super::requests::LeaderRequest;
 use super::retry::SMALL_COMMAND_BYTES;
 use crate::state::entry::Entry;
 
-/// The requests that this node has taken into its log.
+/// The requests that this node has accepted as the leader.
 #[derive(Debug)]
 pub(super) struct LeaderState {
-    /// Which node gets the answer to a write of this session and number.
+    /// The forwarded writes as (origin, session, sequence number), oldest first.
     writes: VecDeque<(NodeId, u64, u64)>,
-    /// Most of them. Others ask again.
+    /// The limit for `writes`. The origin of an evicted write retries.
     max_writes: usize,
-    /// The long commands that are in the log and not applied yet, each with its term, session and number.
+    /// The large writes that are in the log and not applied yet, each with its term, session and sequence number. Their
+    /// retries are not proposed again.
     large_writes: Vec<(Ticket, (Term, u64, u64))>,
+    /// The reads for which the replica is confirming the leadership.
     reads: Vec<(ReadTicket, ReadOrigin)>,
-    /// The entry that brings the time to the state machine.
+    /// The [`Entry::Wake`] in flight.
     wake: Option<Ticket>,
 }
 
-/// The node that has asked for a read index, if not this one, and the number of its question.
+/// The sender of a read index request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct ReadOrigin {
+    /// The sending node, or `None` for this node.
     pub(super) from: Option<NodeId>,
     pub(super) read_id: u64,
 }
@@ -42,8 +45,8 @@ impl LeaderState {
         }
     }
 
-    /// Takes a request of this node, or of another one. Returns whether it is taken: not if another node leads, or if too
-    /// many requests are waiting.
+    /// Accepts a request of this node or of `from`. Returns `false` if this node is not the leader, or too many
+    /// requests are pending.
     pub(super) fn accept<P: Payload>(
         &mut self,
         replica: &mut Replica<P>,
@@ -90,7 +93,7 @@ impl LeaderState {
         }
     }
 
-    /// Proposes a write, unless it is being replicated. Returns whether it is in the log.
+    /// Proposes a write, unless it is already being replicated. Returns whether the write is in the log.
     fn propose_once<P: Payload>(
         &mut self,
         replica: &mut Replica<P>,
@@ -112,14 +115,14 @@ impl LeaderState {
         self.wake.is_some()
     }
 
-    /// Brings the time to the state machine, unless that is under way.
+    /// Proposes an entry that advances the cluster time, unless such an entry is in flight.
     pub(super) fn wake<P: Payload>(&mut self, replica: &mut Replica<P>, time_ms: u64) {
         if self.wake.is_none() {
             self.wake = Entry::Wake { time_ms }.propose(replica);
         }
     }
 
-    /// Returns the node that waits for the answer to this write.
+    /// Returns the node that has forwarded this write, and forgets the write.
     pub(super) fn take_write_origin(&mut self, session: u64, seq: u64) -> Option<NodeId> {
         let position = self
             .writes
@@ -128,13 +131,13 @@ impl LeaderState {
         self.writes.remove(position).map(|(from, ..)| from)
     }
 
-    /// Returns who waits for this read.
+    /// Returns the origin of this read, and forgets the read.
     pub(super) fn take_read_origin(&mut self, ticket: ReadTicket) -> Option<ReadOrigin> {
         let position = self.reads.iter().position(|it| it.0 == ticket)?;
         Some(self.reads.remove(position).1)
     }
 
-    /// Takes note of the end of a proposal.
+    /// Forgets a proposal that was applied or rejected, or whose outcome is unknown.
     pub(super) fn on_proposal_done(&mut self, ticket: Ticket) {
         self.large_writes.retain(|it| it.0 != ticket);
         self.wake.take_if(|it| *it == ticket);

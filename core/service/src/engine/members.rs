@@ -1,4 +1,5 @@
-//! Changes of the members: [`PendingChanges`] asks the leader for them, and [`ChangeExecutor`] carries them out there.
+//! Membership changes: [`PendingChanges`] polls the leader for them, and [`ChangeExecutor`] executes them on the
+//! leader.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -11,36 +12,39 @@ use super::error::{Error, Refused, RequestId, Response};
 use crate::state::entry::Entry;
 use crate::state::membership::{Member, MemberState, Membership};
 
-/// The address and the store of this node, which the others learn.
+/// The address and the store ID that a node publishes to the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeInfo {
-    /// The address for the other nodes.
+    /// The address at which the other nodes reach this node.
     pub address: String,
-    /// The identity of its store: drawn by chance when the store was made, and not 0.
+    /// The store ID: a random number other than 0, chosen when the store was created.
     pub store: u64,
 }
 
-/// A change of the members.
+/// A membership change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Change {
-    /// Adds this node as a voter, or changes its address.
+    /// Adds a node, first as a learner and then as a voter, or changes the address of a member.
     Add {
+        /// The node ID.
         id: u64,
+        /// The address at which the other nodes reach the node.
         address: String,
+        /// The node's [store ID](NodeInfo::store).
         store: u64,
     },
-    /// Removes the node with this number.
+    /// Removes the node with this ID.
     Remove(u64),
 }
 
-/// How far a change is: whether it is done.
+/// The leader's response to a change: whether the change is complete, or why it is refused.
 pub(super) type Progress = Result<bool, Refused>;
 
-/// The changes that were asked for at this node.
+/// The membership changes that this node's clients have requested.
 #[derive(Debug, Default)]
 pub(super) struct PendingChanges {
     pending: Vec<PendingChange>,
-    /// When this node may tell the leader of itself again.
+    /// The earliest time at which this node may send its own address to the leader again.
     register_at_ms: u64,
 }
 
@@ -49,12 +53,12 @@ struct PendingChange {
     id: RequestId,
     change: Change,
     send_at_ms: u64,
-    /// When it ends, unless a leader answers before.
+    /// When the request times out. Each response of a leader extends this deadline. 0 if the request was cancelled.
     deadline_ms: u64,
 }
 
 impl PendingChanges {
-    /// The steps of a change take some entries in the log each.
+    /// A change takes several steps, each with its own log entries, and each poll triggers the next step.
     const POLL_MS: u64 = 100;
 
     pub(super) fn begin(&mut self, id: RequestId, change: Change, now_ms: u64, timeout_ms: u64) {
@@ -67,7 +71,7 @@ impl PendingChanges {
         });
     }
 
-    /// Lets the oldest request for this change time out now.
+    /// Makes the oldest request for this change time out now.
     pub(super) fn cancel_change(&mut self, change: &Change) {
         let mut open = self.pending.iter_mut().filter(|it| it.deadline_ms > 0);
         if let Some(pending) = open.find(|it| it.change == *change) {
@@ -75,7 +79,7 @@ impl PendingChanges {
         }
     }
 
-    /// Returns whether this node, a voter, must tell the leader of itself now.
+    /// Returns whether this node, a voter, must send its address to the leader now.
     pub(super) fn must_register(
         &mut self,
         id: u64,
@@ -90,7 +94,7 @@ impl PendingChanges {
         is_due
     }
 
-    /// Gives out the changes for which the leader must be asked now.
+    /// Returns the changes that must be sent to the leader now.
     pub(super) fn take_due(&mut self, now_ms: u64) -> Vec<(Option<RequestId>, Change)> {
         let due = self.pending.iter_mut().filter(|it| it.send_at_ms <= now_ms);
         let requests = due.map(|it| {
@@ -100,7 +104,7 @@ impl PendingChanges {
         requests.collect()
     }
 
-    /// Takes the leader's answer. Returns the end of the request, if this is it.
+    /// Handles the leader's response. Returns the result of the request if the change is complete or refused.
     pub(super) fn on_change_progress(
         &mut self,
         id: RequestId,
@@ -122,7 +126,7 @@ impl PendingChanges {
         Some((id, end.map_err(Error::Refused)))
     }
 
-    /// Ends the changes for which no leader has answered for too long.
+    /// Fails the changes to which no leader has responded in time.
     pub(super) fn time_out(&mut self, now_ms: u64, responses: &mut Vec<Response>) {
         self.pending.retain(|it| {
             let keep = now_ms < it.deadline_ms;
@@ -133,7 +137,7 @@ impl PendingChanges {
         });
     }
 
-    /// When something must be asked, or has waited for too long.
+    /// Returns the time of the next poll or timeout.
     pub(super) fn deadline(&self, leader: Option<NodeId>) -> u64 {
         let times = self.pending.iter().map(|it| match leader {
             Some(_) => it.send_at_ms.min(it.deadline_ms),
@@ -143,7 +147,8 @@ impl PendingChanges {
     }
 }
 
-/// Returns whether the roster says the same of this voter as it does itself, or has another node under its number.
+/// Returns whether this voter has nothing to register: its member record is up to date, or it is removed, or its node
+/// ID belongs to another store.
 fn is_registered(id: u64, info: &NodeInfo, membership: &Membership) -> bool {
     membership.get(id).is_some_and(|it| {
         let is_same = it.address == info.address && it.standing == MemberState::Member;
@@ -151,25 +156,25 @@ fn is_registered(id: u64, info: &NodeInfo, membership: &Membership) -> bool {
     })
 }
 
-/// The changes that this node carries out as the leader.
+/// Executes membership changes on the leader.
 ///
-/// Each step follows from the members and the roster as they are, and who wants the change asks until it is done. So a new
-/// leader continues where the old one has stopped.
+/// Each step is derived from the current Raft configuration and membership, and the requester polls until the change is
+/// complete. So a new leader continues where the old leader has stopped.
 #[derive(Debug, Default)]
 pub(super) struct ChangeExecutor {
-    /// A node that is being added.
+    /// The learner that is being promoted, with the ticket of that change.
     adding: Option<(Ticket, u64)>,
-    /// A node that was taken out again, because it was silent.
+    /// A learner that was removed again because it did not respond. Its next poll is refused.
     unreachable_node: Option<u64>,
-    /// The node whose removal this leader has last put into the log, and the position of that entry.
+    /// The node whose removal this leader has last proposed, with the position of that entry.
     removed: Option<(u64, LogPosition)>,
-    /// The node whose removal was last asked for, and the time until which it is not added. Each would undo the steps of the
-    /// other.
+    /// The node whose removal was last requested, with the cluster time until which it is not added. A concurrent
+    /// addition and removal would undo each other's steps.
     leaving: Option<(u64, u64)>,
 }
 
 impl ChangeExecutor {
-    /// Takes the next step of a change. `None`: this node does not lead.
+    /// Executes the next step of a change. Returns `None` if this node is not the leader.
     pub(super) fn step<P: Payload>(
         &mut self,
         replica: &mut Replica<P>,
@@ -194,7 +199,8 @@ impl ChangeExecutor {
         })
     }
 
-    /// First the others learn the address, then the node becomes a voter, and then the roster says so.
+    /// Adds a node in three steps: publishes its address, makes it a voter, and records the promotion in the
+    /// membership.
     fn add<P: Payload>(
         &mut self,
         replica: &mut Replica<P>,
@@ -236,7 +242,7 @@ impl ChangeExecutor {
         Ok(false)
     }
 
-    /// First the node loses its vote, and then the roster says so.
+    /// Removes a node in two steps: takes it out of the Raft configuration, and marks it as removed in the membership.
     fn remove<P: Payload>(
         &mut self,
         replica: &mut Replica<P>,
@@ -253,7 +259,8 @@ impl ChangeExecutor {
         {
             fail_if_permanent(refusal)?;
         }
-        // A node that is still joining is out at once. Its row must follow before it asks to be added again.
+        // A learner leaves the configuration at once. It must be marked as removed before it requests to be added
+        // again.
         if !is_out(replica.node().config()) {
             return Ok(false);
         }
@@ -271,7 +278,7 @@ impl ChangeExecutor {
         Ok(is_done)
     }
 
-    /// Returns whether the removal of this node is in the log, and not yet in the roster.
+    /// Returns whether the removal of this node is in the log, but not applied yet.
     fn is_removing<P: Payload>(&self, replica: &Replica<P>, id: u64) -> bool {
         self.removed.is_some_and(|(removed, at)| {
             removed == id
@@ -280,7 +287,7 @@ impl ChangeExecutor {
         })
     }
 
-    /// Takes note of the end of a change: whether the node is a member now.
+    /// Handles the end of a configuration change. `is_member` tests the committed configuration.
     pub(super) fn on_config_committed(
         &mut self,
         ticket: Ticket,
@@ -294,8 +301,8 @@ impl ChangeExecutor {
     }
 }
 
-/// Returns a node that has lost its vote, and is still a member in the roster. If it has asked for its own removal, it
-/// no longer knows a leader to ask for the rest.
+/// Returns a node that has left the Raft configuration, but is not marked as removed. A node that has requested its own
+/// removal no longer knows a leader to poll for the last step.
 pub(super) fn half_removed(membership: &Membership, config: &ClusterConfig) -> Option<u64> {
     let members = membership
         .members()
@@ -307,7 +314,7 @@ pub(super) fn half_removed(membership: &Membership, config: &ClusterConfig) -> O
     gone.filter(|_| !config.is_joint_consensus())
 }
 
-/// Returns an error if asking again is useless.
+/// Returns an error if a retry cannot succeed.
 fn fail_if_permanent(refusal: Refusal) -> Result<(), Refused> {
     match refusal.is_temporary() {
         true => Ok(()),
@@ -315,7 +322,7 @@ fn fail_if_permanent(refusal: Refusal) -> Result<(), Refused> {
     }
 }
 
-/// Puts the row of a node into the log. Returns `false` if there is no room now: the next question comes soon.
+/// Proposes a member record. Returns `false` if the replica does not accept it now; the next poll retries.
 pub(super) fn propose_member<P: Payload>(
     replica: &mut Replica<P>,
     member: Member,

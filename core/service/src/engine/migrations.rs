@@ -1,8 +1,9 @@
-//! Versions of a database. Each is one step of its schema, and the runtime finalizes it after checks of its own.
+//! Schema migrations. Each version of a database is one migration step, which the runtime finalizes after its own
+//! checks.
 //!
-//! A node sends the hashes of its steps before each report. Version 0.1.4 sends no hashes, and finalizes a version as soon
-//! as all members report it. So once the cluster has tables, a report names only the finalized version, and the number of
-//! hashes is the version of the binary.
+//! A node sends the hashes of its steps before each report. Release 0.1.4 sends no hashes, and finalizes a version as
+//! soon as all members report it. So once the cluster has tables, a report names only the finalized version, and the
+//! number of hashes is the version of the binary.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -18,28 +19,36 @@ use crate::driver::Fault;
 use crate::raw::RawMachine;
 use crate::state::entry::Entry;
 
-/// The hash of one step of a schema.
+/// The hash of one migration step.
 pub type StepHash = [u8; 4];
 
-/// The runtime's verdict on the next version.
+/// The runtime's progress in finalizing the next version of a database.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Finalization {
     /// There is no next version, or not all members have reported it.
     #[default]
     Idle,
-    /// The leader takes no commands, so that it can check the state on which the steps will run.
+    /// The leader accepts no commands, so that it can check the state on which the steps will run.
     Draining,
     /// The cluster continues in the current version, and refuses the commands that need a later one.
     Blocked,
 }
 
-/// A member whose steps are not known to equal those of this node.
+/// A member whose migration steps are not known to equal the steps of this node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mismatch {
-    /// `step` counts from 1.
-    Differs { node: NodeId, step: u32 },
-    /// The member has a step that is not finalized, but runs version 0.1.4.
-    NoHashes { node: NodeId },
+    /// The member has a different step.
+    Differs {
+        /// The member.
+        node: NodeId,
+        /// The first step that differs, counted from 1.
+        step: u32,
+    },
+    /// The member has a step that is not finalized, but runs release 0.1.4, which sends no hashes.
+    NoHashes {
+        /// The member.
+        node: NodeId,
+    },
 }
 
 #[derive(Debug, Default)]
@@ -63,7 +72,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }));
     }
 
-    /// Call this before each turn. With `wants_reports`, the node asks for reports even if it has no new version.
+    /// Call this before each turn. With `wants_reports`, the node polls for reports even if it has no new version.
     pub fn set_finalization(&mut self, finalization: Finalization, wants_reports: bool) {
         if let Some(it) = self.migrations_mut() {
             (it.finalization, it.wants_reports) = (finalization, wants_reports);
@@ -76,7 +85,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             return (0, None);
         };
         let (finalized, mut shared, mut mismatch) =
-            (self.agreed_version(), self.own_version(), None);
+            (self.finalized_version(), self.own_version(), None);
         for node in self.replica().servers() {
             let version = self.reports.of(node).map_or(0, |it| it.version);
             let equal = match migrations.reported.get(&node).filter(|_| version > 0) {
@@ -88,7 +97,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                     mismatch = mismatch.or(step.map(|step| Mismatch::Differs { node, step }));
                     step.map_or(version, |it| it.saturating_sub(1))
                 }
-                // Both versions can bootstrap a cluster together.
+                // Nodes of 0.1.4 and of later releases can bootstrap a cluster together.
                 None if finalized == 0 => version,
                 None => {
                     if version.min(self.own_version()) > finalized {
@@ -117,11 +126,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             0 => Entry::Version { time_ms, version },
             _ => Entry::Migrate { time_ms, version },
         };
-        // If the log has no room, the runtime tries again in its next turn.
+        // If the log is full, the runtime retries in its next turn.
         entry.propose(self.replica_mut());
     }
 
-    /// Returns whether the state of a database waits before a version because one of its steps has failed.
+    /// Returns whether apply is halted because a migration step has failed.
     pub fn has_failed_step(&self) -> bool {
         let stall = self.stall().filter(|it| it.fault == Fault::Panicked);
         let entry = stall.and_then(|it| self.entry_at(it.index));
@@ -143,8 +152,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     pub(super) fn announce_steps(&mut self, to: NodeId, mut report: Report) -> Report {
         if let Some(own) = self.migrations().map(|it| it.own.clone()) {
             self.send(to, &Frame::StepHashes(own.as_flattened()));
-            // Version 0.1.4 skips the command of a stall if a member reports no new version.
-            if let (finalized @ 1.., None) = (self.agreed_version(), report.stall) {
+            // Release 0.1.4 skips the command at which apply is halted if a member reports no new version.
+            if let (finalized @ 1.., None) = (self.finalized_version(), report.stall) {
                 report.version = report.version.min(finalized);
             }
         }

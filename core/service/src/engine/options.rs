@@ -7,24 +7,27 @@ use crate::state::entry::ENTRY_OVERHEAD;
 /// The settings of an engine.
 #[derive(Debug, Clone)]
 pub struct Options {
+    /// The settings for Raft, timers and snapshots.
     pub driver: driver::Options,
-    /// Requests end after this time.
+    /// The request timeout.
     pub timeout_ms: u64,
-    /// Most requests that wait for an answer.
+    /// The maximum number of pending requests. Beyond it, new requests fail with [`Error::Busy`](super::Error::Busy).
     pub max_requests: usize,
-    /// Most requests of other nodes that wait for an answer of this one, while it leads.
+    /// The maximum number of forwarded writes for which this node, as the leader, remembers where to send the response.
     pub max_writers: usize,
-    /// Most sessions, if there is a limit. Each start of a node begins a new one, and a session that is not used ends after a
-    /// day. **This must be the same on all nodes**, as it is a part of the state.
+    /// The maximum number of sessions, if there is a limit. Each start of a node opens a new session, and an unused
+    /// session expires after a day. **This must be the same on all nodes**, because eviction changes the replicated
+    /// state.
     pub max_sessions: Option<usize>,
-    /// If this is set, the other nodes learn the address of this one from the log.
+    /// This node's address and store ID. If set, the node publishes them to the other nodes through the log.
     pub about: Option<NodeInfo>,
-    /// Whether a node that was removed through the replica counts as removed for good. If not, it can come back with its store.
+    /// Whether a node that was removed directly through the replica is marked as removed, which retires its node ID.
+    /// Otherwise the node can rejoin with its store.
     pub retires_numbers: bool,
 }
 
 impl Options {
-    /// The defaults for a process with this seed.
+    /// Returns the defaults. Each process needs a fresh random seed, because the seed determines its session ID.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self {
@@ -38,8 +41,8 @@ impl Options {
         }
     }
 
-    /// Sets the number of bytes of the longest command that this node takes while it leads. It always accepts those of other
-    /// leaders, up to 64 MiB.
+    /// Sets the maximum size of a command that this node accepts. From other leaders, it always replicates commands of
+    /// up to 64 MiB.
     pub fn set_max_command(&mut self, bytes: usize) {
         self.driver.replica.limits.bytes = 64 << 20;
         self.driver.replica.max_call_bytes = bytes.saturating_add(ENTRY_OVERHEAD);

@@ -99,7 +99,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                     .on_write_result(session, seq, response, &mut self.responses);
             }
             Frame::TooLong { session, seq, max } => {
-                self.fail_write(session, seq, Error::TooLong(max))
+                self.fail_write(session, seq, Error::TooLong(max));
             }
             Frame::Unreadable { session, seq } => self.fail_write(session, seq, Error::Unreadable),
             Frame::Rejected {

@@ -10,18 +10,18 @@ use crate::driver::{ReplicatedState as _, command_at};
 use crate::raw::RawMachine;
 use crate::state::replicated::Replicated;
 
-/// Commands that an engine has applied, for a copy of its state on another thread.
+/// Commands that an engine has applied, to be replayed on a copy of its state, usually on another thread.
 #[derive(Debug)]
 pub struct Replay<P> {
-    /// Each with its index, and whether it is skipped.
+    /// The commands as (index, payload, whether the command is skipped), in log order.
     commands: Vec<(u64, P, bool)>,
     end: u64,
 }
 
 impl<M: RawMachine, P: Payload> Engine<M, P> {
-    /// Returns the commands that a copy with all entries up to this index lacks.
+    /// Returns the commands that a copy lacks if it has applied the log up to `after`.
     ///
-    /// `None`: it lacks nothing, or must first load the snapshot of a [`Job::Load`](super::Job::Load).
+    /// Returns `None` if the copy is up to date, or must first load the snapshot of a [`Job::Load`](super::Job::Load).
     pub fn replay(&self, after: u64) -> Option<Replay<P>> {
         let (replica, end) = (self.replica(), self.applied());
         let start = replica.node().log().snapshot_position().index.get();
@@ -39,12 +39,12 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 }
 
 impl<P: Payload> Replay<P> {
-    /// Returns the index up to which the copy has all entries afterwards.
+    /// Returns the last applied index of the copy after the replay.
     pub fn end(&self) -> u64 {
         self.end
     }
 
-    /// Applies the commands, and calls `applied` after each.
+    /// Applies the commands, and calls `applied` after each command.
     pub fn run<M: RawMachine>(
         self,
         copy: &mut Replicated<M>,

@@ -1,7 +1,7 @@
-//! [`Reports`]: what nodes know about each other's programs and states.
+//! [`Reports`]: what members tell each other about their versions and states.
 //!
-//! A node asks for reports only while it needs them. Versions before 0.1.4 do not answer. So an entry that they cannot read
-//! enters the log only when all members have reported.
+//! A node polls for reports only while it needs them. Releases before 0.1.4 do not respond. So an entry that those
+//! releases cannot decode enters the log only when all members have reported.
 
 use alloc::vec::Vec;
 
@@ -10,41 +10,44 @@ use serde::{Deserialize, Serialize};
 
 use crate::driver::Stall;
 
-/// The program and the state of a node.
+/// The version and the apply progress of a node.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct Report {
-    /// The version of its program, and the agreed one in its state.
+    /// The version of the node's binary.
     pub(crate) version: u32,
-    pub(crate) agreed: u32,
+    /// The finalized version in the node's state.
+    pub(crate) finalized: u32,
     pub(crate) applied: u64,
     pub(crate) stall: Option<Stall>,
-    /// The index of a command that an operator wants skipped, or 0.
+    /// The index of a command that an operator has asked to skip, or 0.
     pub(crate) skip_request: u64,
     pub(crate) checksum: Checksum,
-    /// The index of a command at which the node has panicked and which it has never applied, or 0. It has a frame of its
-    /// own, because version 0.1.4 drops a report with more bytes.
+    /// The index of a command that has panicked on the node, and that the node has never applied, or 0. This field
+    /// travels in a separate frame, because release 0.1.4 drops a longer report.
     #[serde(skip)]
     pub(crate) never_applied: u64,
 }
 
-/// The checksum of the state at an index. Before the first one, the index is 0.
+/// The checksum of the state at a log index.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Checksum {
+    /// The last applied index of the state, or 0 if there is no checksum yet.
     pub index: u64,
+    /// The checksum.
     pub value: u32,
 }
 
 /// The recent reports of the other members.
 #[derive(Debug, Default)]
 pub(crate) struct Reports {
-    /// Each with the time at which it expires.
+    /// The reports as (sender, expiry time, report), at most one for each sender.
     received: Vec<(NodeId, u64, Report)>,
-    /// How often this node has asked in a row, and when it may do so again.
+    /// The number of consecutive polls. 0 while no reports are needed.
     rounds: u8,
     next_poll_ms: u64,
-    /// This node needs reports for another reason than its version or its stall.
+    /// Whether session expiry needs reports.
     pub(crate) is_wanted: bool,
-    /// Parts of its own report.
+    /// This field and the next two are the stored parts of this node's own [`Report`].
     pub(crate) skip_request: u64,
     pub(crate) checksum: Checksum,
     pub(crate) never_applied: u64,
@@ -52,7 +55,7 @@ pub(crate) struct Reports {
 
 impl Reports {
     const POLL_MS: u64 = 400;
-    /// A member that has not answered this many questions counts as silent.
+    /// A member that has not responded to this many polls counts as unreachable.
     const ROUNDS: u8 = 4;
 
     pub(crate) fn insert(&mut self, from: NodeId, report: Report, now_ms: u64) {
@@ -70,7 +73,7 @@ impl Reports {
         }
     }
 
-    /// Drops old reports. Returns whether to ask for new ones now.
+    /// Drops expired reports. Returns whether to poll now.
     pub(crate) fn must_poll(&mut self, node: &Node, is_needed: bool, now_ms: u64) -> bool {
         self.received
             .retain(|it| now_ms < it.1 && node.config().contains(it.0));
@@ -86,7 +89,7 @@ impl Reports {
         is_due
     }
 
-    /// Returns whether each member had the time to answer.
+    /// Returns whether each member has had time to respond.
     pub(crate) fn has_waited(&self) -> bool {
         self.rounds > Self::ROUNDS
     }
@@ -99,7 +102,7 @@ impl Reports {
         self.received.iter().map(|it| (it.0, &it.2))
     }
 
-    /// Returns the members whose states are past this index.
+    /// Returns the members that have applied this index, and whose apply is not halted.
     pub(crate) fn past(&self, index: u64) -> impl Iterator<Item = (NodeId, &Report)> {
         self.iter()
             .filter(move |it| it.1.applied >= index && it.1.stall.is_none())

@@ -1,4 +1,4 @@
-//! [`Requests`]: what the users of this node wait for.
+//! [`Requests`]: the pending reads and writes of this node's clients, with their retries and timeouts.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -11,30 +11,33 @@ use super::retry::{Probe, Retry, SMALL_COMMAND_BYTES, retry_at};
 use crate::random::Random;
 use crate::state::sessions::{FIRST_SEQ, SESSION_TTL_MS};
 
-/// Requests without an answer.
+/// The requests that have no response yet.
 #[derive(Debug)]
 pub(super) struct Requests {
-    /// Identifies this process in the log, until it was idle for long.
+    /// The session of this process's own writes. A new session replaces it after expiry or a long idle time.
     session: u64,
     next_seq: u64,
-    /// Whether a write of the session was answered. Until then, none may look as if the session had expired.
+    /// Whether a write of the session has succeeded. Until then, writes must acknowledge nothing: otherwise the cluster
+    /// would take the unknown session for an expired session.
     is_open: bool,
-    /// The session has ended, since others have taken its place.
+    /// Whether the cluster has expired or evicted the session.
     is_expired: bool,
     next_id: u64,
+    /// The local time of the session's last write.
     used_ms: u64,
     timeout_ms: u64,
     max_requests: usize,
-    /// The term of the leader that was asked.
+    /// The term of the leader to which the requests were sent.
     term: Term,
-    /// In the order in which they came.
+    /// The pending writes, in the order of submission, and therefore of their deadlines.
     writes: VecDeque<Write>,
-    /// Reads that no question to the leader includes yet.
+    /// The reads that are not in a batch yet.
     new_reads: Vec<Read>,
+    /// The read index request in flight. A read that arrives later must wait for the next batch.
     read_batch: Option<ReadBatch>,
     last_read_id: u64,
     probe: Probe,
-    /// Reads that wait for the state to have all entries up to an index.
+    /// The reads that have their read index, and wait for the state to apply the log up to that index.
     confirmed: VecDeque<(u64, Vec<Read>)>,
 }
 
@@ -43,23 +46,26 @@ struct Write {
     id: RequestId,
     session: u64,
     seq: u64,
-    /// For a client elsewhere: it has received the answers to all commands with lower numbers.
+    /// The acknowledgement of a remote client. `None` for a write in this process's own session.
     first_unacked: Option<u64>,
     command: Vec<u8>,
-    /// It waits until the cluster has agreed on this version.
+    /// The write is held back until the cluster has finalized this version. 0 once the write was sent.
     version: u32,
-    /// When to ask the leader, for the first time or again.
+    /// When to send the write to the leader, for the first time or again.
     retry: Retry,
     deadline_ms: u64,
 }
 
-/// A command of a client elsewhere. With the same session and number, it is applied only once.
+/// A write of a remote client. Writes with the same session and sequence number are applied only once.
 #[derive(Debug, Clone)]
 pub struct ClientWrite {
+    /// The session ID, which the client chooses at random.
     pub session: u64,
+    /// The sequence number, which starts at 1.
     pub number: u64,
-    /// The client has received the answers to all commands with lower numbers.
+    /// The first unacknowledged sequence number: the client has received the responses to all lower numbers.
     pub open_from: u64,
+    /// The encoded command.
     pub command: Vec<u8>,
 }
 
@@ -69,7 +75,7 @@ struct Read {
     deadline_ms: u64,
 }
 
-/// A question to the leader: which index must the state have for these reads?
+/// Reads that share one read index request. A [`Probe`] is a batch without reads.
 #[derive(Debug)]
 struct ReadBatch {
     read_id: u64,
@@ -77,7 +83,7 @@ struct ReadBatch {
     send_at_ms: u64,
 }
 
-/// Something to ask the leader.
+/// A request that only the leader can serve.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum LeaderRequest<'a> {
     Write {
@@ -98,7 +104,7 @@ impl Requests {
             next_seq: FIRST_SEQ,
             is_open: false,
             is_expired: false,
-            // Answers to an earlier process of this node, which can still be on their way, do not fit.
+            // IDs start at random, so that late responses to an earlier process of this node match no request.
             next_id: session >> 1,
             used_ms: 0,
             timeout_ms: options.timeout_ms,
@@ -121,7 +127,7 @@ impl Requests {
         random: &mut Random,
     ) -> Result<RequestId, Error> {
         let id = self.next_id()?;
-        // The answers of an idle session are dropped some time: a new one begins long before that.
+        // An idle session eventually expires, so a new session begins long before that.
         let idle_ms = now_ms.saturating_sub(self.used_ms);
         let is_idle = self.is_expired || idle_ms > SESSION_TTL_MS / 24;
         if is_idle && self.first_own_write().is_none() && self.next_seq > FIRST_SEQ {
@@ -145,7 +151,7 @@ impl Requests {
         Ok(id)
     }
 
-    /// Takes a command of a client elsewhere, which has a session of its own.
+    /// Adds a write of a remote client, which has its own session.
     pub(super) fn write_for_client(
         &mut self,
         write: ClientWrite,
@@ -166,7 +172,7 @@ impl Requests {
         Ok(id)
     }
 
-    /// Returns the number of the first write of this process that has no answer.
+    /// Returns the sequence number of the first pending write in this process's own session.
     fn first_own_write(&self) -> Option<u64> {
         let own = self.writes.iter().find(|it| it.first_unacked.is_none());
         own.map(|it| it.seq)
@@ -197,7 +203,7 @@ impl Requests {
             .saturating_add(confirmed)
     }
 
-    /// Gives out all that the leader must be asked now. `ask` returns whether the question has left.
+    /// Passes each request that is due to `send`, which returns whether the request was sent or accepted.
     pub(super) fn send_due(
         &mut self,
         term: Term,
@@ -258,7 +264,7 @@ impl Requests {
                 write.retry.at_ms = retry_at(now_ms, false);
                 continue;
             }
-            // It can be in the log from now on, so it must not be refused any more.
+            // The write can be in the log from now on, so it must no longer be rejected.
             write.version = 0;
             let is_sent = send(LeaderRequest::Write {
                 session: write.session,
@@ -294,7 +300,7 @@ impl Requests {
         });
     }
 
-    /// Takes note of what the log has decided about a write, and ends its requests.
+    /// Completes a committed write. `response` is `None` if the session has expired.
     pub(super) fn on_write_result(
         &mut self,
         session: u64,
@@ -311,14 +317,14 @@ impl Requests {
                 false => Error::UnknownSession,
             });
             responses.push((write.id, response));
-            // If a client repeats a long command, all its requests share one entry.
+            // If a client retries a large command, all its requests share one entry.
             if write.command.len() <= SMALL_COMMAND_BYTES {
                 break;
             }
         }
     }
 
-    /// Ends the writes that need a higher version than this.
+    /// Fails the writes that need a higher version than `version`.
     pub(super) fn reject_above(&mut self, version: u32, responses: &mut Vec<Response>) {
         while let Some(position) = self.writes.iter().position(|it| it.version > version) {
             let write = self.writes.remove(position);
@@ -326,19 +332,19 @@ impl Requests {
         }
     }
 
-    /// Ends a write that was not taken into the log. Returns its request.
+    /// Removes a write that has failed. Returns its request ID.
     pub(super) fn remove_write(&mut self, session: u64, seq: u64) -> Option<RequestId> {
         self.take_write(session, seq).map(|it| it.id)
     }
 
     fn take_write(&mut self, session: u64, seq: u64) -> Option<Write> {
-        // Usually, the first ones are answered first.
+        // Responses usually arrive in order, so the search is short.
         let mut writes = self.writes.iter();
         let position = writes.position(|it| it.seq == seq && it.session == session)?;
         self.writes.remove(position)
     }
 
-    /// Takes the leader's answer to a question.
+    /// Handles the leader's response to a read index request or a probe.
     pub(super) fn on_read_index(&mut self, read_id: u64, index: u64) {
         if let Some(batch) = self.read_batch.take_if(|it| it.read_id == read_id) {
             match read_id & Probe::MARK {
@@ -348,7 +354,7 @@ impl Requests {
         }
     }
 
-    /// Ends reads whose index the state has, and requests that have waited for too long.
+    /// Completes the reads whose read index is applied, and fails the requests that have timed out.
     pub(super) fn finish_due(&mut self, applied: u64, now_ms: u64, responses: &mut Vec<Response>) {
         self.confirmed.retain(|(index, reads)| {
             let is_ready = *index <= applied;
@@ -379,7 +385,7 @@ impl Requests {
         }
     }
 
-    /// When the first request ends without an answer. Each list is in the order of time.
+    /// Returns the earliest request deadline. Each list is sorted by deadline.
     fn first_timeout(&self) -> u64 {
         let write = self.writes.front().map(|it| it.deadline_ms);
         let batch = self.read_batch.as_ref().map(|it| &it.reads);
@@ -394,12 +400,12 @@ impl Requests {
         Some((write.session, write.seq))
     }
 
-    /// Returns whether reads wait for a question that can leave now.
+    /// Returns whether a new read batch can be sent now.
     pub(super) fn has_unsent_reads(&self, leader: Option<NodeId>) -> bool {
         leader.is_some() && self.read_batch.is_none() && !self.new_reads.is_empty()
     }
 
-    /// When something must be asked, or has waited for too long.
+    /// Returns the time of the next send or timeout.
     pub(super) fn deadline(&self, leader: Option<NodeId>) -> u64 {
         let read_batch = self.read_batch.iter().map(|it| it.send_at_ms);
         let sends = self

@@ -1,4 +1,4 @@
-//! One turn of an [`Engine`]: requests go to the leader, committed commands are applied, and answers leave.
+//! One turn of an [`Engine`]: forwards requests to the leader, applies committed commands, and emits responses.
 
 use alloc::vec::Vec;
 
@@ -18,7 +18,8 @@ use crate::state::entry::Entry;
 use crate::state::sessions::{ACK_ONLY, Written};
 
 impl<M: RawMachine, P: Payload> Engine<M, P> {
-    /// Lets the cluster drop the answers to the writes of a session below this number. The request can get lost.
+    /// Acknowledges the responses of a session below `first_unacked`, so that the cluster can drop them. This is best
+    /// effort: there are no retries.
     pub fn acknowledge(&mut self, session: u64, first_unacked: u64, now_ms: u64) {
         let (seq, command, time_ms) = (ACK_ONLY, &[][..], self.time_ms(now_ms));
         match self
@@ -52,7 +53,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
     }
 
-    /// Ends a write that the leader has refused.
+    /// Fails a write that the leader has refused.
     pub(super) fn fail_write(&mut self, session: u64, seq: u64, error: Error) {
         let id = self.requests.remove_write(session, seq);
         self.responses.extend(id.map(|id| (id, Err(error))));
@@ -63,9 +64,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.frames.extend(frame.encode().map(|bytes| (to, bytes)));
     }
 
-    /// Carries out the next step of a change, if this node leads.
+    /// Executes the next step of a membership change, if this node is the leader.
     pub(super) fn step_change(&mut self, change: &Change, time_ms: u64) -> Option<Progress> {
-        // The roster must be the present one.
+        // Each step is derived from the membership, so the state must not be behind.
         if !self.driver.is_current() {
             return None;
         }
@@ -80,15 +81,16 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.responses.extend(end);
     }
 
-    /// Lets the node do all that is due, and gives out what must happen at once.
+    /// Runs one turn: handles timeouts, applies committed commands, and passes each [`Output`] to `emit`. After an
+    /// error, the node must not continue.
     ///
-    /// Call this after the inputs, and at the [`deadline`](Self::deadline). Pass on all frames that have arrived before:
-    /// if the timeout came first, a busy node would take its leader for dead.
+    /// Call this after any input, and at the [`deadline`](Self::deadline). Pass on all received packets first:
+    /// otherwise a busy node would time out on a leader whose heartbeat is waiting in its queue.
     pub fn outputs(&mut self, now_ms: u64, emit: impl FnMut(Output<'_, P>)) -> Result<(), Stop> {
         self.outputs_with(&mut (), now_ms, emit)
     }
 
-    /// As [`outputs`](Self::outputs), with a judge for new commands.
+    /// Like [`outputs`](Self::outputs), with admission control for this node's own writes.
     pub fn outputs_with(
         &mut self,
         admission: &mut impl Admission<M, P>,
@@ -96,7 +98,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         mut emit: impl FnMut(Output<'_, P>),
     ) -> Result<(), Stop> {
         self.driver.begin_turn(now_ms)?;
-        // A snapshot can have brought a later time.
+        // Loading a snapshot can have advanced the cluster time.
         self.clock.set(self.time_ms(now_ms), now_ms);
         self.exchange_reports(now_ms);
         self.forward_requests(admission, now_ms);
@@ -105,7 +107,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let version = self.replicated().version();
         let applied = self.apply_committed(now_ms, &mut emit);
         if self.replicated().version() > version {
-            // After that, this node needs no branches for older versions.
+            // After this snapshot, the node no longer needs the code for older versions.
             self.driver.save_soon();
         }
         let applied_index = self.applied();
@@ -121,7 +123,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         applied
     }
 
-    /// Sends the requests of this node to the leader.
+    /// Sends this node's reads and writes to the leader, or accepts them if this node is the leader.
     fn forward_requests(&mut self, admission: &mut impl Admission<M, P>, now_ms: u64) {
         let node = self.replica().node();
         let (id, term) = (node.id(), node.current_term());
@@ -130,7 +132,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         };
         let time_ms = self.time_ms(now_ms);
         let (known, takes_commands) = (
-            (self.applied(), self.agreed_version()),
+            (self.applied(), self.finalized_version()),
             self.takes_commands(),
         );
         let ((replica, state), mut rejected) = (self.driver.parts(), Vec::new());
@@ -171,7 +173,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
     }
 
-    /// Asks the leader for changes of the members, one of which can be that it learns the address of this node.
+    /// Sends the membership changes that are due to the leader, including the registration of this node's address.
     fn forward_changes(&mut self, now_ms: u64) {
         let node = self.driver.replica().node();
         let id = node.id();
@@ -212,7 +214,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
     }
 
-    /// Lets the leader bring the time to a state machine that waits for it.
+    /// On the leader, advances the cluster time if the state machine's timer is due.
     fn wake_machine(&mut self, now_ms: u64) {
         let time_ms = self.time_ms(now_ms);
         if self.wakes_at().is_some_and(|at| at <= time_ms) {
@@ -220,13 +222,13 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
     }
 
-    /// Applies the commands that are committed, and ends what was waiting for them.
+    /// Applies the committed commands, and completes the requests that were waiting for them.
     fn apply_committed(
         &mut self,
         now_ms: u64,
         emit: &mut impl FnMut(Output<'_, P>),
     ) -> Result<(), Stop> {
-        // A leader's clock runs freely: its own stamps are as old as their way through the log.
+        // A leader does not set its clock from its own entries: their timestamps are late by the commit latency.
         let term = self.replica().node().current_term();
         let own_term = self.is_leader().then_some(term);
         let (mut reads, mut writes) = (Vec::new(), Vec::new());
@@ -257,7 +259,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 }
             }
             Event::Rejected(ticket) | Event::Unknown(ticket) => {
-                leader_state.on_proposal_done(ticket)
+                leader_state.on_proposal_done(ticket);
             }
             Event::ReadReady(ticket) => reads.extend(leader_state.take_read_origin(ticket)),
             Event::ReadLost(ticket) => drop(leader_state.take_read_origin(ticket)),
@@ -277,7 +279,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         result
     }
 
-    /// Answers a write, for another node or for a user of this one.
+    /// Delivers the outcome of a write to a local client, and to the node that has forwarded the write.
     fn respond(&mut self, written: Written) {
         let Written {
             session,
@@ -286,7 +288,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             is_skipped,
         } = written;
         if is_skipped {
-            // Another node learns it from its own log.
+            // A forwarding node learns of the skip from its own log.
             self.leader_state.take_write_origin(session, seq);
             while let Some(id) = self.requests.remove_write(session, seq) {
                 self.responses.push((id, Err(Error::Skipped)));

@@ -1,4 +1,4 @@
-//! The version on which the cluster agrees, and nodes whose state stalls.
+//! Rolling upgrades: finalizes the version that all members run, and handles members whose apply is halted.
 
 use alloc::vec::Vec;
 
@@ -14,12 +14,13 @@ use crate::raw::RawMachine;
 use crate::state::entry::Entry;
 
 impl<M: RawMachine, P: Payload> Engine<M, P> {
-    /// Returns the entry before which the state waits.
+    /// Returns where and why apply is halted.
     pub fn stall(&self) -> Option<Stall> {
         self.driver.stall()
     }
 
-    /// Returns the problems of programs and states. The [replica](Self::replica) has the others.
+    /// Returns the problems with versions and with halted apply. The [replica](Self::replica) reports the problems of
+    /// Raft.
     pub fn problems(&self) -> impl Iterator<Item = Problem> {
         let own = self.stall().map(|Stall { index, fault }| match fault {
             Fault::Newer(version) => Problem::Outdated { version },
@@ -40,23 +41,23 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         *self.machine().versions_raw().end()
     }
 
-    /// Returns the highest version that is known to be agreed, even if the state is not there yet.
-    pub(super) fn agreed_version(&self) -> u32 {
-        let reported = self.reports.iter().map(|it| it.1.agreed);
+    /// Returns the highest version that is known to be finalized, even if this node has not applied that entry yet.
+    pub(super) fn finalized_version(&self) -> u32 {
+        let reported = self.reports.iter().map(|it| it.1.finalized);
         reported.fold(self.replicated().version(), u32::max)
     }
 
-    /// Returns the members that keep the cluster below the version of this program.
+    /// Returns the members that keep the cluster below the version of this binary.
     fn not_upgraded(&self) -> impl Iterator<Item = NodeId> {
         let own = self.own_version();
-        let waits = own > self.agreed_version() && self.driver.is_current();
+        let waits = own > self.finalized_version() && self.driver.is_current();
         self.replica().servers().filter(move |id| {
             let report = self.reports.of(*id);
             waits && report.map_or(self.reports.has_waited(), |it| it.version < own)
         })
     }
 
-    /// Returns the version that must be agreed before this command enters the log.
+    /// Returns the version that must be finalized before this command enters the log.
     pub(super) fn version_for(&self, command: &[u8]) -> u32 {
         match self.own_version() > self.replicated().version() {
             true => self.machine().needs_raw(command).min(self.own_version()),
@@ -64,7 +65,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
     }
 
-    /// Refuses requests at a node that needs a newer program.
+    /// Returns [`Error::Outdated`] if this node needs a newer binary to apply the log.
     pub fn check_version(&self) -> Result<(), Error> {
         match self.stall().map(|it| it.fault) {
             Some(Fault::Newer(_) | Fault::Unreadable) => Err(Error::Outdated),
@@ -72,8 +73,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
     }
 
-    /// Returns whether this leader takes commands. It waits for an agreement that is under way, so that a new cluster
-    /// begins in the version of its programs.
+    /// Returns whether this leader accepts commands. A leader waits for a finalization that is under way, so that a new
+    /// cluster begins with the version of its binaries.
     pub(crate) fn takes_commands(&self) -> bool {
         let (version, versions) = (self.version_in_log(), self.machine().versions_raw());
         let is_settled = || version >= *versions.end() || self.is_version_blocked();
@@ -98,10 +99,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     fn version_in_log(&self) -> u32 {
         let (term, proposed) = self.proposed;
         let is_own = term == self.replica().node().current_term();
-        self.agreed_version().max(if is_own { proposed } else { 0 })
+        self.finalized_version()
+            .max(if is_own { proposed } else { 0 })
     }
 
-    /// Asks for the reports that this node needs, and acts on those that it has.
+    /// Polls for the reports that this node needs, and acts on the reports that it has.
     pub(super) fn exchange_reports(&mut self, now_ms: u64) {
         let is_ahead = self.own_version() > self.replicated().version();
         let is_needed = is_ahead
@@ -121,12 +123,12 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             }
             if self.is_version_blocked() {
                 self.requests
-                    .reject_above(self.agreed_version(), &mut self.responses);
+                    .reject_above(self.finalized_version(), &mut self.responses);
             }
         }
     }
 
-    /// Lets the leader raise the version to the highest that all members run.
+    /// On the leader, proposes the highest version that all members run.
     fn finalize_common_version(&mut self, now_ms: u64) {
         let node = self.replica().node();
         let versions = self
@@ -146,7 +148,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
     }
 
-    /// Lets a stalled leader hand over to a member that can apply commands.
+    /// Transfers the leadership from a halted leader to a voter that has applied the entry.
     fn transfer_leadership_if_behind(&mut self, stall: Stall) {
         let voters = &self.replica().node().config().voters;
         let next = self
@@ -155,12 +157,12 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             .map(|it| it.0)
             .find(|id| voters.contains(id));
         if let Some(next) = next.filter(|_| self.is_leader()) {
-            // Refused while a transfer is under way.
+            // The replica refuses while another transfer is under way.
             let _ = self.replica_mut().transfer_leadership(next);
         }
     }
 
-    /// Returns whether each other member with a state has reported lately.
+    /// Returns whether all other members except witnesses have reported recently.
     pub(crate) fn has_all_reports(&self) -> bool {
         let mut servers = self.replica().servers();
         servers.all(|id| self.reports.of(id).is_some())
@@ -190,7 +192,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     pub(crate) fn report(&self) -> Report {
         Report {
             version: self.own_version(),
-            agreed: self.replicated().version(),
+            finalized: self.replicated().version(),
             applied: self.applied(),
             stall: self.stall(),
             skip_request: self.reports.skip_request,

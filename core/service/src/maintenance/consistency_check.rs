@@ -1,4 +1,4 @@
-//! [`ConsistencyCheck`]: finds members whose state differs from that of this node.
+//! [`ConsistencyCheck`]: detects members whose state has diverged from the state of this node.
 
 use alloc::collections::{BTreeMap, VecDeque};
 
@@ -18,13 +18,13 @@ pub struct ConsistencyCheck {
 #[derive(Debug, Default)]
 struct Comparison {
     checksums: RecentChecksums,
-    /// The last index at which both states were equal.
+    /// The last index at which both states were equal, or 0.
     last_match: u64,
-    /// The first index after that at which they were not.
+    /// The first index after `last_match` at which the states differed.
     first_mismatch: Option<u64>,
 }
 
-/// The last checksums of a node. One node can be some of them ahead of another.
+/// The last checksums of a node, newest first. Several are kept, because nodes reach an index at different times.
 #[derive(Debug, Default)]
 struct RecentChecksums(VecDeque<Checksum>);
 
@@ -51,11 +51,11 @@ impl Comparison {
         match own.at(index).zip(self.checksums.at(index)) {
             _ if index <= self.last_match => {}
             Some((own, other)) if own != other => {
-                self.first_mismatch = self.first_mismatch.or(Some(index))
+                self.first_mismatch = self.first_mismatch.or(Some(index));
             }
             Some(_) => {
                 (self.last_match, self.first_mismatch) =
-                    (index, self.first_mismatch.filter(|it| *it > index))
+                    (index, self.first_mismatch.filter(|it| *it > index));
             }
             None => {}
         }
@@ -63,7 +63,7 @@ impl Comparison {
 }
 
 impl ConsistencyCheck {
-    /// Takes a checksum of this node's state, and sends it to the other members.
+    /// Records a checksum of this node's state, and sends it to the other members.
     pub fn record<M: RawMachine, P: Payload>(
         &mut self,
         engine: &mut Engine<M, P>,
@@ -77,7 +77,7 @@ impl ConsistencyCheck {
         }
     }
 
-    /// Takes the checksums that have arrived. Call this before each turn.
+    /// Compares the checksums that have arrived. Call this before each turn.
     pub fn step<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) {
         let same = engine
             .reports
@@ -93,12 +93,13 @@ impl ConsistencyCheck {
         self.members.retain(|id, _| config.contains(*id));
     }
 
-    /// Returns the last index at which the state of a member was equal to that of this node, or 0.
+    /// Returns the last index at which a member's state was equal to this node's state, or 0.
     #[must_use]
     pub fn equal_at(&self, id: NodeId) -> u64 {
         self.members.get(&id).map_or(0, |it| it.last_match)
     }
 
+    /// Returns a problem for each member that has diverged.
     pub fn problems(&self) -> impl Iterator<Item = Problem> {
         self.members.iter().filter_map(|(&node, it)| {
             Some(Problem::StatesDiffer {

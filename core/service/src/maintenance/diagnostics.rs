@@ -1,8 +1,11 @@
-//! [`Diagnostics`]: finds out why the leader has changed, and what keeps a member from being healthy.
+//! [`Diagnostics`]: finds the cause of each leader change, and the health problems of members.
 //!
-//! Each node keeps a diary of its own troubles, and sends pulses to the other servers. A new leader says how long it heard
-//! nothing from the former one. The former one gives its account as soon as it can be heard again, and any node joins the two.
-//! No rule of Raft depends on this. The limits suit election timeouts from 400 ms, and leaders that step down after 3 s.
+//! Each node keeps a [`StallLog`] of its own pauses and slow writes, and sends a [`HealthReport`] to the other servers.
+//! A new leader reports how long the former leader was silent. The former leader reports how its term ended as soon as
+//! it is reachable again, and every node combines the two reports.
+//!
+//! Raft does not depend on any of this. The thresholds suit election timeouts from 400 ms, and leaders that step down
+//! after 3 s.
 
 use raftbare::replica::{Payload, Problem};
 use raftbare::{Node, NodeId};
@@ -27,16 +30,16 @@ use leader_change::{STEP_DOWN_MS, TermEnd};
 use peers::Peers;
 use stall_log::StallLog;
 
-/// An event explains a change of the leader if it has ended at most this long before.
+/// An event explains a leader change if the event has ended at most this long before.
 const RECENT_MS: u64 = 1_000;
-/// The same for the silence of the former leader, because the election can take longer.
+/// Like [`RECENT_MS`], for the silence of the former leader, because the election can take longer.
 const ELECTION_MS: u64 = 2_000;
-/// A node that stood still during a write takes its disk for slow, and delays its election by up to this time.
+/// A node that was paused during a write takes its disk for slow, and delays its election by up to this time.
 const SLOW_ELECTION_MS: u64 = 8_000;
-/// The history is repeated this often, for nodes that have missed it.
+/// The history is resent at this interval, for nodes that have missed it.
 const HISTORY_MS: u64 = 1_000;
 
-/// Explains changes of the leader, and finds the problems that show only in times.
+/// Finds the causes of leader changes, and the problems that show only in timing, such as slow disks and lost links.
 #[derive(Debug)]
 pub struct Diagnostics {
     stall_log: StallLog,
@@ -45,25 +48,27 @@ pub struct Diagnostics {
     history: History,
     /// The last known leader, and its term.
     leader: Option<(NodeId, u64)>,
-    /// Whether the store had no entry of a leader at the start.
+    /// Whether the log had no entry of any leader when this process started.
     is_new: bool,
-    /// Whether this node led at the last step.
+    /// Whether this node was the leader at the last step.
     is_leader: bool,
     is_shutting_down: bool,
+    /// How this node's last term as the leader has ended.
     term_end: Option<TermEnd>,
-    /// When this node was last seen handing over, in the time of the diary.
-    handover_ms: u64,
-    /// When the next pulse is due, and the next one with the history, in the time of the diary.
+    /// When a leadership transfer of this node was last in progress, on the stall log's clock.
+    transfer_ms: u64,
+    /// When the next health report is due, on the stall log's clock.
     report_at_ms: u64,
+    /// When the next health report with the history is due, on the stall log's clock.
     history_at_ms: u64,
 }
 
 impl Diagnostics {
-    /// Begins with a node that has just started.
+    /// Creates the diagnostics for a node that has just started.
     #[must_use]
     pub fn new(node: &Node, now_ms: u64) -> Self {
         let (term, last) = (node.current_term().get(), node.log().last_position());
-        // With entries of this term, the vote names its leader.
+        // If the log has entries of this term, the vote names the term's leader.
         let leader = node.voted_for().filter(|_| last.term.get() == term);
         let crash = TermEnd {
             term,
@@ -80,13 +85,13 @@ impl Diagnostics {
             is_leader: false,
             is_shutting_down: false,
             term_end: (leader == Some(node.id())).then_some(crash),
-            handover_ms: 0,
+            transfer_ms: 0,
             report_at_ms: 0,
             history_at_ms: 0,
         }
     }
 
-    /// Call this with each packet from another node, and with no bytes when a part of one arrives.
+    /// Call this with each packet from another node, and with no bytes when a part of a packet arrives.
     pub fn on_packet(&mut self, from: NodeId, bytes: &[u8]) {
         let (mut report, now_ms) = (HealthReport::decode(bytes), self.stall_log.now_ms);
         if let Some(report) = &mut report {
@@ -109,7 +114,8 @@ impl Diagnostics {
         self.stall_log.deadline(wait_ms)
     }
 
-    /// Call this before each turn. Returns a change for the log: when it is new, and again if its cause arrives later.
+    /// Call this before each turn. Returns a leader change to log: once when it is new, and again if its cause arrives
+    /// later.
     pub fn step<M: RawMachine, P: Payload>(
         &mut self,
         engine: &mut Engine<M, P>,
@@ -139,44 +145,44 @@ impl Diagnostics {
         announcement
     }
 
-    /// Returns the recent changes of the leader.
+    /// Returns the recent leader changes.
     #[must_use]
     pub fn history(&self) -> &History {
         &self.history
     }
 
-    /// Returns the problems of this node, and at a leader those of all members.
+    /// Returns the problems of this node, and on the leader the problems of all members.
     pub fn problems(&self) -> impl Iterator<Item = Problem> {
         self.health.problems.iter().copied()
     }
 
-    /// Writes the account of this node's term: when a handover begins, because the node may be gone after it, or else at the
-    /// end of the term.
+    /// Records how this node's term ends. A transfer is recorded when it begins, because the node may be gone
+    /// afterwards.
     fn record_term_end<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) {
         let Some((_, term)) = self.leader.filter(|_| self.is_leader) else {
             return;
         };
         let node = engine.replica().node();
         let is_still_leader = engine.is_leader() && node.current_term().get() == term;
-        let handover = match node.transfer_target() {
+        let transfer = match node.transfer_target() {
             _ if !node.config().voters.contains(&node.id()) => Some((Cause::Operator, 0)),
             Some(_) if self.is_shutting_down => Some((Cause::Shutdown, 0)),
             Some(_) if engine.stall().is_some() => Some((Cause::StalledState, 0)),
             Some(_) => Some((Cause::Operator, 0)),
             None => None,
         };
-        if handover.is_some() {
-            self.handover_ms = self.stall_log.now_ms;
+        if transfer.is_some() {
+            self.transfer_ms = self.stall_log.now_ms;
         }
         // With slow disks, the target can still take over after the transfer has timed out.
-        let is_pending = self.stall_log.now_ms.saturating_sub(self.handover_ms) <= ELECTION_MS;
+        let is_pending = self.stall_log.now_ms.saturating_sub(self.transfer_ms) <= ELECTION_MS;
         let has_term_end = self.term_end.is_some_and(|it| it.term == term);
-        let end = match handover {
+        let end = match transfer {
             None if has_term_end && is_pending => return,
             None if !is_still_leader => Some(self.diagnose(engine)),
-            handover => handover,
+            transfer => transfer,
         };
-        // A handover that has failed is withdrawn. The account of an earlier term stays.
+        // The record of a failed transfer is withdrawn. The record of an earlier term stays.
         if end.is_some() || has_term_end {
             self.term_end = end.map(|(cause, duration_ms)| TermEnd {
                 term,
@@ -186,7 +192,7 @@ impl Diagnostics {
         }
     }
 
-    /// Returns why this node has just lost its leadership, and how long that lasted.
+    /// Returns why this node has just lost its leadership, and how long the cause lasted.
     fn diagnose<M: RawMachine, P: Payload>(&self, engine: &Engine<M, P>) -> (Cause, u64) {
         let (node, now_ms) = (engine.replica().node(), self.stall_log.now_ms);
         let disk_ms = self.stall_log.slow_batch_ms(RECENT_MS);
@@ -205,7 +211,7 @@ impl Diagnostics {
         }
     }
 
-    /// Notes the leader. If this node has just taken over, it adds the change to the history, and returns `true`.
+    /// Tracks the leader. If this node has just taken over, adds the change to the history and returns `true`.
     fn track_leader(&mut self, node: &Node) -> bool {
         let (term, now_ms) = (node.current_term().get(), self.stall_log.now_ms);
         self.is_leader = node.role().is_leader();
@@ -233,12 +239,13 @@ impl Diagnostics {
         true
     }
 
-    /// Returns how long the former leader was silent. A node that stood still itself cannot tell.
+    /// Returns how long the former leader was silent, or `None` if this node was stalled itself and cannot tell.
     fn silence_of(&self, (former, term): (NodeId, u64)) -> Option<u64> {
         let silence_ms = self
             .peers
             .silence_ms(former, ELECTION_MS, self.stall_log.now_ms)?;
-        // It has already reported a much longer silence of the others, so its link carries packets, and some were late.
+        // If the former leader has already reported a much longer silence of the others, its outgoing link works, and
+        // some packets were only late.
         let is_proof = |it: TermEnd| {
             (it.term, it.cause) == (term, Cause::NoMajority) && silence_ms < it.duration_ms / 2
         };
@@ -257,7 +264,7 @@ impl Diagnostics {
         self.report_at_ms = now_ms.saturating_add(HealthReport::INTERVAL_MS);
         self.peers.prune(replica.node(), now_ms);
         let mut report = self.health.evaluate(replica, &self.stall_log, &self.peers);
-        // A predecessor can still be a member, and would log each pulse as an error.
+        // A predecessor can still be a member, and would log each health report as an error.
         if M::predecessor_raw().is_some() && engine.replicated().membership().cluster().is_none() {
             return self.health.forget_links();
         }

@@ -1,9 +1,9 @@
-//! [`PoisonRecovery`]: takes a cluster past a command that panics.
+//! [`PoisonRecovery`]: takes a cluster past a poison command, that is, a command that panics in `apply`.
 //!
-//! A node that panics rebuilds the state before the command, and waits there. If another member has applied the command,
-//! its answer may have been given, so the node takes that member's state. If all servers report that they have
-//! never applied it, or an operator orders it, the leader appends [`Entry::Skip`], which the waiting nodes find in their
-//! logs.
+//! After a panic, a node rebuilds its state up to the command, and halts apply there. If another member has applied the
+//! command, a client may have the response, so the node adopts the state of that member, the donor. If all servers
+//! report that they have never applied the command, or an operator requests it, the leader appends [`Entry::Skip`]. The
+//! halted nodes find that entry in their logs, and resume.
 
 use alloc::vec::Vec;
 
@@ -18,33 +18,34 @@ use crate::state::entry::Entry;
 use crate::state::replicated::Replicated;
 use crate::state::sessions::{ACK_ONLY, FIRST_SEQ};
 
-/// For runtimes that catch panics with a [guard](crate::driver::Options::guard).
+/// Recovers from commands that panic, for runtimes that catch panics with a [guard](crate::driver::Options::guard).
 #[derive(Debug)]
 pub struct PoisonRecovery {
-    /// The end of the log at the last step.
+    /// The log was scanned for skip entries up to this position.
     scanned_to: LogPosition,
-    /// The last index in the log when this process started. A node applies only entries that it has stored, so no earlier
-    /// process has applied a later one.
+    /// The last log index when this process started. A node applies only entries that it has stored, so no earlier
+    /// process has applied a later entry.
     last_index_at_start: u64,
-    /// The commands up to that index that no earlier process has applied either.
+    /// The commands up to `last_index_at_start` that no earlier process has applied either.
     never_applied: Vec<u64>,
     incident: Incident,
 }
 
-/// The command before which the state waits.
+/// The recovery from the command at which apply is halted.
 #[derive(Debug, Default)]
 struct Incident {
     index: u64,
-    /// The index up to which the log behind it was searched.
+    /// The log after the command was searched for a skip entry up to this index.
     searched: u64,
     /// Whether the searched entries include a configuration.
     has_membership_changed: bool,
-    /// The term in which this node has proposed to skip it.
+    /// The term in which this node has proposed to skip the command.
     proposed: Option<Term>,
 }
 
 impl PoisonRecovery {
-    /// Begins with an engine that has just started. `panicked` are commands that have ended earlier runs of this program.
+    /// Attaches to an engine that has just started. `panicked` has the indexes of the commands that have crashed
+    /// earlier runs of this binary.
     pub fn new<M: RawMachine, P: Payload>(engine: &mut Engine<M, P>, panicked: &[u64]) -> Self {
         engine.driver.allow_rebuilds();
         panicked
@@ -58,7 +59,8 @@ impl PoisonRecovery {
         }
     }
 
-    /// Names the commands that have ended the process that received them, and that this node has not tried since.
+    /// Sets the indexes of the commands that have crashed the process that received them, and that this node has not
+    /// tried since.
     ///
     /// Other commands that were in the log at the start may have been acknowledged, so only an operator can skip them.
     #[must_use]
@@ -69,7 +71,7 @@ impl PoisonRecovery {
         }
     }
 
-    /// Takes the next step. Call this before each turn. Returns a state that is no longer needed.
+    /// Advances the recovery. Call this before each turn. If a rebuild begins, returns the poisoned state.
     pub fn step<M: RawMachine + Default, P: Payload>(
         &mut self,
         engine: &mut Engine<M, P>,
@@ -113,7 +115,8 @@ impl PoisonRecovery {
             && !engine.driver.has_applied(index)
     }
 
-    /// Finds new orders to skip a command before the state gets there: a corrected program must not apply it either.
+    /// Scans new entries for skips before apply reaches the skipped command, because a fixed binary must not apply that
+    /// command either.
     fn scan_for_skips<M: RawMachine, P: Payload>(&mut self, engine: &mut Engine<M, P>) {
         let log = engine.replica().node().log();
         let scanned_to = core::mem::replace(&mut self.scanned_to, log.last_position());
@@ -157,7 +160,7 @@ impl Incident {
         }
     }
 
-    /// Searches the committed entries that are new for the order to skip the command.
+    /// Searches the newly committed entries for the entry that skips the command. Returns whether it was found.
     fn search_skip_entry<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) -> bool {
         let entries = engine.replica().node().log().entries();
         while self.searched < engine.replica().applied().get() {
@@ -192,8 +195,9 @@ impl Incident {
 }
 
 impl<M: RawMachine, P: Payload> Engine<M, P> {
-    /// Lets the state stall before it reaches this index, by a command or by the stored snapshot. Call this at the start,
-    /// in a runtime without [`PoisonRecovery`] whose last run has ended there. A later snapshot of the leader ends the stall.
+    /// Makes apply halt before it reaches `index`, whether through a command or through the stored snapshot. Call this
+    /// at startup, in a runtime without [`PoisonRecovery`] whose last run has crashed there. A later snapshot from the
+    /// leader resumes apply.
     ///
     /// Returns the index of that command or snapshot.
     pub fn halt_before(&mut self, index: u64) -> u64 {
@@ -210,7 +214,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         index
     }
 
-    /// Returns the stall, if its entry is a user's command. No other entry is ever skipped.
+    /// Returns where apply is halted, if that entry is a user's command. No other entry is ever skipped.
     fn skippable(&self) -> Option<Stall> {
         let stall = self
             .stall()
@@ -218,7 +222,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         matches!(self.entry_at(stall.index)?, Entry::Write { .. }).then_some(stall)
     }
 
-    /// Returns the session and the bytes of the command before which the state waits.
+    /// Returns the session ID and the bytes of the command at which apply is halted.
     pub fn stalled_command(&self) -> Option<(u64, &[u8])> {
         match self.entry_at(self.stall()?.index)? {
             Entry::Write {
@@ -228,9 +232,10 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
     }
 
-    /// Returns whether skipping the command before which the state waits would also drop later writes of its sender.
+    /// Returns whether skipping the command at which apply is halted would also drop later writes of its session.
     ///
-    /// The first write of a sender opens its session. Without it, a write that confirms its answer counts as expired.
+    /// The first write of a sender opens its session. If that write is skipped, a later write that acknowledges it is
+    /// treated as a write of an expired session.
     pub fn skip_drops_later_writes(&self) -> bool {
         let writes = |index| match self.entry_at(index)? {
             Entry::Write {
@@ -256,7 +261,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 .is_some_and(|it| it.2 > FIRST_SEQ)
     }
 
-    /// Asks the leader to skip the command at this index. Returns whether this node waits before such a command.
+    /// Asks the leader to skip the command at this index. Returns `false`, and does nothing, unless this node is halted
+    /// at that command.
     pub fn request_skip(&mut self, index: u64) -> bool {
         let is_halted = self.skippable().is_some_and(|it| it.index == index);
         if is_halted {
@@ -265,7 +271,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         is_halted
     }
 
-    /// Returns the members whose state would end the stall of this node.
+    /// Returns the donors: the members whose state this node can adopt to resume apply.
     pub fn donors(&self) -> impl Iterator<Item = NodeId> {
         let stall = self
             .stall()
@@ -282,7 +288,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         is_in_log && self.stall().is_some_and(|it| it.index <= index)
     }
 
-    /// Continues with the state of a [donor](Self::donors). Returns the old one.
+    /// Continues with the state of a [donor](Self::donors). Returns the old state.
     pub fn adopt(&mut self, index: u64, state: Replicated<M>) -> Replicated<M> {
         self.driver.save_soon();
         self.driver.adopt(index, state)

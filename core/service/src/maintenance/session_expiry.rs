@@ -1,4 +1,4 @@
-//! [`SessionExpiry`]: limits what clients leave behind in the ledger.
+//! [`SessionExpiry`]: bounds the memory of sessions whose clients have gone away.
 
 use raftbare::replica::Payload;
 
@@ -6,15 +6,17 @@ use crate::engine::Engine;
 use crate::raw::RawMachine;
 use crate::state::entry::Entry;
 
-/// The limits, which the leader enforces through the log. So nodes can have different ones.
+/// The limits for idle sessions. The leader enforces them through the log, so nodes can have different limits.
 #[derive(Debug)]
 pub struct SessionExpiry {
-    /// Most bytes of the answers for clients that have stopped asking.
+    /// The maximum total size of the cached responses for clients that have stopped retrying.
     pub max_answer_bytes: usize,
-    /// With more sessions than this, they expire after `idle_ms` instead of a day.
+    /// Above this number of sessions, a session expires after `idle_ms` instead of a day.
     pub max_sessions: usize,
-    /// Clients rely on their sessions for an hour.
+    /// The idle time after which an excess session expires. Keep it above an hour, for which clients rely on their
+    /// sessions.
     pub idle_ms: u64,
+    /// When the next check is due.
     next_ms: u64,
 }
 
@@ -31,12 +33,12 @@ impl Default for SessionExpiry {
 
 impl SessionExpiry {
     const INTERVAL_MS: u64 = 1_000;
-    /// Most entries at once, so that commands find room.
+    /// The maximum number of acknowledgements in one step, so that the log has room for commands.
     const MAX_ACKS: usize = 256;
 
-    /// Call this before each turn.
+    /// Enforces the limits if this node is the leader. Call this before each turn.
     pub fn step<M: RawMachine, P: Payload>(&mut self, engine: &mut Engine<M, P>, now_ms: u64) {
-        // A predecessor has a limit of its own, and its clients expect their last answers.
+        // A predecessor has its own limit, and its clients expect their last responses to be kept.
         if now_ms < self.next_ms || M::predecessor_raw().is_some() {
             return;
         }

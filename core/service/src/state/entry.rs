@@ -1,4 +1,4 @@
-//! [`Entry`]: the commands in the log.
+//! [`Entry`]: the payloads of log entries.
 
 use alloc::vec::Vec;
 
@@ -8,53 +8,54 @@ use serde::{Deserialize, Serialize};
 use super::membership::Member;
 use crate::codec::format::{self, FormatError};
 
-/// Most bytes of an entry beside the command.
+/// An upper bound on the bytes that an entry adds to its command.
 pub(crate) const ENTRY_OVERHEAD: usize = 64;
 
-/// A command in the log.
+/// The payload of a log entry. The order of variants and fields is a stored format.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Entry<'a> {
-    /// The first three numbers are left to a [predecessor](crate::predecessor).
+    /// The first three tags are reserved for a [predecessor](crate::predecessor).
     Reserved0,
     Reserved1,
     Reserved2,
     /// A command for the user's state machine.
     Write {
-        /// The service that has sent it, and its number there: it can be in the log several times, and is applied once.
+        /// `session` and `seq` identify the write, which can be in the log several times and is applied once.
         session: u64,
         seq: u64,
-        /// The sender has received the answers to all commands with lower numbers.
+        /// The sender has received the responses to all lower sequence numbers.
         first_unacked: u64,
         time_ms: u64,
         #[serde(serialize_with = "format::at_once")]
         command: &'a [u8],
     },
-    /// Nothing but the time, for a state machine that waits for it.
+    /// Only advances the cluster time, for a state machine whose timer is due.
     Wake {
         time_ms: u64,
     },
-    /// The row of a node in the roster.
+    /// Adds a node to the membership, or updates it.
     Member {
         time_ms: u64,
         member: Member,
     },
-    /// All members run this version of the state machine. Versions before 0.1.4 stop at this entry and the next two.
+    /// Finalizes a version of the state machine that all members run. Releases before 0.1.4 stop at this entry, at
+    /// `Skip` and at `Expire`.
     Version {
         time_ms: u64,
         version: u32,
     },
-    /// The command at this earlier index has no effect.
+    /// Skips the poison command at this earlier index.
     Skip {
         time_ms: u64,
         index: u64,
     },
-    /// Ends the sessions that were last used before this time.
+    /// Expires the sessions that were last used before `before_ms`.
     Expire {
         time_ms: u64,
         before_ms: u64,
     },
-    /// As `Version`, for a database: a step fails if its `DROP TABLE` would change the rows of another table. Versions
-    /// before 0.1.5 stop at this entry.
+    /// Like `Version`, for a database: a migration step fails if its `DROP TABLE` would change the rows of another
+    /// table. Releases before 0.1.5 stop at this entry.
     Migrate {
         time_ms: u64,
         version: u32,
@@ -62,7 +63,7 @@ pub(crate) enum Entry<'a> {
 }
 
 impl<'a> Entry<'a> {
-    /// Returns the cluster time at which the leader has taken the entry.
+    /// Returns the cluster time at which the leader proposed the entry.
     pub(crate) fn time_ms(&self) -> Option<u64> {
         match *self {
             Self::Write { time_ms, .. }
@@ -86,7 +87,7 @@ impl<'a> Entry<'a> {
         Ok(bytes)
     }
 
-    /// Appends this entry to the log. `None`: the replica does not lead, or has no room.
+    /// Appends this entry to the log. Returns `None` if the replica is not the leader, or its log is full.
     pub(crate) fn propose<P: Payload>(&self, replica: &mut Replica<P>) -> Option<Ticket> {
         let bytes = self.encode().ok()?;
         replica.propose(P::try_from(&bytes).ok()?).ok()

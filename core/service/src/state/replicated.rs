@@ -1,10 +1,10 @@
-//! [`Replicated`]: all that the log determines, which is the user's state and the ledger.
+//! [`Replicated`]: the user's state machine together with its [`Metadata`], and the snapshot format.
 //!
-//! | Format of a snapshot | Content | Written |
+//! | Snapshot format | Content | Written |
 //! |---|---|---|
-//! | `0, 1` | ledger, state | by version 0 of a state machine, until a command is skipped |
-//! | `0, 2` | ledger, [`Decisions`], version of the program, state | otherwise |
-//! | `0, 3` | roster | if the state and the ledger are in a database |
+//! | `0, 1` | metadata, state | by version 0 of a state machine, until a command is skipped |
+//! | `0, 2` | metadata, [`Decisions`], version of the binary, state | otherwise |
+//! | `0, 3` | membership | if the state and the metadata are in a database |
 
 use alloc::vec::Vec;
 
@@ -27,10 +27,10 @@ const PLAIN: [u8; 2] = [0, 1];
 const VERSIONED: [u8; 2] = [0, 2];
 const MARKER: [u8; 2] = [0, 3];
 
-/// Number of skipped writes that are remembered.
+/// The number of skipped writes that are remembered.
 const MAX_SKIPPED: usize = 256;
 
-/// Returns the roster in a snapshot, of which the beginning is enough.
+/// Returns the membership in a snapshot. The beginning of the snapshot is enough.
 pub(crate) fn membership_in_snapshot(snapshot: &[u8]) -> Option<Membership> {
     let ((format, membership), _) = postcard::take_from_bytes(snapshot).ok()?;
     [PLAIN, VERSIONED, MARKER]
@@ -38,7 +38,7 @@ pub(crate) fn membership_in_snapshot(snapshot: &[u8]) -> Option<Membership> {
         .then_some(membership)
 }
 
-/// Returns the snapshot of a state that is in a database.
+/// Returns the placeholder snapshot of a state that lives in a database. The placeholder holds only the membership.
 pub fn marker(membership: &Membership) -> Result<Vec<u8>, FormatError> {
     let mut bytes = MARKER.to_vec();
     format::write(membership, &mut bytes).map(|()| bytes)
@@ -51,17 +51,19 @@ fn take<'a, T: Deserialize<'a>>(
     T::deserialize(from).map_err(|_| Fault::Unreadable)
 }
 
-/// A state machine with its ledger. Two that have applied the same log are equal, and so are their snapshots.
+/// A state machine with its sessions, membership, cluster time and finalized version.
+///
+/// Two values that have applied the same log are equal, and so are their snapshots.
 #[derive(Debug, Clone, Default)]
 pub struct Replicated<M> {
     machine: M,
     metadata: Metadata,
-    /// Most sessions, if there is a limit.
+    /// The session limit, which must be the same on all nodes.
     max_sessions: Option<usize>,
 }
 
 impl<M: RawMachine> Replicated<M> {
-    /// Takes a state machine to which no command was applied.
+    /// Wraps a state machine in its initial state.
     pub fn new(machine: M) -> Self {
         Self {
             machine,
@@ -70,7 +72,7 @@ impl<M: RawMachine> Replicated<M> {
         }
     }
 
-    /// Takes a state machine with the ledger that was stored beside it.
+    /// Wraps a state machine with the metadata that was stored beside it.
     pub fn from_rows(machine: M, rows: MetadataRows) -> Result<Self, FormatError> {
         Ok(Self {
             metadata: Metadata::from_rows(rows)?,
@@ -78,12 +80,12 @@ impl<M: RawMachine> Replicated<M> {
         })
     }
 
-    /// Returns the ledger, with only the sessions that were used at this cluster time or later.
+    /// Returns the metadata, with only the sessions that were used at this cluster time or later.
     pub fn rows(&self, since_ms: u64) -> Result<MetadataRows, FormatError> {
         self.metadata.rows(since_ms)
     }
 
-    /// Limits the number of sessions, in which a state remembers the writes that it has applied.
+    /// Limits the number of sessions.
     pub(crate) fn with_max_sessions(self, max_sessions: Option<usize>) -> Self {
         Self {
             max_sessions,
@@ -91,17 +93,17 @@ impl<M: RawMachine> Replicated<M> {
         }
     }
 
-    /// Returns the state.
+    /// Returns the user's state machine.
     pub fn machine(&self) -> &M {
         &self.machine
     }
 
-    /// Returns the cluster time of the newest command.
+    /// Returns the cluster time of the last applied entry.
     pub fn time_ms(&self) -> u64 {
         self.metadata.time_ms
     }
 
-    /// Returns the version on which the cluster has agreed.
+    /// Returns the version that the cluster has finalized.
     pub fn version(&self) -> u32 {
         self.metadata.decisions.version
     }
@@ -115,7 +117,7 @@ impl<M: RawMachine> Replicated<M> {
         &self.metadata.sessions
     }
 
-    /// Returns the state before the first command.
+    /// Returns the initial state, with the same session limit.
     pub(crate) fn blank(&self) -> Self
     where
         M: Default,
@@ -123,7 +125,7 @@ impl<M: RawMachine> Replicated<M> {
         Self::default().with_max_sessions(self.max_sessions)
     }
 
-    /// Lets the write at this index have no effect when it is applied.
+    /// Marks the write at this index as skipped, so that applying it has no effect.
     pub(crate) fn skip(&mut self, index: u64, entry: &[u8]) {
         if let Ok(Entry::Write { session, seq, .. }) = Entry::decode(entry) {
             let skipped = &mut self.metadata.decisions.skipped;
@@ -132,7 +134,7 @@ impl<M: RawMachine> Replicated<M> {
         }
     }
 
-    /// Appends the part of a snapshot before the user's state. A new cluster must not get the members of this one.
+    /// Appends the snapshot header, which precedes the user's state. A snapshot for a new cluster has no members.
     pub fn save_head(
         &self,
         is_for_new_cluster: bool,
@@ -154,7 +156,7 @@ impl<M: RawMachine> Replicated<M> {
         }
     }
 
-    /// Reads the part of a snapshot before the user's state. Returns the ledger, and the version that has written it.
+    /// Reads the snapshot header. Returns the metadata, and the version of the binary that wrote the snapshot.
     fn read_head<'a>(
         &self,
         from: &mut postcard::Deserializer<'a, impl Flavor<'a>>,
@@ -174,12 +176,12 @@ impl<M: RawMachine> Replicated<M> {
         }
     }
 
-    /// Returns who is who in the cluster.
+    /// Returns the current and former members.
     pub fn membership(&self) -> &Membership {
         &self.metadata.membership
     }
 
-    /// Returns whether the sender of a write has moved on to later ones. Such a write gets no answer.
+    /// Returns whether the sender has already acknowledged this sequence number. Such a write gets no response.
     pub fn is_overtaken(&self, session: u64, seq: u64) -> bool {
         self.sessions().first_unacked(session) > Some(seq)
     }
@@ -189,7 +191,7 @@ impl<M: RawMachine> Replicated<M> {
         M::predecessor_raw().is_some() && self.metadata.is_empty()
     }
 
-    /// Applies an entry of a log that a predecessor can have begun.
+    /// Applies an entry of a log that can begin with entries of a predecessor.
     fn apply_with_predecessor(
         &mut self,
         predecessor: &Predecessor<M>,
@@ -204,7 +206,7 @@ impl<M: RawMachine> Replicated<M> {
             return Ok(None);
         }
         let sessions = is_inherited.then(|| (predecessor.hand_over)(&mut self.machine));
-        // The entry comes first, because it brings the time at which the sessions count as used.
+        // The entry is applied first, because the inherited sessions count as used at its timestamp.
         let written = self.metadata.apply(&mut self.machine, index, entry)?;
         sessions
             .into_iter()
@@ -221,7 +223,7 @@ impl<M: StateMachine> Replicated<M> {
         postcard::serialize_with_flavor(&self.machine, Size::default()).unwrap_or(0)
     }
 
-    /// Returns a snapshot, in no more memory than it needs.
+    /// Returns a snapshot, without allocating more than it needs.
     pub fn to_bytes(&self) -> Result<Vec<u8>, FormatError> {
         let mut bytes = Vec::new();
         self.save_head(false, &mut bytes)?;
@@ -229,13 +231,14 @@ impl<M: StateMachine> Replicated<M> {
         self.machine.save(&mut bytes).map(|()| bytes)
     }
 
-    /// Returns a copy, by way of a snapshot.
+    /// Clones the state through a snapshot.
     pub fn duplicate(&self) -> Option<Self> {
         let mut copy = self.blank();
         copy.load(&self.to_bytes().ok()?).ok().map(|()| copy)
     }
 
-    /// Reads a snapshot that is not in memory. `None`: only [`load`](ReplicatedState::load) can read it, or say why not.
+    /// Decodes a snapshot from a stream. On `None`, use [`load`](ReplicatedState::load), which can upgrade the state or
+    /// return the reason for the failure.
     pub fn read<'a, F: Flavor<'a>>(from: F) -> Option<Self> {
         let (mut this, mut from) = (Self::default(), postcard::Deserializer::from_flavor(from));
         (this.metadata, _) = this
@@ -248,7 +251,7 @@ impl<M: StateMachine> Replicated<M> {
 }
 
 impl<M: RawMachine> ReplicatedState for Replicated<M> {
-    /// The answer to a write, unless its sender has it already.
+    /// The outcome of a write, unless its sender has already acknowledged the response.
     type Outcome = Option<Written>;
     type Error = Fault;
 

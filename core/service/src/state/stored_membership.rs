@@ -1,4 +1,4 @@
-//! The roster in a log, for nodes that have just started and for those that are stopped.
+//! Reads and writes the membership without applying the log, for nodes that have just started or are offline.
 
 use alloc::vec::Vec;
 
@@ -9,8 +9,8 @@ use super::membership::{Member, Membership};
 use super::replicated;
 use crate::codec::format::FormatError;
 
-/// Returns who is who, also from entries in the log that may not be committed: a node that has just started must recognise
-/// the others before it knows what is committed. `snapshot` is the beginning of the stored snapshot.
+/// Returns the membership, including entries that may not be committed: a node that has just started must recognize its
+/// peers before it learns the commit index. `snapshot` is the beginning of the stored snapshot.
 pub fn membership_in_log<P: Payload>(replica: &Replica<P>, snapshot: &[u8]) -> Membership {
     let mut membership = replicated::membership_in_snapshot(snapshot).unwrap_or_default();
     let cluster = membership.cluster();
@@ -21,12 +21,12 @@ pub fn membership_in_log<P: Payload>(replica: &Replica<P>, snapshot: &[u8]) -> M
             membership.update(member);
         }
     }
-    // If these entries are not committed, another node may be the first one, which gives the cluster its identity.
+    // The first member determines the cluster ID, and an uncommitted first entry can still be replaced.
     membership.with_cluster(cluster)
 }
 
-/// Returns the payload with which the log says this of a node.
+/// Returns the payload of a log entry that adds or updates this member.
 pub fn member_entry(member: Member) -> Result<Vec<u8>, FormatError> {
-    let time_ms = 0; // The time of the cluster never goes back.
+    let time_ms = 0; // The cluster time is monotonic, so this leaves it unchanged.
     Entry::Member { time_ms, member }.encode()
 }

@@ -1,4 +1,4 @@
-//! [`Engine`]: a witness with its seat and its timer.
+//! [`Engine`]: the protocol logic of a witness.
 
 use alloc::vec::Vec;
 
@@ -9,25 +9,26 @@ use raftbare::{Node, NodeId};
 use super::frame::{Card, Frame, Sealed};
 use super::record::{Record, Seat};
 
-/// The things to do after a frame, in this order.
+/// What the runtime must do after a frame, in this order.
 #[derive(Debug, Default, PartialEq, Eq)]
 #[must_use = "store the record, then send the reply"]
 pub struct Step {
-    /// Store this in two places. If that fails, send nothing more, and restart from the store.
+    /// Store two copies of this record. If that fails, send nothing more, and restart from the store.
     pub record: Option<Record>,
-    /// Send these bytes on the line of the frame. They can be empty.
+    /// Send these bytes, which can be empty, on the link on which the frame arrived.
     pub reply: Vec<u8>,
 }
 
-/// A witness. All times are in milliseconds since its start; it needs no call when nothing arrives.
+/// A witness. All times are milliseconds since its start. It has no timers, so it needs no call while nothing arrives.
 #[derive(Debug)]
 pub struct Engine {
     record: Option<Record>,
-    /// `None` without a seat.
+    /// The Raft part. `None` unless the witness has a seat, that is, belongs to a cluster.
     witness: Option<Witness>,
-    /// When it stops protecting its leader.
+    /// Until this time, the witness refuses to vote against its leader.
     leader_lease_ms: u64,
-    /// The servers of its cluster, each with the time at which it counts as gone.
+    /// The servers of the witness's cluster as (node ID, time at which the server counts as gone). At most
+    /// `MAX_SERVERS`.
     servers: Vec<(u64, u64)>,
     /// See [`Card::writes_left`].
     pub writes_left: Option<u64>,
@@ -53,25 +54,25 @@ impl Engine {
         }
     }
 
-    /// The newest record.
+    /// Returns the newest record.
     #[must_use]
     pub fn record(&self) -> Option<Record> {
         self.record
     }
 
-    /// The node that votes, if the witness has a seat.
+    /// Returns the Raft node, if the witness belongs to a cluster.
     #[must_use]
     pub fn node(&self) -> Option<&Node> {
         self.witness.as_ref().map(Witness::node)
     }
 
-    /// The servers of its cluster that were heard lately.
+    /// Returns the IDs of the cluster's servers that have pinged recently.
     pub fn servers(&self, now_ms: u64) -> impl Iterator<Item = u64> {
         let present = self.servers.iter().filter(move |it| now_ms < it.1);
         present.map(|it| it.0)
     }
 
-    /// Takes a frame of any line.
+    /// Handles a frame from any link.
     pub fn receive(&mut self, frame: Sealed, now_ms: u64) -> Step {
         let before = self.record;
         let store = before.map_or(0, |it| it.seat.store);
@@ -102,7 +103,8 @@ impl Engine {
         Step { record, reply }
     }
 
-    /// Takes a seat, unless it has one, or has had this one: it has forgotten its votes.
+    /// Joins a cluster, unless the witness already belongs to a cluster. It never rejoins with the store ID of its last
+    /// seat, because it has forgotten the votes of that seat.
     fn take_seat(&mut self, seat: Seat) {
         let is_free = |it: Record| it.has_left && it.seat.store != seat.store;
         if seat.store != 0 && self.record.is_none_or(is_free) {
@@ -113,7 +115,7 @@ impl Engine {
         }
     }
 
-    /// Handles a message of Raft, and returns the bytes of the reply.
+    /// Handles a Raft message, and returns the encoded reply.
     fn on_raft_message(&mut self, bytes: &[u8], now_ms: u64) -> Option<Vec<u8>> {
         let (witness, seat) = (self.witness.as_mut()?, self.record?.seat);
         let message = decode_message(bytes, &Limits::default()).ok()?;

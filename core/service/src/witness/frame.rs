@@ -1,11 +1,11 @@
-//! [`Frame`]: what a server and a witness send each other.
+//! [`Frame`]: the wire format between a server and a witness.
 //!
-//! On the line, a frame stands between zeros, in COBS: its postcard encoding, then a CRC-32. For all frames that make or
-//! carry a promise, the CRC also covers a key that is not sent, as that of TCP covers the addresses. So a line needs no
-//! connection: after a cable is moved, the other end drops the frames that are not meant for it.
+//! On the link, a frame is COBS-encoded and delimited by zeros. It consists of its postcard encoding and a CRC-32. For
+//! frames that make or carry a promise, the CRC also covers a key that is not sent, like the pseudo-header of TCP. So a
+//! link needs no connection: after a cable is moved, the receiver drops the frames that are not meant for it.
 //!
-//! A [dismissal](Frame::dismissal) is a `Leave` with a trailer: the byte 1, a node ID, and a second CRC-32. Witnesses of
-//! version 0.1.4 ignore the trailer, so one frame works with every version.
+//! A [dismissal](Frame::dismissal) is a `Leave` with a trailer: the byte 1, a node ID, and a second CRC-32. Witnesses
+//! of release 0.1.4 ignore the trailer, so the same frame works with every release.
 
 use alloc::vec::Vec;
 
@@ -17,35 +17,35 @@ use crate::codec::format;
 
 const CRC: Crc<u32, NoTable> = Crc::<u32, NoTable>::new(&CRC_32_ISO_HDLC);
 
-/// The first four frames go to the witness, the others come from it.
+/// A message. Servers send the first four variants, and the witness sends the others.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Frame {
-    /// Asks for the card. `store` is the one that this server expects, or 0.
-    Ping {
-        server: u64,
-        store: u64,
-    },
-    /// Offers a seat to a witness that has no seat. The card follows.
+    /// Requests the witness's status. `server` is the sender's node ID, and `store` is the store ID that the sender
+    /// expects, or 0.
+    Ping { server: u64, store: u64 },
+    /// Invites a witness that belongs to no cluster. The response is its status.
     Offer(Seat),
-    /// Makes the witness give up its seat. The card follows.
+    /// Makes the witness leave its cluster. The response is its status.
     Leave,
-    /// A message of Raft.
+    /// A Raft request.
     Call(Vec<u8>),
+    /// The status of the witness.
     Card(Card),
-    /// A message of Raft.
+    /// A Raft response.
     Reply(Vec<u8>),
 }
 
-/// The description that a witness gives of itself.
+/// The status that a witness reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Card {
+    /// The stored record. `None` if the witness was never used.
     pub record: Option<Record>,
-    /// Number of records that its flash can still take. `None`: it has no flash.
+    /// The number of records that the flash can still take. `None` if the witness has no flash.
     pub writes_left: Option<u64>,
 }
 
 impl Frame {
-    /// Returns the bytes for the line between this store of a witness and this server.
+    /// Encodes the frame for the link between the witness with this store ID and the server with this node ID.
     #[must_use]
     pub fn encode(&self, store: u64, server: u64) -> Vec<u8> {
         delimit(&(self, self.checksum(store, server)))
@@ -70,18 +70,18 @@ impl Frame {
 
 fn delimit(value: &impl Serialize) -> Vec<u8> {
     let bytes = postcard::to_allocvec_cobs(value);
-    // The first zero ends what noise may have left in the reader.
+    // The leading zero flushes any noise from the receiver's buffer.
     [&[0], bytes.unwrap_or_default().as_slice()].concat()
 }
 
 fn checksum(value: &impl Serialize) -> [u8; 4] {
     let mut bytes = Vec::new();
-    // Numbers and bytes can always be written.
+    // Encoding integers and bytes cannot fail.
     let _ = format::write(value, &mut bytes);
     CRC.checksum(&bytes).to_le_bytes()
 }
 
-/// A frame that has arrived, and is not checked yet.
+/// A received frame whose checksum is not verified yet.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub struct Sealed {
     frame: Frame,
@@ -116,15 +116,15 @@ impl Sealed {
     }
 }
 
-/// Finds the frames in the bytes of one line. After noise, it is back with the next frame.
+/// Splits the bytes of one link into frames. After noise, it resynchronizes at the next frame.
 #[derive(Debug, Default)]
 pub struct Reader(Vec<u8>);
 
 impl Reader {
-    /// The most bytes of a frame, without its zeros.
+    /// The maximum length of a frame, without its delimiters.
     pub const MAX_LEN: usize = 128;
 
-    /// Takes the next byte. Returns the frame that ends with it.
+    /// Consumes the next byte. Returns a frame if this byte completes it.
     pub fn push(&mut self, byte: u8) -> Option<Sealed> {
         if byte != 0 {
             if self.0.len() < Self::MAX_LEN {

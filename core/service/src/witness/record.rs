@@ -7,52 +7,55 @@ use serde::{Deserialize, Serialize};
 
 use crate::codec::format::{self, FormatError};
 
-/// The place of a witness in a cluster.
+/// The identity of a witness as a member of a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Seat {
-    /// The identity of the cluster.
+    /// The cluster ID.
     pub cluster: u64,
-    /// The number of the witness.
+    /// The node ID of the witness.
     pub id: u64,
-    /// The identity of its store, drawn by chance. It is lost with the record, so an erased witness is another one.
+    /// The random store ID. It is lost with the record, so an erased witness counts as another node.
     pub store: u64,
 }
 
-/// The seat and the promises of a witness. One that was never used has no record.
+/// The identity and the Raft state of a witness. A witness that was never used has no record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
     pub seat: Seat,
-    /// It has given up the seat for good, and can take another one.
+    /// Whether the witness has left its cluster for good, and can join another cluster.
     pub has_left: bool,
+    /// The current term.
     pub term: u64,
+    /// The node for which the witness has voted in this term.
     pub vote: Option<u64>,
-    /// The term and the index of its position.
+    /// The term and the index of the last log position that the witness knows.
     pub last: (u64, u64),
-    /// The leader that goes on alone from this position.
+    /// The leader that may commit without the other server, starting at this position.
     pub alone: Option<u64>,
 }
 
 impl Record {
-    /// The most bytes of a record. Usually it has 30 to 35.
+    /// The maximum length of a record. A typical record has 30 to 35 bytes.
     pub const MAX_LEN: usize = 84;
 
-    /// A dismissal is stored as the vote of this term. So it needs no format of its own, and version 0.1.4 reads both the
-    /// record and the card.
+    /// A dismissal is stored as the vote of this term. So it needs no new format, and release 0.1.4 can decode both the
+    /// record and the status.
     const FINAL_TERM: u64 = u64::MAX;
 
-    /// The record of a witness that has just taken a seat.
+    /// Returns the record of a witness that has just joined a cluster.
     #[must_use]
     pub fn new(seat: Seat) -> Self {
         Self::from_raft(seat, witness::Record::NEW)
     }
 
-    /// Returns the bytes: the format and the fields. The store must add a checksum.
+    /// Encodes the record as a format byte and the fields. The store must add a checksum.
     ///
-    /// Format 1 ends before `alone`, and format 2 is used only if that is set. Both began with version 0.1.4.
+    /// Format 1 ends before `alone`, and format 2 is used only if `alone` is set. Both formats exist since release
+    /// 0.1.4.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(Self::MAX_LEN);
-        // Numbers can always be written.
+        // Encoding integers cannot fail.
         let _ = format::write(&(1 + u8::from(self.alone.is_some()), self), &mut bytes);
         if self.alone.is_none() {
             bytes.pop();
@@ -60,7 +63,7 @@ impl Record {
         bytes
     }
 
-    /// Reads a record from all of `bytes`.
+    /// Decodes a record that fills all of `bytes`.
     pub fn decode(bytes: &[u8]) -> Result<Self, FormatError> {
         match bytes {
             [1, fields @ ..] => format::read(&[fields, &[0]].concat()),
@@ -78,7 +81,7 @@ impl Record {
             .filter(|_| self.has_left && self.term == Self::FINAL_TERM)
     }
 
-    /// Gives up the seat. The first server that dismisses the witness stays in the record.
+    /// Leaves the cluster. The first server that dismisses the witness stays in the record.
     pub(super) fn leave(&mut self, server: Option<u64>) {
         if server.is_some() && self.dismissed_by().is_none() {
             (self.term, self.vote) = (Self::FINAL_TERM, server);
@@ -106,7 +109,7 @@ impl Record {
         }
     }
 
-    /// The part that the rules of Raft need.
+    /// Returns the Raft state.
     #[must_use]
     pub fn promises(&self) -> witness::Record {
         witness::Record {

@@ -1,4 +1,4 @@
-//! [`Health`]: the problems that show in times and pulses: slow disks, standstills, lost links and lag.
+//! [`Health`]: derives problems from timing and health reports: slow disks, stalls, lost links and replication lag.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -11,7 +11,7 @@ use super::leader_change::Cause;
 use super::peers::Peers;
 use super::stall_log::StallLog;
 
-/// The troubles that a node finds itself, in the order of their bits in a pulse.
+/// The troubles that a node detects in itself. Their order defines the bits in a health report, so it is a wire format.
 const TROUBLES: [Trouble; 5] = [
     Trouble::STALLED_DISK,
     Trouble::SLOW_DISK,
@@ -20,33 +20,35 @@ const TROUBLES: [Trouble; 5] = [
     Trouble::BUSY,
 ];
 
-/// A trouble that has ended is reported for this time, so that one that recurs is reported without a break.
+/// A trouble is still reported for this long after it has ended, so that a recurring trouble does not flap.
 const HOLD_MS: u64 = 5_000;
 const DISK_STALL_MS: u64 = 3_000;
 const PROCESS_STALL_MS: u64 = 500;
-/// A node that has just started or ended is heard by some nodes only. So a link must look lost for this time.
+/// Only some nodes hear a node that has just started or stopped. So a link must look lost for this long before it is
+/// reported.
 const LOST_MS: u64 = 2_000;
 const LAG_MS: u64 = 5_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Health {
     pub(super) problems: Vec<Problem>,
-    /// Since when each link looks lost, by sender and receiver.
+    /// The time since which each link looks lost, keyed by sender and receiver.
     lost: BTreeMap<(NodeId, NodeId), u64>,
     lag_targets: BTreeMap<NodeId, LagTarget>,
 }
 
-/// The end of the leader's log at some time, which a follower has not reached yet.
+/// An earlier last index of the leader's log, which a follower has not reached yet.
 #[derive(Debug, Clone, Copy)]
 struct LagTarget {
     index: LogIndex,
     since_ms: u64,
-    /// Whether the follower is late for this goal, or was late for the one before.
+    /// Whether the follower is late for this target, or was late for the previous target.
     lags: bool,
 }
 
 impl Health {
-    /// Finds the problems of this node, and at a leader those of all members. Returns a pulse with the findings.
+    /// Finds the problems of this node, and on the leader the problems of all members. Returns this node's health
+    /// report.
     pub(super) fn evaluate<P: Payload>(
         &mut self,
         replica: &Replica<P>,
@@ -87,12 +89,13 @@ impl Health {
         own
     }
 
-    /// Call this if the pulse is not sent: then no link is to blame.
+    /// Call this if the report is not sent, because its absence then says nothing about the links.
     pub(super) fn forget_links(&mut self) {
         self.lost.clear();
     }
 
-    /// Notes the links between voters that look lost: the sender is known to send pulses, and the receiver gets none.
+    /// Tracks the links between voters that look lost: the sender is known to send reports, but the receiver gets no
+    /// report.
     fn track_links<P: Payload>(
         &mut self,
         reports: &[(NodeId, &HealthReport)],
@@ -112,7 +115,7 @@ impl Health {
         }
     }
 
-    /// Lets a leader measure how long each running follower takes to get the entries that it lacks.
+    /// On the leader, measures how long each running follower takes to replicate the entries that it lacks.
     fn track_lag<P: Payload>(
         &mut self,
         replica: &Replica<P>,
@@ -121,7 +124,7 @@ impl Health {
     ) {
         let (node, before) = (replica.node(), core::mem::take(&mut self.lag_targets));
         let last = node.log().last_position().index;
-        // Another problem explains why these take no entries.
+        // Another problem already explains why these followers accept no entries.
         let is_excused = |id| {
             node.has_lost_tail(id) || replica.problems().any(|it| it == Problem::MemberSilent(id))
         };
@@ -150,7 +153,7 @@ impl Health {
     }
 }
 
-/// Returns the bits of the troubles of this node.
+/// Returns the troubles of this node as a bit set.
 fn troubles_in(stall_log: &StallLog) -> u32 {
     let disk = match stall_log.writing_ms() >= DISK_STALL_MS {
         true => Some(Trouble::STALLED_DISK),

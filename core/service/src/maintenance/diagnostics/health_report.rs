@@ -1,4 +1,4 @@
-//! [`HealthReport`]: the frame in which a server reports its condition to the others, five times a second.
+//! [`HealthReport`]: the frame in which a server reports its health to the other servers, five times a second.
 
 use alloc::vec::Vec;
 
@@ -7,20 +7,21 @@ use serde::{Deserialize, Serialize};
 use super::leader_change::{LeaderChange, TermEnd};
 use crate::codec::format::{self, FormatError};
 
-/// The tag of frames, and a kind that an engine does not know. So every engine, of any version, drops a pulse.
+/// The frame tag, followed by a variant that no engine knows. So the engine of every release drops a health report.
 const PREFIX: [u8; 2] = [0x27, 0x40];
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct HealthReport {
-    /// The end of the sender's last term as the leader. During a handover, that of its present term.
+    /// How the sender's last term as the leader has ended. During a leadership transfer, this describes the current
+    /// term.
     pub(super) term_end: Option<TermEnd>,
-    /// One bit for each trouble of the sender.
+    /// A bit set of the sender's troubles, in the order of `TROUBLES` in the `health` module.
     pub(super) troubles: u32,
-    /// The nodes whose pulses arrive at the sender.
+    /// The nodes whose reports the sender receives.
     pub(super) hears: Vec<u64>,
-    /// The followers that lag, if the sender leads.
+    /// The followers that lag, if the sender is the leader.
     pub(super) lagging: Vec<u64>,
-    /// The sender's history. Most pulses leave it out.
+    /// The sender's history of leader changes. Empty in most reports.
     pub(super) changes: Vec<LeaderChange>,
 }
 
@@ -33,7 +34,7 @@ impl HealthReport {
         Ok(bytes)
     }
 
-    /// Reads a pulse. Later versions can append fields.
+    /// Decodes a report. Trailing bytes are ignored, so that later releases can append fields.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         postcard::from_bytes(bytes.strip_prefix(&PREFIX)?).ok()
     }

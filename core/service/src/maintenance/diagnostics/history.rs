@@ -1,13 +1,13 @@
-//! [`History`]: the recent changes of the leader, as far as they are explained.
+//! [`History`]: the recent leader changes, with the causes that are known so far.
 
 use alloc::collections::{BTreeMap, VecDeque};
 
 use super::leader_change::{Cause, LeaderChange, TermEnd};
 
-/// The recent changes of the leader. Nodes merge their histories.
+/// The recent leader changes. Nodes exchange and merge their histories.
 #[derive(Debug, Default)]
 pub struct History {
-    /// Terms rising.
+    /// The changes, sorted by term. At most [`Self::LEN`].
     rows: VecDeque<Row>,
     /// Changes up to this term are older than this process, so they are neither announced nor counted.
     first_term: u64,
@@ -19,12 +19,13 @@ struct Row {
     change: LeaderChange,
     /// When the change is announced even without a cause.
     due_ms: u64,
+    /// The change as it was last announced.
     announced: Option<LeaderChange>,
 }
 
 impl History {
     const LEN: usize = 8;
-    /// A cause that arrives within this time is part of the first sentence.
+    /// A cause that arrives within this time is part of the first announcement.
     const WAIT_FOR_CAUSE_MS: u64 = 500;
 
     pub(super) fn after(first_term: u64) -> Self {
@@ -39,7 +40,7 @@ impl History {
         self.rows.iter().map(|it| it.change)
     }
 
-    /// Returns the number of changes with this cause since the start of the process. It never falls.
+    /// Returns the number of changes with this cause since the process started. The count never decreases.
     #[must_use]
     pub fn count(&self, cause: Cause) -> u64 {
         self.counts.get(&cause).copied().unwrap_or(0)
@@ -80,14 +81,14 @@ impl History {
         }
     }
 
-    /// Completes the change that waits for this account.
+    /// Completes the change that is waiting for this report of its former leader.
     pub(super) fn complete(&mut self, node: u64, term_end: TermEnd) {
         for row in &mut self.rows {
             row.change.complete(node, term_end);
         }
     }
 
-    /// Returns a change that is new, or has got its cause, and counts that cause.
+    /// Returns a change that is new or has just received its cause, and counts that cause.
     pub(super) fn announce(&mut self, now_ms: u64) -> Option<LeaderChange> {
         let row = self.rows.iter_mut().find(|it| {
             let is_due = it.change.cause.is_some() || now_ms >= it.due_ms;

@@ -1,13 +1,13 @@
-//! [`LeaderChange`]: one change of the leader, its cause, and the sentence that names both.
+//! [`LeaderChange`]: a leader change with its cause, and the sentence that describes both.
 
 use core::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// A leader steps down for no shorter write or silence.
+/// A shorter write or silence never makes a leader step down.
 pub(super) const STEP_DOWN_MS: u64 = 2_000;
 
-/// A change of the leader. Its text is one sentence that says what happened.
+/// A leader change. `Display` describes it in one sentence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct LeaderChange {
@@ -15,48 +15,50 @@ pub struct LeaderChange {
     pub leader: u64,
     /// The term of the new leader.
     pub term: u64,
-    /// The former leader, if the new one knows it. Both can be the same node.
+    /// The former leader, if the new leader knows it. Both can be the same node.
     pub former: Option<u64>,
     pub(super) former_term: u64,
-    /// How long the new leader heard nothing from the former one: 0 if it kept hearing it, `None` if it cannot tell.
+    /// How long the new leader heard nothing from the former leader: 0 if there was no gap, `None` if the new leader
+    /// cannot tell.
     pub silence_ms: Option<u64>,
-    /// `None` until the former leader has reported what happened.
+    /// The cause. `None` until the former leader has reported what happened.
     pub cause: Option<Cause>,
-    /// How long the cause lasted at the former leader, or 0 if it has no duration.
+    /// How long the cause lasted on the former leader, or 0 if the cause has no duration.
     pub duration_ms: u64,
 }
 
-/// The reason for a [`LeaderChange`]. Each variant describes the former leader.
+/// The cause of a [`LeaderChange`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Cause {
-    /// There was none, because the cluster is new.
+    /// There was no former leader, because the cluster was just bootstrapped.
+    #[doc(alias("Bootstrap"))]
     Founding,
-    /// It handed over, because an operator asked for that, or removed it.
+    /// An operator transferred the leadership, or removed the leader.
     Operator,
-    /// It handed over, because it was shut down.
+    /// The leader transferred its leadership during a graceful shutdown.
     Shutdown,
-    /// It could not apply a command, and handed over to a node that can.
+    /// The leader could not apply a command, and transferred its leadership to a node that can.
     StalledState,
-    /// Its process ended without a handover, and was started again.
+    /// The leader's process ended without a transfer, and was restarted.
     Crash,
-    /// Its disk did not finish a write.
+    /// The leader's disk did not finish a write.
     Disk,
-    /// Its process or its machine stood still.
+    /// The leader's process or machine was paused.
     Pause,
-    /// It was ready to run, but its machine had no free processor.
+    /// The leader was runnable, but its machine had no free CPU.
     Starvation,
-    /// One call, such as `apply` or a read, kept its thread busy.
+    /// One call, such as `apply` or a read, blocked the leader's thread.
     Busy,
-    /// It heard no majority, and the new leader did not hear it.
+    /// The leader heard no majority, and the new leader did not hear the leader.
     LinkBothWays,
-    /// It heard the others, but they did not hear it.
+    /// The leader heard the other nodes, but they did not hear the leader.
     LinkOutgoing,
-    /// The others heard it, but it heard no majority.
+    /// The other nodes heard the leader, but the leader heard no majority.
     LinkIncoming,
-    /// It heard no majority. The others were down or cut off.
+    /// The leader heard no majority, because the other nodes were down or partitioned.
     NoMajority,
-    /// No node knows a reason, and none will.
+    /// No node knows the cause, and no further report is expected.
     Unknown,
 }
 
@@ -84,18 +86,20 @@ impl Cause {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct TermEnd {
     pub(super) term: u64,
-    /// [`Cause::Unknown`]: the leader was running, and heard a majority.
+    /// The cause is [`Cause::Unknown`] if the leader was running and heard a majority.
     pub(super) cause: Cause,
     pub(super) duration_ms: u64,
 }
 
 impl LeaderChange {
-    /// Joins the account of a node with the view of the new leader, if this change waits for that account.
+    /// Derives the cause from the former leader's view and the new leader's view. Does nothing if the cause is known,
+    /// or `term_end` is about another node or term.
     pub(super) fn complete(&mut self, node: u64, term_end: TermEnd) {
         if self.cause.is_some() || (self.former, self.former_term) != (Some(node), term_end.term) {
             return;
         }
-        // Busy followers can be late with a pulse. A link that is lost both ways silences both ends about equally long.
+        // Busy followers can be late with a report. A link that is lost both ways silences both ends for about the same
+        // time.
         let is_brief = |silence_ms: u64| term_end.duration_ms < STEP_DOWN_MS.min(silence_ms / 2);
         self.cause = Some(match (term_end.cause, self.silence_ms) {
             (Cause::NoMajority, Some(0)) => Cause::LinkIncoming,
@@ -129,7 +133,7 @@ impl LeaderChange {
             ),
             Cause::Starvation => write!(
                 f,
-                "waited for a processor for {ms} ms, because its machine was full"
+                "waited for a CPU for {ms} ms, because its machine was overloaded"
             ),
             Cause::Busy => write!(f, "was busy for {ms} ms in a call such as `apply` or a read"),
             Cause::LinkBothWays => write!(

@@ -1,4 +1,5 @@
-//! [`Peers`]: when this node has heard the others, and what they have reported. All times are those of the diary.
+//! [`Peers`]: when this node last heard each peer, and what the peer has reported. All times are on the stall log's
+//! clock.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -16,17 +17,18 @@ struct Peer {
     heard_ms: u64,
     /// The last silence that has ended.
     silence: Episode,
-    /// The last pulse, and when it arrived.
+    /// The arrival time and the content of the last health report.
     report: Option<(u64, HealthReport)>,
 }
 
 impl Peers {
-    /// A node is silent if nothing arrives for this time: more than between two pulses, less than an election timeout.
+    /// A peer is silent if nothing arrives for this long: more than the report interval, and less than an election
+    /// timeout.
     pub(super) const SILENT_MS: u64 = 330;
-    /// A pulse is valid for this time.
+    /// A health report is valid for this long.
     const FRESH_MS: u64 = 1_500;
 
-    /// Notes that bytes have arrived from a node, which can be a pulse.
+    /// Records that bytes have arrived from a peer, with the health report if they were a report.
     pub(super) fn on_packet(&mut self, from: NodeId, report: Option<HealthReport>, now_ms: u64) {
         let peer = self.0.entry(from).or_insert(Peer {
             heard_ms: now_ms,
@@ -42,8 +44,8 @@ impl Peers {
         }
     }
 
-    /// Returns the length of a node's present silence, or of one that has ended within the window, or else 0. `None`: this
-    /// process has never heard the node.
+    /// Returns the length of a peer's current silence, or of a silence that has ended within the window, and otherwise
+    /// 0. Returns `None` if this process has never heard the peer.
     pub(super) fn silence_ms(&self, id: NodeId, window_ms: u64, now_ms: u64) -> Option<u64> {
         let peer = self.0.get(&id)?;
         let current = Some(now_ms.saturating_sub(peer.heard_ms));
@@ -51,7 +53,7 @@ impl Peers {
         Some(current.max(peer.silence.within(window_ms, now_ms)))
     }
 
-    /// As [`silence_ms`](Self::silence_ms), for the voters that this node needs for a majority.
+    /// Like [`silence_ms`](Self::silence_ms), for the voters that this node needs for a majority.
     pub(super) fn majority_silence_ms(&self, node: &Node, window_ms: u64, now_ms: u64) -> u64 {
         let silence = |&id: &NodeId| match id == node.id() {
             true => 0,
@@ -62,7 +64,7 @@ impl Peers {
         silences.get(silences.len() / 2).copied().unwrap_or(0)
     }
 
-    /// Returns the valid pulses, with their senders.
+    /// Returns the valid health reports, with their senders.
     pub(super) fn reports(&self, now_ms: u64) -> impl Iterator<Item = (NodeId, &HealthReport)> {
         self.0.iter().filter_map(move |(id, it)| {
             let (at_ms, report) = it.report.as_ref()?;

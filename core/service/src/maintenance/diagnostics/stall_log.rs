@@ -1,19 +1,21 @@
-//! [`StallLog`]: what has lately happened to this process: standstills, and long writes of its disk.
+//! [`StallLog`]: the recent stalls of this process's thread, and the slow writes of its disk.
 //!
-//! Its clock stands still with the process. So a node that was paused does not blame its disk or its links.
+//! The stall log has its own clock, which stops while the thread is stalled. So a node that was paused does not blame
+//! its disk or its links.
 
 use super::leader_change::Cause;
 
-/// Totals that a runtime measures since the start of the process. They must be at most 50 ms old.
+/// Cumulative times that a runtime measures from the start of the process. The measurements must be at most 50 ms old.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Times {
-    /// How long the thread of the node was ready to run, and had no processor. 0 if the system does not tell.
+    /// How long the node's thread was runnable but waiting for a CPU. 0 if the operating system does not tell.
     pub queued_ms: u64,
-    /// How long another thread of the process has seen time pass, without the gaps in which it stood still.
+    /// The elapsed time as another thread of the process has observed it, without the gaps in which that thread was
+    /// paused.
     pub process_ms: u64,
 }
 
-/// The last time that something took long.
+/// The last occurrence of a stall, a slow write or a silence.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Episode {
     len_ms: u64,
@@ -25,7 +27,7 @@ impl Episode {
         Self { len_ms, end_ms }
     }
 
-    /// Returns its length if it has ended within this time before now, or else 0.
+    /// Returns the length of the episode if it has ended within the last `window_ms`, and otherwise 0.
     pub(super) fn within(self, window_ms: u64, now_ms: u64) -> u64 {
         match now_ms.saturating_sub(self.end_ms) <= window_ms {
             true => self.len_ms,
@@ -36,13 +38,13 @@ impl Episode {
 
 #[derive(Debug, Default)]
 pub(super) struct StallLog {
-    /// The time for which the node was awake.
+    /// The stall log's clock: the total time for which the thread was running normally.
     pub(super) now_ms: u64,
-    /// The time of the process and the totals, at the last step.
+    /// The process time and the cumulative times at the last step.
     last: (u64, Times),
-    /// One for each of [`Self::STALL_CAUSES`]. Those that follow each other closely are added up.
+    /// The last stall for each of [`Self::STALL_CAUSES`]. Stalls in close succession are added up.
     stalls: [Episode; 3],
-    /// When the disk began its batch: in the time of the process, and in that of the diary.
+    /// When the disk began its current batch, in process time and on the stall log's clock.
     batch: Option<(u64, u64)>,
     slow_batch: Episode,
 }
@@ -60,12 +62,13 @@ impl StallLog {
         }
     }
 
-    /// Returns the time of the process at which the next step is due, if it can wait this long after the last one.
+    /// Returns the process time of the next step, which is at most `wait_ms` after the last step.
     pub(super) fn deadline(&self, wait_ms: u64) -> u64 {
         self.last.0.saturating_add(wait_ms.min(Self::STEP_MS))
     }
 
-    /// Notes the time since the last step, and since when the disk is writing its batch.
+    /// Advances the clock, and records a stall if the step is late. `batch_ms` is when the disk began its current
+    /// batch.
     pub(super) fn step(&mut self, now_ms: u64, times: Times, batch_ms: Option<u64>) {
         let (last_ms, before) = core::mem::replace(&mut self.last, (now_ms, times));
         let gap_ms = now_ms.saturating_sub(last_ms);
@@ -92,17 +95,17 @@ impl StallLog {
         }
     }
 
-    /// Returns how long the disk has been writing its present batch.
+    /// Returns how long the disk has been writing its current batch.
     pub(super) fn writing_ms(&self) -> u64 {
         self.batch.map_or(0, |it| self.now_ms.saturating_sub(it.1))
     }
 
-    /// Returns the time for the last slow batch within this window, or 0.
+    /// Returns the duration of the last slow batch within this window, or 0.
     pub(super) fn slow_batch_ms(&self, window_ms: u64) -> u64 {
         self.slow_batch.within(window_ms, self.now_ms)
     }
 
-    /// Returns the length and the kind of the longest standstill within this window. The length is 0 if there was none.
+    /// Returns the length and the cause of the longest stall within this window. The length is 0 if there was no stall.
     pub(super) fn longest_stall(&self, window_ms: u64) -> (u64, Cause) {
         let lens = self.stalls.map(|it| it.within(window_ms, self.now_ms));
         let longest = lens.into_iter().zip(Self::STALL_CAUSES).max();

@@ -1,4 +1,4 @@
-//! [`MetadataRows`]: the ledger for a database, in which a transaction writes only the sessions that have changed.
+//! [`MetadataRows`]: the metadata as database rows, so that a transaction writes only the sessions that have changed.
 
 use alloc::vec::Vec;
 
@@ -7,22 +7,27 @@ use crate::codec::format::{self, FormatError};
 use crate::state::membership::Membership;
 use crate::state::sessions::{Session, Sessions};
 
-/// A ledger in parts.
+/// The replicated metadata, split into rows.
 #[derive(Debug)]
 pub struct MetadataRows {
+    /// The membership.
     pub roster: Membership,
-    /// The cluster time, the decisions version and the skipped writes.
+    /// The encoded cluster time, finalized version and skipped writes.
     pub decisions: Vec<u8>,
+    /// The sessions: all of them to restore a state, or the changed sessions to store it.
     pub sessions: Vec<SessionRow>,
-    /// All sessions that were last used before this time have ended.
+    /// All sessions that were last used before this cluster time have expired.
     pub oldest_ms: u64,
 }
 
-/// A session, in which a state remembers the writes of one sender.
+/// A session, which deduplicates the writes of one sender.
 #[derive(Debug)]
 pub struct SessionRow {
+    /// The session ID.
     pub id: u64,
+    /// The cluster time of the session's last write.
     pub used_ms: u64,
+    /// The encoded first unacknowledged sequence number, and the cached responses.
     pub answers: Vec<u8>,
 }
 
