@@ -169,12 +169,3 @@ impl Diagnostics {
         self.on_shutdown();
     }
 }
-
-// No release has this name.
-impl PoisonRecovery {
-    #[deprecated = "renamed to `skip_blocker`"]
-    #[doc(hidden)]
-    pub fn doubter<M: RawMachine, P: Payload>(&self, engine: &Engine<M, P>) -> Option<NodeId> {
-        self.skip_blocker(engine)
-    }
-}

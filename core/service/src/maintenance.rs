@@ -28,49 +28,42 @@ use session_expiry::SessionExpiry;
 /// Recovery from poison commands, session expiry, and the consistency check, in one call.
 #[derive(Debug)]
 pub struct Maintenance {
-    #[deprecated = "use `poison_recovery()`"]
-    #[doc(hidden)]
-    pub healing: PoisonRecovery,
-    #[deprecated = "use `session_expiry_mut()`"]
-    #[doc(hidden)]
-    pub tidying: SessionExpiry,
-    #[deprecated = "use `consistency_check()` or `consistency_check_mut()`"]
-    #[doc(hidden)]
-    pub comparing: ConsistencyCheck,
+    poison_recovery: PoisonRecovery,
+    session_expiry: SessionExpiry,
+    consistency_check: ConsistencyCheck,
 }
 
-#[expect(deprecated, reason = "the fields are deprecated only for other crates")]
 impl Maintenance {
     /// Creates the maintenance steps with the default session limits.
     #[must_use]
-    pub fn new(healing: PoisonRecovery) -> Self {
+    pub fn new(poison_recovery: PoisonRecovery) -> Self {
         Self {
-            healing,
-            tidying: SessionExpiry::default(),
-            comparing: ConsistencyCheck::default(),
+            poison_recovery,
+            session_expiry: SessionExpiry::default(),
+            consistency_check: ConsistencyCheck::default(),
         }
     }
 
     /// Returns the recovery from poison commands.
     #[must_use]
     pub fn poison_recovery(&self) -> &PoisonRecovery {
-        &self.healing
+        &self.poison_recovery
     }
 
     /// Returns the session limits, so that you can change them.
     pub fn session_expiry_mut(&mut self) -> &mut SessionExpiry {
-        &mut self.tidying
+        &mut self.session_expiry
     }
 
     /// Returns the consistency check, for its findings.
     #[must_use]
     pub fn consistency_check(&self) -> &ConsistencyCheck {
-        &self.comparing
+        &self.consistency_check
     }
 
     /// Returns the consistency check, so that you can [record](ConsistencyCheck::record) a checksum.
     pub fn consistency_check_mut(&mut self) -> &mut ConsistencyCheck {
-        &mut self.comparing
+        &mut self.consistency_check
     }
 
     /// Runs the maintenance steps. Call this before each turn. If a rebuild begins, returns the poisoned state, because
@@ -80,9 +73,9 @@ impl Maintenance {
         engine: &mut Engine<M, P>,
         now_ms: u64,
     ) -> Option<Replicated<M>> {
-        let spoiled = self.healing.step(engine, now_ms);
-        self.tidying.step(engine, now_ms);
-        self.comparing.step(engine);
-        spoiled
+        let poisoned = self.poison_recovery.step(engine, now_ms);
+        self.session_expiry.step(engine, now_ms);
+        self.consistency_check.step(engine);
+        poisoned
     }
 }
