@@ -1,5 +1,5 @@
 import { describe, object } from "../check.js";
-import { addresses } from "../service/address.js";
+import { addresses } from "../service/transports/address.js";
 import { ServiceError } from "../service/error.js";
 import { plain } from "../service/json.js";
 import type { Finding, Question, SocketClass, When } from "./connection.js";

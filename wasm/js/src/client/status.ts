@@ -1,4 +1,4 @@
-import { offlineFrom } from "../service/address.js";
+import { offlineFrom } from "../service/transports/address.js";
 import type { Offline } from "../service/transport.js";
 
 /** Whether a client reaches a server. It no longer changes after `close`. The object stays the same until something changes. */

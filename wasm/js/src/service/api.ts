@@ -3,19 +3,19 @@
  *
  * @packageDocumentation
  */
-export { broadcastChannel } from "./broadcast-channel.js";
+export { broadcastChannel } from "./transports/broadcast-channel.js";
 export { ServiceError, type ServiceErrorCode, type ServiceErrorDetail } from "./error.js";
-export { indexedDb } from "./indexed-db.js";
+export { indexedDb } from "./stores/indexed-db.js";
 export type { Context, Machine } from "./machine.js";
-export { memory } from "./memory.js";
-export { type Port, messagePort } from "./message-port.js";
+export { memory } from "./stores/memory.js";
+export { type Port, messagePort } from "./transports/message-port.js";
 export type { Applicant, Joining } from "./members/options.js";
-export type { Condition, MemberStatus, Peer } from "./members/report.js";
+export type { Condition, MemberStatus, Peer } from "./members/status.js";
 export type { NamedOptions, ServiceOptions, Signal, WriteOptions } from "./options.js";
 export type { Pending } from "./pending/pending.js";
 export { Service } from "./service.js";
 export type { Status } from "./status.js";
 export type { Store } from "./store.js";
 export type { Offline, Transport } from "./transport.js";
-export { type WebRtc, type WebRtcOptions, webRtc } from "./web-rtc.js";
-export { type WebSocketOptions, webSocket } from "./web-socket.js";
+export { type WebRtc, type WebRtcOptions, webRtc } from "./transports/web-rtc.js";
+export { type WebSocketOptions, webSocket } from "./transports/web-socket.js";

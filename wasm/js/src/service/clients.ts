@@ -1,6 +1,6 @@
 import { describe, object } from "../check.js";
-import { Answers, type Finder } from "./answers.js";
-import { type TextSocket, answerQuestions } from "./questions.js";
+import { Answers, type Finder } from "./clients/handler.js";
+import { type TextSocket, answerQuestions } from "./clients/connection.js";
 import type { Service } from "./service.js";
 
 export interface ClientsOptions<State, Query> {

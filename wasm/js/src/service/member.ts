@@ -1,13 +1,13 @@
 import type { ClientWrite } from "./engine.js";
 import { ServiceError } from "./error.js";
 import { callError, storeError, unsendable } from "./failures.js";
-import { type Belonging, founderOf } from "./members/belonging.js";
-import { Host, type MemberOptions } from "./members/host.js";
-import { inspect } from "./members/inheritance.js";
+import { type Belonging, founderOf } from "./members/cluster-identity.js";
+import { Host, type MemberOptions } from "./members/supervisor.js";
+import { inspect } from "./members/bootstrap.js";
 import type { Node } from "./members/node.js";
 import { Outbox, type Stamp, type Written } from "./members/outbox.js";
-import type { MemberStatus } from "./members/report.js";
-import type { Rows } from "./members/shelf.js";
+import type { MemberStatus } from "./members/status.js";
+import type { Rows } from "./members/member-store.js";
 
 export type { MemberOptions, Stamp, Written };
 

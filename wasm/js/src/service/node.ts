@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 export { type Clients, type ClientsOptions, clients } from "./clients.js";
-export { folder } from "./folder.js";
-export type { TextSocket } from "./questions.js";
-export { type Relay, type RelayOptions, relay } from "./relay.js";
-export type { Socket } from "./socket.js";
+export { folder } from "./stores/folder.js";
+export type { TextSocket } from "./clients/connection.js";
+export { type Relay, type RelayOptions, relay } from "./transports/relay.js";
+export type { Socket } from "./transports/socket.js";

@@ -2,7 +2,7 @@ import type { Backend } from "./backend.js";
 import type { ClientWrite } from "./engine.js";
 import { FixedNode } from "./fixed-node.js";
 import { checkNotApplying } from "./machine.js";
-import type { MemberStatus } from "./members/report.js";
+import type { MemberStatus } from "./members/status.js";
 import {
   type NamedOptions,
   type ServiceOptions,

@@ -1,7 +1,7 @@
 import { bytes } from "../../check.js";
 import { EVERYBODY, type Offline, type Transport } from "../transport.js";
 import { bundle, unbundle } from "./bundle.js";
-import { type Note, decodeNote, encodeNote } from "./notes.js";
+import { type Note, decodeNote, encodeNote } from "./control.js";
 
 /** A node, and its cluster or 0. */
 export interface Sender {

@@ -5,14 +5,14 @@ import { storeError } from "../failures.js";
 import type { Encoded, MachineState } from "../machine.js";
 import type { Status } from "../status.js";
 import { type Seat, type View, votersOf } from "../view.js";
-import { type Belonging, type Person, memberOf } from "./belonging.js";
+import { type Belonging, type Person, memberOf } from "./cluster-identity.js";
 import type { Fence } from "./fence.js";
-import { Leading } from "./leading.js";
+import { Leading } from "./membership-manager.js";
 import type { Letter, Link } from "./link.js";
 import type { Joining } from "./options.js";
-import { type MemberStatus, report } from "./report.js";
-import { Seeking, type Situation } from "./seeking.js";
-import type { Shelf } from "./shelf.js";
+import { type MemberStatus, report } from "./status.js";
+import { Seeking, type Situation } from "./discovery.js";
+import type { Shelf } from "./member-store.js";
 
 /** The parts that all nodes of a member share. */
 export interface Home {

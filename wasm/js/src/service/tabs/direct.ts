@@ -2,7 +2,7 @@ import type { NamedOptions } from "../options.js";
 import { storageError } from "../storage-error.js";
 import type { Store } from "../store.js";
 import type { Guest, Link } from "./guest.js";
-import { STOP, runTenure } from "./tenure.js";
+import { STOP, runTenure } from "./host-session.js";
 
 /** Runs a node for a single guest. The store itself keeps other programs out. */
 export function directLink<State, Command>(

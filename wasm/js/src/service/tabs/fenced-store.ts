@@ -1,4 +1,4 @@
-import { ROWS, commit, openDatabase, putRows, readRows, result } from "../database.js";
+import { ROWS, commit, openDatabase, putRows, readRows, result } from "../stores/database.js";
 import type { Changes } from "../items.js";
 import { FIRST_KEY } from "../pending/split-store.js";
 import type { Store } from "../store.js";

@@ -1,6 +1,6 @@
 import { failureOf } from "../error.js";
 import type { Member } from "../member.js";
-import { Desk } from "../pending/desk.js";
+import { Desk } from "../pending/command-queue.js";
 import type { Journal } from "../pending/journal.js";
 import { type Answer, type Call, type Frame, type Request, type View, guestOf } from "./protocol.js";
 

@@ -2,8 +2,8 @@
 import type { Act } from "../backend.js";
 import type { ClientWrite } from "../engine.js";
 import type { Failure } from "../error.js";
-import type { MemberStatus } from "../members/report.js";
-import type { Submission } from "../pending/desk.js";
+import type { MemberStatus } from "../members/status.js";
+import type { Submission } from "../pending/command-queue.js";
 import type { PendingData } from "../pending/pending.js";
 
 /** A request that gets an {@link Answer}. Its id begins with that of its guest, and a colon. */

@@ -4,7 +4,7 @@ import { Journal, pendingOf } from "../pending/journal.js";
 import { openSplit } from "../pending/split-store.js";
 import type { Transport } from "../transport.js";
 import type { Answer, Call, View } from "./protocol.js";
-import type { Tenure } from "./tenure.js";
+import type { Tenure } from "./host-session.js";
 
 const FULL = "The storage of this device is full. Free some space";
 const REFUSED: Failure = { code: "busy", message: `${FULL}, then try again.`, detail: "storage-full" };

@@ -3,13 +3,13 @@ import { plain } from "../json.js";
 import type { NamedOptions } from "../options.js";
 import { storageError } from "../storage-error.js";
 import type { FencedStore } from "./fenced-store.js";
-import { findFormerStores } from "./former.js";
+import { findFormerStores } from "./former-stores.js";
 import type { Guest, Link } from "./guest.js";
 import { TabLock } from "./lock.js";
-import { ALL, HOST, type Message, Post } from "./post.js";
+import { ALL, HOST, type Message, Post } from "./channel.js";
 import { type Frame, mapStates } from "./protocol.js";
-import { runShifts } from "./shifts.js";
-import { type Reception, STOP, type Tenure } from "./tenure.js";
+import { runShifts } from "./restart-loop.js";
+import { type Reception, STOP, type Tenure } from "./host-session.js";
 import { Watchdog, whenAwake } from "./watchdog.js";
 
 const OUTDATED = "Another tab runs a newer version of this page. Reload this one.";

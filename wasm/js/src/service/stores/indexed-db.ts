@@ -1,7 +1,7 @@
-import { text } from "../check.js";
+import { text } from "../../check.js";
 import { ROWS, commit, openDatabase, putRows, readRows } from "./database.js";
-import { ServiceError } from "./error.js";
-import type { Store } from "./store.js";
+import { ServiceError } from "../error.js";
+import type { Store } from "../store.js";
 
 const LOOK_MS = 1_000;
 /** Number of looks at the holder of a lock before it is blamed. After a reload, the old page can have it for a moment. */

@@ -2,10 +2,10 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { type FileHandle, mkdir, open, readFile, rename, truncate } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
-import { text } from "../check.js";
-import { lock } from "./lock.js";
-import type { Unlock } from "./lock/kernel.js";
-import type { Store } from "./store.js";
+import { text } from "../../check.js";
+import { lock } from "../lock.js";
+import type { Unlock } from "../lock/kernel.js";
+import type { Store } from "../store.js";
 
 type Rows = Map<number, Uint8Array>;
 type Changes = ReadonlyMap<number, Uint8Array | undefined>;

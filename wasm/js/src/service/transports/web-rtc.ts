@@ -1,8 +1,8 @@
-import { describe, object, text } from "../check.js";
-import { ServiceError, reason } from "./error.js";
-import { EVERYBODY, type Transport } from "./transport.js";
+import { describe, object, text } from "../../check.js";
+import { ServiceError, reason } from "../error.js";
+import { EVERYBODY, type Transport } from "../transport.js";
 import { Mesh } from "./web-rtc-mesh.js";
-import { noteInText, textOf } from "./web-rtc-note.js";
+import { noteInText, textOf } from "./web-rtc-signaling.js";
 
 export interface WebRtcOptions {
   /**

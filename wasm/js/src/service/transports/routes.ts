@@ -1,4 +1,4 @@
-import { EVERYBODY } from "./transport.js";
+import { EVERYBODY } from "../transport.js";
 
 /** A connection that carries packets. */
 export interface Link {

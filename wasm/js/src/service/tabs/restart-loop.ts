@@ -1,7 +1,7 @@
 import { storageError } from "../storage-error.js";
 import { FencedStore } from "./fenced-store.js";
 import { runReadOnly } from "./read-only.js";
-import { type Tenure, runTenure } from "./tenure.js";
+import { type Tenure, runTenure } from "./host-session.js";
 
 /** The room that a node needs for its start and some commands. */
 const SPARE_BYTES = 16_384;

@@ -1,7 +1,7 @@
 import type { Status } from "../status.js";
 import { votersOf } from "../view.js";
 import type { Link } from "./link.js";
-import type { Seeking, Situation } from "./seeking.js";
+import type { Seeking, Situation } from "./discovery.js";
 
 /**
  * Whether a member can change the state, or what it waits for.

@@ -1,6 +1,6 @@
 import type { Changes } from "../items.js";
 import type { Store } from "../store.js";
-import { BELONGING, type Belonging, decodeBelonging, encodeBelonging, memberOf } from "./belonging.js";
+import { BELONGING, type Belonging, decodeBelonging, encodeBelonging, memberOf } from "./cluster-identity.js";
 
 /** The rows of a node. */
 export type Rows = ReadonlyMap<number, Uint8Array>;

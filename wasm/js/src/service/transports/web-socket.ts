@@ -1,9 +1,9 @@
-import { object } from "../check.js";
+import { object } from "../../check.js";
 import { addresses, offlineFrom } from "./address.js";
 import { Dialer, type SocketClass, socketClass } from "./dialer.js";
 import { Routes, headOf } from "./routes.js";
 import type { Socket } from "./socket.js";
-import type { Offline, Transport } from "./transport.js";
+import type { Offline, Transport } from "../transport.js";
 
 export interface WebSocketOptions {
   /** The class for connections, where there is no global one, as in Node.js 20: `import { WebSocket } from "ws"`. */

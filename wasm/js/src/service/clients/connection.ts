@@ -1,6 +1,6 @@
-import { count, object } from "../check.js";
-import type { Question, Reply, When } from "../client/connection.js";
-import { reason } from "./error.js";
+import { count, object } from "../../check.js";
+import type { Question, Reply, When } from "../../client/connection.js";
+import { reason } from "../error.js";
 
 /** The part of a `WebSocket` that a server uses for a client. */
 export interface TextSocket {

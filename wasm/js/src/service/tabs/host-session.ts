@@ -1,7 +1,7 @@
 import { ServiceError, reason } from "../error.js";
 import { Member } from "../member.js";
 import type { NamedOptions } from "../options.js";
-import { briefly } from "../patience.js";
+import { briefly } from "../grace-period.js";
 import { Journal } from "../pending/journal.js";
 import { openSplit } from "../pending/split-store.js";
 import type { Store } from "../store.js";

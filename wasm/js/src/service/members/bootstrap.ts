@@ -1,8 +1,8 @@
 import { Engine } from "../engine.js";
 import type { Store } from "../store.js";
 import { type View, compare, votersOf } from "../view.js";
-import { type Belonging, founderOf, memberOf } from "./belonging.js";
-import type { Rows, Shelf } from "./shelf.js";
+import { type Belonging, founderOf, memberOf } from "./cluster-identity.js";
+import type { Rows, Shelf } from "./member-store.js";
 
 /** Returns what a node would know that started from these rows. */
 export async function inspect(rows: Rows, version: number): Promise<View> {

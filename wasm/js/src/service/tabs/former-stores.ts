@@ -1,5 +1,5 @@
 import { ServiceError } from "../error.js";
-import { indexedDb } from "../indexed-db.js";
+import { indexedDb } from "../stores/indexed-db.js";
 import type { Store } from "../store.js";
 
 /** Returns the stores `indexedDb("list")`, `indexedDb("list-1")` and so on that this browser has for the name `list`. */

@@ -1,9 +1,9 @@
 import { noNetwork } from "./address.js";
-import { BEAT_MS } from "./pulse.js";
+import { BEAT_MS } from "./keepalive.js";
 import { Routes, headOf } from "./routes.js";
-import { EVERYBODY, type Offline, type Transport } from "./transport.js";
+import { EVERYBODY, type Offline, type Transport } from "../transport.js";
 import { RtcLink } from "./web-rtc-link.js";
-import { type Description, type Note, draw, noteIn, packetOf } from "./web-rtc-note.js";
+import { type Description, type Note, draw, noteIn, packetOf } from "./web-rtc-signaling.js";
 
 /** The time in which a connection must open: if programs carry its notes, and if people do. */
 const TIMEOUT_MS = { program: 15_000, people: 900_000 };

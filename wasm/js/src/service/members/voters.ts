@@ -1,4 +1,4 @@
-import type { Person } from "./belonging.js";
+import type { Person } from "./cluster-identity.js";
 
 /** A member, as its leader sees it now. */
 export interface Candidate extends Person {

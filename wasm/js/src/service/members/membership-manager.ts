@@ -1,10 +1,10 @@
 import { EVERYBODY } from "../transport.js";
 import { type Seat, type View, votersOf } from "../view.js";
-import type { Belonging, Person } from "./belonging.js";
-import { Door } from "./door.js";
+import type { Belonging, Person } from "./cluster-identity.js";
+import { Door } from "./admission.js";
 import type { Letter, Link } from "./link.js";
 import { FORGET_AFTER_MS, type Joining, VOTE_AFTER_MS } from "./options.js";
-import { type Candidate, chooseVoters } from "./votes.js";
+import { type Candidate, chooseVoters } from "./voters.js";
 
 /** The members that a cluster should have. */
 export interface Plan {

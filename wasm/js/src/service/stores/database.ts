@@ -1,5 +1,5 @@
 // IndexedDB with promises.
-import type { Changes } from "./items.js";
+import type { Changes } from "../items.js";
 
 /** The table with the rows of a store. */
 export const ROWS = "rows";

@@ -1,6 +1,6 @@
 import { EVERYBODY } from "../transport.js";
 import { type View, compare } from "../view.js";
-import { type Belonging, type Origin, draw } from "./belonging.js";
+import { type Belonging, type Origin, draw } from "./cluster-identity.js";
 import type { Letter, Link, Sender } from "./link.js";
 import type { Joining } from "./options.js";
 

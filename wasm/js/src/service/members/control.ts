@@ -1,4 +1,4 @@
-import type { Origin, Person } from "./belonging.js";
+import type { Origin, Person } from "./cluster-identity.js";
 import { LONGEST_LABEL, LONGEST_TICKET } from "./options.js";
 
 /** A message between members besides the log, as JSON. Notes can get lost, so all of them are repeated. */

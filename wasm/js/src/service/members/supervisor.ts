@@ -3,14 +3,14 @@ import { storeError } from "../failures.js";
 import { type Machine, MachineState } from "../machine.js";
 import type { Store } from "../store.js";
 import type { Transport } from "../transport.js";
-import { type Belonging, draw } from "./belonging.js";
+import { type Belonging, draw } from "./cluster-identity.js";
 import { Fence } from "./fence.js";
-import { prepare } from "./inheritance.js";
+import { prepare } from "./bootstrap.js";
 import { Link } from "./link.js";
 import { type Home, Node } from "./node.js";
 import type { Joining } from "./options.js";
-import type { MemberStatus } from "./report.js";
-import { type Rows, Shelf } from "./shelf.js";
+import type { MemberStatus } from "./status.js";
+import { type Rows, Shelf } from "./member-store.js";
 
 /** The options of a member. They must have been checked. */
 export interface MemberOptions<State, Command> extends Joining {

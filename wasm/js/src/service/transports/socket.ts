@@ -1,4 +1,4 @@
-import { Pulse } from "./pulse.js";
+import { Pulse } from "./keepalive.js";
 import type { Link } from "./routes.js";
 
 /** The part of a `WebSocket` that nodes use. */

@@ -1,4 +1,4 @@
-import { BEAT_MS, Pulse } from "./pulse.js";
+import { BEAT_MS, Pulse } from "./keepalive.js";
 import type { Link } from "./routes.js";
 
 /** The events of a {@link RtcLink}. None follows `end`. */

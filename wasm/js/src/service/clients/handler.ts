@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
-import type { Finding, Question, Reply, When } from "../client/connection.js";
-import { ServiceError, reason } from "./error.js";
-import { plain } from "./json.js";
-import type { Service } from "./service.js";
+import type { Finding, Question, Reply, When } from "../../client/connection.js";
+import { ServiceError, reason } from "../error.js";
+import { plain } from "../json.js";
+import type { Service } from "../service.js";
 
 /** Answers a query from a state. */
 export type Finder<State, Query> = (state: State, query: Query) => unknown;

@@ -1,9 +1,9 @@
-import { describe, object } from "../check.js";
+import { describe, object } from "../../check.js";
 import { addresses } from "./address.js";
 import { type Dialer, socketClass } from "./dialer.js";
 import { type Link, Routes, headOf } from "./routes.js";
 import { type Socket, SocketLink } from "./socket.js";
-import { EVERYBODY, type Transport } from "./transport.js";
+import { EVERYBODY, type Transport } from "../transport.js";
 import { type WebSocketOptions, dialAll } from "./web-socket.js";
 
 /** The server side of `webSocket()`. It is also the transport of a node in the same program. */

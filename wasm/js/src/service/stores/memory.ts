@@ -1,4 +1,4 @@
-import type { Store } from "./store.js";
+import type { Store } from "../store.js";
 
 /**
  * A store that forgets everything when the page or the program ends, for tests.
