@@ -1,5 +1,5 @@
 /**
- * Access for browsers and other programs to a cluster of servers, in Node.js or of `raftbare-server`.
+ * A client for browsers and other applications, for a cluster of servers in Node.js or of `raftbare-server`.
  *
  * @packageDocumentation
  */

@@ -1,29 +1,29 @@
 import { describe, object } from "../check.js";
 import { addresses } from "../service/transports/address.js";
 import { ServiceError } from "../service/error.js";
-import { plain } from "../service/json.js";
-import type { Finding, Question, SocketClass, When } from "./connection.js";
-import { Nodes, PATIENCE_MS, WATCH_MS, sleep } from "./nodes.js";
+import { freezeJson } from "../service/json.js";
+import type { QueryResult, ClientRequest, SocketClass, ReadMode } from "./connection.js";
+import { Endpoints, ATTEMPT_MS, WATCH_MS, sleep } from "./endpoints.js";
 import { Session } from "./session.js";
 import type { ClientStatus } from "./status.js";
 
-/** A question that any node answers at once, and that changes nothing. */
-const PING: Question = { end: { session: 0, openFrom: 0 } };
+/** A request that changes nothing, and to which any node responds immediately. */
+const PING: ClientRequest = { end: { session: 0, openFrom: 0 } };
 const PING_MS = 4_000;
 
 /** The options of {@link Client.connect}. */
 export interface ClientOptions {
-  /** The longest time that a call waits for its answer, in milliseconds. Default: 10,000. */
+  /** The longest time that a call waits for its response, in milliseconds. Default: 10,000. */
   readonly timeoutMs?: number;
-  /** The class for connections, where there is no global one, as in Node.js 20: `import { WebSocket } from "ws"`. */
+  /** The `WebSocket` class, where there is no global one, as in Node.js 20: `import { WebSocket } from "ws"`. */
   readonly WebSocket?: SocketClass;
   /** Whether the client keeps a copy of the whole state. Above some 100 kB, use `false` and queries. Default: `true`. */
   readonly state?: boolean;
 }
 
 /**
- * Access to a cluster for a program that is no node of it. Nodes in Node.js need `clients()` from `raftbare/service/node`,
- * and those of `raftbare-server` need `Builder::web`.
+ * Access to a cluster for an application that is not one of its nodes. Nodes in Node.js need `clients()` from
+ * `raftbare/service/node`, and nodes of `raftbare-server` need `Builder::web`.
  *
  * ```ts
  * import { Client } from "raftbare/client";
@@ -35,13 +35,13 @@ export interface ClientOptions {
  * console.log(await poll.write("yes"), "votes for yes");
  * ```
  *
- * The types are those of the state, of its commands and their answers, and of its queries and what they find,
- * as serde writes them.
+ * The type parameters are the state, its commands and their responses, and its queries and their results, as serde
+ * serializes them.
  */
 export class Client<State, Command, Answer = unknown, Query = unknown, Found = unknown> {
-  readonly #nodes: Nodes;
-  /** Each watched query has a connection of its own, whose end also ends the work of the node. */
-  readonly #watches = new Set<Nodes>();
+  readonly #endpoints: Endpoints;
+  /** Each watched query has its own connection, so that closing the connection cancels the watch on the node. */
+  readonly #watches = new Set<Endpoints>();
   readonly #hasState: boolean;
   #session = new Session();
   readonly #listeners = new Set<(state: State) => void>();
@@ -51,11 +51,11 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
   #state!: State;
 
   private constructor(urls: readonly string[], Socket: SocketClass, timeoutMs: number, hasState: boolean) {
-    this.#nodes = new Nodes(
+    this.#endpoints = new Endpoints(
       urls,
       Socket,
       timeoutMs,
-      (index, state) => this.#take(index, state as State),
+      (index, state) => this.#onState(index, state as State),
       () => {
         for (const listener of [...this.#statusListeners]) notify(listener, this.status);
       },
@@ -63,7 +63,7 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
     this.#hasState = hasState;
   }
 
-  /** Connects to a cluster, of which these are the addresses for browsers. One node that answers is enough. */
+  /** Connects to a cluster, given the WebSocket addresses of its nodes. One node that responds is enough. */
   static async connect<State, Command, Answer = unknown, Query = unknown, Found = unknown>(
     nodes: string | readonly string[],
     options: ClientOptions = {},
@@ -87,7 +87,7 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
       options.state !== false,
     );
     try {
-      await (client.#hasState ? client.read() : client.#nodes.ask(() => PING));
+      await (client.#hasState ? client.read() : client.#endpoints.request(() => PING));
     } catch (error) {
       client.close();
       throw error;
@@ -96,7 +96,7 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
     return client;
   }
 
-  /** The newest state that has come. It can be a little old: see {@link read}. */
+  /** The newest state that has arrived. It can be stale: see {@link read}. */
   get state(): State {
     if (!this.#hasState) throw new TypeError("this client has `state: false`: use `query` or `watchQuery`");
     return this.#state;
@@ -104,58 +104,58 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
 
   /** Whether this client reaches a server. See {@link watchStatus}. */
   get status(): ClientStatus {
-    return this.#nodes.reach.status;
+    return this.#endpoints.tracker.status;
   }
 
   /**
-   * Calls `listener` now, and after each change of {@link status}. Returns a function that ends this.
+   * Calls `listener` now, and after each change of {@link status}. Returns a function that unsubscribes.
    *
-   * Meanwhile, the client pings its server. So it also notices within seconds a server that vanishes without a word.
+   * While there is a listener, the client pings its server, and so detects a half-open connection within seconds.
    */
   watchStatus(listener: (status: ClientStatus) => void): () => void {
     const own = (status: ClientStatus): void => listener(status);
     own(this.status);
     this.#statusListeners.add(own);
-    if (!this.#nodes.isClosed) this.#pingTimer ??= setInterval(() => this.#ping(), PING_MS);
+    if (!this.#endpoints.isClosed) this.#pingTimer ??= setInterval(() => this.#ping(), PING_MS);
     return () => this.#statusListeners.delete(own);
   }
 
   /**
-   * Applies a command on all nodes, and resolves to its answer, which is `null` from nodes in Node.js. It is applied exactly
-   * once, or not at all.
+   * Applies a command on all nodes, and resolves to its response, which is `null` from nodes in Node.js. The command is
+   * applied exactly once, or not at all.
    *
    * Rejects with a {@link ServiceError}: its `code` says whether the command can have been applied.
    */
   async write(command: Command): Promise<Answer> {
     const sent = sendable(command, "the command");
-    if (this.#session.isOver) this.#session = new Session();
+    if (this.#session.isExpired) this.#session = new Session();
     const session = this.#session;
-    const number = session.begin();
-    let isAnswered = false;
+    const seq = session.begin();
+    let hasResponse = false;
     try {
-      const reply = await this.#nodes.ask(() => ({
-        write: { session: session.id, number, openFrom: session.openFrom, command: sent },
+      const response = await this.#endpoints.request(() => ({
+        write: { session: session.id, number: seq, openFrom: session.openFrom, command: sent },
       }));
-      isAnswered = "written" in reply;
-      if ("written" in reply) {
-        session.hasLongAnswers ||= JSON.stringify(reply.written).length > 64;
-        return reply.written as Answer;
+      hasResponse = "written" in response;
+      if ("written" in response) {
+        session.hasLargeResponses ||= JSON.stringify(response.written).length > 64;
+        return response.written as Answer;
       }
-      session.forget();
+      session.expire();
       throw unknownSession();
     } finally {
-      session.end(number, isAnswered);
+      session.end(seq, hasResponse);
     }
   }
 
-  /** Resolves to a state that has all commands that were confirmed anywhere before this call. */
+  /** A linearizable read: resolves to a state with every command that was confirmed anywhere before this call. */
   async read(): Promise<State> {
-    await this.#nodes.ask((known) => ({ read: { known } }));
+    await this.#endpoints.request((known) => ({ read: { known } }));
     return this.#state;
   }
 
   /**
-   * Calls `listener` now, and with each new state. Returns a function that ends this.
+   * Calls `listener` now, and with each new state. Returns a function that unsubscribes.
    *
    * `state` stays the same object while nothing changes. So this is a Svelte store, and in React you can write
    * `useSyncExternalStore((listener) => client.subscribe(listener), () => client.state)`.
@@ -167,71 +167,72 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
     return () => this.#listeners.delete(own);
   }
 
-  /** Answers a query from a state with all commands that were confirmed before. The nodes must offer queries. */
+  /** A linearizable query: it sees all commands that were confirmed before. The nodes must offer queries. */
   query(query: Query): Promise<Found> {
     return this.#find(query, "fresh");
   }
 
-  /** Answers a query from the state of the node that is asked. It can be old, but this works without a majority. */
+  /** A stale query, on the local state of one node. The result can be out of date, but needs no quorum. */
   queryOld(query: Query): Promise<Found> {
     return this.#find(query, "old");
   }
 
   /**
-   * Calls `listener` with the answer to a query, and whenever that changes. Returns a function that ends this.
+   * Calls `listener` with the result of a query, and whenever the result changes. Returns a function that ends the
+   * watch.
    *
-   * While no node answers, the watch waits. If a node refuses the query, it calls `onError`, and tries again later.
+   * While no node responds, the watch waits. If a node rejects the query, the watch calls `onError`, and retries later.
    */
   watchQuery(
     query: Query,
     listener: (found: Found) => void,
     onError: (error: ServiceError) => void = console.error,
   ): () => void {
-    const [sent, nodes] = [sendable(query, "the query"), this.#nodes.fork()];
-    this.#watches.add(nodes);
-    void follow(nodes, sent, (found) => listener(found as Found), onError);
+    const [sent, endpoints] = [sendable(query, "the query"), this.#endpoints.fork()];
+    this.#watches.add(endpoints);
+    void runQueryWatch(endpoints, sent, (found) => listener(found as Found), onError);
     return () => {
-      this.#watches.delete(nodes);
-      nodes.close();
+      this.#watches.delete(endpoints);
+      endpoints.close();
     };
   }
 
-  /** Ends the connections. Calls that are under way fail. */
+  /** Closes the connections. Calls in flight fail. */
   close(): void {
     clearInterval(this.#pingTimer);
-    const { id, openFrom, hasLongAnswers } = this.#session;
-    this.#nodes.close(hasLongAnswers ? { end: { session: id, openFrom } } : undefined);
-    for (const nodes of this.#watches) nodes.close();
+    const { id, openFrom, hasLargeResponses } = this.#session;
+    this.#endpoints.close(hasLargeResponses ? { end: { session: id, openFrom } } : undefined);
+    for (const endpoints of this.#watches) endpoints.close();
   }
 
-  async #find(query: Query, when: When): Promise<Found> {
-    const question = { query: { when, query: sendable(query, "the query") } };
-    const { found } = (await this.#nodes.ask(() => question)) as { found: Finding };
+  async #find(query: Query, when: ReadMode): Promise<Found> {
+    const request = { query: { when, query: sendable(query, "the query") } };
+    const { found } = (await this.#endpoints.request(() => request)) as { found: QueryResult };
     return found.value as Found;
   }
 
   #ping(): void {
     // A failure shows in the status.
-    if (this.#statusListeners.size > 0) this.#nodes.ask(() => PING, PING_MS, PING_MS).catch(() => {});
+    if (this.#statusListeners.size > 0) this.#endpoints.request(() => PING, PING_MS, PING_MS).catch(() => {});
   }
 
   async #watch(): Promise<void> {
-    while (!this.#nodes.isClosed) {
+    while (!this.#endpoints.isClosed) {
       try {
-        // A new connection begins with a read, so that a node that lags cannot take the state back.
-        await this.#nodes.ask(
+        // A new connection starts with a read, so that a lagging node cannot move the state backwards.
+        await this.#endpoints.request(
           (known) => (known === 0 ? { read: { known } } : { watch: { known } }),
           WATCH_MS,
           Infinity,
         );
       } catch {
         // The nodes refuse this page, or cannot send this state. Both can change.
-        if (!this.#nodes.isClosed) await sleep(PATIENCE_MS);
+        if (!this.#endpoints.isClosed) await sleep(ATTEMPT_MS);
       }
     }
   }
 
-  #take(index: number, state: State): void {
+  #onState(index: number, state: State): void {
     if (index === this.#index && JSON.stringify(state) === JSON.stringify(this.#state)) return;
     this.#index = index;
     this.#state = state;
@@ -240,26 +241,26 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
 }
 
 /** Watches a query until the connection is closed. */
-async function follow(
-  nodes: Nodes,
+async function runQueryWatch(
+  endpoints: Endpoints,
   query: unknown,
   listener: (found: unknown) => void,
   onError: (error: ServiceError) => void,
 ): Promise<void> {
-  let when: When = "fresh";
-  while (!nodes.isClosed) {
+  let when: ReadMode = "fresh";
+  while (!endpoints.isClosed) {
     try {
-      const reply = await nodes.ask(
+      const response = await endpoints.request(
         () => ({ query: { when, query } }),
-        when === "fresh" ? PATIENCE_MS : WATCH_MS,
+        when === "fresh" ? ATTEMPT_MS : WATCH_MS,
         Infinity,
       );
-      if (!("found" in reply) || nodes.isClosed) continue;
-      when = { changed: reply.found.digest };
-      notify(listener, reply.found.value);
+      if (!("found" in response) || endpoints.isClosed) continue;
+      when = { changed: response.found.digest };
+      notify(listener, response.found.value);
     } catch (error) {
-      if (!nodes.isClosed) notify(onError, error as ServiceError);
-      if (!nodes.isClosed) await sleep(PATIENCE_MS);
+      if (!endpoints.isClosed) notify(onError, error as ServiceError);
+      if (!endpoints.isClosed) await sleep(ATTEMPT_MS);
     }
   }
 }
@@ -275,7 +276,7 @@ function notify<T>(listener: (value: T) => void, value: T): void {
 }
 
 function sendable<T>(value: T, name: string): T {
-  return plain(structuredClone(value), name, "send what serde reads");
+  return freezeJson(structuredClone(value), name, "send what serde reads");
 }
 
 function unknownSession(): ServiceError {

@@ -9,8 +9,11 @@ export interface ClientSocket {
 
 export type SocketClass = new (url: string) => ClientSocket;
 
-/** A question, as `core/server/src/rpc/web.rs` reads it. */
-export type Question =
+/**
+ * A request, as `core/server/src/rpc/web.rs` reads it. In `write`, `number` is the sequence number, and
+ * `openFrom` is the first unacknowledged sequence number.
+ */
+export type ClientRequest =
   | {
       readonly write: {
         readonly session: number;
@@ -21,32 +24,38 @@ export type Question =
     }
   | { readonly read: { readonly known: number } }
   | { readonly watch: { readonly known: number } }
-  | { readonly query: { readonly when: When; readonly query: unknown } }
+  | { readonly query: { readonly when: ReadMode; readonly query: unknown } }
   | { readonly end: { readonly session: number; readonly openFrom: number } };
 
-/** The state that answers a query. `changed`: the first one whose answer has another digest than this. */
-export type When = "fresh" | "old" | { readonly changed: number };
+/**
+ * Which state a query sees: linearizable (`fresh`), stale (`old`), or the first state whose result has a digest other
+ * than `changed`.
+ */
+export type ReadMode = "fresh" | "old" | { readonly changed: number };
 
-/** The answer to a query. */
-export interface Finding {
+/** The result of a query. */
+export interface QueryResult {
   readonly digest: number;
   readonly value: unknown;
 }
 
 /**
- * An answer. `failed`: another node may know it, unless the cluster does not know the session of a write. `isLocal`: the
- * refusal depends on the state or the program of this node, so another node can have taken the same command.
+ * A response. `failed` means that the client should try another node, unless the session of a write is unknown.
+ * `isLocal` means that the rejection depends on this node's state or version, so another node may have accepted the
+ * same command.
  */
-export type Reply =
+export type ClientResponse =
   | { readonly written: unknown }
   | { readonly known: null }
   | { readonly state: { readonly index: number; readonly value: unknown } }
-  | { readonly found: Finding }
+  | { readonly found: QueryResult }
   | { readonly invalid: string; readonly isLocal?: true }
   | { readonly failed: null | "unknownSession" | { readonly excluded: string } };
 
 const OPEN = 1;
-/** The close code with which a node refuses a page before it reads any question. Proxies use it with other reasons. */
+/**
+ * The close code with which a node refuses a page before it reads any request. Proxies use the code with other reasons.
+ */
 const POLICY_VIOLATION = 1008;
 /** A page cannot see the progress of an upload, so it assumes this speed: 0.8 Mbit/s. */
 const CHARACTERS_PER_MS = 100;
@@ -62,21 +71,21 @@ export class Connection {
   known = 0;
   /** The reason, if the node has refused this page. */
   refusal: string | undefined;
-  /** Whether a question has failed because the node was silent. */
+  /** Whether a request has timed out because the node was silent. */
   wasSilent = false;
   wasOpen = false;
-  /** Whether the server has sent something that is no answer, as a relay does. */
-  isStranger = false;
+  /** Whether the server has sent something other than a response, as a relay does. */
+  isWrongProtocol = false;
   readonly #socket: ClientSocket;
-  readonly #waiting = new Map<number, (reply: Reply) => void>();
+  readonly #waiting = new Map<number, (response: ClientResponse) => void>();
   readonly #opened: Promise<void>;
-  #last = 0;
+  #lastId = 0;
   #hasEnded = false;
-  /** The parts of a long answer that have arrived. */
+  /** The parts of a long response that have arrived. */
   #parts = "";
   /** The time at which the last part has arrived. */
   #partMs = 0;
-  /** The time until which a long question probably occupies the link. */
+  /** The time until which a long request probably occupies the link. */
   #busyMs = 0;
 
   constructor(Socket: SocketClass, url: string, onOpen: () => void) {
@@ -92,7 +101,7 @@ export class Connection {
       try {
         this.#receive(String(data));
       } catch {
-        this.isStranger = true;
+        this.isWrongProtocol = true;
         this.close();
       }
     });
@@ -100,28 +109,28 @@ export class Connection {
       if (event?.code === POLICY_VIOLATION && event.reason.includes("Builder::web")) this.refusal = event.reason;
       this.#end();
     });
-    // The end of the connection follows. Without a listener, some sockets throw.
+    // A `close` event follows. Some sockets throw if `error` has no listener.
     socket.addEventListener("error", () => {});
   }
 
-  /** Resolves to the answer. Resolves to `failed` after `patienceMs` without progress, and at the time `endMs`. */
-  ask(question: Question, patienceMs: number, endMs: number): Promise<Reply> {
+  /** Resolves to the response, or to `failed` after `attemptMs` without progress or at the time `endMs`. */
+  request(request: ClientRequest, attemptMs: number, endMs: number): Promise<ClientResponse> {
     if (this.#hasEnded) return Promise.resolve({ failed: null });
-    this.#last += 1;
-    const id = this.#last;
-    const text = JSON.stringify({ id, ask: question, parts: true });
+    this.#lastId += 1;
+    const id = this.#lastId;
+    const text = JSON.stringify({ id, ask: request, parts: true });
     const now = performance.now();
     this.#busyMs = Math.max(this.#busyMs, now + text.length / CHARACTERS_PER_MS);
     return new Promise((resolve) => {
       let timer: ReturnType<typeof setTimeout> | undefined;
-      const finish = (reply: Reply): void => {
+      const finish = (response: ClientResponse): void => {
         clearTimeout(timer);
         this.#waiting.delete(id);
-        resolve(reply);
+        resolve(response);
       };
       const sentMs = this.#busyMs;
       const wait = (): void => {
-        const left = Math.min(Math.max(sentMs, this.#partMs) + patienceMs, endMs) - performance.now();
+        const left = Math.min(Math.max(sentMs, this.#partMs) + attemptMs, endMs) - performance.now();
         if (left > 0) {
           timer = setTimeout(wait, Math.min(left, MAX_DELAY_MS));
         } else {
@@ -139,14 +148,14 @@ export class Connection {
     });
   }
 
-  /** Ends the connection, after a last question whose answer does not matter. */
-  close(last?: Question): void {
+  /** Closes the connection, optionally after a last request whose response is ignored. */
+  close(last?: ClientRequest): void {
     if (last !== undefined && this.#socket.readyState === OPEN) this.#socket.send(JSON.stringify({ id: 0, ask: last }));
     this.#socket.close();
     this.#end();
   }
 
-  /** Takes a message: an answer, a part of one after `+`, or the last part after `=`. */
+  /** Handles a message: a response, a part of a response after `+`, or the last part after `=`. */
   #receive(text: string): void {
     const isPart = text.startsWith("+") || text.startsWith("=");
     if (isPart) this.#partMs = performance.now();
@@ -154,8 +163,8 @@ export class Connection {
     if (text.startsWith("+")) return;
     const whole = this.#parts;
     this.#parts = "";
-    const { id, reply } = JSON.parse(whole) as { id: number; reply: Reply };
-    this.#waiting.get(id)?.(reply);
+    const { id, reply: response } = JSON.parse(whole) as { id: number; reply: ClientResponse };
+    this.#waiting.get(id)?.(response);
   }
 
   #end(): void {

@@ -1,50 +1,53 @@
-/** The cluster forgets a session after a day without a write. */
+/** A session that was idle for this long is replaced, well before the cluster expires it after a day. */
 const IDLE_MS = 3_600_000;
 
-/** Numbers the writes of a client, so that each is applied once, however often it is sent. A write never changes its session. */
+/**
+ * Assigns sequence numbers to a client's writes, so that the cluster can deduplicate retries. A write never changes its
+ * session.
+ */
 export class Session {
   readonly id = newId();
-  /** Whether the answers that the cluster keeps take more room than the entry that would remove them. */
-  hasLongAnswers = false;
+  /** Whether the responses that the cluster caches are larger than the log entry that would release them. */
+  hasLargeResponses = false;
   #next = 1;
-  /** The numbers of the writes that wait for their answers. */
+  /** The sequence numbers of the writes that have no response yet. */
   readonly #open = new Set<number>();
-  /** Whether a write was answered. Until then, the cluster may not know the session. */
+  /** Whether any write has had a response. Until then, the cluster may not know the session. */
   #isKnown = false;
-  #isForgotten = false;
-  /** By the wall clock: `performance.now()` stands still while the machine sleeps. */
+  #isExpired = false;
+  /** The time of the last use, by the wall clock: `performance.now()` stops while the machine sleeps. */
   #usedMs = Date.now();
 
   /** Whether new writes need another session. */
-  get isOver(): boolean {
-    return this.#isForgotten || Math.abs(Date.now() - this.#usedMs) > IDLE_MS;
+  get isExpired(): boolean {
+    return this.#isExpired || Math.abs(Date.now() - this.#usedMs) > IDLE_MS;
   }
 
-  /** Returns the number of a new write. */
+  /** Returns the sequence number of a new write. */
   begin(): number {
-    const number = this.#next;
+    const seq = this.#next;
     this.#next += 1;
-    this.#open.add(number);
-    return number;
+    this.#open.add(seq);
+    return seq;
   }
 
-  /** All writes with lower numbers are answered. */
+  /** The first unacknowledged sequence number. */
   get openFrom(): number {
     return this.#isKnown ? Math.min(this.#next, ...this.#open) : 1;
   }
 
-  end(number: number, isAnswered: boolean): void {
-    if (isAnswered) [this.#isKnown, this.#usedMs] = [true, Date.now()];
-    this.#open.delete(number);
+  end(seq: number, hasResponse: boolean): void {
+    if (hasResponse) [this.#isKnown, this.#usedMs] = [true, Date.now()];
+    this.#open.delete(seq);
   }
 
   /** Call this when the cluster no longer knows the session. */
-  forget(): void {
-    this.#isForgotten = true;
+  expire(): void {
+    this.#isExpired = true;
   }
 }
 
-/** A number that no other client has. JSON keeps it as it is. */
+/** Returns a random session ID of 53 bits, which survives JSON. */
 function newId(): number {
   const [high, low] = crypto.getRandomValues(new Uint32Array(2)) as unknown as readonly [number, number];
   return (high % 2 ** 21) * 2 ** 32 + low;

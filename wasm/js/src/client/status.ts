@@ -7,12 +7,12 @@ export interface ClientStatus {
   readonly isOnline: boolean;
   /** The address of the server that the client has reached last. `undefined` while it is offline. */
   readonly server: string | undefined;
-  /** Why the client is offline: a code, and a sentence for people. */
+  /** Why the client is offline: a code, and a message for end users. */
   readonly offline: Offline | undefined;
 }
 
 /** Derives the status of a client from its attempts to connect. */
-export class Reach {
+export class StatusTracker {
   status: ClientStatus = { isOnline: false, server: undefined, offline: undefined };
   readonly #urls: readonly string[];
   readonly #onChange: () => void;
@@ -30,7 +30,7 @@ export class Reach {
     this.#set({ isOnline: true, server, offline: undefined });
   }
 
-  /** Notes a connection that has not opened. */
+  /** Records a connection that has failed to open. */
   failed(server: string): void {
     this.#failed.add(server);
     if (!this.#urls.every((url) => this.#failed.has(url))) return;

@@ -1,5 +1,5 @@
 /**
- * A state that several tabs, workers or servers share: a service with a state machine, stores and transports.
+ * Replicated state for tabs, workers and servers: a service with a state machine, stores and transports.
  *
  * @packageDocumentation
  */

@@ -3,10 +3,10 @@ import type { WriteOptions } from "./options.js";
 import type { Pending } from "./pending/pending.js";
 import type { Status } from "./status.js";
 
-/** The methods of a node that have no argument and no result. */
-export type Act = "create" | "recover" | "join";
+/** The operations that change which cluster a node belongs to. */
+export type ClusterOperation = "create" | "recover" | "join";
 
-/** Does the work of a service: a node with a fixed number, or a guest of the node that has a name. */
+/** The implementation behind a service: a `FixedNode` for `id` and `firstNodes`, or a `Guest` for `name`. */
 export interface Backend<State, Command> {
   readonly state: State;
   readonly status: Status;
@@ -15,6 +15,6 @@ export interface Backend<State, Command> {
   writeForClient(command: Command, client: ClientWrite): Promise<State>;
   read(): Promise<State>;
   discard(id: string): Promise<boolean>;
-  act(act: Act): Promise<void>;
+  administer(operation: ClusterOperation): Promise<void>;
   stop(): Promise<void>;
 }

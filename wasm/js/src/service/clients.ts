@@ -1,17 +1,17 @@
 import { describe, object } from "../check.js";
-import { Answers, type Finder } from "./clients/handler.js";
-import { type TextSocket, answerQuestions } from "./clients/connection.js";
+import { RequestHandler, type QueryHandler } from "./clients/handler.js";
+import { type TextSocket, serveClient } from "./clients/connection.js";
 import type { Service } from "./service.js";
 
 export interface ClientsOptions<State, Query> {
-  /** Answers `query`, `queryOld` and `watchQuery` of clients, with a value that JSON keeps. An exception refuses the query. */
-  readonly query?: Finder<State, Query>;
+  /** Answers `query`, `queryOld` and `watchQuery` of clients, with a JSON value. An exception rejects the query. */
+  readonly query?: QueryHandler<State, Query>;
 }
 
 /** The server side of `raftbare/client`. */
 export interface Clients {
   /**
-   * Takes a connection, such as that of the package ws: `server.on("connection", clients.connect)`.
+   * Accepts a connection, such as one from the package ws: `server.on("connection", clients.connect)`.
    *
    * Each connection can read the whole state and write any command: authenticate its user first.
    */
@@ -19,7 +19,8 @@ export interface Clients {
 }
 
 /**
- * Lets programs that are no nodes read, write and watch the state of a service, with `Client` from `raftbare/client`.
+ * Lets applications that are not nodes read, write and watch the state of a service, with `Client` from
+ * `raftbare/client`.
  *
  * ```ts
  * new WebSocketServer({ port: 8081, maxPayload: 2 ** 21 }).on("connection", clients(list).connect);
@@ -36,13 +37,13 @@ export function clients<State, Command, Query = unknown>(
   if (query !== undefined && typeof query !== "function") {
     throw new TypeError(`query must be a function (state, query) => answer, got ${describe(query)}`);
   }
-  const answers = new Answers(service, options.query);
+  const handler = new RequestHandler(service, options.query);
   return {
     connect: (socket) => {
       if (typeof (socket as TextSocket | undefined)?.addEventListener !== "function") {
         throw new TypeError(`connect needs a WebSocket, got ${describe(socket)}`);
       }
-      answerQuestions(socket, (question) => answers.answer(question));
+      serveClient(socket, (request) => handler.handle(request));
     },
   };
 }

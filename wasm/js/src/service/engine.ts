@@ -5,19 +5,20 @@ import { KEEP_STORE } from "./failures.js";
 import { type Changes, type Item, ItemReader, type Outcome, outcomeOf } from "./items.js";
 import type { Encoded } from "./machine.js";
 import { type Status, readStatus } from "./status.js";
-import { type View, readView } from "./view.js";
+import { type NodeView, readView } from "./view.js";
 
-/** The name of a command that a client can repeat. The session ends when it was not used for a day. */
+/** Identifies a client's write for deduplication. A session expires after a day without use. */
 export interface ClientWrite {
   readonly session: number;
+  /** The sequence number of the write in its session. */
   readonly number: number;
-  /** The client has the answers to all commands with lower numbers. Up to 1, this opens the session. */
+  /** The first unacknowledged sequence number. A value of 0 or 1 opens the session. */
   readonly openFrom: number;
 }
 
 let loading: Promise<WebAssembly.Memory> | undefined;
 
-/** Compiles the module when the first node starts. So the import itself costs nothing, and the page goes on meanwhile. */
+/** Compiles the module asynchronously when the first node starts, so that importing the package costs nothing. */
 function loadModule(): Promise<WebAssembly.Memory> {
   const bytes = () => Uint8Array.from(atob(base64), (byte) => byte.charCodeAt(0));
   loading ??= WebAssembly.compile(bytes()).then((module) => glue.initSync({ module }).memory);
@@ -26,10 +27,10 @@ function loadModule(): Promise<WebAssembly.Memory> {
 
 const NEWER = "a newer version of raftbare has written it, or a program that starts with `name`";
 const DAMAGED = "a part of it is missing or cannot be read";
-const KEEP_OUT =
+const DO_NOT_WIPE =
   "Do not start this node with an empty store: it has forgotten its votes, and the cluster could lose data";
 
-/** A node in the module; see `wasm/src/service.rs`. No call of the module calls JavaScript. */
+/** A node in the WebAssembly module; see `wasm/src/service.rs`. The module never calls back into JavaScript. */
 export class Engine {
   readonly #raw = new glue.RawService();
   readonly #memory: WebAssembly.Memory;
@@ -40,10 +41,10 @@ export class Engine {
   }
 
   /**
-   * Starts a node with the rows of its store. `version` is 0 for a program without `needsVersion`.
+   * Starts a node from the rows of its store. `version` is 0 for an application without `needsVersion`.
    *
-   * Without first nodes, {@link configure} decides who is a member, and `id` counts only for an empty store. A node that
-   * `isAlone` makes itself the only member.
+   * If `firstNodes` is empty, {@link configure} decides the membership, and `id` is used only for an empty store. With
+   * `isAlone`, the node makes itself the only member.
    */
   static async start(
     id: number,
@@ -58,31 +59,32 @@ export class Engine {
       engine.#put(row);
       raw.load(key);
     }
-    engine.#putNumbers([...firstNodes].sort((a, b) => a - b));
-    const [seed, store] = crypto.getRandomValues(new BigUint64Array(2));
-    const owner = raw.start(id, seed!, store! | 1n, version, isAlone);
-    if (owner === 0) return engine;
+    engine.#putIds([...firstNodes].sort((a, b) => a - b));
+    const [seed, storeId] = crypto.getRandomValues(new BigUint64Array(2));
+    const code = raw.start(id, seed!, storeId! | 1n, version, isAlone);
+    // 0: started. Positive: the ID of the node that owns the store. -1: damaged store. -2: newer format.
+    if (code === 0) return engine;
     raw.free();
-    if (owner > 0) {
+    if (code > 0) {
       throw new ServiceError(
         "stopped",
-        `this store belongs to node ${owner}, not to node ${id}: give each node its own`,
+        `this store belongs to node ${code}, not to node ${id}: give each node its own`,
       );
     }
-    const advice = owner === -2 ? NEWER : `${DAMAGED}. ${firstNodes.length > 0 ? KEEP_OUT : KEEP_STORE}`;
-    const detail = owner === -2 ? "outdated" : undefined;
+    const advice = code === -2 ? NEWER : `${DAMAGED}. ${firstNodes.length > 0 ? DO_NOT_WIPE : KEEP_STORE}`;
+    const detail = code === -2 ? "outdated" : undefined;
     const what = firstNodes.length > 0 ? `the store of node ${id}` : "the store";
     throw new ServiceError("stopped", `${what} cannot be used: ${advice}`, undefined, detail);
   }
 
   #put(bytes: Uint8Array): void {
     const address = this.#raw.reserve(bytes.length);
-    // Only now: memory that has grown has another buffer.
+    // Read `buffer` after `reserve`: growing the memory replaces it.
     new Uint8Array(this.#memory.buffer, address, bytes.length).set(bytes);
   }
 
-  #putNumbers(numbers: readonly number[]): void {
-    this.#put(new Uint8Array(BigUint64Array.from(numbers, BigInt).buffer));
+  #putIds(ids: readonly number[]): void {
+    this.#put(new Uint8Array(BigUint64Array.from(ids, BigInt).buffer));
   }
 
   #read(address: number): ItemReader {
@@ -94,10 +96,10 @@ export class Engine {
     this.#raw.receive(nowMs);
   }
 
-  /** Begins a write, or a read if there is no command. Returns its number, or why it cannot begin. */
+  /** Starts a write, or a read if there is no command. Returns the request ID, or why the request cannot start. */
   request(command: Encoded | undefined, nowMs: number, client?: ClientWrite): number | Outcome {
-    const number = command === undefined ? this.#raw.read(nowMs) : this.#write(command, nowMs, client);
-    return number > 0 ? number : outcomeOf(number);
+    const id = command === undefined ? this.#raw.read(nowMs) : this.#write(command, nowMs, client);
+    return id > 0 ? id : outcomeOf(id);
   }
 
   #write({ bytes, needs }: Encoded, nowMs: number, client: ClientWrite | undefined): number {
@@ -106,38 +108,38 @@ export class Engine {
     return this.#raw.write_for_client(needs, client.session, client.number, client.openFrom, nowMs);
   }
 
-  view(): View {
+  view(): NodeView {
     return readView(this.#read(this.#raw.view()));
   }
 
-  /** Takes the next step towards these members, if this node leads. */
-  configure(voters: readonly number[], copies: readonly number[]): void {
-    this.#putNumbers([...voters, ...copies]);
+  /** Proposes the next step towards this membership, if this node is the leader. */
+  configure(voters: readonly number[], learners: readonly number[]): void {
+    this.#putIds([...voters, ...learners]);
     this.#raw.configure(voters.length);
   }
 
-  /** Does all that is due. Returns what follows from it. */
+  /** Advances the node. Returns the work that the caller must execute, in order. */
   turn(nowMs: number): Item[] {
     return this.#read(this.#raw.turn(nowMs)).items();
   }
 
-  /** When {@link turn} must be called, if nothing happens before. */
+  /** Returns the time at which {@link turn} must be called, unless input arrives earlier. */
   deadline(nowMs: number): number {
     return this.#raw.deadline(nowMs);
   }
 
-  /** The last batch is stored. */
+  /** Reports that the last batch is durable. */
   stored(): void {
     this.#raw.stored();
   }
 
-  /** Hands over the state for a snapshot. */
+  /** Supplies the state for the snapshot that a `save` item has requested. */
   save(state: Uint8Array): void {
     this.#put(state);
     this.#raw.save();
   }
 
-  /** Returns the same object while nothing changes. */
+  /** Returns the status, which stays the same object while nothing changes. */
   status(nowMs: number, version: number): Status {
     const value = readStatus(this.#read(this.#raw.status(nowMs)), version);
     const text = JSON.stringify(value);
@@ -145,12 +147,12 @@ export class Engine {
     return this.#status!.value;
   }
 
-  /** Begins to hand over. */
+  /** Starts a graceful shutdown, which transfers the leadership. */
   leave(nowMs: number): void {
     this.#raw.leave(nowMs);
   }
 
-  /** Returns what the store must know before the first turn, and should know after the last one. */
+  /** Returns unsaved metadata: the node's identity before the first turn, and the commit index after the last turn. */
   unsaved(): Changes {
     const [item] = this.#read(this.#raw.unsaved()).items();
     return item?.type === "store" ? item.changes : new Map();

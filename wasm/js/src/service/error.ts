@@ -11,13 +11,13 @@
 export type ServiceErrorCode = "invalid" | "busy" | "timed-out" | "stopped";
 
 /**
- * Marks the errors that a program can handle in a way of their own.
+ * Marks the errors that an application can handle specially.
  *
  * | Detail | Code | Meaning, and what you can do |
  * |---|---|---|
- * | `outdated` | `stopped` | load the new program, for example by reloading the page |
- * | `needs-version` | `invalid` | send the command again when all nodes run the new program |
- * | `discarded` | `busy` | the command was taken back, and will never be applied |
+ * | `outdated` | `stopped` | load the new version, for example by reloading the page |
+ * | `needs-version` | `invalid` | send the command again when all nodes run the new version |
+ * | `discarded` | `busy` | the command was withdrawn, and will never be applied |
  * | `pending` | `timed-out`, `stopped` | the command stays in `pending`, and can still be applied: do not send it again |
  * | `unknown` | `timed-out` | the cluster no longer knows whether it has applied the command: look at the state |
  * | `storage-full` | `busy`, `stopped` | free some space, then try again; after `stopped`, start again |

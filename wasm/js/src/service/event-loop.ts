@@ -9,32 +9,32 @@ import type { Store } from "./store.js";
 import { Timer } from "./timer.js";
 import type { Transport } from "./transport.js";
 
-/** A call that waits for its answer. */
-interface Call<State> {
+/** The caller of a request that is in flight. */
+interface Waiter<State> {
   resolve(state: State): void;
   reject(error: ServiceError): void;
 }
 
-/** The choices of the owner of a loop. */
-export interface Owner {
-  /** Is asked before each run. After `false`, nothing is sent or answered until the loop wakes again. */
+/** The hooks through which the owner of a loop controls it. */
+export interface LoopHooks {
+  /** Called before each run. After `false`, the node does nothing until the loop is woken again. */
   mayRun(): boolean;
-  /** Gets the reason if a node stops after its start. */
-  complain(error: ServiceError): void;
+  /** Called if the node stops with an error after its start. */
+  onError(error: ServiceError): void;
 }
 
-/** A page that only shows the state would not notice that its node has stopped. */
-const PAGE: Owner = { mayRun: () => true, complain: (error) => console.error(error) };
+/** Logs errors, because a page that only shows the state would not notice that its node has stopped. */
+const DEFAULT_HOOKS: LoopHooks = { mayRun: () => true, onError: (error) => console.error(error) };
 
-/** Other tasks of the page have their turn after this number of turns, in each of which at most 256 commands are applied. */
-const MOST_TURNS = 8;
-/** A node that stops waits for this time until its state has the last commands that were answered. */
-const PATIENCE_MS = 1_000;
+/** The loop yields to the page's other tasks after this many turns. A turn applies at most 256 commands. */
+const MAX_TURNS = 8;
+/** How long a stopping node waits to apply the commands that the leader has already confirmed. */
+const DRAIN_MS = 1_000;
 
 /**
  * Connects an engine with its state, its store, its transport and a timer.
  *
- * Inputs only wake the loop. So all that has arrived is there before a timeout counts, and no call runs inside another one.
+ * Inputs only wake the loop. So all input that has arrived is handled before a timeout fires, and runs never nest.
  */
 export class EventLoop<State, Command> {
   readonly #engine: Engine;
@@ -42,16 +42,19 @@ export class EventLoop<State, Command> {
   readonly #store: Store;
   readonly #transport: Transport;
   readonly #publish: () => void;
-  readonly #owner: Owner;
+  readonly #hooks: LoopHooks;
   readonly #startedMs = performance.now();
-  readonly #calls = new Map<number, Call<State>>();
-  /** Calls whose answer is known, by the index that the state must reach first. */
-  readonly #answered = new Map<number, Call<State>[]>();
+  /** The requests that have no response yet, by request ID. */
+  readonly #requests = new Map<number, Waiter<State>>();
+  /** The requests that have succeeded, by the index that must be applied before they resolve. */
+  readonly #awaitingApply = new Map<number, Waiter<State>[]>();
   #applied = 0;
-  #written: Promise<void> = Promise.resolve();
-  #endListening = (): void => {};
+  /** The end of the queue of writes to the store. */
+  #lastWrite: Promise<void> = Promise.resolve();
+  #unlisten = (): void => {};
   readonly #timer = new Timer(() => this.#run());
-  #isAwake = false;
+  #isRunQueued = false;
+  /** When {@link stop} was first called. */
   #leavingMs: number | undefined;
   #isRunning = false;
   /** Set when the node has stopped. Resolves when its store is closed. */
@@ -68,14 +71,14 @@ export class EventLoop<State, Command> {
     store: Store,
     transport: Transport,
     publish: () => void,
-    owner = PAGE,
+    hooks = DEFAULT_HOOKS,
   ) {
     this.#engine = engine;
     this.#machine = machine;
     this.#store = store;
     this.#transport = transport;
     this.#publish = publish;
-    this.#owner = owner;
+    this.#hooks = hooks;
     this.#status = this.#statusAt(0);
   }
 
@@ -83,14 +86,14 @@ export class EventLoop<State, Command> {
     return this.#status;
   }
 
-  /** The index up to which the state has all commands. */
+  /** The applied index. */
   get applied(): number {
     return this.#applied;
   }
 
-  /** Connects the node, and brings its state up to what the store knows to be committed. */
+  /** Connects the node, and applies the log up to the stored commit index. */
   async start(): Promise<void> {
-    this.#endListening = this.#transport.listen((packet) => {
+    this.#unlisten = this.#transport.listen((packet) => {
       if (this.#closed !== undefined) return;
       this.#engine.receive(bytes(packet, "the packet"), this.#now());
       this.wake();
@@ -112,26 +115,26 @@ export class EventLoop<State, Command> {
     return this.#engine.status(nowMs, this.#machine.versions.current);
   }
 
-  /** Lets the loop run soon. */
+  /** Schedules a run of the loop. */
   wake(): void {
-    if (this.#isAwake) return;
-    this.#isAwake = true;
+    if (this.#isRunQueued) return;
+    this.#isRunQueued = true;
     queueMicrotask(() => this.#run());
   }
 
   #run(): void {
-    this.#isAwake = false;
-    if (this.#closed !== undefined || !this.#owner.mayRun()) return;
+    this.#isRunQueued = false;
+    if (this.#closed !== undefined || !this.#hooks.mayRun()) return;
     let now = this.#now();
     try {
-      for (let turns = 0; turns < MOST_TURNS; turns += 1) {
+      for (let turns = 0; turns < MAX_TURNS; turns += 1) {
         for (const item of this.#engine.turn(now)) this.#execute(item);
         if (this.#closed !== undefined) return;
         now = this.#now();
         if (this.#engine.deadline(now) > now) break;
       }
       this.#status = this.#statusAt(now);
-      // The state will not reach the answers.
+      // An outdated node applies nothing more, so its requests would never resolve.
       if (this.#status.isOutdated) this.#rejectAll(() => callError("outdated"));
     } catch (error) {
       this.#fail(error instanceof ServiceError ? error : new ServiceError("stopped", reason(error), error));
@@ -148,56 +151,56 @@ export class EventLoop<State, Command> {
         return this.#transport.send(item.to, item.packet);
       case "apply":
         this.#machine.apply(item.index, item.timeMs, item.agreed, item.command);
-        return this.#reach(item.index);
+        return this.#onApplied(item.index);
       case "agreed":
         this.#machine.versions.current = item.version;
         return undefined;
       case "load":
         return this.#machine.load(item.state);
       case "applied":
-        return this.#reach(item.index);
+        return this.#onApplied(item.index);
       case "answer":
-        return this.#answer(item.request, item.outcome, item.index);
+        return this.#onResponse(item.request, item.outcome, item.index);
       case "store":
-        this.#written = this.#write(this.#written, item.changes, item.isBatch);
+        this.#lastWrite = this.#write(this.#lastWrite, item.changes, item.isBatch);
         return undefined;
       case "save":
         return this.#engine.save(this.#machine.save());
       case "stop":
         throw stopError(item.reason, item.version, this.#machine.versions);
       case "free":
-        if (this.#answered.size === 0 || this.#now() > this.#leavingMs! + PATIENCE_MS) this.#close();
+        if (this.#awaitingApply.size === 0 || this.#now() > this.#leavingMs! + DRAIN_MS) this.#close();
     }
   }
 
-  /** Begins a write, or a read if there is no command. Resolves to the state that has the command, or that is fresh. */
+  /** Starts a write, or a linearizable read if there is no command. Resolves to the resulting state. */
   request(command?: Encoded, client?: ClientWrite): Promise<State> {
     return new Promise((resolve, reject) => {
       if (this.#closed !== undefined || this.#leavingMs !== undefined) return reject(this.#stoppedError());
-      const number = this.#engine.request(command, this.#now(), client);
-      if (typeof number !== "number") return reject(callError(number as Exclude<Outcome, "done">));
-      this.#calls.set(number, { resolve, reject });
+      const id = this.#engine.request(command, this.#now(), client);
+      if (typeof id !== "number") return reject(callError(id as Exclude<Outcome, "done">));
+      this.#requests.set(id, { resolve, reject });
       this.wake();
     });
   }
 
-  #answer(number: number, outcome: Outcome, index: number): void {
-    const call = this.#calls.get(number);
-    this.#calls.delete(number);
-    if (call === undefined) return;
-    if (outcome !== "done") return call.reject(callError(outcome, this.#statusAt(this.#now()).problems));
-    if (index <= this.#applied) return call.resolve(this.#machine.state);
-    const others = this.#answered.get(index) ?? [];
-    this.#answered.set(index, [...others, call]);
+  #onResponse(id: number, outcome: Outcome, index: number): void {
+    const waiter = this.#requests.get(id);
+    this.#requests.delete(id);
+    if (waiter === undefined) return;
+    if (outcome !== "done") return waiter.reject(callError(outcome, this.#statusAt(this.#now()).problems));
+    if (index <= this.#applied) return waiter.resolve(this.#machine.state);
+    const others = this.#awaitingApply.get(index) ?? [];
+    this.#awaitingApply.set(index, [...others, waiter]);
   }
 
-  /** Ends the calls that have waited for the state to reach this index. */
-  #reach(applied: number): void {
+  /** Advances the applied index, and resolves the requests that have waited for it. */
+  #onApplied(applied: number): void {
     this.#applied = applied;
-    for (const [index, calls] of this.#answered) {
+    for (const [index, waiters] of this.#awaitingApply) {
       if (index > applied) continue;
-      this.#answered.delete(index);
-      for (const call of calls) call.resolve(this.#machine.state);
+      this.#awaitingApply.delete(index);
+      for (const waiter of waiters) waiter.resolve(this.#machine.state);
     }
   }
 
@@ -216,7 +219,7 @@ export class EventLoop<State, Command> {
     this.wake();
   }
 
-  /** Hands over to the others, waits for the calls under way, and closes the store. */
+  /** Transfers the leadership, waits for the requests in flight, and closes the store. */
   stop(): Promise<void> {
     if (this.#closed === undefined && this.#leavingMs === undefined) {
       this.#leavingMs = this.#now();
@@ -226,7 +229,7 @@ export class EventLoop<State, Command> {
     return this.#end;
   }
 
-  /** Stops without a hand-over, because of an error if there is one. Resolves when the store is closed. */
+  /** Stops without a leadership transfer, optionally with an error. Resolves when the store is closed. */
   end(error?: ServiceError): Promise<void> {
     if (this.#closed === undefined) this.#close(error);
     return this.#end;
@@ -235,32 +238,33 @@ export class EventLoop<State, Command> {
   #fail(error: ServiceError): void {
     if (this.#closed !== undefined) return;
     this.#close(error);
-    if (this.#isRunning) this.#owner.complain(error);
+    if (this.#isRunning) this.#hooks.onError(error);
   }
 
-  /** Ends the work, because of an error if there is one. */
+  /** Shuts the node down, optionally with an error. */
   #close(error?: ServiceError): void {
     this.#timer.end();
-    this.#endListening();
-    if (error === undefined) this.#written = this.#write(this.#written, this.#engine.unsaved(), false);
+    this.#unlisten();
+    if (error === undefined) this.#lastWrite = this.#write(this.#lastWrite, this.#engine.unsaved(), false);
     const { term, members } = this.#status;
     const problems = error === undefined ? [] : [error.message];
     const isOutdated = this.#status.isOutdated || error?.detail === "outdated";
     const version = isOutdated ? undefined : this.#machine.versions.current;
     this.#status = { role: "stopped", leader: undefined, term, members, problems, error, version, isOutdated };
-    const closed = this.#written.then(() => this.#store.close());
+    const closed = this.#lastWrite.then(() => this.#store.close());
     this.#closed = error === undefined ? closed : closed.catch(() => {}); // The first error is the one to report.
     this.#resolveEnd(this.#closed);
-    // A trap leaves the memory of the node as it was in the middle of a call.
+    // After a trap, the node's memory is inconsistent and cannot be freed.
     if (!(error?.cause instanceof WebAssembly.RuntimeError)) this.#engine.free();
     this.#rejectAll(() => this.#stoppedError());
     this.#publish();
   }
 
   #rejectAll(error: () => ServiceError): void {
-    for (const call of [...this.#calls.values(), ...[...this.#answered.values()].flat()]) call.reject(error());
-    this.#calls.clear();
-    this.#answered.clear();
+    for (const waiter of [...this.#requests.values(), ...[...this.#awaitingApply.values()].flat()])
+      waiter.reject(error());
+    this.#requests.clear();
+    this.#awaitingApply.clear();
   }
 
   #stoppedError(): ServiceError {

@@ -1,8 +1,9 @@
+// The errors for the outcomes and stop reasons that the engine reports.
 import { ServiceError, reason } from "./error.js";
 import type { Outcome, StopReason } from "./items.js";
 import { RELOAD, type Versions } from "./versions.js";
 
-/** The advice for a member whose store is damaged. Such a member cannot know whether others have its data. */
+/** The advice for a member whose store is damaged. Such a member cannot know whether other members have its data. */
 export const KEEP_STORE =
   "Keep this store: it may be the only copy. To get the data from other members, move it aside or " +
   "use another store";
@@ -48,11 +49,11 @@ export function callError(outcome: Exclude<Outcome, "done">, problems: readonly 
 }
 
 /** Returns the error of a command that cannot be written as JSON, or at which `apply` has thrown. */
-export function unsendable(error: unknown): ServiceError {
+export function invalidCommand(error: unknown): ServiceError {
   return new ServiceError("invalid", `the command was not sent: ${reason(error)}`, error);
 }
 
-/** Returns the error with which a node stops when its store has thrown. A store can have its own words. */
+/** Returns the error with which a node stops when its store has thrown. A store's own `ServiceError` is kept. */
 export function storeError(error: unknown): ServiceError {
   return error instanceof ServiceError
     ? error
@@ -77,6 +78,6 @@ export function stopError(why: StopReason, version: number, versions: Versions):
           "forgotten its votes",
       );
     case "newer":
-      return versions.cannotAgree(version);
+      return versions.cannotFinalize(version);
   }
 }

@@ -1,13 +1,13 @@
-import type { Act, Backend } from "./backend.js";
+import type { ClusterOperation, Backend } from "./backend.js";
 import { type ClientWrite, Engine } from "./engine.js";
 import { ServiceError } from "./error.js";
 import { EventLoop } from "./event-loop.js";
-import { callError, unsendable } from "./failures.js";
+import { callError, invalidCommand } from "./failures.js";
 import { type Encoded, MachineState } from "./machine.js";
 import type { ServiceOptions, WriteOptions } from "./options.js";
 import type { Status } from "./status.js";
 
-/** A node with `id` and `firstNodes`. It keeps its calls in memory, and gives up on them after a while. */
+/** A node with static membership, from `id` and `firstNodes`. Its requests are kept in memory, and time out. */
 export class FixedNode<State, Command> implements Backend<State, Command> {
   readonly #machine: MachineState<State, Command>;
   readonly #loop: EventLoop<State, Command>;
@@ -27,7 +27,7 @@ export class FixedNode<State, Command> implements Backend<State, Command> {
     let engine: Engine;
     try {
       engine = await Engine.start(id, firstNodes, rows, machine.needsVersion === undefined ? 0 : state.versions.own);
-      // The others will know this node by the identity of its store.
+      // The store ID must be durable before any peer sees it.
       const identity = engine.unsaved();
       if (identity.size > 0) await store.write(identity);
     } catch (error) {
@@ -58,7 +58,7 @@ export class FixedNode<State, Command> implements Backend<State, Command> {
     try {
       encoded = this.#machine.encode(command);
     } catch (error) {
-      return Promise.reject(unsendable(error));
+      return Promise.reject(invalidCommand(error));
     }
     return this.#loop.request(encoded, client);
   }
@@ -71,8 +71,8 @@ export class FixedNode<State, Command> implements Backend<State, Command> {
     return needsName("discard()");
   }
 
-  act(act: Act): Promise<void> {
-    return needsName(`${act}()`);
+  administer(operation: ClusterOperation): Promise<void> {
+    return needsName(`${operation}()`);
   }
 
   stop(): Promise<void> {

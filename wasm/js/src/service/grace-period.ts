@@ -1,13 +1,13 @@
-const PATIENCE_MS = 2_000;
+const GRACE_MS = 2_000;
 
-/** Waits until some work has ended in any way, but at most for two seconds. */
-export function briefly(work: Promise<unknown>): Promise<void> {
+/** Waits until `work` has settled, but for at most two seconds. Never rejects. */
+export function withGracePeriod(work: Promise<unknown>): Promise<void> {
   return new Promise((resolve) => {
     const end = (): void => {
       clearTimeout(timer);
       resolve();
     };
-    const timer = setTimeout(end, PATIENCE_MS);
+    const timer = setTimeout(end, GRACE_MS);
     work.then(end, end);
   });
 }

@@ -1,4 +1,6 @@
-/** Something that the module wants done; see `wasm/src/service/items.rs`. */
+// Decodes the results of the WebAssembly module.
+
+/** A piece of work that the module asks for; see `wasm/src/service/items.rs`. */
 export type Item =
   | { readonly type: "send"; readonly to: number; readonly packet: Uint8Array<ArrayBuffer> }
   | {
@@ -17,10 +19,10 @@ export type Item =
   | { readonly type: "agreed"; readonly version: number }
   | { readonly type: "free" };
 
-/** Rows to store, or to remove where there are no bytes. */
+/** Rows to store, by key. `undefined` removes a row. */
 export type Changes = ReadonlyMap<number, Uint8Array | undefined>;
 
-/** The end of a request. */
+/** The outcome of a request. */
 export type Outcome = (typeof OUTCOMES)[number];
 const OUTCOMES = ["done", "timed-out", "too-long", "busy", "needs-version", "outdated", "unknown-session"] as const;
 
@@ -28,9 +30,9 @@ const OUTCOMES = ["done", "timed-out", "too-long", "busy", "needs-version", "out
 export type StopReason = "unreadable" | "other-store" | "newer";
 const STOP_REASONS: readonly StopReason[] = ["unreadable", "other-store", "newer"];
 
-/** The outcome that a request returns at once, as a negative number. */
-export function outcomeOf(number: number): Outcome {
-  return OUTCOMES[-number] ?? "timed-out";
+/** Decodes the negative number with which the module rejects a request immediately. */
+export function outcomeOf(code: number): Outcome {
+  return OUTCOMES[-code] ?? "timed-out";
 }
 
 /** Reads the results of the module. All bytes are copied, since its memory can move with the next call. */
@@ -61,7 +63,7 @@ export class ItemReader {
     return this.#view.getUint8(this.#at - 1);
   }
 
-  /** All items up to the end. */
+  /** Reads all items up to the end marker. */
   items(): Item[] {
     const items: Item[] = [];
     for (let item = this.#item(); item !== undefined; item = this.#item()) items.push(item);

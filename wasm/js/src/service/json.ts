@@ -12,7 +12,7 @@ function classOf(value: object): string {
   return typeof Class === "function" && Class.name !== "" ? `a ${Class.name}` : describe(value);
 }
 
-/** Whether a value needs no further look. */
+/** Whether a value needs no further check: a JSON primitive, or a frozen array or plain object. */
 function isChecked(value: unknown): boolean {
   if (typeof value !== "object")
     return typeof value === "string" || typeof value === "boolean" || Number.isFinite(value);
@@ -28,12 +28,12 @@ interface Level {
 }
 
 /**
- * Checks that JSON keeps a value as it is, and freezes it, so that it cannot change later.
+ * Checks that a value survives a round trip through JSON, and freezes it deeply.
  *
- * Frozen parts were checked before. So a new state costs only its new parts, and can become deeper than the call stack. A
- * loaded state is new as a whole, so this function must not be recursive.
+ * Frozen parts have been checked before, so a new state costs only its new parts, and can grow deeper than the call
+ * stack. A loaded state is checked as a whole, so this function must not be recursive.
  */
-export function plain<T>(value: T, name: string, advice: string): T {
+export function freezeJson<T>(value: T, name: string, advice: string): T {
   /** The objects from `value` down to the part that is being checked. */
   const path: Level[] = [];
   const ancestors = new Set<object>();

@@ -10,11 +10,14 @@ const held = new Set<string>();
 /**
  * Locks a data directory, and returns a function that unlocks it. Throws if another node uses the directory.
  *
- * A kernel lock decides. The PID file names the holder, and excludes versions up to 0.1.4, which know no other lock.
+ * A kernel lock provides the exclusion. The PID file names the holder, and excludes versions up to 0.1.4, which know no
+ * other lock.
  */
 export async function lock(directory: string): Promise<Unlock> {
   if (held.has(directory)) {
-    throw new Error(`the folder ${directory} is in use by another node of this process: give each node its own`);
+    throw new Error(
+      `the data directory ${directory} is in use by another node of this process: give each node its own`,
+    );
   }
   held.add(directory);
   let unlockKernel: Unlock | undefined;
@@ -54,7 +57,7 @@ async function lockInKernel(directory: string): Promise<Unlock | undefined> {
   if (unlock !== undefined) return unlock;
   const pid = await readPid(directory);
   throw new Error(
-    `the folder ${directory} is in use by ${pid === undefined ? "another process" : `process ${pid}`}, ` +
+    `the data directory ${directory} is in use by ${pid === undefined ? "another process" : `process ${pid}`}, ` +
       "perhaps in another container or worker thread: stop that node first",
   );
 }

@@ -1,10 +1,10 @@
 import { describe } from "../check.js";
 import { ServiceError, reason } from "./error.js";
-import { plain } from "./json.js";
-import { type Mark, Serials } from "./serials.js";
+import { freezeJson } from "./json.js";
+import { type CommandTag, Serials } from "./serials.js";
 import { Versions, checkVersions, versionUpTo } from "./versions.js";
 
-/** The circumstances of a command. They are the same on every node. */
+/** The context in which a command is applied. It is the same on every node. */
 export interface Context {
   /** Index of the command in the log. */
   readonly index: number;
@@ -14,8 +14,8 @@ export interface Context {
    */
   readonly timeMs: number;
   /**
-   * With {@link Machine.needsVersion}, the version on which the cluster had agreed when the command entered the log.
-   * Otherwise, the {@link Machine.version} of the program that has written the command.
+   * With {@link Machine.needsVersion}, the cluster's finalized version when the command entered the log. Otherwise, the
+   * {@link Machine.version} of the application that wrote the command.
    */
   readonly version: number;
 }
@@ -23,8 +23,8 @@ export interface Context {
 /**
  * A replicated state, and how commands change it.
  *
- * The state follows from the commands alone: `apply` must use no clock, no random numbers and no other variables. It runs on
- * every node, and again after a restart.
+ * `apply` must be deterministic: it must use no clock, no random numbers and no outside variables. It runs on every
+ * node, and again after a restart.
  *
  * Commands and the state are stored as JSON, so use plain objects, arrays, strings, numbers and booleans. For a state of
  * another kind, add `save` and `load`.
@@ -33,42 +33,43 @@ export interface Machine<State, Command, Saved = unknown> {
   /** The state before the first command. */
   readonly initial: State;
   /**
-   * Returns the state after a command. It must not change the old one. If nothing changes, return the old one: then nobody
-   * is notified.
+   * Returns the state after a command, without mutating the old state. If nothing changes, return the old state: then
+   * no listener is notified.
    */
   readonly apply: (state: State, command: Command, context: Context) => State;
   /**
-   * The version of this program, from 1 on. Raise it when `apply` treats a command in another way, or when the form of the
-   * state changes.
+   * The version of this application, from 1. Increase it when `apply` treats a command differently, or when the shape
+   * of the state changes.
    *
-   * `apply` gets the version of each command, and must treat old ones as it did then. Without {@link needsVersion}, a node
-   * stops at the first command of a newer version.
+   * `apply` gets the version of each command, and must treat old commands as that version did. Without
+   * {@link needsVersion}, a node stops at the first command of a newer version.
    */
   readonly version?: number;
   /**
    * Returns the version that has introduced a command: 1 for the first commands.
    *
-   * With this function, a new version begins only when all nodes run it. Until then, `apply` gets the old version, nodes
-   * with the old program go on working, and `write` rejects commands that need more. Keep it in all later programs.
+   * With this function, upgrades are rolling: the cluster finalizes a new version only when all nodes run it. Until
+   * then, `apply` gets the old version, old nodes keep working, and `write` rejects commands that need the new version.
+   * Keep this function in all later versions.
    */
   readonly needsVersion?: (command: Command) => number;
   /**
    * The oldest version that `apply` and `load` still support; default 1. It requires {@link needsVersion}.
    *
-   * Raise it when you delete old branches: a node refuses data that needs them. Nodes save their state as soon as a version
-   * is agreed, and need no older version after that.
+   * Increase it when you delete the code for old versions: a node refuses data that needs that code. Nodes take a
+   * snapshot as soon as a version is finalized, and need no older version after that.
    */
   readonly oldestVersion?: number;
-  /** Returns the state as a `Uint8Array`, or as a value that JSON keeps. */
+  /** Returns the state as a `Uint8Array`, or as a JSON value. */
   readonly save?: (state: State) => Saved;
-  /** Returns the state that `save` was given. `version` is that of the program that has saved it. */
+  /** Returns the state that `save` was given. `version` is the version of the application that saved it. */
   readonly load?: (saved: Saved, version: number) => State;
 }
 
 /** A command for the log. */
 export interface Encoded {
   readonly bytes: Uint8Array;
-  /** The version that must be agreed first, or 0. */
+  /** The version that the cluster must finalize first, or 0. */
   readonly needs: number;
 }
 
@@ -82,43 +83,43 @@ const SAVE_ADVICE = `${ADVICE}, or give the machine \`save\` and \`load\``;
 
 let isApplying = false;
 
-/** Throws if `apply` runs: it runs on every node, and again after a restart, so it must not start anything. */
+/** Throws inside `apply`, which runs on every node and again after a restart, and so must have no side effects. */
 export function checkNotApplying(): void {
   if (isApplying) throw new Error("`apply` must not use a service: the new state may only follow from its arguments");
 }
 
-/** The state of a node. */
+/** A node's replica of the state, with its deduplication table. */
 export class MachineState<State, Command> {
   readonly #machine: Machine<State, Command>;
   readonly versions: Versions;
   #state: State;
   #serials = new Serials();
-  readonly #applied: (writer: number) => void;
+  readonly #onApplied: (writer: number) => void;
   #last = { index: 0, timeMs: 0 };
 
-  /** `applied` is called after each command that has a serial. */
-  constructor(machine: Machine<State, Command>, applied: (writer: number) => void = () => {}) {
-    this.#applied = applied;
+  /** `onApplied` is called after each command that has a serial. */
+  constructor(machine: Machine<State, Command>, onApplied: (writer: number) => void = () => {}) {
+    this.#onApplied = onApplied;
     this.#machine = machine;
     this.versions = new Versions(machine.version, machine.oldestVersion);
-    this.#state = this.#take(machine.initial, "`initial`");
+    this.#state = this.#checkState(machine.initial, "`initial`");
   }
 
   get state(): State {
     return this.#state;
   }
 
-  /** Returns the serial of the last command of this writer that the state has, or 0. */
+  /** Returns the serial of this writer's last applied command, or 0. */
   lastSerial(writer: number): number {
     return this.#serials.last(writer);
   }
 
   /**
-   * Returns a command as bytes, after it was tried: one that cannot be applied would stop every node. `written` is the
-   * version of the program that has made it.
+   * Encodes a command after a dry run, because a command that cannot be applied would stop every node. `written` is the
+   * version of the application that created the command.
    */
   encode(command: Command, written = this.versions.own): Encoded {
-    const list = JSON.stringify([plain(command, "the command", ADVICE)]);
+    const list = JSON.stringify([freezeJson(command, "the command", ADVICE)]);
     const [copy] = JSON.parse(list) as [Command];
     const { needsVersion } = this.#machine;
     const { own, current } = this.versions;
@@ -130,8 +131,8 @@ export class MachineState<State, Command> {
 
   /** Applies a committed command. */
   apply(index: number, timeMs: number, agreed: number, bytes: Uint8Array): void {
-    const [written, command, mark] = JSON.parse(new TextDecoder().decode(bytes)) as [number, Command, Mark?];
-    if (mark !== undefined && !this.#serials.isNext(mark)) return;
+    const [written, command, tag] = JSON.parse(new TextDecoder().decode(bytes)) as [number, Command, CommandTag?];
+    if (tag !== undefined && !this.#serials.isNext(tag)) return;
     const version = this.versions.ofCommand(index, written, agreed);
     this.#last = { index, timeMs };
     try {
@@ -140,9 +141,9 @@ export class MachineState<State, Command> {
       const message = `\`apply\` has failed at command ${index}: ${reason(error)}. Correct it, then start this node again`;
       throw new ServiceError("stopped", message, error);
     }
-    if (mark === undefined) return;
-    this.#serials.note(mark);
-    this.#applied(mark[0]);
+    if (tag === undefined) return;
+    this.#serials.record(tag);
+    this.#onApplied(tag[0]);
   }
 
   #run(command: Command, context: Context): State {
@@ -150,22 +151,22 @@ export class MachineState<State, Command> {
     const wasApplying = isApplying;
     isApplying = true;
     try {
-      return this.#take(apply(this.#state, command, context), "the new state");
+      return this.#checkState(apply(this.#state, command, context), "the new state");
     } finally {
       isApplying = wasApplying;
     }
   }
 
   /** Checks a new state. */
-  #take(state: State, name: string): State {
+  #checkState(state: State, name: string): State {
     if (state === undefined) throw new TypeError(`${name} is undefined: \`apply\` must return the state`);
     if (state instanceof Promise) throw new TypeError(`${name} is a promise: \`apply\` must not be async`);
-    return this.#machine.save === undefined ? plain(state, name, SAVE_ADVICE) : state;
+    return this.#machine.save === undefined ? freezeJson(state, name, SAVE_ADVICE) : state;
   }
 
   /**
-   * Returns the state as bytes: flags, the version of the program, with `needsVersion` the current version, the serials if
-   * there are any, and the content.
+   * Encodes a snapshot: flags, the application's version, the current version (with `needsVersion`), the serials (if
+   * any), and the state.
    */
   save(): Uint8Array<ArrayBuffer> {
     const { save, needsVersion } = this.#machine;
@@ -174,18 +175,18 @@ export class MachineState<State, Command> {
       const isBytes = saved instanceof Uint8Array;
       const content = isBytes
         ? saved
-        : new TextEncoder().encode(JSON.stringify(plain(saved, "the saved state", ADVICE)));
+        : new TextEncoder().encode(JSON.stringify(freezeJson(saved, "the saved state", ADVICE)));
       const hasCurrent = needsVersion !== undefined;
       const start = hasCurrent ? 9 : 5;
       const serials = this.#serials.save();
       const bytes = new Uint8Array(start + serials.length + content.length);
-      const head = new DataView(bytes.buffer);
-      head.setUint8(
+      const header = new DataView(bytes.buffer);
+      header.setUint8(
         0,
         (isBytes ? IS_BYTES : 0) | (hasCurrent ? HAS_CURRENT : 0) | (serials.length > 0 ? HAS_SERIALS : 0),
       );
-      head.setUint32(1, this.versions.own);
-      if (hasCurrent) head.setUint32(5, this.versions.current);
+      header.setUint32(1, this.versions.own);
+      if (hasCurrent) header.setUint32(5, this.versions.current);
       bytes.set(serials, start);
       bytes.set(content, start + serials.length);
       return bytes;
@@ -196,9 +197,9 @@ export class MachineState<State, Command> {
 
   /** Replaces the state by one that {@link save} has written. */
   load(bytes: Uint8Array): void {
-    const head = new DataView(bytes.buffer, bytes.byteOffset);
-    const [flags, version] = [head.getUint8(0), head.getUint32(1)];
-    const current = flags & HAS_CURRENT ? head.getUint32(5) : version;
+    const header = new DataView(bytes.buffer, bytes.byteOffset);
+    const [flags, version] = [header.getUint8(0), header.getUint32(1)];
+    const current = flags & HAS_CURRENT ? header.getUint32(5) : version;
     this.versions.check("the state", version, current);
     this.versions.current = current;
     const { load } = this.#machine;
@@ -207,7 +208,7 @@ export class MachineState<State, Command> {
     const content = rest.slice(flags & HAS_SERIALS ? this.#serials.load(rest) : 0);
     try {
       const saved: unknown = flags & IS_BYTES ? content : JSON.parse(new TextDecoder().decode(content));
-      this.#state = this.#take(load === undefined ? (saved as State) : load(saved, version), "the loaded state");
+      this.#state = this.#checkState(load === undefined ? (saved as State) : load(saved, version), "the loaded state");
     } catch (error) {
       throw new ServiceError("stopped", `the saved state cannot be loaded: ${reason(error)}`, error);
     }

@@ -10,13 +10,17 @@ export interface NamedOptions<State, Command, Saved = unknown> extends Joining {
   readonly name: string;
   /** The state, and how commands change it. All tabs and machines need the same. */
   readonly machine: Machine<State, Command, Saved>;
-  /** The way to other machines. Without it, the state stays on this machine. Only the tab that runs the node connects. */
+  /**
+   * The transport to other machines. Without it, the state stays on this machine. Only the tab that runs the node
+   * connects.
+   */
   readonly transport?: Transport | undefined;
-  /** The store, for programs outside a browser. Leave it out in a page: a service with a store does not share it with tabs. */
+  /** The store, outside a browser. Leave it out in a page: a service with a store does not share it with other tabs. */
   readonly store?: Store | undefined;
   /**
-   * The stores that this program has used with `firstNodes`. On the first start, the newest of them is copied. In a page, the
-   * default for the name `list` is `indexedDb("list")`, `indexedDb("list-1")`, `indexedDb("list-2")` and so on.
+   * The stores that this application has used with `firstNodes`. On the first start, the newest of them is copied. In a
+   * page, the default for the name `list` is `indexedDb("list")`, `indexedDb("list-1")`, `indexedDb("list-2")` and so
+   * on.
    */
   readonly formerStores?: readonly Store[] | undefined;
 }
@@ -31,30 +35,33 @@ export interface Signal {
 /** The options of {@link Service.write}. */
 export interface WriteOptions {
   /**
-   * Ends the waiting, such as `AbortSignal.timeout(5000)`. The error then has the detail `discarded` if the command was taken
-   * back, or `pending` if it can still be applied.
+   * Cancels the wait, such as `AbortSignal.timeout(5000)`. The error then has the detail `discarded` if the command was
+   * withdrawn, or `pending` if it can still be applied.
    */
   readonly signal?: Signal | undefined;
 }
 
-/** The options of {@link Service.start} for a cluster whose nodes never change. New programs should use {@link NamedOptions}. */
+/**
+ * The options of {@link Service.start} for a cluster with static membership. New applications should use
+ * {@link NamedOptions}.
+ */
 export interface ServiceOptions<State, Command, Saved = unknown> {
-  /** The number of this node, from 1 on. No other node of the cluster may have it, now or later. */
+  /** The node ID, from 1. No other node of the cluster may have it, now or later. */
   readonly id: number;
   /**
-   * The numbers of the nodes that begin the cluster, with this one. It begins when all of them are open. Later, a majority is
-   * enough.
+   * The initial cluster: the IDs of all nodes, including this node. The cluster bootstraps when all of them are
+   * running. After that, a majority is enough.
    */
   readonly firstNodes: readonly number[];
   /** The store of this node. Each node needs one of its own. */
   readonly store: Store;
-  /** The way to the other nodes. */
+  /** The transport to the other nodes. */
   readonly transport: Transport;
   /** The state, and how commands change it. All nodes need the same. */
   readonly machine: Machine<State, Command, Saved>;
 }
 
-function id(value: unknown, name: string): number {
+function nodeId(value: unknown, name: string): number {
   if (typeof value !== "number") throw new TypeError(`${name} must be a number, got ${describe(value)}`);
   if (!Number.isSafeInteger(value) || value < 1) {
     throw new RangeError(`${name} must be a whole number from 1, got ${value}`);
@@ -62,17 +69,17 @@ function id(value: unknown, name: string): number {
   return value;
 }
 
-function methods(value: unknown, name: string, names: readonly string[], example: string): void {
+function checkMethods(value: unknown, name: string, names: readonly string[], example: string): void {
   const found = object(value, name);
   const missing = names.find((method) => typeof found[method] !== "function");
   if (missing !== undefined)
     throw new TypeError(`${name}.${missing} must be a function: use ${example}, or your own ${name}`);
 }
 
-const STORE = ["open", "write", "close"];
-const TRANSPORT = ["send", "listen"];
+const STORE_METHODS = ["open", "write", "close"];
+const TRANSPORT_METHODS = ["send", "listen"];
 
-/** Checks the options of a service. Those with a name have no key `firstNodes` afterwards. */
+/** Checks the options of a service. If they have a `name`, the result has no key `firstNodes`. */
 export function checkOptions(options: unknown): ServiceOptions<unknown, unknown> | NamedOptions<unknown, unknown> {
   const given = object(options, "the argument");
   const { firstNodes, ...named } = given;
@@ -87,26 +94,28 @@ function checkNamed(given: Record<string, unknown>): void {
   const { name, store, transport, formerStores = [] } = given;
   if (name === undefined) throw new TypeError(`name is missing: call Service.start({ name: "list", machine })`);
   if (text(name, "name") === "") throw new RangeError(`name is empty: give the state a name such as "list"`);
-  if (store !== undefined) methods(store, "store", STORE, "`folder(path)`");
-  if (transport !== undefined) methods(transport, "transport", TRANSPORT, "`webSocket(url)`");
+  if (store !== undefined) checkMethods(store, "store", STORE_METHODS, "`folder(path)`");
+  if (transport !== undefined) checkMethods(transport, "transport", TRANSPORT_METHODS, "`webSocket(url)`");
   if (!Array.isArray(formerStores))
     throw new TypeError(`formerStores must be a list of stores, got ${describe(formerStores)}`);
-  formerStores.forEach((former: unknown, at) => methods(former, `formerStores[${at}]`, STORE, "`indexedDb(name)`"));
+  formerStores.forEach((former: unknown, at) =>
+    checkMethods(former, `formerStores[${at}]`, STORE_METHODS, "`indexedDb(name)`"),
+  );
   checkJoining(given);
 }
 
 function checkFixed(given: Record<string, unknown>): void {
-  const own = id(given.id, "id");
+  const own = nodeId(given.id, "id");
   const { firstNodes } = given;
   if (!Array.isArray(firstNodes)) {
     throw new TypeError(`firstNodes must be a list of numbers such as [1, 2, 3], got ${describe(firstNodes)}`);
   }
-  const nodes = firstNodes.map((node: unknown, at) => id(node, `firstNodes[${at}]`));
+  const nodes = firstNodes.map((node: unknown, at) => nodeId(node, `firstNodes[${at}]`));
   if (new Set(nodes).size < nodes.length) throw new RangeError("firstNodes contains a number twice");
   if (!nodes.includes(own))
     throw new RangeError(`firstNodes must contain ${own}, the id of this node, got [${nodes.join(", ")}]`);
-  methods(given.store, "store", STORE, "`indexedDb(name)`");
-  methods(given.transport, "transport", TRANSPORT, "`broadcastChannel(name)`");
+  checkMethods(given.store, "store", STORE_METHODS, "`indexedDb(name)`");
+  checkMethods(given.transport, "transport", TRANSPORT_METHODS, "`broadcastChannel(name)`");
 }
 
 /** Checks the options of a write. Ignores the index that `commands.map(service.write, service)` passes. */
@@ -114,6 +123,6 @@ export function checkWriteOptions(options: unknown): WriteOptions {
   const { signal, aborted } = Object(options) as Record<string, unknown>;
   if (aborted !== undefined) throw new TypeError("the second argument is a signal: pass { signal }");
   if (signal !== undefined)
-    methods(signal, "signal", ["addEventListener", "removeEventListener"], "`AbortSignal.timeout(ms)`");
+    checkMethods(signal, "signal", ["addEventListener", "removeEventListener"], "`AbortSignal.timeout(ms)`");
   return { signal: signal as Signal | undefined };
 }

@@ -1,9 +1,11 @@
-/** The name of a command in the log, and the serial of the command that must be applied before it, or 0. */
-export type Mark = readonly [writer: number, serial: number, after: number];
+// Deduplication of the commands of members.
 
-/** Returns the bytes of a command, which are a list in JSON, with a mark as their last element. */
-export function withMark(command: Uint8Array, mark: Mark): Uint8Array {
-  const end = new TextEncoder().encode(`,${JSON.stringify(mark)}]`);
+/** Identifies a command in the log. `after` is the serial of the command that must be applied first, or 0. */
+export type CommandTag = readonly [writer: number, serial: number, after: number];
+
+/** Appends a tag to an encoded command, which is a JSON array. */
+export function withTag(command: Uint8Array, tag: CommandTag): Uint8Array {
+  const end = new TextEncoder().encode(`,${JSON.stringify(tag)}]`);
   const bytes = new Uint8Array(command.length - 1 + end.length);
   bytes.set(command);
   bytes.set(end, command.length - 1);
@@ -11,8 +13,8 @@ export function withMark(command: Uint8Array, mark: Mark): Uint8Array {
 }
 
 /**
- * The serial of the last command of each writer. This is part of the replicated state, and never expires: so a command is
- * applied once, and in its order, however late it is repeated.
+ * The serial of each writer's last applied command. This table is part of the replicated state and never expires, so a
+ * command is applied once and in order, however late it is retried.
  */
 export class Serials {
   readonly #last = new Map<number, number>();
@@ -21,17 +23,17 @@ export class Serials {
     return this.#last.get(writer) ?? 0;
   }
 
-  /** Returns whether a command must be applied: not if it is a repetition, or has overtaken an earlier one. */
-  isNext([writer, serial, after]: Mark): boolean {
+  /** Returns whether a command must be applied, because it is neither a duplicate nor out of order. */
+  isNext([writer, serial, after]: CommandTag): boolean {
     const last = this.last(writer);
     return after <= last && last < serial;
   }
 
-  note([writer, serial]: Mark): void {
+  record([writer, serial]: CommandTag): void {
     this.#last.set(writer, serial);
   }
 
-  /** Returns the number of writers, and each with its serial. Without writers, it is empty. */
+  /** Encodes the number of writers, and each writer with its serial. Without writers, the result is empty. */
   save(): Uint8Array {
     if (this.#last.size === 0) return new Uint8Array();
     const numbers = [this.#last.size, ...[...this.#last].flat()];

@@ -30,25 +30,26 @@ import { startGuest } from "./tabs/start.js";
 export class Service<State, Command, Shown extends Status = Status> {
   readonly #backend: Backend<State, Command>;
   readonly #listeners = new Set<(state: State) => void>();
-  #seen: readonly unknown[];
+  #published: readonly unknown[];
 
   private constructor(backend: Backend<State, Command>) {
     this.#backend = backend;
-    this.#seen = [backend.state, backend.status, backend.pending];
+    this.#published = [backend.state, backend.status, backend.pending];
   }
 
   /**
-   * Opens the state with this name. The service has then the newest state that this machine knows to be committed. It finds
-   * other machines in the background.
+   * Opens the state with this name. The service then has the newest state that this machine knows to be committed, and
+   * discovers other machines in the background.
    *
-   * Throws if the options are wrong, if the store cannot be used, or if another tab runs a newer program.
+   * Throws if the options are invalid, if the store cannot be used, or if another tab runs a newer version of the
+   * application.
    */
   static start<State, Command, Saved = unknown>(
     options: NamedOptions<State, Command, Saved>,
   ): Promise<Service<State, Command, MemberStatus>>;
   /**
-   * Starts one node of a cluster whose nodes never change. It has then the newest state that it knows to be committed. It
-   * finds the others in the background.
+   * Starts one node of a cluster with static membership. The node then has the newest state that it knows to be
+   * committed, and connects to its peers in the background.
    *
    * Throws if the options are wrong, or if the store cannot be used, for example because another tab uses it.
    */
@@ -72,7 +73,7 @@ export class Service<State, Command, Shown extends Status = Status> {
     return service;
   }
 
-  /** The state with all commands that this node knows to be committed. It can be a little old: see {@link read}. */
+  /** The state with all commands that this node knows to be committed. It can be stale: see {@link read}. */
   get state(): State {
     return this.#backend.state;
   }
@@ -92,13 +93,13 @@ export class Service<State, Command, Shown extends Status = Status> {
   }
 
   /**
-   * Sends a command to all nodes, whichever of them leads. It is applied exactly once, or not at all.
+   * Replicates a command to all nodes, whichever is the leader. The command is applied exactly once, or not at all.
    *
    * Resolves to the state after this command. With a `name`, it waits as long as the page runs, and the command is in
    * {@link pending} meanwhile. Rejects with a {@link ServiceError}: its `code` says whether the command can have been applied.
    */
   write(command: Command): Promise<State>;
-  /** Writes a command, and tries to take it back when a signal is aborted. */
+  /** Writes a command, and tries to withdraw it when the signal is aborted. */
   write(command: Command, options: WriteOptions): Promise<State>;
   write(command: Command, options?: unknown): Promise<State> {
     checkNotApplying();
@@ -111,7 +112,7 @@ export class Service<State, Command, Shown extends Status = Status> {
   }
 
   /**
-   * Takes back a command of {@link pending}, or removes one that is `refused` or `unknown`.
+   * Withdraws a command of {@link pending}, or removes a command that is `refused` or `unknown`.
    *
    * Resolves to `false` if that is too late: the command has been applied, or may have left this machine.
    */
@@ -120,36 +121,38 @@ export class Service<State, Command, Shown extends Status = Status> {
     return this.#backend.discard(id);
   }
 
-  /** Resolves to a state that has all commands that were confirmed anywhere before this call. */
+  /** A linearizable read: resolves to a state with every command that was confirmed anywhere before this call. */
   read(): Promise<State> {
     checkNotApplying();
     return this.#backend.read();
   }
 
   /**
-   * Begins a new cluster, unless this machine has one. Call it on one machine only, for example when a person asks for it. Do
-   * not call it at every start: a server whose data directory is missing would create a second cluster.
+   * Bootstraps a new cluster, unless this machine has one. Call it on one machine only, for example when the user asks
+   * for it. Do not call it at every start: a server whose data directory is missing would create a second cluster.
    */
   create(): Promise<void> {
     checkNotApplying();
-    return this.#backend.act("create");
-  }
-
-  /** Goes on without a majority that is lost forever. Warn first: confirmed commands that this machine lacks are lost. */
-  recover(): Promise<void> {
-    checkNotApplying();
-    return this.#backend.act("recover");
-  }
-
-  /** Gives up the state of this machine, and joins the other cluster that `status.seesOtherCluster` reports. */
-  join(): Promise<void> {
-    checkNotApplying();
-    return this.#backend.act("join");
+    return this.#backend.administer("create");
   }
 
   /**
-   * Calls `listener` now, and after each change of {@link state}, {@link status} or {@link pending}. Returns a function that
-   * ends this.
+   * Recovers from a permanent loss of quorum. Warn the user first: confirmed commands that this machine lacks are lost.
+   */
+  recover(): Promise<void> {
+    checkNotApplying();
+    return this.#backend.administer("recover");
+  }
+
+  /** Discards the state of this machine, and joins the other cluster that `status.seesOtherCluster` reports. */
+  join(): Promise<void> {
+    checkNotApplying();
+    return this.#backend.administer("join");
+  }
+
+  /**
+   * Calls `listener` now, and after each change of {@link state}, {@link status} or {@link pending}. Returns a function
+   * that unsubscribes.
    *
    * Each of them stays the same object while nothing changes. So this is a Svelte store, and in React you can write
    * `useSyncExternalStore((listener) => service.subscribe(listener), () => service.state)`.
@@ -162,7 +165,10 @@ export class Service<State, Command, Shown extends Status = Status> {
     return () => this.#listeners.delete(own);
   }
 
-  /** Waits briefly for the calls under way, hands over to other tabs and nodes, and closes the store. You can start again. */
+  /**
+   * Waits briefly for the requests in flight, hands over to other tabs and nodes, and closes the store. You can start
+   * again.
+   */
   stop(): Promise<void> {
     checkNotApplying();
     return this.#backend.stop();
@@ -171,8 +177,8 @@ export class Service<State, Command, Shown extends Status = Status> {
   #publish(): void {
     const { state, status, pending } = this;
     const shown = [state, status, pending];
-    if (shown.every((part, at) => part === this.#seen[at])) return;
-    this.#seen = shown;
+    if (shown.every((part, at) => part === this.#published[at])) return;
+    this.#published = shown;
     for (const listener of [...this.#listeners]) {
       try {
         listener(state);

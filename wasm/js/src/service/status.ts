@@ -4,24 +4,24 @@ import { RELOAD } from "./versions.js";
 
 /** A node and its cluster, as this node sees them. The object stays the same until something changes. */
 export interface Status {
-  /** The role of this node. A node that is `stopped` does nothing any longer. */
+  /** The role of this node. A node that is `stopped` has stopped for good. */
   readonly role: "follower" | "candidate" | "leader" | "stopped";
-  /** The number of the leader, if this node knows one. */
+  /** The leader's node ID, if this node knows a leader. */
   readonly leader: number | undefined;
-  /** The number of the current term. Each election begins a new one. */
+  /** The current term. Each election starts a new term. */
   readonly term: number;
-  /** The numbers of the nodes in the cluster. Empty until there is a cluster. */
+  /** The node IDs of the voters. Empty until there is a cluster. */
   readonly members: readonly number[];
   /** Problems, each with what to do. During an election, it is normal that there is no leader. */
   readonly problems: readonly string[];
   /** Why this node has stopped. `undefined` while it runs, and after {@link Service.stop}. */
   readonly error: ServiceError | undefined;
   /**
-   * The version on which the cluster has agreed, as far as this node knows; see {@link Machine.needsVersion}. Without an
-   * agreement, it is the highest version in the data. `undefined` if this node is outdated.
+   * The version that the cluster has finalized, as far as this node knows; see {@link Machine.needsVersion}. Before the
+   * first finalization, it is the highest version in the data. `undefined` if this node is outdated.
    */
   readonly version?: number | undefined;
-  /** Whether this program is too old for the data of its cluster. Then the state is not current: load the new program. */
+  /** Whether this application is too old for the data of its cluster. The state is then stale: load the new version. */
   readonly isOutdated?: boolean;
 }
 
@@ -33,11 +33,11 @@ const PROBLEMS: readonly ((id: number) => string)[] = [
   () => "the store does not finish a write: check the disk, then restart this node",
   () => "there is no leader: a majority of the nodes must be open and connected",
   (id) => `node ${id} does not answer: open it again`,
-  (id) => `node ${id} has lost data: close it, and do not use its number again`,
+  (id) => `node ${id} has lost data: close it, and never reuse its node ID`,
   (id) => `a new cluster begins when all first nodes are open: open node ${id}`,
   (id) => `node ${id} has other \`firstNodes\`: give all nodes the same list`,
   () => "another cluster uses the same transport: give each cluster its own",
-  () => "this node has lost data and is excluded: close it, and do not use its number again",
+  () => "this node has lost data and is excluded: close it, and never reuse its node ID",
   () => "the snapshot of the leader is damaged: close the leader",
   (id) => `the snapshot of this node arrives damaged at node ${id}: close this node`,
   (id) => `the new version waits for node ${id}: open it with the new program`,

@@ -5,7 +5,7 @@ import { storeError } from "./failures.js";
 const FULL = ["QuotaExceededError", "ENOSPC", "EDQUOT"];
 const FORBIDDEN = ["SecurityError", "NotAllowedError", "InvalidStateError", "EACCES", "EPERM", "EROFS"];
 
-/** Returns the error of a service whose store has failed, with a sentence for people. */
+/** Returns the error of a service whose store has failed, with a message for end users. */
 export function storageError(error: unknown): ServiceError {
   if (error instanceof ServiceError) return error;
   const { name, code } = Object(error) as { name?: unknown; code?: unknown };

@@ -1,14 +1,14 @@
-/** A worker that answers after the number of milliseconds that it gets. A later number replaces an earlier one. */
+/** A worker that responds after the delay that it is sent. A new delay replaces the previous delay. */
 const WORKER =
   "let timer; onmessage = ({ data }) => { clearTimeout(timer); timer = setTimeout(postMessage, data, 0); };";
 
-const LONGEST_MS = 2 ** 31 - 1;
+const MAX_DELAY_MS = 2 ** 31 - 1;
 
 /**
  * A timer that is also on time in a tab in the background.
  *
- * Browsers let the timers of such pages wait for a second or longer, but not those of their workers. With late heartbeats,
- * the other tabs would elect a new leader each time.
+ * Browsers throttle the timers of hidden pages to a second or more, but not the timers of their workers. With late
+ * heartbeats, the other tabs would keep electing new leaders.
  */
 export class Timer {
   readonly #run: () => void;
@@ -21,7 +21,7 @@ export class Timer {
 
   /** Calls the function after this time, and perhaps earlier, too. */
   set(waitMs: number): void {
-    const wait = Math.min(waitMs, LONGEST_MS);
+    const wait = Math.min(waitMs, MAX_DELAY_MS);
     clearTimeout(this.#timeout);
     this.#timeout = setTimeout(this.#run, wait);
     if (globalThis.document?.hidden !== true) return;
@@ -29,7 +29,7 @@ export class Timer {
     this.#worker?.postMessage(wait);
   }
 
-  /** Returns nothing if the page does not allow this worker: then the timers of the page must do. */
+  /** Returns `undefined` if the page may not start this worker. The page's own timers must then suffice. */
   #startWorker(): Worker | undefined {
     const url = URL.createObjectURL(new Blob([WORKER], { type: "text/javascript" }));
     try {

@@ -1,5 +1,5 @@
-/** The number of no node. A packet for it is for all nodes that the transport reaches. */
-export const EVERYBODY = 0;
+/** The broadcast address, which is not a node ID. A packet for it goes to all nodes that the transport reaches. */
+export const BROADCAST = 0;
 
 /**
  * Why a transport reaches no other node.
@@ -12,26 +12,26 @@ export const EVERYBODY = 0;
  */
 export interface Offline {
   readonly code: "no-network" | "unreachable" | "lost";
-  /** A sentence that a page can show to people. */
+  /** A sentence that a page can show to its users. */
   readonly message: string;
 }
 
 /**
- * The way between the nodes. Packets can get lost, come late or come twice.
+ * Carries packets between nodes. Packets may be lost, delayed or duplicated.
  *
  * `broadcastChannel()`, `messagePort()`, `webSocket()`, `webRtc()` and `relay()` are transports. To write your own,
  * pass an object with these methods.
  */
 export interface Transport {
   /**
-   * Sends a packet to the node with this number, or to all nodes. It must not wait.
+   * Sends a packet to the node with this ID, or to all nodes. Must not block.
    *
-   * If `to` is 0, or a number whose place the transport does not know, the packet should go to all nodes: that is how a
-   * new node finds the others. Nodes with `firstNodes` never send to 0.
+   * If `to` is 0, or an ID for which the transport has no route, the packet should go to all nodes: that is how a new
+   * node discovers its peers. Nodes with `firstNodes` never send to 0.
    */
   send(to: number, packet: Uint8Array): void;
   /**
-   * Calls `receive` with each packet that arrives, from now on. Returns a function that ends this.
+   * Calls `receive` with each packet that arrives from now on. Returns a function that stops listening.
    *
    * A transport can call `report` with the reason when this node is cut off, and with `undefined` when it is connected
    * again. Then the status can tell whether this node is offline, or the others are.

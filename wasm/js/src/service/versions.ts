@@ -1,16 +1,17 @@
 import { describe } from "../check.js";
 import { ServiceError } from "./error.js";
 
-/** The remedy for a program that is too old. */
+/** The remedy for an application that is too old. */
 export const RELOAD = "load the new program, for example by reloading the page";
 
-/** The version of a program, and that of its data. */
+/** The version of an application, and the version of its data. */
 export class Versions {
   readonly own: number;
   readonly #oldest: number;
   /**
-   * The agreed version. Until the first agreement, it is the highest version in the data. Nodes without `needsVersion`
-   * apply each command in the version that its sender names, so they go on working with commands of this version.
+   * The finalized version or, before the first finalization, the highest version in the data. Nodes without
+   * `needsVersion` apply each command in the version that its sender names, so they keep working with commands of this
+   * version.
    */
   current: number;
 
@@ -20,7 +21,7 @@ export class Versions {
     this.current = oldest;
   }
 
-  /** Returns the version in which to apply a command. `agreed` is 0 until the first agreement. */
+  /** Returns the version in which to apply a command. `agreed` is the finalized version, or 0 if there is none yet. */
   ofCommand(index: number, written: number, agreed: number): number {
     const version = agreed || written;
     this.check(`command ${index}`, written, version);
@@ -28,7 +29,7 @@ export class Versions {
     return version;
   }
 
-  /** Throws if data was written by a newer program, or needs branches that this program no longer has. */
+  /** Throws if data was written by a newer version, or needs a version that this application no longer supports. */
   check(what: string, written: number, version: number): void {
     if (written > this.own) throw this.#outdated(what, written);
     if (version >= this.#oldest) return;
@@ -39,8 +40,8 @@ export class Versions {
     );
   }
 
-  /** Returns the error of a program without `needsVersion` that meets the data of a program with it. */
-  cannotAgree(version: number): ServiceError {
+  /** Returns the error of an application without `needsVersion` that finds data written with `needsVersion`. */
+  cannotFinalize(version: number): ServiceError {
     if (version > this.own) return this.#outdated("the data", version);
     const message = "the data is of a program with `needsVersion`: keep that function in all later programs";
     // A page with a higher version would reload itself forever.
@@ -53,7 +54,7 @@ export class Versions {
   }
 }
 
-/** Checks that a value is a version up to that of the program. */
+/** Checks that a value is a version from 1 to `own`. */
 export function versionUpTo(own: number, value: unknown, name: string): number {
   if (typeof value === "number" && Number.isInteger(value) && value >= 1 && value <= own) return value;
   throw new RangeError(`${name} must be a whole number from 1 to machine.version (${own}), got ${describe(value)}`);

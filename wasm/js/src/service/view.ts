@@ -1,55 +1,62 @@
+// The engine's view of its log and membership, on which `members/` bases its decisions.
 import type { ItemReader } from "./items.js";
 
-/** The end of a log. */
+/** The position of a log entry. */
 export interface Position {
   readonly term: number;
   readonly index: number;
 }
 
-/** A member, as the log of this node names it. */
-export interface Seat {
+/** A member, according to this node's log. */
+export interface MemberView {
   readonly id: number;
   readonly votes: boolean;
-  /** The index up to which it has the log. Only the leader knows this, and the next two. */
-  readonly matched: number;
+  /** The member's match index. Only the leader knows this field and the next two. */
+  readonly matchIndex: number;
   readonly hasLostData: boolean;
-  /** A new version waits for it. */
-  readonly isOld: boolean;
+  /** Whether the member runs an old version, and so keeps the cluster from finalizing a new version. */
+  readonly blocksUpgrade: boolean;
 }
 
 /** A node's knowledge of its log and its members. */
-export interface View {
+export interface NodeView {
   readonly id: number;
-  /** The identity that first nodes have given to their cluster, or 0. */
+  /** The cluster ID from a bootstrap with `firstNodes`, or 0. */
   readonly cluster: number;
   readonly last: Position;
-  readonly committed: number;
-  /** The leader knows that this node once had more of the log. */
+  readonly commitIndex: number;
+  /** Whether the leader knows that this node has lost log entries which it had acknowledged. */
   readonly hasLostData: boolean;
-  readonly seats: readonly Seat[];
+  readonly members: readonly MemberView[];
 }
 
 /** Reads what `wasm/src/service/open.rs` has written. */
-export function readView(reader: ItemReader): View {
+export function readView(reader: ItemReader): NodeView {
   const number = (): number => reader.number();
   const flag = (): boolean => number() === 1;
-  const seat = (): Seat => ({ id: number(), votes: flag(), matched: number(), hasLostData: flag(), isOld: flag() });
+  const member = (): MemberView => ({
+    id: number(),
+    votes: flag(),
+    matchIndex: number(),
+    hasLostData: flag(),
+    blocksUpgrade: flag(),
+  });
   return {
     id: number(),
     cluster: number(),
     last: { term: number(), index: number() },
-    committed: number(),
+    commitIndex: number(),
     hasLostData: flag(),
-    seats: Array.from({ length: number() }, seat),
+    members: Array.from({ length: number() }, member),
   };
 }
 
-/** Returns a positive number if the first log is more up to date, and 0 if they end alike. */
-export function compare(a: Position, b: Position): number {
+/** Returns a positive number if `a` is more up to date than `b`, and 0 if they are equal. */
+export function comparePositions(a: Position, b: Position): number {
   return a.term - b.term || a.index - b.index;
 }
 
-/** Returns the numbers of the members that vote. */
-export function votersOf({ seats }: View): number[] {
-  return seats.filter(({ votes }) => votes).map(({ id }) => id);
+/** Returns the IDs of the voters. */
+export function votersOf({ members }: NodeView): number[] {
+  return members.filter(({ votes }) => votes).map(({ id }) => id);
 }

@@ -1,5 +1,6 @@
+// The server's side of one client connection: framing, parsing and backpressure.
 import { count, object } from "../../check.js";
-import type { Question, Reply, When } from "../../client/connection.js";
+import type { ClientRequest, ClientResponse, ReadMode } from "../../client/connection.js";
 import { reason } from "../error.js";
 
 /** The part of a `WebSocket` that a server uses for a client. */
@@ -15,17 +16,17 @@ export interface TextSocket {
 }
 
 const OPEN = 1;
-/** The most questions of a client that are being answered. Others wait. */
-const MOST_AT_ONCE = 64;
-/** A client that lets more characters of questions wait, or more bytes of answers, loses its connection. */
-const MOST_WAITING = 1 << 26;
-/** The most characters of an answer in one message. A page sees only whole messages, and needs to see progress. */
-const PART = 1 << 14;
-/** A connection ends after this time without a question. A client that watches asks more often. */
+/** The most requests of a client that are handled concurrently. Further requests are queued. */
+const MAX_CONCURRENT = 64;
+/** The limit on queued request characters, and on unsent response bytes. A client that exceeds it is disconnected. */
+const MAX_QUEUED = 1 << 26;
+/** The most characters of a response in one message. A page sees only whole messages, and needs to see progress. */
+const PART_LENGTH = 1 << 14;
+/** A connection is closed after this time without a request. A watching client polls more often. */
 const IDLE_MS = 120_000;
 
-/** Answers the questions of a client, in the form of `core/server/src/rpc/web.rs`. `answer` must not reject. */
-export function answerQuestions(socket: TextSocket, answer: (question: Question) => Promise<Reply>): void {
+/** Serves a client's requests, in the protocol of `core/server/src/rpc/web.rs`. `handle` must not reject. */
+export function serveClient(socket: TextSocket, handle: (request: ClientRequest) => Promise<ClientResponse>): void {
   const queue: string[] = [];
   let [running, queued] = [0, 0];
   const drop = (): void => (socket.terminate === undefined ? socket.close() : socket.terminate());
@@ -34,39 +35,39 @@ export function answerQuestions(socket: TextSocket, answer: (question: Question)
     running += 1;
     for (let text = queue.shift(); text !== undefined && socket.readyState === OPEN; text = queue.shift()) {
       queued -= text.length;
-      const messages = await reply(text, answer);
-      if (socket.bufferedAmount > MOST_WAITING) drop();
+      const messages = await respond(text, handle);
+      if (socket.bufferedAmount > MAX_QUEUED) drop();
       if (socket.readyState === OPEN) for (const message of messages) socket.send(message);
     }
     running -= 1;
   };
   socket.addEventListener("message", ({ data }) => {
-    // Bytes come from a node that has taken this address for that of a relay.
-    if (typeof data !== "string" || queued > MOST_WAITING) return drop();
+    // Binary messages come from a node that has mistaken this address for a relay.
+    if (typeof data !== "string" || queued > MAX_QUEUED) return drop();
     idle.refresh();
     queue.push(data);
     queued += data.length;
-    if (running < MOST_AT_ONCE) void work();
+    if (running < MAX_CONCURRENT) void work();
   });
   socket.addEventListener("close", () => clearTimeout(idle));
-  // The end of the connection follows. Without a listener, some sockets throw.
+  // A `close` event follows. Some sockets throw if `error` has no listener.
   socket.addEventListener("error", () => {});
 }
 
-/** Returns the messages that answer a question. */
-async function reply(text: string, answer: (question: Question) => Promise<Reply>): Promise<string[]> {
+/** Returns the messages that carry the response to a request. */
+async function respond(text: string, handle: (request: ClientRequest) => Promise<ClientResponse>): Promise<string[]> {
   let id = 0;
   try {
-    const given = object(JSON.parse(text), "the question");
+    const given = object(JSON.parse(text), "the request");
     id = count(given.id, "id");
-    const whole = JSON.stringify({ id, reply: await answer(questionIn(object(given.ask, "ask"))) });
-    return given.parts === true ? partsOf(whole) : [whole];
+    const whole = JSON.stringify({ id, reply: await handle(parseRequest(object(given.ask, "ask"))) });
+    return given.parts === true ? splitResponse(whole) : [whole];
   } catch (error) {
-    return [JSON.stringify({ id, reply: { invalid: `this node cannot answer the question: ${reason(error)}` } })];
+    return [JSON.stringify({ id, reply: { invalid: `this node cannot handle the request: ${reason(error)}` } })];
   }
 }
 
-function questionIn(ask: Record<string, unknown>): Question {
+function parseRequest(ask: Record<string, unknown>): ClientRequest {
   const [kind = ""] = Object.keys(ask);
   const fields = object(ask[kind], `ask.${kind}`);
   const number = (name: string): number => count(fields[name], name);
@@ -85,7 +86,7 @@ function questionIn(ask: Record<string, unknown>): Question {
     case "watch":
       return { watch: { known: number("known") } };
     case "query":
-      return { query: { when: whenIn(fields.when), query: fields.query } };
+      return { query: { when: parseReadMode(fields.when), query: fields.query } };
     case "end":
       return { end: { session: number("session"), openFrom: number("openFrom") } };
     default:
@@ -93,17 +94,17 @@ function questionIn(ask: Record<string, unknown>): Question {
   }
 }
 
-function whenIn(when: unknown): When {
+function parseReadMode(when: unknown): ReadMode {
   return when === "fresh" || when === "old" ? when : { changed: count(object(when, "when").changed, "when.changed") };
 }
 
-/** Cuts a long answer into messages that begin with `+`, and a last one that begins with `=`. */
-function partsOf(whole: string): string[] {
-  if (whole.length <= PART) return [whole];
+/** Splits a long response into messages that start with `+`, and a last message that starts with `=`. */
+function splitResponse(whole: string): string[] {
+  if (whole.length <= PART_LENGTH) return [whole];
   const parts = [];
   for (let at = 0; at < whole.length; ) {
-    // A message must not end between the two halves of a character.
-    const end = at + PART + Number((whole.codePointAt(at + PART - 1) ?? 0) > 0xffff);
+    // A message must not end inside a surrogate pair.
+    const end = at + PART_LENGTH + Number((whole.codePointAt(at + PART_LENGTH - 1) ?? 0) > 0xffff);
     parts.push((end < whole.length ? "+" : "=") + whole.slice(at, end));
     at = end;
   }

@@ -1,34 +1,34 @@
 import { createHash } from "node:crypto";
-import type { Finding, Question, Reply, When } from "../../client/connection.js";
+import type { QueryResult, ClientRequest, ClientResponse, ReadMode } from "../../client/connection.js";
 import { ServiceError, reason } from "../error.js";
-import { plain } from "../json.js";
+import { freezeJson } from "../json.js";
 import type { Service } from "../service.js";
 
 /** Answers a query from a state. */
-export type Finder<State, Query> = (state: State, query: Query) => unknown;
+export type QueryHandler<State, Query> = (state: State, query: Query) => unknown;
 
-/** A question for a change is answered after this time at most, so that the client knows that the node lives. */
+/** A watch request gets a response within this time, so that the client knows that the node is alive. */
 const WATCH_MS = 20_000;
-/** A node that has no leader for this time sends its watching clients to other nodes. */
-const LOOK_MS = 2_000;
+/** A node that is without a leader for this long sends its watching clients to other nodes. */
+const LEADER_CHECK_MS = 2_000;
 
-/** Answers the questions of the clients of a service. */
-export class Answers<State, Command, Query> {
+/** Handles the requests of a service's clients. */
+export class RequestHandler<State, Command, Query> {
   readonly #service: Service<State, Command>;
-  readonly #finder: Finder<State, Query> | undefined;
-  /** The state, and the number of states so far. Clients compare such numbers only within one connection. */
+  readonly #queryHandler: QueryHandler<State, Query> | undefined;
+  /** The last state seen, and a counter of the states. Clients compare counters only within one connection. */
   #current: { readonly index: number; readonly value: State };
 
-  constructor(service: Service<State, Command>, finder: Finder<State, Query> | undefined) {
+  constructor(service: Service<State, Command>, queryHandler: QueryHandler<State, Query> | undefined) {
     this.#service = service;
-    this.#finder = finder;
+    this.#queryHandler = queryHandler;
     this.#current = { index: 1, value: service.state };
   }
 
-  /** Never rejects. */
-  async answer(question: Question): Promise<Reply> {
+  /** Returns the response to a request. Never rejects. */
+  async handle(request: ClientRequest): Promise<ClientResponse> {
     try {
-      return await this.#answer(question);
+      return await this.#handle(request);
     } catch (error) {
       if (!(error instanceof ServiceError)) return { invalid: reason(error) };
       if (error.code === "invalid") return { invalid: error.message, isLocal: true };
@@ -36,38 +36,38 @@ export class Answers<State, Command, Query> {
     }
   }
 
-  async #answer(question: Question): Promise<Reply> {
+  async #handle(request: ClientRequest): Promise<ClientResponse> {
     const { role, isOutdated } = this.#service.status;
     if (role === "stopped" || isOutdated === true) return { failed: null };
-    if ("write" in question) {
-      const { command, session, number, openFrom } = question.write;
+    if ("write" in request) {
+      const { command, session, number, openFrom } = request.write;
       await this.#service.writeForClient(command as Command, { session, number, openFrom });
       return { written: null };
     }
-    if ("read" in question) {
+    if ("read" in request) {
       await this.#service.read();
-      return this.#stateAfter(question.read.known) ?? { known: null };
+      return this.#stateAfter(request.read.known) ?? { known: null };
     }
-    if ("watch" in question) return this.#watch(() => this.#stateAfter(question.watch.known));
-    if ("query" in question) return this.#query(question.query.when, question.query.query as Query);
-    return { known: null }; // `end` releases the answers of a session, and there are none.
+    if ("watch" in request) return this.#watch(() => this.#stateAfter(request.watch.known));
+    if ("query" in request) return this.#query(request.query.when, request.query.query as Query);
+    return { known: null }; // `end` releases a session's cached responses, and this node caches none.
   }
 
-  #stateAfter(known: number): Reply | undefined {
+  #stateAfter(known: number): ClientResponse | undefined {
     const value = this.#service.state;
     if (value !== this.#current.value) this.#current = { index: this.#current.index + 1, value };
     const { index } = this.#current;
     if (index <= known) return undefined;
-    return { state: { index, value: json(value, "the state", "connect with `state: false`, and use queries") } };
+    return { state: { index, value: checkJson(value, "the state", "connect with `state: false`, and use queries") } };
   }
 
-  async #query(when: When, query: Query): Promise<Reply> {
-    const finder = this.#finder;
-    if (finder === undefined)
+  async #query(when: ReadMode, query: Query): Promise<ClientResponse> {
+    const queryHandler = this.#queryHandler;
+    if (queryHandler === undefined)
       return { invalid: "this node answers no queries: pass `query` to `clients(service, { query })`" };
-    const find = (): Finding => {
-      const value = json(
-        finder(this.#service.state, query) ?? null,
+    const find = (): QueryResult => {
+      const value = checkJson(
+        queryHandler(this.#service.state, query) ?? null,
         "the answer",
         "return plain objects and arrays from `query`",
       );
@@ -81,22 +81,22 @@ export class Answers<State, Command, Query> {
     });
   }
 
-  /** Calls `look` after each change, until it returns a reply. */
-  async #watch(look: () => Reply | undefined): Promise<Reply> {
+  /** Calls `poll` after each change, until it returns a response. */
+  async #watch(poll: () => ClientResponse | undefined): Promise<ClientResponse> {
     for (let waitedMs = 0; waitedMs < WATCH_MS; ) {
-      const reply = look();
-      if (reply !== undefined) return reply;
-      const beganMs = performance.now();
-      const hasChanged = await this.#change();
-      // The others can have gone on without this node.
+      const response = poll();
+      if (response !== undefined) return response;
+      const startMs = performance.now();
+      const hasChanged = await this.#nextChange();
+      // The other nodes may have made progress without this node.
       if (!hasChanged && this.#service.status.leader === undefined) return { failed: null };
-      waitedMs += performance.now() - beganMs;
+      waitedMs += performance.now() - startMs;
     }
     return { known: null };
   }
 
   /** Resolves to `true` at the next state, or to `false` after a while. */
-  #change(): Promise<boolean> {
+  #nextChange(): Promise<boolean> {
     const before = this.#service.state;
     return new Promise((resolve) => {
       const finish = (hasChanged: boolean): void => {
@@ -104,13 +104,13 @@ export class Answers<State, Command, Query> {
         unsubscribe();
         resolve(hasChanged);
       };
-      const timer = setTimeout(() => finish(false), LOOK_MS).unref();
+      const timer = setTimeout(() => finish(false), LEADER_CHECK_MS).unref();
       const unsubscribe = this.#service.subscribe((state) => state !== before && finish(true));
     });
   }
 }
 
-/** Checks that JSON keeps a value, without freezing it. A frozen state was checked already. */
-function json(value: unknown, name: string, advice: string): unknown {
-  return plain(Object.isFrozen(value) ? value : structuredClone(value), name, advice);
+/** Checks that a value survives JSON, without freezing it. A frozen state has been checked already. */
+function checkJson(value: unknown, name: string, advice: string): unknown {
+  return freezeJson(Object.isFrozen(value) ? value : structuredClone(value), name, advice);
 }

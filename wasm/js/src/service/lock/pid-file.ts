@@ -9,7 +9,7 @@ const NAME = "lock";
 /** The writer of the file holds the kernel lock as long as it runs. */
 const MARK = "kernel";
 /** Without a kernel lock, two processes can both replace a stale file. After this time, one of them has usually won. */
-const SETTLED_MS = 100;
+const SETTLE_MS = 100;
 
 function isRunning(pid: number): boolean {
   try {
@@ -21,7 +21,7 @@ function isRunning(pid: number): boolean {
 }
 
 /** Returns the ID of this boot of the machine, and the start time of a process. Either is empty unless Linux reports it. */
-async function birthOf(pid: number): Promise<readonly string[]> {
+async function startIdentityOf(pid: number): Promise<readonly string[]> {
   const [boot, stat] = await Promise.all([
     readOrEmpty("/proc/sys/kernel/random/boot_id"),
     readOrEmpty(`/proc/${pid}/stat`),
@@ -43,9 +43,9 @@ export async function readPid(directory: string): Promise<number | undefined> {
 async function holderOf(path: string, hasKernelLock: boolean): Promise<number | undefined> {
   const [number, , boot, start, mark] = (await readOrEmpty(path)).split(" ");
   if (hasKernelLock && mark === MARK) return undefined;
-  const [pid, birth] = [Number(number), [boot, start]];
+  const [pid, recorded] = [Number(number), [boot, start]];
   if (!(pid > 0) || pid === process.pid || !isRunning(pid)) return undefined;
-  const isOther = (await birthOf(pid)).some((part, at) => part && birth[at] && part !== birth[at]);
+  const isOther = (await startIdentityOf(pid)).some((part, at) => part && recorded[at] && part !== recorded[at]);
   return isOther ? undefined : pid;
 }
 
@@ -55,22 +55,22 @@ export async function claimPidFile(directory: string, hasKernelLock: boolean): P
   const content = [
     process.pid,
     crypto.randomUUID(),
-    ...(await birthOf(process.pid)),
+    ...(await startIdentityOf(process.pid)),
     ...(hasKernelLock ? [MARK] : []),
   ].join(" ");
   while (!(await create(path, content))) {
     const pid = await holderOf(path, hasKernelLock);
     if (pid !== undefined) {
       throw new Error(
-        `the folder ${directory} is in use by process ${pid}: stop that process. ` +
+        `the data directory ${directory} is in use by process ${pid}: stop that process. ` +
           `If it is not a node, delete the file ${path}`,
       );
     }
     await rm(path, { force: true });
   }
-  await sleep(SETTLED_MS);
+  await sleep(SETTLE_MS);
   if ((await readFile(path, "utf8")) !== content)
-    throw new Error(`the folder ${directory} is in use by another process`);
+    throw new Error(`the data directory ${directory} is in use by another process`);
   return () => rm(path, { force: true });
 }
 

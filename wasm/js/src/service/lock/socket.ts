@@ -13,7 +13,7 @@ import { basename, dirname, join } from "node:path";
 import { type Unlock, Unsupported, hasCode } from "./kernel.js";
 
 /** The most bytes in the address of a socket, on any Unix. Node.js 20 silently truncates longer ones. */
-const LONGEST_ADDRESS = 103;
+const MAX_ADDRESS_BYTES = 103;
 
 /** The errors of `listen` on a file system without sockets, or in a sandbox that forbids them. */
 const NO_SOCKETS = ["EPERM", "EACCES", "ENOTSUP", "ENOSYS", "EINVAL", "EAFNOSUPPORT", "ERR_ACCESS_DENIED"];
@@ -88,7 +88,7 @@ async function isListening(path: string): Promise<boolean> {
 
 /** Calls a function with an address for a socket file. A long path is reached through a descriptor of its directory. */
 async function withAddress(path: string, use: (address: string) => Promise<unknown>): Promise<void> {
-  const parent = Buffer.byteLength(path) > LONGEST_ADDRESS ? await open(dirname(path), "r") : undefined;
+  const parent = Buffer.byteLength(path) > MAX_ADDRESS_BYTES ? await open(dirname(path), "r") : undefined;
   try {
     await use(parent === undefined ? path : `/proc/self/fd/${parent.fd}/${basename(path)}`);
   } finally {

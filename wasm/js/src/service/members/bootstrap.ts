@@ -1,63 +1,68 @@
+// Decides, at the first start of a member, whether it bootstraps a cluster or waits to join one.
 import { Engine } from "../engine.js";
 import type { Store } from "../store.js";
-import { type View, compare, votersOf } from "../view.js";
-import { type Belonging, founderOf, memberOf } from "./cluster-identity.js";
-import type { Rows, Shelf } from "./member-store.js";
+import { type NodeView, comparePositions, votersOf } from "../view.js";
+import { type ClusterIdentity, newCluster, existingCluster } from "./cluster-identity.js";
+import type { Rows, MemberStore } from "./member-store.js";
 
-/** Returns what a node would know that started from these rows. */
-export async function inspect(rows: Rows, version: number): Promise<View> {
+/** Returns the view of a node that starts from these rows. */
+export async function inspect(rows: Rows, version: number): Promise<NodeView> {
   const engine = await Engine.start(1, [], rows, version);
   const view = engine.view();
   engine.free();
   return view;
 }
 
-async function read(store: Store): Promise<Rows> {
+async function readRows(store: Store): Promise<Rows> {
   const rows = await store.open();
   await store.close();
   return rows;
 }
 
 /**
- * Takes the newest data of nodes that had `id` and `firstNodes`.
+ * Picks the newest of the stores of nodes that had `id` and `firstNodes`.
  *
- * The stores of a majority have all that was confirmed, so with them this member goes on alone. Otherwise it stays the node
- * that it was, and the other machines do the same.
+ * The stores of a majority hold every committed entry, so with them this member continues as a new cluster. Otherwise
+ * it keeps its node ID and its cluster, as the other machines do.
  */
-async function inherit(stores: readonly Rows[], hasOthers: boolean, version: number): Promise<[Belonging, Rows]> {
+async function migrate(
+  stores: readonly Rows[],
+  hasTransport: boolean,
+  version: number,
+): Promise<[ClusterIdentity, Rows]> {
   const nodes = await Promise.all(stores.map(async (rows) => ({ rows, view: await inspect(rows, version) })));
-  const used = nodes.filter(({ view }) => view.seats.length > 0);
-  const [newest] = used.sort((a, b) => compare(b.view.last, a.view.last));
-  if (newest === undefined) return [hasOthers ? memberOf(0) : founderOf(), new Map()];
+  const used = nodes.filter(({ view }) => view.members.length > 0);
+  const [newest] = used.sort((a, b) => comparePositions(b.view.last, a.view.last));
+  if (newest === undefined) return [hasTransport ? existingCluster(0) : newCluster(), new Map()];
   const {
     rows,
     view: { cluster, last },
   } = newest;
   const voters = votersOf(newest.view);
-  const here = voters.filter((id) => used.some(({ view }) => view.id === id));
-  const isAlone = !hasOthers || 2 * here.length > voters.length;
-  return [isAlone ? founderOf({ cluster, ...last }) : memberOf(cluster), rows];
+  const localVoters = voters.filter((id) => used.some(({ view }) => view.id === id));
+  const isAlone = !hasTransport || 2 * localVoters.length > voters.length;
+  return [isAlone ? newCluster({ cluster, ...last }) : existingCluster(cluster), rows];
 }
 
-/** Prepares a store for the start of a member. One that has no way to others needs to wait for nobody. */
-export async function prepare(
-  shelf: Shelf,
+/** Gives a store its cluster identity before the member starts. A member without a transport bootstraps immediately. */
+export async function prepareStore(
+  store: MemberStore,
   formerStores: readonly Store[],
-  hasOthers: boolean,
+  hasTransport: boolean,
   version: number,
 ): Promise<void> {
-  if (shelf.wasUsed) {
-    if (shelf.belonging.cluster === 0 && !hasOthers) await shelf.keep(founderOf());
+  if (store.wasUsed) {
+    if (store.identity.cluster === 0 && !hasTransport) await store.saveIdentity(newCluster());
     return;
   }
-  const stores = [new Map(shelf.rows) as Rows];
-  if (shelf.rows.size === 0) {
-    for (const store of formerStores) stores.push(await read(store));
+  const stores = [new Map(store.rows) as Rows];
+  if (store.rows.size === 0) {
+    for (const former of formerStores) stores.push(await readRows(former));
   }
-  await shelf.keep(
-    ...(await inherit(
+  await store.saveIdentity(
+    ...(await migrate(
       stores.filter(({ size }) => size > 0),
-      hasOthers,
+      hasTransport,
       version,
     )),
   );

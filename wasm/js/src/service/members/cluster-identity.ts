@@ -1,60 +1,66 @@
+// What a member stores about its cluster, besides the log. The field names are stored and sent as JSON.
 import { ServiceError } from "../error.js";
 import { KEEP_STORE } from "../failures.js";
 import type { Position } from "../view.js";
 
-/** The leader's record of a member. It is sent to the others, so that the next leader has it, too. */
-export interface Person {
+/** The leader's record of a member. The leader shares its records, so that the next leader has them too. */
+export interface MemberRecord {
   readonly id: number;
   readonly label?: string | undefined;
   readonly isPresent: boolean;
-  /** The date at which it has come or gone. */
+  /** When `isPresent` last changed, as `Date.now()`. */
   readonly since: number;
-  /** It was once there for long enough to get a vote. */
+  /** Whether the member was ever present for `voteAfter` without a break, which makes it eligible to vote. */
   readonly stays: boolean;
 }
 
-/** The cluster that another one continues, and the end of the log that it has begun with. */
+/** The cluster from which a new cluster was recovered, and the last log position that the new cluster inherited. */
 export interface Origin extends Position {
   readonly cluster: number;
 }
 
-/** The cluster of a node. */
-export interface Belonging {
-  /** Its identity, or 0 while there is no cluster. */
+/** The cluster that a node belongs to. */
+export interface ClusterIdentity {
+  /** The cluster ID, or 0 while the node has no cluster. */
   readonly cluster: number;
-  /** This node begins it, and its log may not say so yet. */
+  /** Whether this node is bootstrapping the cluster. Until that is committed, its log may not show the cluster. */
   readonly isFounding: boolean;
   readonly origin?: Origin | undefined;
-  readonly people: readonly Person[];
+  /** The last member records that this node has from a leader. */
+  readonly people: readonly MemberRecord[];
 }
 
-/** The row of a store with this, as JSON. It lies before those of `wasm/src/service/disk.rs`. */
-export const BELONGING = -4;
+/** The key of the row with the {@link ClusterIdentity}. It is below the keys of `wasm/src/service/disk.rs`. */
+export const IDENTITY_KEY = -4;
 const FORMAT = 1;
 
-/** Returns a number from 1 that nobody else draws. */
-export function draw(): number {
+/** Returns a random ID of 53 bits, never 0. */
+export function randomId(): number {
   const [bits] = crypto.getRandomValues(new BigUint64Array(1));
   return Number(bits! >> 11n) || 1;
 }
 
-export function memberOf(cluster: number, people: readonly Person[] = []): Belonging {
+/** Returns the identity of a node that is in `cluster`, or in no cluster if that is 0. */
+export function existingCluster(cluster: number, people: readonly MemberRecord[] = []): ClusterIdentity {
   return { cluster, isFounding: false, people };
 }
 
-/** A cluster that one node begins always gets a new identity. So the members of its origin can never mix with it. */
-export function founderOf(origin?: Origin): Belonging {
-  return { cluster: draw(), isFounding: true, origin, people: [] };
+/**
+ * Returns the identity of a node that bootstraps a cluster alone. The cluster ID is always new, so members of the
+ * origin can never mix with the new cluster.
+ */
+export function newCluster(origin?: Origin): ClusterIdentity {
+  return { cluster: randomId(), isFounding: true, origin, people: [] };
 }
 
-export function encodeBelonging(belonging: Belonging): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify([FORMAT, belonging]));
+export function encodeIdentity(identity: ClusterIdentity): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify([FORMAT, identity]));
 }
 
-export function decodeBelonging(row: Uint8Array): Belonging {
-  let format: number, belonging: Belonging;
+export function decodeIdentity(row: Uint8Array): ClusterIdentity {
+  let format: number, identity: ClusterIdentity;
   try {
-    [format, belonging] = JSON.parse(new TextDecoder().decode(row)) as [number, Belonging];
+    [format, identity] = JSON.parse(new TextDecoder().decode(row)) as [number, ClusterIdentity];
   } catch (error) {
     throw new ServiceError(
       "stopped",
@@ -62,7 +68,7 @@ export function decodeBelonging(row: Uint8Array): Belonging {
       error,
     );
   }
-  if (format === FORMAT) return belonging;
+  if (format === FORMAT) return identity;
   throw new ServiceError(
     "stopped",
     "the store cannot be used: a newer version of raftbare has written it",

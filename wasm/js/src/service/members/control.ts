@@ -1,57 +1,61 @@
-import type { Origin, Person } from "./cluster-identity.js";
-import { LONGEST_LABEL, LONGEST_TICKET } from "./options.js";
+import type { Origin, MemberRecord } from "./cluster-identity.js";
+import { MAX_LABEL_LENGTH, MAX_TICKET_LENGTH } from "./options.js";
 
-/** A message between members besides the log, as JSON. Notes can get lost, so all of them are repeated. */
-export type Note =
-  /** To everybody, from a node that has no leader. */
+/** A message between members outside Raft, sent as JSON. Control messages can be lost, so all of them are repeated. */
+export type ControlMessage =
+  /** Discovery: broadcast by a node that has no leader. */
   | { readonly type: "here" }
-  /** To everybody, and in answer to `here`. */
+  /** The leader's announcement: broadcast, and sent in response to `here`. */
   | { readonly type: "lead"; readonly origin?: Origin | undefined }
-  /** To a leader, from a node that wants to be a member, or to have this label. */
+  /** A join request: sent to the leader by a node that wants to be a member, or to change its label. */
   | { readonly type: "ask"; readonly label?: string | undefined; readonly ticket?: string | undefined }
-  | { readonly type: "welcome"; readonly people: readonly Person[] }
+  | { readonly type: "welcome"; readonly people: readonly MemberRecord[] }
   | { readonly type: "refuse"; readonly isFull: boolean }
-  /** From the leader to its members. */
-  | { readonly type: "people"; readonly people: readonly Person[] };
+  /** The member records: sent by the leader to its members. */
+  | { readonly type: "people"; readonly people: readonly MemberRecord[] };
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const isText = (value: unknown, longest: number): boolean =>
-  value === undefined || (typeof value === "string" && value.length <= longest);
+const isText = (value: unknown, maxLength: number): boolean =>
+  value === undefined || (typeof value === "string" && value.length <= maxLength);
 
-function isPerson({ id, label, isPresent, since, stays }: Fields): boolean {
+function isMemberRecord({ id, label, isPresent, since, stays }: Fields): boolean {
   const hasFlags = typeof isPresent === "boolean" && typeof stays === "boolean";
   return (
-    Number.isSafeInteger(id) && Number(id) > 0 && isText(label, LONGEST_LABEL) && typeof since === "number" && hasFlags
+    Number.isSafeInteger(id) &&
+    Number(id) > 0 &&
+    isText(label, MAX_LABEL_LENGTH) &&
+    typeof since === "number" &&
+    hasFlags
   );
 }
 
-function isNote({ type, origin, label, ticket, people }: Fields): boolean {
+function isControlMessage({ type, origin, label, ticket, people }: Fields): boolean {
   switch (type) {
     case "lead":
       return (
         origin === undefined || ["cluster", "term", "index"].every((key) => typeof (origin as Fields)[key] === "number")
       );
     case "ask":
-      return isText(label, LONGEST_LABEL) && isText(ticket, LONGEST_TICKET);
+      return isText(label, MAX_LABEL_LENGTH) && isText(ticket, MAX_TICKET_LENGTH);
     case "welcome":
     case "people":
-      return Array.isArray(people) && people.every(isPerson);
+      return Array.isArray(people) && people.every(isMemberRecord);
     default:
       return type === "here" || type === "refuse";
   }
 }
 
-/** Notes carry the name of their service, so that several services can share a relay. */
-export function encodeNote(name: string, note: Note): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify([name, note]));
+/** A control message carries the service name, so that several services can share a relay. */
+export function encodeControl(name: string, message: ControlMessage): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify([name, message]));
 }
 
-/** Returns nothing if the bytes are no note of this service. */
-export function decodeNote(name: string, bytes: Uint8Array): Note | undefined {
+/** Returns `undefined` unless the bytes are a valid control message of this service. */
+export function decodeControl(name: string, bytes: Uint8Array): ControlMessage | undefined {
   try {
-    const [service, note] = JSON.parse(new TextDecoder().decode(bytes)) as [unknown, Fields];
-    return service === name && isNote(note) ? (note as Note) : undefined;
+    const [service, message] = JSON.parse(new TextDecoder().decode(bytes)) as [unknown, Fields];
+    return service === name && isControlMessage(message) ? (message as ControlMessage) : undefined;
   } catch {
     return undefined;
   }

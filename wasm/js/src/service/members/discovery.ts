@@ -1,104 +1,113 @@
-import { EVERYBODY } from "../transport.js";
-import { type View, compare } from "../view.js";
-import { type Belonging, type Origin, draw } from "./cluster-identity.js";
-import type { Letter, Link, Sender } from "./link.js";
+import { BROADCAST } from "../transport.js";
+import { type NodeView, comparePositions } from "../view.js";
+import { type ClusterIdentity, type Origin, randomId } from "./cluster-identity.js";
+import type { Envelope, MemberLink, Sender } from "./link.js";
 import type { Joining } from "./options.js";
 
-/** A node, as far as its search is concerned. */
-export interface Situation {
-  readonly view: View;
+/** What discovery needs to know about a node. */
+export interface NodeState {
+  readonly view: NodeView;
   readonly leader: number | undefined;
-  readonly belonging: Belonging;
+  readonly identity: ClusterIdentity;
   readonly label: string | undefined;
 }
 
-const CALL_MS = 400;
-/** A note counts for this time. */
-const FRESH_MS = 3_500;
-/** After this time without a leader, it is not just an election. */
-const PATIENCE_MS = 2_500;
+/** The interval at which a node without a leader broadcasts `here`. */
+const PROBE_MS = 400;
+/** How long a control message affects the status. */
+const MESSAGE_TTL_MS = 3_500;
+/** An election takes less time than this. */
+const LEADERLESS_MS = 2_500;
 
-/** How a node finds a leader that takes it, and notices other clusters. */
-export class Seeking {
-  readonly #link: Link;
+/** Finds a leader that admits this node, and detects other clusters. */
+export class Discovery {
+  readonly #link: MemberLink;
   readonly #options: Joining;
-  /** The number under which this node asks to begin anew. It has voted under its present one, and would forget that. */
-  readonly #nextId = draw();
-  #ledMs = performance.now();
-  #callMs = 0;
-  #offerMs = -Infinity;
-  #otherMs = -Infinity;
+  /** The node ID for joining with an empty log. The current ID cannot be reused: the node would forget its votes. */
+  readonly #nextId = randomId();
+  #leaderSeenMs = performance.now();
+  #nextProbeMs = 0;
+  #joinRequestMs = -Infinity;
+  #otherClusterSeenMs = -Infinity;
   #refusal = { atMs: -Infinity, isFull: false };
-  /** A cluster that continues that of this node. */
-  #heir: { readonly cluster: number; readonly origin: Origin } | undefined;
-  #wantsOther = false;
+  /** A cluster that was recovered from this node's cluster. */
+  #successor: { readonly cluster: number; readonly origin: Origin } | undefined;
+  #wantsOtherCluster = false;
 
-  constructor(link: Link, options: Joining) {
+  constructor(link: MemberLink, options: Joining) {
     this.#link = link;
     this.#options = options;
   }
 
-  /** There has been no leader for longer than an election takes. */
-  get isStranded(): boolean {
-    return performance.now() - this.#ledMs >= PATIENCE_MS;
+  /** Whether there has been no leader for longer than an election takes. */
+  get isLeaderless(): boolean {
+    return performance.now() - this.#leaderSeenMs >= LEADERLESS_MS;
   }
 
-  /** This node has lately asked a leader to take it. */
-  get isAsking(): boolean {
-    return performance.now() - this.#offerMs < FRESH_MS;
+  /** Whether this node has recently sent a join request. */
+  get isJoining(): boolean {
+    return performance.now() - this.#joinRequestMs < MESSAGE_TTL_MS;
   }
 
-  get seesOther(): boolean {
-    return performance.now() - this.#otherMs < FRESH_MS;
+  get seesOtherCluster(): boolean {
+    return performance.now() - this.#otherClusterSeenMs < MESSAGE_TTL_MS;
   }
 
   get refusal(): { readonly isFull: boolean } | undefined {
-    return performance.now() - this.#refusal.atMs < FRESH_MS ? this.#refusal : undefined;
+    return performance.now() - this.#refusal.atMs < MESSAGE_TTL_MS ? this.#refusal : undefined;
   }
 
-  /** Notes whether a person wants this node to give up its cluster for another one. */
-  wantOther(wants: boolean): void {
-    this.#wantsOther = wants;
+  /** Sets whether the user wants this node to leave its cluster for another cluster. */
+  setWantsOtherCluster(wants: boolean): void {
+    this.#wantsOtherCluster = wants;
     this.#refusal = { atMs: -Infinity, isFull: false };
   }
 
-  step({ leader }: Situation): void {
+  step({ leader }: NodeState): void {
     const nowMs = performance.now();
-    if (leader !== undefined) this.#ledMs = nowMs;
-    if (leader !== undefined || nowMs < this.#callMs) return;
-    this.#callMs = nowMs + CALL_MS;
-    this.#link.tell(EVERYBODY, { type: "here" });
+    if (leader !== undefined) this.#leaderSeenMs = nowMs;
+    if (leader !== undefined || nowMs < this.#nextProbeMs) return;
+    this.#nextProbeMs = nowMs + PROBE_MS;
+    this.#link.sendControl(BROADCAST, { type: "here" });
   }
 
-  /** Takes a note. Returns whether it is the welcome of a cluster in which this node must begin anew. */
-  take({ to, from, note }: Letter, situation: Situation): boolean {
-    const { cluster } = situation.belonging;
-    if (cluster !== 0 && from.cluster !== 0 && from.cluster !== cluster) this.#otherMs = performance.now();
+  /**
+   * Handles a control message. Returns whether it admits this node to a cluster in which it must start with an empty
+   * log.
+   */
+  handle({ to, from, message }: Envelope, state: NodeState): boolean {
+    const { cluster } = state.identity;
+    if (cluster !== 0 && from.cluster !== 0 && from.cluster !== cluster) this.#otherClusterSeenMs = performance.now();
     if (from.cluster === 0) return false;
-    if (note.type === "lead") this.#answer(from, note.origin, situation);
-    if (note.type === "refuse" && (to === this.#nextId || (to === situation.view.id && from.cluster === cluster))) {
-      this.#refusal = { atMs: performance.now(), isFull: note.isFull };
+    if (message.type === "lead") this.#onAnnouncement(from, message.origin, state);
+    if (message.type === "refuse" && (to === this.#nextId || (to === state.view.id && from.cluster === cluster))) {
+      this.#refusal = { atMs: performance.now(), isFull: message.isFull };
     }
-    return note.type === "welcome" && to === this.#nextId && this.#mayLeaveFor(from.cluster, situation);
+    return message.type === "welcome" && to === this.#nextId && this.#mayDiscardLogFor(from.cluster, state);
   }
 
-  #answer(leader: Sender, origin: Origin | undefined, situation: Situation): void {
-    const { view, belonging } = situation;
+  #onAnnouncement(leader: Sender, origin: Origin | undefined, state: NodeState): void {
+    const { view, identity } = state;
     const { label, ticket } = this.#options;
-    if (origin?.cluster === belonging.cluster) this.#heir = { cluster: leader.cluster, origin };
-    const own = belonging.people.find(({ id }) => id === view.id);
-    const isListed = situation.leader !== undefined && own !== undefined && own.label === label;
-    const isAnew = this.#mayLeaveFor(leader.cluster, situation);
-    if (!isAnew && (leader.cluster !== belonging.cluster || leader.id === view.id || isListed)) return;
-    this.#offerMs = performance.now();
-    this.#link.tell(leader.id, { type: "ask", label, ticket }, isAnew ? { id: this.#nextId, cluster: 0 } : undefined);
+    if (origin?.cluster === identity.cluster) this.#successor = { cluster: leader.cluster, origin };
+    const own = identity.people.find(({ id }) => id === view.id);
+    const isListed = state.leader !== undefined && own !== undefined && own.label === label;
+    const isFreshJoin = this.#mayDiscardLogFor(leader.cluster, state);
+    if (!isFreshJoin && (leader.cluster !== identity.cluster || leader.id === view.id || isListed)) return;
+    this.#joinRequestMs = performance.now();
+    this.#link.sendControl(
+      leader.id,
+      { type: "ask", label, ticket },
+      isFreshJoin ? { id: this.#nextId, cluster: 0 } : undefined,
+    );
   }
 
-  /** A node gives up its log only if that loses nothing, or if a person wants it. */
-  #mayLeaveFor(other: number, { view, belonging: { cluster } }: Situation): boolean {
+  /** A node discards its log only if no data is lost that way, or if the user has asked for it. */
+  #mayDiscardLogFor(other: number, { view, identity: { cluster } }: NodeState): boolean {
     if (other === cluster) return view.hasLostData;
-    const hasAll =
-      view.seats.length === 0 || (other === this.#heir?.cluster && compare(view.last, this.#heir.origin) <= 0);
-    return cluster === 0 || this.#wantsOther || (this.isStranded && hasAll);
+    const losesNothing =
+      view.members.length === 0 ||
+      (other === this.#successor?.cluster && comparePositions(view.last, this.#successor.origin) <= 0);
+    return cluster === 0 || this.#wantsOtherCluster || (this.isLeaderless && losesNothing);
   }
 }

@@ -1,22 +1,29 @@
 import type { Changes } from "../items.js";
 import type { Store } from "../store.js";
-import { BELONGING, type Belonging, decodeBelonging, encodeBelonging, memberOf } from "./cluster-identity.js";
+import {
+  IDENTITY_KEY,
+  type ClusterIdentity,
+  decodeIdentity,
+  encodeIdentity,
+  existingCluster,
+} from "./cluster-identity.js";
 
 /** The rows of a node. */
 export type Rows = ReadonlyMap<number, Uint8Array>;
 
 /**
- * The open store of a member, which outlasts its nodes: to begin a cluster, or to join one, it starts a new node.
+ * The open store of a member. It outlives the member's nodes, since bootstrapping or joining a cluster starts a new
+ * node.
  *
- * All writes keep their order. So the store names the cluster before it has any log of it.
+ * Writes are applied in order, so the store names a cluster before it holds any log entry of that cluster.
  */
-export class Shelf {
+export class MemberStore {
   readonly #store: Store;
   #rows = new Map<number, Uint8Array>();
-  /** After a failure, it stays rejected: no later write may be made without the earlier ones. */
-  #written: Promise<void> = Promise.resolve();
-  #givenUp: Error | undefined;
-  #belonging = memberOf(0);
+  /** The end of the write queue. It stays rejected after a failure, because no write may skip an earlier write. */
+  #lastWrite: Promise<void> = Promise.resolve();
+  #abortError: Error | undefined;
+  #identity = existingCluster(0);
   /** Whether a member has used the store before. */
   wasUsed = false;
 
@@ -24,57 +31,60 @@ export class Shelf {
     this.#store = store;
   }
 
-  /** Takes the rows with which the store has opened. */
+  /** Loads the rows that the underlying store returned when it was opened. */
   load(rows: Rows): void {
     this.#rows = new Map(rows);
-    const row = rows.get(BELONGING);
-    this.#rows.delete(BELONGING);
+    const row = rows.get(IDENTITY_KEY);
+    this.#rows.delete(IDENTITY_KEY);
     this.wasUsed = row !== undefined;
-    if (row !== undefined) this.#belonging = decodeBelonging(row);
+    if (row !== undefined) this.#identity = decodeIdentity(row);
   }
 
-  /** The rows of the node that are stored. */
+  /** The node's rows that are durable. */
   get rows(): Rows {
     return this.#rows;
   }
 
-  get belonging(): Belonging {
-    return this.#belonging;
+  get identity(): ClusterIdentity {
+    return this.#identity;
   }
 
-  /** The store for a node. */
+  /** The store that a node uses. Closing it leaves this store open. */
   readonly forNode: Store = {
     open: async () => this.#rows,
     write: (changes) => this.#write(changes),
     close: async () => {},
   };
 
-  /** Changes the belonging at once, and stores it. In the same step, `rows` replace all rows of the node. */
-  keep(belonging: Belonging, rows?: Rows): Promise<void> {
-    this.#belonging = belonging;
+  /**
+   * Sets the identity immediately, and stores it. If `rows` is given, it replaces all rows of the node in the same
+   * atomic write.
+   */
+  saveIdentity(identity: ClusterIdentity, rows?: Rows): Promise<void> {
+    this.#identity = identity;
     const removed = rows === undefined ? [] : [...this.#rows.keys()].map((key) => [key, undefined] as const);
-    return this.#write(new Map([...removed, ...(rows ?? []), [BELONGING, encodeBelonging(belonging)]]));
+    return this.#write(new Map([...removed, ...(rows ?? []), [IDENTITY_KEY, encodeIdentity(identity)]]));
   }
 
   #write(changes: Changes): Promise<void> {
-    this.#written = this.#written.then(async () => {
-      if (this.#givenUp !== undefined) throw this.#givenUp;
+    this.#lastWrite = this.#lastWrite.then(async () => {
+      if (this.#abortError !== undefined) throw this.#abortError;
       await this.#store.write(changes);
       for (const [key, row] of changes) {
-        if (row === undefined || key === BELONGING) this.#rows.delete(key);
+        if (row === undefined || key === IDENTITY_KEY) this.#rows.delete(key);
         else this.#rows.set(key, row);
       }
     });
-    return this.#written;
+    return this.#lastWrite;
   }
 
-  /** Lets all writes fail that have not begun. */
-  giveUp(error: Error): void {
-    this.#givenUp = error;
+  /** Fails all writes that have not started. */
+  abort(error: Error): void {
+    this.#abortError = error;
   }
 
   async close(): Promise<void> {
-    await this.#written.catch(() => {}); // Its writer has that error.
+    await this.#lastWrite.catch(() => {}); // The caller of the write has received this error.
     await this.#store.close();
   }
 }

@@ -4,86 +4,87 @@ import { EventLoop } from "../event-loop.js";
 import { storeError } from "../failures.js";
 import type { Encoded, MachineState } from "../machine.js";
 import type { Status } from "../status.js";
-import { type Seat, type View, votersOf } from "../view.js";
-import { type Belonging, type Person, memberOf } from "./cluster-identity.js";
+import { type MemberView, type NodeView, votersOf } from "../view.js";
+import { type ClusterIdentity, type MemberRecord, existingCluster } from "./cluster-identity.js";
 import type { Fence } from "./fence.js";
-import { Leading } from "./membership-manager.js";
-import type { Letter, Link } from "./link.js";
+import { MembershipManager } from "./membership-manager.js";
+import type { Envelope, MemberLink } from "./link.js";
 import type { Joining } from "./options.js";
-import { type MemberStatus, report } from "./status.js";
-import { Seeking, type Situation } from "./discovery.js";
-import type { Shelf } from "./member-store.js";
+import { type MemberStatus, memberStatus } from "./status.js";
+import { Discovery, type NodeState } from "./discovery.js";
+import type { MemberStore } from "./member-store.js";
 
 /** The parts that all nodes of a member share. */
-export interface Home {
+export interface NodeContext {
   readonly options: Joining;
-  /** The version of the program, or 0 if it has no `needsVersion`. */
+  /** The application's version, or 0 if it has no `needsVersion`. */
   readonly version: number;
-  readonly shelf: Shelf;
-  readonly link: Link;
+  readonly store: MemberStore;
+  readonly link: MemberLink;
   readonly fence: Fence;
-  /** Is called after each run of the node. */
-  ran(): void;
-  /** Is called when a cluster takes this member as a new node. */
-  welcomed(id: number, belonging: Belonging): void;
+  /** Called after each run of the node's event loop. */
+  onRun(): void;
+  /** Called when a cluster admits this member under a new node ID. */
+  onAdmitted(id: number, identity: ClusterIdentity): void;
 }
 
-/** A node that is busy with commands looks at its members only this often. */
+/** The least time between two membership steps, unless the status changes or a control message arrives. */
 const STEP_MS = 90;
 
-/** A node under one number, in one cluster. */
+/** A Raft node with one node ID, in one cluster. */
 export class Node<State, Command> {
-  readonly #home: Home;
+  readonly #context: NodeContext;
   readonly #engine: Engine;
-  /** The index that must be committed before a founder has its cluster. */
-  readonly #foundedAt: number;
-  #view: View;
-  #leading: Leading | undefined;
-  #planMs = 0;
+  /** The bootstrap is complete when this index is committed. */
+  readonly #bootstrapIndex: number;
+  #view: NodeView;
+  /** Defined while this node leads a cluster whose bootstrap is complete. */
+  #manager: MembershipManager | undefined;
+  #nextPlanMs = 0;
   #last: { readonly atMs: number; readonly own: Status; readonly status: MemberStatus } | undefined;
   readonly machine: MachineState<State, Command>;
   readonly loop: EventLoop<State, Command>;
-  readonly seeking: Seeking;
+  readonly discovery: Discovery;
 
-  private constructor(home: Home, engine: Engine, machine: MachineState<State, Command>) {
-    const { link, shelf, fence, options } = home;
-    this.#home = home;
+  private constructor(context: NodeContext, engine: Engine, machine: MachineState<State, Command>) {
+    const { link, store, fence, options } = context;
+    this.#context = context;
     this.#engine = engine;
     this.#view = engine.view();
-    this.#foundedAt = this.#view.last.index;
+    this.#bootstrapIndex = this.#view.last.index;
     this.machine = machine;
-    this.seeking = new Seeking(link, options);
-    const transport = link.forNode({ id: this.#view.id, cluster: shelf.belonging.cluster });
-    const owner = { mayRun: () => fence.isOpen(), complain: () => {} };
-    this.loop = new EventLoop(engine, machine, shelf.forNode, transport, () => this.#ran(), owner);
+    this.discovery = new Discovery(link, options);
+    const transport = link.forNode({ id: this.#view.id, cluster: store.identity.cluster });
+    const hooks = { mayRun: () => fence.isOpen(), onError: () => {} };
+    this.loop = new EventLoop(engine, machine, store.forNode, transport, () => this.#onRun(), hooks);
   }
 
-  /** Makes a node from the store, which does not run yet. It has the number `id` if the store is empty. */
-  static async make<State, Command>(
-    home: Home,
+  /** Creates a node from the store, without starting it. `id` is used only if the store is empty. */
+  static async create<State, Command>(
+    context: NodeContext,
     machine: MachineState<State, Command>,
     id: number,
   ): Promise<Node<State, Command>> {
-    const { shelf, version } = home;
-    const engine = await Engine.start(id, [], shelf.rows, version, shelf.belonging.isFounding);
+    const { store, version } = context;
+    const engine = await Engine.start(id, [], store.rows, version, store.identity.isFounding);
     try {
-      // The others will know this node by its number.
-      const number = engine.unsaved();
-      if (number.size > 0) await shelf.forNode.write(number);
+      // The node ID must be durable before any peer sees it.
+      const changes = engine.unsaved();
+      if (changes.size > 0) await store.forNode.write(changes);
     } catch (error) {
       engine.free();
       throw error;
     }
-    return new Node(home, engine, machine);
+    return new Node(context, engine, machine);
   }
 
-  get view(): View {
+  get view(): NodeView {
     return this.#view;
   }
 
-  /** This node, if its log names it as a member. */
-  get seat(): Seat | undefined {
-    return this.#view.seats.find(({ id }) => id === this.#view.id);
+  /** This node's entry in the membership, if the log has one. */
+  get ownMember(): MemberView | undefined {
+    return this.#view.members.find(({ id }) => id === this.#view.id);
   }
 
   get hasLeader(): boolean {
@@ -94,34 +95,34 @@ export class Node<State, Command> {
     return votersOf(this.#view).join() === String(this.#view.id);
   }
 
-  /** It stays the same object while nothing changes. */
+  /** The status, which stays the same object while nothing changes. */
   get status(): MemberStatus {
-    return this.#last?.status ?? this.#report();
+    return this.#last?.status ?? this.#computeStatus();
   }
 
-  #report(): MemberStatus {
+  #computeStatus(): MemberStatus {
     const { status } = this.loop;
-    const problem = this.#leading?.problem;
+    const problem = this.#manager?.problem;
     const problems = problem === undefined ? status.problems : [...status.problems, problem];
-    return report({ ...status, problems }, this.#situation(), this.#home.link, this.seeking);
+    return memberStatus({ ...status, problems }, this.#state(), this.#context.link, this.discovery);
   }
 
   request(command: Encoded): Promise<State> {
     return this.loop.request(command);
   }
 
-  #situation(): Situation {
+  #state(): NodeState {
     const {
-      shelf: { belonging },
+      store: { identity },
       options: { label },
-    } = this.#home;
-    return { view: this.#view, leader: this.loop.status.leader, belonging, label };
+    } = this.#context;
+    return { view: this.#view, leader: this.loop.status.leader, identity, label };
   }
 
-  #ran(): void {
-    const { link } = this.#home;
+  #onRun(): void {
+    const { link } = this.#context;
     const [atMs, own] = [performance.now(), this.loop.status];
-    const isDue = link.hasNews || own !== this.#last?.own || atMs - this.#last.atMs >= STEP_MS;
+    const isDue = link.hasInput || own !== this.#last?.own || atMs - this.#last.atMs >= STEP_MS;
     try {
       if (own.error === undefined) link.flush();
       if (isDue && own.role !== "stopped") this.#step();
@@ -130,49 +131,51 @@ export class Node<State, Command> {
       void this.loop.end(new ServiceError("stopped", reason(error), error));
     }
     if (isDue) {
-      const [before, status] = [this.status, this.#report()];
+      const [before, status] = [this.status, this.#computeStatus()];
       this.#last = { atMs, own, status: JSON.stringify(status) === JSON.stringify(before) ? before : status };
     }
-    this.#home.ran();
+    this.#context.onRun();
   }
 
   #step(): void {
-    const { link, shelf, options } = this.#home;
+    const { link, store, options } = this.#context;
     const { role, term } = this.loop.status;
     this.#view = this.#engine.view();
-    // To found the cluster a second time after a crash does no harm, as long as nobody has joined.
-    if (shelf.belonging.isFounding && this.#view.committed >= this.#foundedAt) this.#keep({ isFounding: false });
-    if (role !== "leader" || shelf.belonging.isFounding) {
-      this.#leading = undefined;
+    // Bootstrapping again after a crash is harmless, as long as no other node has joined.
+    if (store.identity.isFounding && this.#view.commitIndex >= this.#bootstrapIndex)
+      this.#updateIdentity({ isFounding: false });
+    if (role !== "leader" || store.identity.isFounding) {
+      this.#manager = undefined;
       link.away = new Set();
-    } else if (this.#leading?.term !== term) {
-      this.#leading = new Leading(link, options, shelf.belonging, term);
+    } else if (this.#manager?.term !== term) {
+      this.#manager = new MembershipManager(link, options, store.identity, term);
     }
-    this.seeking.step(this.#situation());
-    for (const letter of link.takeLetters()) this.#take(letter);
-    if (this.#leading === undefined || performance.now() < this.#planMs) return;
-    this.#planMs = performance.now() + STEP_MS;
-    const { voters, copies } = this.#leading.step(this.#view);
-    this.#keepPeople(this.#leading.people);
-    this.#engine.configure(voters, copies);
+    this.discovery.step(this.#state());
+    for (const envelope of link.takeInbox()) this.#handle(envelope);
+    if (this.#manager === undefined || performance.now() < this.#nextPlanMs) return;
+    this.#nextPlanMs = performance.now() + STEP_MS;
+    const { voters, learners } = this.#manager.step(this.#view);
+    this.#saveRecords(this.#manager.people);
+    this.#engine.configure(voters, learners);
   }
 
-  #take(letter: Letter): void {
-    const { to, from, note } = letter;
-    const situation = this.#situation();
-    const isFromLeader = from.cluster === situation.belonging.cluster && from.id === situation.leader;
-    if ("people" in note && isFromLeader && to === this.#view.id) this.#keepPeople(note.people);
-    this.#leading?.take(letter, this.#view);
-    if (this.seeking.take(letter, situation) && "people" in note)
-      this.#home.welcomed(to, memberOf(from.cluster, note.people));
+  #handle(envelope: Envelope): void {
+    const { to, from, message } = envelope;
+    const state = this.#state();
+    const isFromLeader = from.cluster === state.identity.cluster && from.id === state.leader;
+    if ("people" in message && isFromLeader && to === this.#view.id) this.#saveRecords(message.people);
+    this.#manager?.handle(envelope, this.#view);
+    if (this.discovery.handle(envelope, state) && "people" in message)
+      this.#context.onAdmitted(to, existingCluster(from.cluster, message.people));
   }
 
-  #keepPeople(people: readonly Person[]): void {
-    if (JSON.stringify(people) !== JSON.stringify(this.#home.shelf.belonging.people)) this.#keep({ people });
+  #saveRecords(people: readonly MemberRecord[]): void {
+    if (JSON.stringify(people) !== JSON.stringify(this.#context.store.identity.people))
+      this.#updateIdentity({ people });
   }
 
-  #keep(change: Partial<Belonging>): void {
-    const { shelf } = this.#home;
-    shelf.keep({ ...shelf.belonging, ...change }).catch((error: unknown) => this.loop.end(storeError(error)));
+  #updateIdentity(update: Partial<ClusterIdentity>): void {
+    const { store } = this.#context;
+    store.saveIdentity({ ...store.identity, ...update }).catch((error: unknown) => this.loop.end(storeError(error)));
   }
 }

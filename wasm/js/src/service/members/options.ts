@@ -2,39 +2,43 @@ import { describe, text } from "../../check.js";
 
 /** A node that wants to become a member. */
 export interface Applicant {
-  /** The number that it has drawn. */
+  /** The applicant's node ID, which it has chosen at random. */
   readonly id: number;
-  /** Its {@link Joining.label}. */
+  /** The applicant's {@link Joining.label}. */
   readonly label: string | undefined;
-  /** Its {@link Joining.ticket}. */
+  /** The applicant's {@link Joining.ticket}. */
   readonly ticket: string | undefined;
 }
 
-/** The rules for joining a cluster, and for votes. The leader decides, so give all members the same rules. */
+/**
+ * The rules for admission and for the choice of voters. The leader applies them, so give all members the same rules.
+ */
 export interface Joining {
   /** The name that the others show for this member, such as `"Ann's phone"`. At most 100 characters. */
   readonly label?: string | undefined;
   /** The text that this member shows to {@link admit}, such as the code of an invitation. At most 4,096 characters. */
   readonly ticket?: string | undefined;
-  /** Decides whether a node may join. Without it, all may that can use the transport. */
+  /** Decides whether a node may join. By default, any node that can use the transport may join. */
   readonly admit?: ((applicant: Applicant) => boolean | Promise<boolean>) | undefined;
-  /** The labels of the members that vote, such as the servers. Without this, the leader chooses among those that stay. */
+  /** The labels of the voters, such as the servers. By default, the leader chooses among long-lived members. */
   readonly voters?: readonly string[] | undefined;
-  /** A member that was there for this number of milliseconds at a time can get a vote. Default: ten minutes. */
+  /**
+   * A member can become a voter after it was present for this many milliseconds without a break. Default: ten minutes.
+   */
   readonly voteAfter?: number | undefined;
-  /** A member that is away for this number of milliseconds is removed, and must be admitted again. Default: a week. */
+  /** A member that is away for this many milliseconds is removed, and must be admitted again. Default: a week. */
   readonly forgetAfter?: number | undefined;
 }
 
 export const VOTE_AFTER_MS = 10 * 60_000;
 export const FORGET_AFTER_MS = 7 * 24 * 3_600_000;
-export const LONGEST_LABEL = 100;
-export const LONGEST_TICKET = 4_096;
+export const MAX_LABEL_LENGTH = 100;
+export const MAX_TICKET_LENGTH = 4_096;
 
-function checkText(value: unknown, name: string, longest: number): void {
+function checkText(value: unknown, name: string, maxLength: number): void {
   const { length } = text(value, name);
-  if (length === 0 || length > longest)
-    throw new RangeError(`${name} must have 1 to ${longest} characters, got ${length}`);
+  if (length === 0 || length > maxLength)
+    throw new RangeError(`${name} must have 1 to ${maxLength} characters, got ${length}`);
 }
 
 function checkDuration(value: unknown, name: string): void {
@@ -45,8 +49,8 @@ function checkDuration(value: unknown, name: string): void {
 
 /** Checks the options of {@link Joining}. */
 export function checkJoining({ label, ticket, admit, voters, voteAfter, forgetAfter }: Record<string, unknown>): void {
-  if (label !== undefined) checkText(label, "label", LONGEST_LABEL);
-  if (ticket !== undefined) checkText(ticket, "ticket", LONGEST_TICKET);
+  if (label !== undefined) checkText(label, "label", MAX_LABEL_LENGTH);
+  if (ticket !== undefined) checkText(ticket, "ticket", MAX_TICKET_LENGTH);
   if (admit !== undefined && typeof admit !== "function") {
     throw new TypeError(`admit must be a function ({ label, ticket }) => boolean, got ${describe(admit)}`);
   }
@@ -56,5 +60,5 @@ export function checkJoining({ label, ticket, admit, voters, voteAfter, forgetAf
   if (!Array.isArray(voters))
     throw new TypeError(`voters must be a list of labels such as ["server"], got ${describe(voters)}`);
   if (voters.length === 0) throw new RangeError("voters is empty: name a label, or leave it out");
-  voters.forEach((voter: unknown, at) => checkText(voter, `voters[${at}]`, LONGEST_LABEL));
+  voters.forEach((voter: unknown, at) => checkText(voter, `voters[${at}]`, MAX_LABEL_LENGTH));
 }

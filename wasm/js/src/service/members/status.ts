@@ -1,7 +1,8 @@
+// The status of a member, with explanations that a page can show to its users.
 import type { Status } from "../status.js";
 import { votersOf } from "../view.js";
-import type { Link } from "./link.js";
-import type { Seeking, Situation } from "./discovery.js";
+import type { MemberLink } from "./link.js";
+import type { Discovery, NodeState } from "./discovery.js";
 
 /**
  * Whether a member can change the state, or what it waits for.
@@ -9,13 +10,13 @@ import type { Seeking, Situation } from "./discovery.js";
  * | Condition | Meaning |
  * |---|---|
  * | `ready` | it has a leader |
- * | `no-cluster` | it has found no cluster yet: wait, or call `create()` |
+ * | `no-cluster` | it has discovered no cluster yet: wait, or call `create()` |
  * | `joining` | it waits to be admitted, or for an election |
  * | `refused` | the cluster does not admit it |
  * | `offline` | its transport reaches nobody |
- * | `no-majority` | too many of the members that vote are away |
- * | `storage-full` | it shows its last state, and goes on when the browser has room again |
- * | `stopped` | it does nothing any longer |
+ * | `no-majority` | too many voters are away |
+ * | `storage-full` | it shows its last state, and resumes when the browser has free storage again |
+ * | `stopped` | it has stopped for good |
  */
 export type Condition =
   "ready" | "no-cluster" | "joining" | "refused" | "offline" | "no-majority" | "storage-full" | "stopped";
@@ -24,44 +25,47 @@ export type Condition =
 export interface Peer {
   readonly id: number;
   readonly label: string | undefined;
-  /** A member without a vote has a copy, and can read and write. */
+  /** Whether the member is a voter. A learner also has a replica of the state, and can read and write. */
   readonly votes: boolean;
   readonly isPresent: boolean;
 }
 
 /** The status of a member. `problems` has sentences that a page can show. */
 export interface MemberStatus extends Status {
-  /** The number that this member has drawn. It draws a new one when it joins with an empty store. */
+  /** The node ID, chosen at random. A member gets a new ID when it joins with an empty store. */
   readonly id: number;
-  /** The identity of its cluster, if it has one. */
+  /** The cluster ID, if this member has a cluster. */
   readonly cluster: number | undefined;
   readonly condition: Condition;
-  /** All members, with this one. */
+  /** All members, including this member. */
   readonly peers: readonly Peer[];
-  /** Another cluster has the same name and transport. Their states stay apart until the members of one call `join()`. */
+  /**
+   * Whether another cluster uses the same name and transport. The states stay apart until the members of one cluster
+   * call `join()`.
+   */
   readonly seesOtherCluster: boolean;
 }
 
-/** Members without a leader call about once a second. */
-const HEARD_MS = 3_500;
+/** A member that was heard within this time is present. Members without a leader broadcast about once a second. */
+const PRESENCE_MS = 3_500;
 
 const OTHER_CLUSTER =
   "another group has the same name, and its changes do not appear here. A server may have started " +
   "without its data. Keep a copy of this group's data before you join the other group, which replaces it";
 
-function peersOf({ view, leader, belonging, label }: Situation, link: Link): Peer[] {
-  const people = new Map(belonging.people.map((person) => [person.id, person]));
-  return view.seats.map(({ id, votes }) => {
-    const person = people.get(id);
-    const isPresent = link.silence(id) < HEARD_MS || (leader !== undefined && person?.isPresent !== false);
-    return { id, label: id === view.id ? label : person?.label, votes, isPresent };
+function peersOf({ view, leader, identity, label }: NodeState, link: MemberLink): Peer[] {
+  const people = new Map(identity.people.map((record) => [record.id, record]));
+  return view.members.map(({ id, votes }) => {
+    const record = people.get(id);
+    const isPresent = link.silenceMs(id) < PRESENCE_MS || (leader !== undefined && record?.isPresent !== false);
+    return { id, label: id === view.id ? label : record?.label, votes, isPresent };
   });
 }
 
 const nameOf = ({ id, label }: Peer): string => label ?? `member ${id}`;
 
-/** Says who must come back. */
-function waitFor(missing: readonly Peer[], needed: number): string {
+/** Says which voters must return to restore a quorum. */
+function describeQuorumLoss(missing: readonly Peer[], needed: number): string {
   const names = missing.map(nameOf);
   const all = (word: string): string => [names.slice(0, -1).join(", "), names.at(-1)].filter(Boolean).join(` ${word} `);
   if (needed === 1) return `changes wait until ${all("or")} is back`;
@@ -69,14 +73,14 @@ function waitFor(missing: readonly Peer[], needed: number): string {
 }
 
 function diagnose(
-  situation: Situation,
+  state: NodeState,
   peers: readonly Peer[],
-  link: Link,
-  seeking: Seeking,
+  link: MemberLink,
+  discovery: Discovery,
 ): [Condition, ...string[]] {
-  const { view, leader, belonging } = situation;
+  const { view, leader, identity } = state;
   const { offline } = link;
-  const { refusal } = seeking;
+  const { refusal } = discovery;
   const missing = peers.filter(({ votes, isPresent }) => votes && !isPresent);
   if (leader !== undefined && !view.hasLostData) {
     return ["ready", ...(offline === undefined ? missing.map((peer) => `${nameOf(peer)} is away`) : [offline.message])];
@@ -84,27 +88,27 @@ function diagnose(
   if (offline !== undefined) return ["offline", offline.message];
   if (refusal?.isFull === true) return ["refused", "the group is full: wait until somebody leaves"];
   if (refusal !== undefined) return ["refused", "the group does not admit this device: ask a member for an invitation"];
-  if (seeking.isAsking) return ["joining", "this device waits to be admitted"];
-  if (belonging.cluster === 0 || (seeking.isStranded && peers.length === 0)) {
+  if (discovery.isJoining) return ["joining", "this device waits to be admitted"];
+  if (identity.cluster === 0 || (discovery.isLeaderless && peers.length === 0)) {
     return ["no-cluster", "nobody shares this yet, or they are away: wait for them, or begin a new group"];
   }
   const needed = missing.length - Math.floor((votersOf(view).length - 1) / 2);
   if (needed > 0 && !link.hasTransport)
-    return ["offline", `this program has no \`transport\`, so ${waitFor(missing, needed)}`];
-  if (!seeking.isStranded || needed <= 0) return ["joining", "the members are getting in touch"];
+    return ["offline", `this program has no \`transport\`, so ${describeQuorumLoss(missing, needed)}`];
+  if (!discovery.isLeaderless || needed <= 0) return ["joining", "the members are getting in touch"];
   const isAlone = peers.every(({ id, isPresent }) => id === view.id || !isPresent);
   return [
     "no-majority",
-    `${isAlone ? "nobody else answers" : "too few members are there"}: ${waitFor(missing, needed)}`,
+    `${isAlone ? "nobody else answers" : "too few members are there"}: ${describeQuorumLoss(missing, needed)}`,
   ];
 }
 
-/** Returns the status of a member whose node has this one. */
-export function report(status: Status, situation: Situation, link: Link, seeking: Seeking): MemberStatus {
-  const own = { id: situation.view.id, cluster: situation.belonging.cluster || undefined };
+/** Extends the status of a node to the status of its member. */
+export function memberStatus(status: Status, state: NodeState, link: MemberLink, discovery: Discovery): MemberStatus {
+  const own = { id: state.view.id, cluster: state.identity.cluster || undefined };
   if (status.role === "stopped") return { ...status, ...own, condition: "stopped", peers: [], seesOtherCluster: false };
-  const peers = peersOf(situation, link);
-  const [condition, ...words] = diagnose(situation, peers, link, seeking);
-  const problems = [...words, ...status.problems, ...(seeking.seesOther ? [OTHER_CLUSTER] : [])];
-  return { ...status, ...own, problems, condition, peers, seesOtherCluster: seeking.seesOther };
+  const peers = peersOf(state, link);
+  const [condition, ...explanations] = diagnose(state, peers, link, discovery);
+  const problems = [...explanations, ...status.problems, ...(discovery.seesOtherCluster ? [OTHER_CLUSTER] : [])];
+  return { ...status, ...own, problems, condition, peers, seesOtherCluster: discovery.seesOtherCluster };
 }

@@ -3,71 +3,78 @@ import { storeError } from "../failures.js";
 import { type Machine, MachineState } from "../machine.js";
 import type { Store } from "../store.js";
 import type { Transport } from "../transport.js";
-import { type Belonging, draw } from "./cluster-identity.js";
+import { type ClusterIdentity, randomId } from "./cluster-identity.js";
 import { Fence } from "./fence.js";
-import { prepare } from "./bootstrap.js";
-import { Link } from "./link.js";
-import { type Home, Node } from "./node.js";
+import { prepareStore } from "./bootstrap.js";
+import { MemberLink } from "./link.js";
+import { type NodeContext, Node } from "./node.js";
 import type { Joining } from "./options.js";
 import type { MemberStatus } from "./status.js";
-import { type Rows, Shelf } from "./member-store.js";
+import { type Rows, MemberStore } from "./member-store.js";
 
-/** The options of a member. They must have been checked. */
+/** The options of a member, already validated. */
 export interface MemberOptions<State, Command> extends Joining {
-  /** Members with other names do not hear each other. */
+  /** The service name. Members ignore control messages with another name. */
   readonly name: string;
   readonly machine: Machine<State, Command>;
   readonly store: Store;
-  /** Without one, the cluster begins at once. */
+  /** The transport. Without it, the member bootstraps a cluster immediately. */
   readonly transport?: Transport | undefined;
-  /** Stores of nodes with `id` and `firstNodes`. If `store` is empty, it gets a copy of the newest. None is changed. */
+  /**
+   * The stores of nodes with `id` and `firstNodes`. If `store` is empty, the newest is copied into it. They are only
+   * read.
+   */
   readonly formerStores?: readonly Store[] | undefined;
-  /** Rejects if another tab has taken the store. It is asked after each pause and for each read, and can stop the member. */
+  /**
+   * Rejects if another tab has taken over the store, which stops the member. Called after each pause and for each read.
+   */
   readonly fence?: (() => Promise<void>) | undefined;
-  /** Is called after each change of the state or the status, once the member has started. */
+  /** Called after each change of the state or the status, once the member has started. */
   readonly onChange: () => void;
 }
 
-/** The events that a host reports to its member. */
-export interface Events<State, Command> {
-  /** The present node has run. */
-  ran(): void;
-  /** A state has got a command of this writer. */
-  applied(writer: number, machine: MachineState<State, Command>): void;
+/** The events that a supervisor reports to its member. */
+export interface SupervisorEvents<State, Command> {
+  /** The current node has run its event loop. */
+  onRun(): void;
+  /** `machine` has applied a command of this writer. */
+  onApplied(writer: number, machine: MachineState<State, Command>): void;
 }
 
 /**
- * Runs the nodes of a member, one at a time. To begin a cluster, to recover one, or to join one, it changes the store in one
- * step, and starts a new node from that. So a crash leaves the old node or the new one.
+ * Runs the nodes of a member, one at a time.
+ *
+ * To bootstrap, recover or join a cluster, the supervisor rewrites the store atomically and starts a new node from it.
+ * So a crash leaves either the old node or the new node.
  */
-export class Host<State, Command> implements Home {
-  readonly #events: Events<State, Command>;
+export class Supervisor<State, Command> implements NodeContext {
+  readonly #events: SupervisorEvents<State, Command>;
   #node: Node<State, Command> | undefined;
   #closed: Promise<void> | undefined;
   readonly options: MemberOptions<State, Command>;
   readonly version: number;
-  readonly shelf: Shelf;
-  readonly link: Link;
+  readonly store: MemberStore;
+  readonly link: MemberLink;
   readonly fence: Fence;
-  /** Set while one node takes the place of another one. It never rejects. */
-  change: Promise<void> | undefined;
-  /** Why no node has followed the last one. */
+  /** Pending while a node is being replaced, otherwise `undefined`. The promise never rejects. */
+  replacing: Promise<void> | undefined;
+  /** Why the last node could not be replaced. */
   failure: ServiceError | undefined;
-  /** No further node may start. */
-  isEnding = false;
+  /** Whether the member is stopping, so that no further node may start. */
+  isStopping = false;
 
-  constructor(options: MemberOptions<State, Command>, events: Events<State, Command>) {
+  constructor(options: MemberOptions<State, Command>, events: SupervisorEvents<State, Command>) {
     const { name, transport, machine, store, fence } = options;
     const wake = (): void => this.#node?.loop.wake();
     this.#events = events;
     this.options = options;
     this.version = machine.needsVersion === undefined ? 0 : (machine.version ?? 1);
-    this.shelf = new Shelf(store);
-    this.link = new Link(name, transport, wake);
+    this.store = new MemberStore(store);
+    this.link = new MemberLink(name, transport, wake);
     this.fence = new Fence(fence, wake, (error) => this.abort(storeError(error)));
   }
 
-  /** The present node, or the last one. There is one after {@link start}. */
+  /** The current node, or the last node that ran. Defined after {@link start}. */
   get node(): Node<State, Command> {
     return this.#node!;
   }
@@ -83,60 +90,63 @@ export class Host<State, Command> implements Home {
   async start(): Promise<void> {
     const rows = await this.options.store.open();
     try {
-      this.shelf.load(rows);
-      await prepare(this.shelf, this.options.formerStores ?? [], this.link.hasTransport, this.version);
+      this.store.load(rows);
+      await prepareStore(this.store, this.options.formerStores ?? [], this.link.hasTransport, this.version);
       this.link.open();
-      this.change = this.#startNode(draw());
-      await this.change;
+      this.replacing = this.#startNode(randomId());
+      await this.replacing;
     } catch (error) {
       await this.close().catch(() => {}); // The first error is the one to report.
       throw error;
     }
-    this.change = undefined;
+    this.replacing = undefined;
   }
 
   async #startNode(id: number): Promise<void> {
     const machine: MachineState<State, Command> = new MachineState(this.options.machine, (writer) => {
-      this.#events.applied(writer, machine);
+      this.#events.onApplied(writer, machine);
     });
-    this.#node = await Node.make(this, machine, id);
+    this.#node = await Node.create(this, machine, id);
     const { loop } = this.#node;
     await loop.start();
-    // The store may not know yet how much of its log is committed.
+    // The stored commit index can lag. A read brings the state up to date.
     if (this.#node.isOnlyVoter) await loop.request().catch(() => {});
     if (loop.status.error !== undefined) throw loop.status.error;
   }
 
-  ran(): void {
-    if (this.change === undefined) this.#events.ran();
+  onRun(): void {
+    if (this.replacing === undefined) this.#events.onRun();
   }
 
-  welcomed(id: number, belonging: Belonging): void {
-    if (this.change === undefined && !this.isEnding) void this.replaceNode(async () => belonging, new Map(), id);
+  onAdmitted(id: number, identity: ClusterIdentity): void {
+    if (this.replacing === undefined && !this.isStopping) void this.replaceNode(async () => identity, new Map(), id);
   }
 
-  /** Ends the node, stores a new belonging and perhaps new rows, and starts the next node. See {@link failure}. */
-  async replaceNode(belonging: () => Promise<Belonging>, rows?: Rows, id = draw()): Promise<void> {
-    // Not before the present run of the node has ended.
-    this.change = Promise.resolve()
+  /**
+   * Stops the node, stores a new identity and optionally new rows, and starts the next node. An error ends up in
+   * {@link failure}.
+   */
+  async replaceNode(identity: () => Promise<ClusterIdentity>, rows?: Rows, id = randomId()): Promise<void> {
+    // Deferred, because the caller can be inside the node's event loop.
+    this.replacing = Promise.resolve()
       .then(async () => {
         await this.node.loop.end();
-        await this.shelf.keep(await belonging(), rows);
+        await this.store.saveIdentity(await identity(), rows);
         await this.#startNode(id);
       })
       .catch((error: unknown) => {
         this.failure = storeError(error);
       })
       .then(() => {
-        this.change = undefined;
-        this.ran();
+        this.replacing = undefined;
+        this.onRun();
       });
-    await this.change;
+    await this.replacing;
   }
 
-  /** Stops the node at once, and writes nothing more. */
+  /** Stops the node immediately, without any further write. */
   abort(error?: ServiceError): void {
-    this.shelf.giveUp(error ?? new ServiceError("stopped", "this node was stopped"));
+    this.store.abort(error ?? new ServiceError("stopped", "this node was stopped"));
     void this.#node?.loop.end(error);
   }
 
@@ -144,7 +154,7 @@ export class Host<State, Command> implements Home {
   close(): Promise<void> {
     if (this.#closed === undefined) {
       this.link.close();
-      this.#closed = this.shelf.close();
+      this.#closed = this.store.close();
     }
     return this.#closed;
   }

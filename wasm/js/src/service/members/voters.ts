@@ -1,39 +1,43 @@
-import type { Person } from "./cluster-identity.js";
+// The leader's policy for choosing voters. All other members are learners.
+import type { MemberRecord } from "./cluster-identity.js";
 
 /** A member, as its leader sees it now. */
-export interface Candidate extends Person {
+export interface Candidate extends MemberRecord {
   readonly votes: boolean;
-  /** It has just answered, and has the log: it could vote at once. */
-  readonly isFit: boolean;
+  /** Whether the member is responsive and has the log, so that it could vote immediately. */
+  readonly isCaughtUp: boolean;
 }
 
-const MOST_VOTERS = 5;
-/** A member that comes back gets its vote after this time, so that one with a bad connection does not get it each time. */
-const STEADY_MS = 5_000;
+const MAX_VOTERS = 5;
+/** A returning member must be present for this long to become a voter, so that a flapping member does not. */
+const STABLE_MS = 5_000;
 
-/** Those that vote already keep their votes, and of the others, the one that has been there for longest is next. */
+/** Sorts members by preference: the leader, present members, current voters, and then the longest presence. */
 function ranked(members: readonly Candidate[], leader: number): Candidate[] {
   const rank = ({ id, isPresent, votes }: Candidate): number =>
     (id === leader ? 4 : 0) + (isPresent ? 2 : 0) + (votes ? 1 : 0);
   return members.toSorted((a, b) => rank(b) - rank(a) || a.since - b.since);
 }
 
-/** An odd number of the members that are there and stay. One more would tolerate no more failures. */
-function chosen(members: readonly Candidate[], now: number): Candidate[] {
-  const isReady = ({ stays, isFit, since }: Candidate): boolean => stays && isFit && now - since >= STEADY_MS;
-  const able = members.filter((it) => it.isPresent && (it.votes || isReady(it))).slice(0, MOST_VOTERS);
-  return able.length % 2 === 1 ? able : able.slice(0, -1);
+/** Chooses an odd number of present, long-lived members. One more voter would tolerate no more failures. */
+function chooseByPresence(members: readonly Candidate[], now: number): Candidate[] {
+  const isReady = ({ stays, isCaughtUp, since }: Candidate): boolean => stays && isCaughtUp && now - since >= STABLE_MS;
+  const eligible = members.filter((it) => it.isPresent && (it.votes || isReady(it))).slice(0, MAX_VOTERS);
+  return eligible.length % 2 === 1 ? eligible : eligible.slice(0, -1);
 }
 
-/** One member for each label. It keeps its vote while it is away, until another one comes with its label. */
-function named(members: readonly Candidate[], labels: readonly string[]): Candidate[] {
+/**
+ * Chooses one member for each label. A voter that is away keeps its vote until another member with its label arrives.
+ */
+function chooseByLabel(members: readonly Candidate[], labels: readonly string[]): Candidate[] {
   return [...new Set(labels)].flatMap(
-    (label) => members.find((it) => it.label === label && (it.votes || it.isFit)) ?? [],
+    (label) => members.find((it) => it.label === label && (it.votes || it.isCaughtUp)) ?? [],
   );
 }
 
 /**
- * Returns the members that should vote. Nothing if they could not commit their own appointment: then all stays as it is.
+ * Returns the IDs of the members that should vote, or `undefined` if too few of them are caught up to commit that
+ * change.
  */
 export function chooseVoters(
   members: readonly Candidate[],
@@ -42,6 +46,8 @@ export function chooseVoters(
   now: number,
 ): number[] | undefined {
   const inOrder = ranked(members, leader);
-  const voters = labels === undefined ? chosen(inOrder, now) : named(inOrder, labels);
-  return 2 * voters.filter(({ isFit }) => isFit).length > voters.length ? voters.map(({ id }) => id) : undefined;
+  const voters = labels === undefined ? chooseByPresence(inOrder, now) : chooseByLabel(inOrder, labels);
+  return 2 * voters.filter(({ isCaughtUp }) => isCaughtUp).length > voters.length
+    ? voters.map(({ id }) => id)
+    : undefined;
 }

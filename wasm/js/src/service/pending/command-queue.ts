@@ -1,10 +1,10 @@
 import { type Failure, failureOf } from "../error.js";
 import type { Member } from "../member.js";
-import { type Entry, type Journal, KEEP_MS, pendingOf } from "./journal.js";
+import { type Entry, type Journal, RETENTION_MS, pendingOf } from "./journal.js";
 import type { PendingData } from "./pending.js";
 
-/** Most commands that wait at a time. */
-const MOST = 4_096;
+/** The most commands that can wait at a time. */
+const MAX_WAITING = 4_096;
 
 const BUSY: Failure = {
   code: "busy",
@@ -16,42 +16,44 @@ const DISCARDED: Failure = {
   message: "the change was taken back, and will not be applied",
   detail: "discarded",
 };
-const FORGOTTEN: Failure = {
+const EXPIRED: Failure = {
   code: "timed-out",
   message: "this browser no longer knows whether the change was applied: check before you repeat it",
   detail: "unknown",
 };
 
-/** A command as a tab hands it in. The tab repeats it to each new node until it knows the outcome. */
+/** A command as a tab submits it. The tab resubmits it to each new host until it knows the outcome. */
 export interface Submission<Command> extends Pick<Entry<Command>, "id" | "command" | "writtenAt" | "version"> {
-  /** The tab has seen it among the pending commands. */
+  /** Whether the tab has seen the command among the pending commands. */
   readonly wasStored: boolean;
-  /** The tab has sent it to the node of another tab before. */
+  /** Whether the tab has sent the command to a host in another tab before. */
   readonly wasElsewhere?: boolean;
 }
 
 export type Outcome<State> = { readonly state: State } | { readonly failure: Failure };
 
-export interface DeskEvents<State> {
+export interface CommandQueueEvents<State> {
   onOutcome(id: string, outcome: Outcome<State>): void;
-  /** {@link Desk.pending} has changed. */
+  /** {@link CommandQueue.pending} has changed. */
   onChange(): void;
   /** The store has failed. */
   onFailure(error: unknown): void;
 }
 
-/** Stores each command, then gives it to the node, and keeps it until its tab knows the outcome. */
-export class Desk<State, Command> {
+/** Persists each command, passes it to the member, and keeps it until its tab has acknowledged the outcome. */
+export class CommandQueue<State, Command> {
   readonly #journal: Journal<Command>;
   readonly #member: Member<State, Command>;
-  readonly #events: DeskEvents<State>;
-  /** The commands that are stored and not confirmed. */
-  readonly #shown = new Map<string, PendingData<Command>>();
+  readonly #events: CommandQueueEvents<State>;
+  /** The commands that are stored but not confirmed, by ID. */
+  readonly #visible = new Map<string, PendingData<Command>>();
+  /** The cached values of `#visible`. */
   #pending: readonly PendingData<Command>[] | undefined;
+  /** The number of journal entries with the status `waiting`. */
   #waiting = 0;
 
-  /** Repeats the commands that an earlier node has left. */
-  constructor(journal: Journal<Command>, member: Member<State, Command>, events: DeskEvents<State>) {
+  /** Retries the commands that an earlier node has left in the journal. */
+  constructor(journal: Journal<Command>, member: Member<State, Command>, events: CommandQueueEvents<State>) {
     this.#journal = journal;
     this.#member = member;
     this.#events = events;
@@ -63,18 +65,18 @@ export class Desk<State, Command> {
     }
   }
 
-  /** The same list while nothing changes. */
+  /** The pending commands. The list stays the same object while nothing changes. */
   get pending(): readonly PendingData<Command>[] {
-    this.#pending ??= [...this.#shown.values()];
+    this.#pending ??= [...this.#visible.values()];
     return this.#pending;
   }
 
   submit({ wasStored, wasElsewhere: _, ...written }: Submission<Command>): void {
     const known = this.#journal.entries.get(written.id);
     if (known !== undefined) return this.#repeatOutcome(known);
-    const isForgotten = wasStored || Date.now() - written.writtenAt > KEEP_MS;
-    if (isForgotten) return this.#events.onOutcome(written.id, { failure: FORGOTTEN });
-    if (this.#waiting >= MOST) return this.#events.onOutcome(written.id, { failure: BUSY });
+    const isExpired = wasStored || Date.now() - written.writtenAt > RETENTION_MS;
+    if (isExpired) return this.#events.onOutcome(written.id, { failure: EXPIRED });
+    if (this.#waiting >= MAX_WAITING) return this.#events.onOutcome(written.id, { failure: BUSY });
     const entry = this.#journal.add(written);
     this.#waiting += 1;
     this.#afterSave(() => {
@@ -86,7 +88,7 @@ export class Desk<State, Command> {
   #repeatOutcome(entry: Entry<Command>): void {
     const { id, status, failure } = entry;
     if (failure !== undefined) this.#afterSave(() => this.#events.onOutcome(id, { failure }));
-    // The state of this node can still lack the command.
+    // This node may not have applied the command yet.
     else if (status === "done") this.#send(entry, true);
   }
 
@@ -96,7 +98,8 @@ export class Desk<State, Command> {
       (written) => {
         if (entry.status === "waiting") this.#waiting -= 1;
         if (written.outcome === "done") {
-          // At once, so that the command is never both in the state and pending. If this is not stored, a repetition is harmless.
+          // Before the save, so that the command is never both applied and pending. If the save is lost, a retry is
+          // harmless.
           this.#show(this.#journal.put({ ...entry, status: "done" }));
           this.#events.onOutcome(id, { state: written.state });
           return this.#afterSave(() => {});
@@ -112,12 +115,12 @@ export class Desk<State, Command> {
         });
       },
       () => {},
-    ); // The node has stopped or is outdated. The next one repeats the command.
+    ); // The node has stopped or is outdated. The next node retries the command.
   }
 
-  /** Takes a command back, or removes one that is refused or unknown. Resolves to whether that was possible. */
+  /** Withdraws a waiting command, or removes a refused or unknown command. Resolves to whether that was possible. */
   async discard(id: string): Promise<boolean> {
-    await this.#journal.save(); // Then the node has the command.
+    await this.#journal.save(); // After the save, the command is in the member's outbox.
     const entry = this.#journal.entries.get(id);
     if (entry === undefined || entry.status === "done") return false;
     if (entry.status === "waiting") {
@@ -131,7 +134,7 @@ export class Desk<State, Command> {
     return true;
   }
 
-  /** Takes note that a tab knows the outcome of its command. The next write to the store removes the row. */
+  /** Records that a tab knows the outcome of its command. The next save removes the row. */
   acknowledge(id: string): void {
     const entry = this.#journal.entries.get(id);
     if (entry === undefined || entry.status === "waiting" || entry.status === "unknown") return;
@@ -139,22 +142,22 @@ export class Desk<State, Command> {
     if (entry.status === "refused") this.#afterSave(() => this.#hide(id));
   }
 
-  #afterSave(act: () => void): void {
-    this.#journal.save().then(act).catch(this.#events.onFailure);
+  #afterSave(action: () => void): void {
+    this.#journal.save().then(action).catch(this.#events.onFailure);
   }
 
   #show(entry: Entry<Command>): void {
     const pending = pendingOf(entry);
     if (pending === undefined) return this.#hide(entry.id);
-    this.#shown.set(entry.id, pending);
-    this.#change();
+    this.#visible.set(entry.id, pending);
+    this.#onChange();
   }
 
   #hide(id: string): void {
-    if (this.#shown.delete(id)) this.#change();
+    if (this.#visible.delete(id)) this.#onChange();
   }
 
-  #change(): void {
+  #onChange(): void {
     this.#pending = undefined;
     this.#events.onChange();
   }

@@ -4,23 +4,23 @@ import type { PendingData } from "./pending.js";
 import { FIRST_KEY, type SplitStore } from "./split-store.js";
 
 const FORMAT = 1;
-/** How long the outcome of a command is kept for a tab that does not take note of it. */
-export const KEEP_MS = 7 * 24 * 60 * 60 * 1_000;
+/** How long the outcome of a command is kept for a tab that does not acknowledge it. */
+export const RETENTION_MS = 7 * 24 * 60 * 60 * 1_000;
 
-/** A command, from the call of `write` until its tab knows the outcome. */
+/** A command, from the call of `write` until its tab has acknowledged the outcome. Stored as JSON. */
 export interface Entry<Command> {
   readonly id: string;
   readonly serial: number;
   readonly writtenAt: number;
-  /** The version of the program that has written it. */
+  /** The version of the application that wrote the command. */
   readonly version: number;
   readonly command: Command;
   readonly status: "waiting" | "done" | "discarded" | "refused" | "unknown";
   readonly failure?: Failure;
 }
 
-/** The row with the first key. The cluster applies each serial of a writer once. */
-interface Head {
+/** The row at `FIRST_KEY`: this machine's writer ID and last serial, by which the cluster deduplicates commands. */
+interface Header {
   readonly format: number;
   readonly writer: number;
   readonly serial: number;
@@ -29,18 +29,18 @@ interface Head {
 /** The commands of this machine, as rows of JSON. Changes are made in memory, and {@link save} stores them together. */
 export class Journal<Command> {
   readonly #store: SplitStore;
-  #head: Head;
-  /** Serials rising. */
+  #header: Header;
+  /** The entries by ID, in ascending order of serials. */
   readonly #entries = new Map<string, Entry<Command>>();
   readonly #changes = new Map<number, Uint8Array | undefined>();
   #saved = Promise.resolve();
-  #isQueued = false;
+  #isSaveQueued = false;
 
   constructor(store: SplitStore) {
     this.#store = store;
-    const head = store.rows.get(FIRST_KEY);
-    this.#head = head === undefined ? { format: FORMAT, writer: randomWriter(), serial: 0 } : decode(head);
-    if (this.#head.format !== FORMAT) {
+    const header = store.rows.get(FIRST_KEY);
+    this.#header = header === undefined ? { format: FORMAT, writer: randomWriter(), serial: 0 } : decode(header);
+    if (this.#header.format !== FORMAT) {
       throw new ServiceError(
         "stopped",
         `a newer version of raftbare has written the store: ${RELOAD}`,
@@ -52,12 +52,12 @@ export class Journal<Command> {
       if (key === FIRST_KEY) continue;
       const entry = decode<Entry<Command>>(row);
       this.#entries.set(entry.id, entry);
-      if (isOver(entry) && Date.now() - entry.writtenAt > KEEP_MS) this.remove(entry);
+      if (isFinished(entry) && Date.now() - entry.writtenAt > RETENTION_MS) this.remove(entry);
     }
   }
 
   get writer(): number {
-    return this.#head.writer;
+    return this.#header.writer;
   }
 
   get entries(): ReadonlyMap<string, Entry<Command>> {
@@ -65,10 +65,10 @@ export class Journal<Command> {
   }
 
   add(written: Omit<Entry<Command>, "serial" | "status">): Entry<Command> {
-    // With the time in them, serials are also new in a store that was restored from a backup.
-    const serial = Math.max(this.#head.serial + 1, Date.now() * 1_000);
-    this.#head = { ...this.#head, serial };
-    this.#changes.set(FIRST_KEY, encode(this.#head));
+    // Serials are based on the clock, so that a store that was restored from a backup does not reuse them.
+    const serial = Math.max(this.#header.serial + 1, Date.now() * 1_000);
+    this.#header = { ...this.#header, serial };
+    this.#changes.set(FIRST_KEY, encode(this.#header));
     return this.put({ ...written, serial, status: "waiting" });
   }
 
@@ -83,12 +83,12 @@ export class Journal<Command> {
     this.#changes.set(FIRST_KEY - entry.serial, undefined);
   }
 
-  /** Resolves when all changes so far are stored. Calls share one promise until its write begins, so they also end together. */
+  /** Resolves when all changes so far are durable. Calls are batched until the write starts. */
   save(): Promise<void> {
-    if (this.#isQueued) return this.#saved;
-    this.#isQueued = true;
+    if (this.#isSaveQueued) return this.#saved;
+    this.#isSaveQueued = true;
     this.#saved = this.#saved.then(() => {
-      this.#isQueued = false;
+      this.#isSaveQueued = false;
       const changes = new Map(this.#changes);
       this.#changes.clear();
       return changes.size === 0 ? undefined : this.#store.write(changes);
@@ -97,12 +97,12 @@ export class Journal<Command> {
   }
 }
 
-/** Returns whether an entry is only kept for its tab. */
-export function isOver({ status }: Entry<unknown>): boolean {
+/** Returns whether an entry is kept only to tell its tab the outcome. */
+export function isFinished({ status }: Entry<unknown>): boolean {
   return status === "done" || status === "discarded";
 }
 
-/** Returns an entry as tabs show it, unless it is over. */
+/** Returns an entry as tabs show it, or `undefined` if it is finished. */
 export function pendingOf<Command>({
   id,
   command,

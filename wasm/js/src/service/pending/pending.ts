@@ -5,13 +5,13 @@ export interface Pending<Command> {
   readonly command: Command;
   /** The time of the call of `write`, as `Date.now()` has returned it. */
   readonly writtenAt: number;
-  /** Number of milliseconds since then. It grows without a call of the listeners. */
+  /** The milliseconds since `writtenAt`. The value grows without notifying the listeners. */
   readonly ageMs: number;
   /**
    * | Status | Meaning |
    * |---|---|
    * | `waiting` | the command is applied once, as soon as a majority is reachable |
-   * | `refused` | the command will never be applied, and the page that has written it was gone before the answer came |
+   * | `refused` | the command will never be applied, and the page that has written it was gone before the response came |
    * | `unknown` | the command can no longer be sent, and perhaps it was applied before: look at the state |
    *
    * A command that is `refused` or `unknown` stays until you call `discard`.

@@ -5,11 +5,11 @@ import type { Store } from "../store.js";
 /** The highest key that does not belong to the node. */
 export const FIRST_KEY = -1_000;
 
-/** An open store, of which the node has one part and the pending commands have the other. */
+/** An open store whose keys are split between the node and the journal of pending commands. */
 export interface SplitStore {
-  /** The part of the node. To close it does nothing. */
+  /** The node's part. Closing it does nothing. */
   readonly node: Store;
-  /** The other rows. */
+  /** The journal's rows, as of when the store was opened. */
   readonly rows: ReadonlyMap<number, Uint8Array>;
   /** Writes after all earlier writes of both parts. After a failure, nothing is written. */
   write(changes: Changes): Promise<void>;
@@ -18,12 +18,12 @@ export interface SplitStore {
 }
 
 export async function openSplit(store: Store): Promise<SplitStore> {
-  const all = [...(await store.open().catch(explain))];
+  const all = [...(await store.open().catch(throwStorageError))];
   const nodeRows = new Map(all.filter(([key]) => key > FIRST_KEY));
-  let written = Promise.resolve();
+  let lastWrite = Promise.resolve();
   const write = (changes: Changes): Promise<void> => {
-    written = written.then(() => store.write(changes)).catch(explain);
-    return written;
+    lastWrite = lastWrite.then(() => store.write(changes)).catch(throwStorageError);
+    return lastWrite;
   };
   const open = async (): Promise<Map<number, Uint8Array>> => {
     const rows = new Map(nodeRows);
@@ -35,10 +35,10 @@ export async function openSplit(store: Store): Promise<SplitStore> {
     node: { open, write, close: async () => {} },
     rows: new Map(all.filter(([key]) => key <= FIRST_KEY)),
     write,
-    close: () => written.then(close, close),
+    close: () => lastWrite.then(close, close),
   };
 }
 
-function explain(error: unknown): never {
+function throwStorageError(error: unknown): never {
   throw storageError(error);
 }

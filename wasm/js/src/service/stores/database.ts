@@ -34,7 +34,7 @@ export function putRows(transaction: IDBTransaction, changes: Changes): void {
   }
 }
 
-/** Makes the requests of `fill` in one transaction. Resolves when the changes would survive a power failure. */
+/** Runs the requests of `fill` in one transaction. Resolves when the changes would survive a power failure. */
 export function commit(
   database: IDBDatabase,
   tables: readonly string[],
@@ -42,7 +42,7 @@ export function commit(
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     const transaction = database.transaction(tables, "readwrite", { durability: "strict" });
-    // Only now: a transaction can fail after its requests have succeeded.
+    // Wait for `complete`: a transaction can still fail after its requests have succeeded.
     transaction.oncomplete = () => resolve();
     transaction.onabort = () =>
       reject(transaction.error ?? new Error(`the browser has closed the store "${database.name}"`));

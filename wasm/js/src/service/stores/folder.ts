@@ -1,3 +1,4 @@
+// A store in one append-only file, `rows`. Each write appends a checksummed record, and compaction rewrites the file.
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { type FileHandle, mkdir, open, readFile, rename, truncate } from "node:fs/promises";
@@ -11,28 +12,28 @@ type Rows = Map<number, Uint8Array>;
 type Changes = ReadonlyMap<number, Uint8Array | undefined>;
 type Span = { readonly start: number; readonly end: number };
 
-/** The length of the changes, and the beginning of their hash. */
-const HEAD = 16;
-/** The file is written anew when it has twice as many bytes as its rows, and this many more. */
-const SPARE = 1 << 20;
+/** A record's header has the length of its body, and the first 8 bytes of the body's hash. */
+const HEADER_BYTES = 16;
+/** The file is compacted when it is larger than twice its live rows, plus this many bytes. */
+const COMPACTION_SLACK = 1 << 20;
 /** The mode of new files: other users cannot read them. */
 const PRIVATE = 0o600;
 
 /**
- * Keeps the data of a node in a folder, in Node.js. Each write is synced to the disk.
+ * Keeps the data of a node in a data directory, in Node.js. Each write is fsynced.
  *
- * One node at a time can use a folder: a kernel lock excludes other processes, containers and worker threads of the same
- * machine. It does not exclude other machines that mount the folder.
+ * Only one node at a time can use a directory: a kernel lock excludes other processes, containers and worker threads of
+ * the same machine. The lock does not exclude other machines that mount the directory.
  */
 export function folder(path: string): Store {
-  const place = resolve(text(path, "path"));
-  const file = join(place, "rows");
+  const directory = resolve(text(path, "path"));
+  const file = join(directory, "rows");
   let rows: Rows = new Map();
   let size = 0;
   let handle: FileHandle | undefined;
   let unlock: Unlock | undefined;
 
-  /** Writes all rows into a new file, which then takes the place of the old one. */
+  /** Writes all rows into a new file, which then replaces the old file. */
   const compact = async (): Promise<void> => {
     const bytes = encode(rows);
     const next = await open(`${file}.new`, "w", PRIVATE);
@@ -45,14 +46,14 @@ export function folder(path: string): Store {
     await handle?.close();
     handle = undefined;
     await rename(`${file}.new`, file);
-    await syncFolder(place);
+    await syncDirectory(directory);
     handle = await open(file, "a");
     size = bytes.length;
   };
   return {
     async open() {
-      await makeFolder(place);
-      unlock = await lock(place);
+      await createDirectory(directory);
+      unlock = await lock(directory);
       try {
         const bytes = await readFile(file).catch((error: NodeJS.ErrnoException) => {
           if (error.code === "ENOENT") return Buffer.alloc(0);
@@ -64,8 +65,8 @@ export function folder(path: string): Store {
         if (size < bytes.length) await truncate(file, size);
         if (size > 0) await rewrite(file, bytes, last);
         handle = await open(file, "a", PRIVATE);
-        await handle.sync(); // The last process can have ended between writing and syncing.
-        await syncFolder(place);
+        await handle.sync(); // The previous process may have exited between a write and its fsync.
+        await syncDirectory(directory);
         return new Map(rows);
       } catch (error) {
         await this.close();
@@ -73,15 +74,15 @@ export function folder(path: string): Store {
       }
     },
     async write(changes) {
-      if (handle === undefined) throw new Error(`the store ${place} is closed`);
+      if (handle === undefined) throw new Error(`the store ${directory} is closed`);
       const bytes = encode(changes);
       await handle.writeFile(bytes); // Writes all bytes, or throws.
       await handle.datasync();
       size += bytes.length;
       merge(rows, changes);
-      let needed = 0;
-      for (const row of rows.values()) needed += row.length;
-      if (size > 2 * needed + SPARE) await compact();
+      let liveBytes = 0;
+      for (const row of rows.values()) liveBytes += row.length;
+      if (size > 2 * liveBytes + COMPACTION_SLACK) await compact();
     },
     async close() {
       await handle?.close();
@@ -111,12 +112,12 @@ async function rewrite(file: string, bytes: Buffer, { start, end }: Span): Promi
   }
 }
 
-/** Makes a private folder, with those above it, so that it is there after a power failure. */
-async function makeFolder(path: string): Promise<void> {
+/** Creates a private directory and its parents, durably. */
+async function createDirectory(path: string): Promise<void> {
   if (!existsSync(dirname(path))) await mkdir(dirname(path), { recursive: true });
   await mkdir(path, { recursive: true, mode: 0o700 });
   for (let below = path; below !== dirname(below); below = dirname(below)) {
-    await syncFolder(dirname(below)).catch(ignore("EACCES", "EPERM", "EROFS", "ENOTSUP", "ERR_ACCESS_DENIED"));
+    await syncDirectory(dirname(below)).catch(ignore("EACCES", "EPERM", "EROFS", "ENOTSUP", "ERR_ACCESS_DENIED"));
   }
 }
 
@@ -127,10 +128,10 @@ function ignore(...codes: readonly string[]): (error: NodeJS.ErrnoException) => 
 }
 
 /** Makes the new name of a file durable. */
-async function syncFolder(path: string): Promise<void> {
-  if (process.platform === "win32") return; // Windows cannot sync folders.
+async function syncDirectory(path: string): Promise<void> {
+  if (process.platform === "win32") return; // Windows cannot fsync directories.
   const handle = await open(path, "r");
-  // Some file systems have no fsync for folders, like the shared folders of VirtualBox.
+  // Some file systems, such as VirtualBox's shared folders, cannot fsync directories.
   await handle
     .sync()
     .catch(ignore("EINVAL", "EBADF"))
@@ -141,7 +142,7 @@ function hash(bytes: Uint8Array): Buffer {
   return createHash("sha256").update(bytes).digest().subarray(0, 8);
 }
 
-/** Changes as bytes: a head, then a key and a length for each row, and its bytes. The length of a removed row is -1. */
+/** Encodes a record: the header, then each row's key, length and bytes. The length of a removed row is -1. */
 function encode(changes: Changes): Buffer {
   const parts = [...changes].flatMap(([key, row]) => {
     const numbers = Buffer.alloc(16);
@@ -155,16 +156,19 @@ function encode(changes: Changes): Buffer {
   return Buffer.concat([length, hash(body), body]);
 }
 
-/** Reads all changes. Returns where the last whole ones are: a crash can have cut the ones after them short. */
+/**
+ * Replays all records into `rows`. Returns the span of the last intact record, after which a crash may have left a torn
+ * write.
+ */
 function decode(bytes: Buffer, rows: Rows, file: string): Span {
   let [last, at] = [0, 0];
   for (let body = bodyAt(bytes, at); body !== undefined; body = bodyAt(bytes, at)) {
     merge(rows, decodeChanges(body));
-    [last, at] = [at, at + HEAD + body.length];
+    [last, at] = [at, at + HEADER_BYTES + body.length];
   }
   const rest = bytes.subarray(at);
-  const isLast = rest.length < HEAD || !(at + HEAD + rest.readDoubleLE(0) < bytes.length);
-  if (isLast ? hasWholeChanges(rest) : rest.some((byte) => byte !== 0)) {
+  const isLast = rest.length < HEADER_BYTES || !(at + HEADER_BYTES + rest.readDoubleLE(0) < bytes.length);
+  if (isLast ? hasIntactBody(rest) : rest.some((byte) => byte !== 0)) {
     throw new Error(
       `${file} is damaged at byte ${at}. Leave this node off, and keep the file: it may be the only copy`,
     );
@@ -172,19 +176,22 @@ function decode(bytes: Buffer, rows: Rows, file: string): Span {
   return { start: last, end: at };
 }
 
-/** Returns the body of the changes that begin at an offset, if they are whole. */
+/** Returns the body of the record at an offset, if the record is intact. */
 function bodyAt(bytes: Buffer, at: number): Buffer | undefined {
-  const start = at + HEAD;
+  const start = at + HEADER_BYTES;
   const length = start > bytes.length ? -1 : bytes.readDoubleLE(at);
   if (!Number.isInteger(length) || length < 0 || start + length > bytes.length) return undefined;
   const body = bytes.subarray(start, start + length);
   return hash(body).equals(bytes.subarray(at + 8, start)) ? body : undefined;
 }
 
-/** Returns whether bytes that look like a torn write are whole except for their length. They may be acknowledged. */
-function hasWholeChanges(rest: Buffer): boolean {
-  const [expected, sum] = [rest.subarray(8, HEAD), createHash("sha256")];
-  for (let at = HEAD; at + 16 <= rest.length; ) {
+/**
+ * Returns whether an apparent torn write is intact except for its length field. Such a record may have been
+ * acknowledged.
+ */
+function hasIntactBody(rest: Buffer): boolean {
+  const [expected, sum] = [rest.subarray(8, HEADER_BYTES), createHash("sha256")];
+  for (let at = HEADER_BYTES; at + 16 <= rest.length; ) {
     const end = at + 16 + Math.max(rest.readDoubleLE(at + 8), 0);
     if (!Number.isInteger(end) || end > rest.length) break;
     if (sum.update(rest.subarray(at, end)).copy().digest().subarray(0, 8).equals(expected)) return true;

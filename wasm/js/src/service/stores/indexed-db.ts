@@ -3,14 +3,17 @@ import { ROWS, commit, openDatabase, putRows, readRows } from "./database.js";
 import { ServiceError } from "../error.js";
 import type { Store } from "../store.js";
 
-const LOOK_MS = 1_000;
-/** Number of looks at the holder of a lock before it is blamed. After a reload, the old page can have it for a moment. */
-const LOOKS = 3;
+const LOCK_POLL_MS = 1_000;
+/**
+ * How many polls must find the lock held before opening fails. After a reload, the old page can hold it for a moment.
+ */
+const LOCK_POLLS = 3;
 
 /**
  * Keeps the data of a node in the browser, under a name of its own: `` indexedDb(`list-${id}`) ``.
  *
- * Only one tab at a time can use a name. If you duplicate a tab, the second one gets an error, and the first one goes on.
+ * Only one tab at a time can use a name. If you duplicate a tab, the second tab gets an error, and the first tab keeps
+ * running.
  */
 export function indexedDb(name: string): Store {
   const fullName = `raftbare:${text(name, "name")}`;
@@ -39,20 +42,22 @@ export function indexedDb(name: string): Store {
   };
 }
 
-/** Resolves to the function that releases the lock. The browser does so when the tab is closed. */
+/**
+ * Takes the Web Lock, and resolves to a function that releases it. The browser also releases it when the tab is closed.
+ */
 function lock(fullName: string, name: string): Promise<() => void> {
   if (globalThis.navigator?.locks === undefined) {
     throw new Error("indexedDb() works only in pages from https:// or localhost: others have no Web Locks");
   }
   const request = new AbortController();
   return new Promise((resolve, reject) => {
-    let looks = 0;
+    let polls = 0;
     const timer = setInterval(async () => {
       // A slow browser shows no holder, or this request as the holder.
       const { held = [], pending = [] } = await navigator.locks.query();
-      looks = [held, pending].every((locks) => locks.some((it) => it.name === fullName)) ? looks + 1 : 0;
-      if (looks >= LOOKS) request.abort();
-    }, LOOK_MS);
+      polls = [held, pending].every((locks) => locks.some((it) => it.name === fullName)) ? polls + 1 : 0;
+      if (polls >= LOCK_POLLS) request.abort();
+    }, LOCK_POLL_MS);
     const hold = (): Promise<void> => {
       clearInterval(timer);
       return new Promise((release) => resolve(release));

@@ -1,10 +1,10 @@
 import type { Store } from "../store.js";
 
 /**
- * A store that forgets everything when the page or the program ends, for tests.
+ * A store for tests, which loses its data when the page or the process ends.
  *
- * A node with `id` that has lost its data must not come back with its number. So do not use this for such a cluster if its
- * nodes restart one by one.
+ * A node that has lost its data must not return with the same `id`. So do not use this store with `id` if the nodes
+ * restart one by one.
  */
 export function memory(): Store {
   const rows = new Map<number, Uint8Array>();

@@ -1,38 +1,44 @@
 import type { Frame, Request } from "./protocol.js";
 
-/** Raise this with each change of the messages. `format`, `version`, `from` and the type `hello` must stay as they are. */
+/**
+ * Increase this with each change to the messages. `format`, `version`, `from` and the type `hello` must never change.
+ */
 const FORMAT = 1;
 
-/** The addresses besides the ids of the guests. */
+/** The addresses other than guest IDs. */
 export const ALL = "all";
 export const HOST = "host";
 
 export type Message<Command> =
   | { readonly type: "hello" | "ping" | "bye" }
-  /** From a tab with the lock. The epoch is 0 while its node starts. */
+  /** Sent by the tab that holds the lock. The epoch is 0 while its node starts. */
   | { readonly type: "here"; readonly epoch: number }
   | { readonly type: "requests"; readonly epoch: number; readonly requests: readonly Request<Command>[] }
   | { readonly type: "frame"; readonly epoch: number; readonly frame: Frame<unknown, Command> };
 
-type Letter<Command> = Message<Command> & { readonly format: number; readonly version: number; readonly from: string };
+type Envelope<Command> = Message<Command> & {
+  readonly format: number;
+  readonly version: number;
+  readonly from: string;
+};
 
-export interface PostEvents<Command> {
+export interface TabChannelEvents<Command> {
   onMessage(from: string, message: Message<Command>): void;
-  /** Another tab runs a newer program. */
+  /** Another tab runs a newer version of the application. */
   onNewer(): void;
 }
 
 /**
- * Carries messages between the tabs that run the same version of a program.
+ * Carries messages between the tabs that run the same version of an application.
  *
  * Each address is a channel of its own, so a tab in the background is not woken by the messages of others.
  */
-export class Post<Command> {
+export class TabChannel<Command> {
   readonly #name: string;
   readonly #sender: { readonly format: number; readonly version: number; readonly from: string };
-  readonly #events: PostEvents<Command>;
+  readonly #events: TabChannelEvents<Command>;
 
-  constructor(name: string, version: number, from: string, events: PostEvents<Command>) {
+  constructor(name: string, version: number, from: string, events: TabChannelEvents<Command>) {
     this.#name = name;
     this.#sender = { format: FORMAT, version, from };
     this.#events = events;
@@ -47,13 +53,13 @@ export class Post<Command> {
     }
   }
 
-  /** Takes the messages for an address. Returns a function that ends this. */
+  /** Subscribes to the messages for an address. Returns a function that unsubscribes. */
   listen(address: string): () => void {
     const channel = this.#open(address);
-    channel.onmessage = ({ data }: MessageEvent<Letter<Command>>) => {
-      const lead = data.version - this.#sender.version || data.format - FORMAT;
-      if (lead > 0) this.#events.onNewer();
-      else if (lead < 0) this.send(data.from, { type: "hello" });
+    channel.onmessage = ({ data }: MessageEvent<Envelope<Command>>) => {
+      const versionDifference = data.version - this.#sender.version || data.format - FORMAT;
+      if (versionDifference > 0) this.#events.onNewer();
+      else if (versionDifference < 0) this.send(data.from, { type: "hello" });
       else if (data.from !== this.#sender.from) this.#events.onMessage(data.from, data);
     };
     return () => channel.close();

@@ -1,16 +1,16 @@
 import type { NamedOptions } from "../options.js";
 import { storageError } from "../storage-error.js";
 import type { Store } from "../store.js";
-import type { Guest, Link } from "./guest.js";
-import { STOP, runTenure } from "./host-session.js";
+import type { Guest, HostLink } from "./guest.js";
+import { STOP, runHostSession } from "./host-session.js";
 
-/** Runs a node for a single guest. The store itself keeps other programs out. */
+/** Runs a node for a single guest, without tabs. The store's own lock excludes other processes. */
 export function directLink<State, Command>(
   options: NamedOptions<State, Command> & { readonly store: Store },
   guest: Guest<State, Command>,
-): Link {
+): HostLink {
   const controller = new AbortController();
-  const ended = runTenure({
+  const ended = runHostSession({
     options,
     controller,
     send: (_, frame) => guest.receive(frame),

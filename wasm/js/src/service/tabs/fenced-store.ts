@@ -3,31 +3,31 @@ import type { Changes } from "../items.js";
 import { FIRST_KEY } from "../pending/split-store.js";
 import type { Store } from "../store.js";
 
-/** The table with the newest epoch under the key `NEWEST`, and with each epoch that has ended as a key. */
+/** The object store that holds the newest epoch under the key `NEWEST`, and each ended epoch as a key. */
 const FENCE = "fence";
 const NEWEST = "newest";
-/** No tab stays frozen for a year. */
-const KEEP_MS = 365 * 24 * 60 * 60 * 1_000;
-/** The key under which {@link FencedStore.hasRoom} tries a write. */
+/** How long ended epochs are remembered. No tab stays frozen for a year. */
+const RETENTION_MS = 365 * 24 * 60 * 60 * 1_000;
+/** The key under which {@link FencedStore.hasSpace} tries a write. */
 const PROBE = "probe";
 /** The most bytes that `getRandomValues` fills at once. */
-const MOST_RANDOM = 65_536;
+const MAX_RANDOM_BYTES = 65_536;
 
 /**
- * The store that the tabs of a browser share. Each tab that opens it begins a new epoch, and the tab before it can no longer
- * write, even if it was frozen and believes that it holds the lock.
+ * The store that the tabs of a browser share. Each tab that opens it starts a new epoch, which fences the previous tab:
+ * that tab can no longer write, even if it was frozen and believes that it holds the lock.
  *
- * An epoch is at least the time of its beginning. So epochs also rise when the data is cleared.
+ * An epoch is never below the time of its start, so epochs also increase after the site's data is cleared.
  */
 export class FencedStore implements Store {
   readonly #name: string;
   readonly #onLost: () => void;
   #database!: IDBDatabase;
-  /** Each ends the waiting for a transaction. */
-  readonly #waiting = new Set<(error: Error) => void>();
+  /** One function for each open transaction, which rejects its promise. */
+  readonly #rejecters = new Set<(error: Error) => void>();
   #epoch: number;
   readonly #isReadOnly: boolean;
-  /** The size of the node's rows in the write that has failed. The node needs this much room to go on. */
+  /** The size of the node's rows in the last failed write. The node needs this much space to continue. */
   failedBytes = 0;
 
   /**
@@ -52,7 +52,7 @@ export class FencedStore implements Store {
     database.onversionchange = this.#onLost;
     database.onclose = () => {
       this.#onLost();
-      this.#waiting.forEach((reject) => reject(new Error("the browser has closed the store")));
+      this.#rejecters.forEach((reject) => reject(new Error("the browser has closed the store")));
     };
     try {
       await this.#whileOpen(
@@ -68,8 +68,8 @@ export class FencedStore implements Store {
   /** Rejects when the data is cleared. Chromium never ends a transaction that has begun while it closes the database. */
   #whileOpen<T>(work: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      this.#waiting.add(reject);
-      void work.then(resolve, reject).then(() => this.#waiting.delete(reject));
+      this.#rejecters.add(reject);
+      void work.then(resolve, reject).then(() => this.#rejecters.delete(reject));
     });
   }
 
@@ -79,7 +79,7 @@ export class FencedStore implements Store {
       const last = request.result ?? 0;
       this.#epoch = Math.max(last + 1, this.#epoch + 1, Date.now());
       if (!this.#isReadOnly) {
-        fence.delete(IDBKeyRange.upperBound(last - KEEP_MS));
+        fence.delete(IDBKeyRange.upperBound(last - RETENTION_MS));
         fence.put(true, last);
         fence.put(this.#epoch, NEWEST);
       }
@@ -104,9 +104,10 @@ export class FencedStore implements Store {
   }
 
   /** Returns whether the browser would store this number of bytes. */
-  hasRoom(bytes: number): Promise<boolean> {
+  hasSpace(bytes: number): Promise<boolean> {
     const noise = new Uint8Array(bytes); // Browsers compress what they store.
-    for (let at = 0; at < bytes; at += MOST_RANDOM) crypto.getRandomValues(noise.subarray(at, at + MOST_RANDOM));
+    for (let at = 0; at < bytes; at += MAX_RANDOM_BYTES)
+      crypto.getRandomValues(noise.subarray(at, at + MAX_RANDOM_BYTES));
     return commit(this.#database, [FENCE], (transaction) => {
       transaction.objectStore(FENCE).put(noise, PROBE);
       transaction.objectStore(FENCE).delete(PROBE);

@@ -6,11 +6,13 @@ import type { Store } from "../store.js";
 export async function findFormerStores(name: string): Promise<Store[]> {
   const prefix = `raftbare:${name}`;
   const names = ((await indexedDB.databases?.()) ?? []).map((database) => database.name ?? "");
-  const endings = names.filter((it) => it.startsWith(prefix)).map((it) => it.slice(prefix.length));
-  return endings.filter((ending) => /^(-\d+)?$/.test(ending)).map((ending) => explained(indexedDb(name + ending)));
+  const suffixes = names.filter((it) => it.startsWith(prefix)).map((it) => it.slice(prefix.length));
+  return suffixes
+    .filter((suffix) => /^(-\d+)?$/.test(suffix))
+    .map((suffix) => withInUseAdvice(indexedDb(name + suffix)));
 }
 
-function explained(store: Store): Store {
+function withInUseAdvice(store: Store): Store {
   const open = (): ReturnType<Store["open"]> =>
     store.open().catch((error: unknown) => {
       if (!(error instanceof ServiceError && error.detail === "in-use")) throw error;

@@ -1,44 +1,47 @@
-import type { Act, Backend } from "../backend.js";
+import type { ClusterOperation, Backend } from "../backend.js";
 import type { ClientWrite } from "../engine.js";
 import { ServiceError } from "../error.js";
-import { callError, unsendable } from "../failures.js";
-import { plain } from "../json.js";
+import { callError, invalidCommand } from "../failures.js";
+import { freezeJson } from "../json.js";
 import type { Machine } from "../machine.js";
 import type { MemberStatus } from "../members/status.js";
 import type { WriteOptions } from "../options.js";
-import { briefly } from "../grace-period.js";
+import { withGracePeriod } from "../grace-period.js";
 import { type Pending, withAge } from "../pending/pending.js";
 import { Calls } from "./calls.js";
 import type { Frame, Request } from "./protocol.js";
 
 const ADVICE = "use plain objects, arrays, strings, numbers and booleans";
-const MOST_BYTES = 1 << 20;
+const MAX_BYTES = 1 << 20;
 
-/** The way from a guest to its hosts. */
-export interface Link {
-  /** Ends the link, and the node if it runs here. */
+/** The connection from a guest to whichever host runs the node. */
+export interface HostLink {
+  /** Closes the link, and stops the node if it runs in this tab. */
   end(): Promise<void>;
 }
 
-/** A service with a name. It shows what its host sends, and outlives any number of hosts. */
+/**
+ * The backend of a service with a `name`. It mirrors the view that its host sends, and outlives any number of hosts.
+ */
 export class Guest<State, Command> implements Backend<State, Command> {
   readonly #machine: Machine<State, Command>;
   readonly #publish: () => void;
   readonly #calls = new Calls<State, Command>();
-  readonly #link: Link;
+  readonly #link: HostLink;
   #state!: State;
   #applied = 0;
-  #stateOfHost!: State;
+  /** The last state that a host has sent. It can be older than `#state`, which never goes back. */
+  #hostState!: State;
   #status: MemberStatus | undefined;
   #pending: readonly Pending<Command>[] = [];
   #stopped: Promise<void> | undefined;
   #start!: { resolve(): void; reject(error: unknown): void };
-  /** Resolves with the first frame. Only then there is a state and a status. */
+  /** Resolves at the first frame. The state and the status are undefined until then. */
   readonly started = new Promise<void>((resolve, reject) => {
     this.#start = { resolve, reject };
   });
 
-  constructor(machine: Machine<State, Command>, link: (guest: Guest<State, Command>) => Link, publish: () => void) {
+  constructor(machine: Machine<State, Command>, link: (guest: Guest<State, Command>) => HostLink, publish: () => void) {
     this.#machine = machine;
     this.#publish = publish;
     this.#link = link(this);
@@ -60,26 +63,26 @@ export class Guest<State, Command> implements Backend<State, Command> {
     return this.#pending;
   }
 
-  /** Whether somebody waits for the host. */
+  /** Whether the start or a call is waiting for the host. */
   get isWaiting(): boolean {
     return this.#status === undefined || !this.#calls.isEmpty;
   }
 
-  /** Turns to a new host, which runs in the tab of the guest `tab`. */
+  /** Switches to a new host, which runs in the tab of the guest `tab`. */
   connect(tab: string, send: (requests: readonly Request<Command>[]) => void): void {
     this.#calls.connect(tab, send);
   }
 
-  receive({ state = this.#stateOfHost, status = this.status, pending, applied, answers }: Frame<State, Command>): void {
+  receive({ state = this.#hostState, status = this.status, pending, applied, answers }: Frame<State, Command>): void {
     if (this.#status?.role === "stopped") return;
-    // A new host begins with what its store knows to be committed, which can be less than the last one has shown.
+    // A new host starts from its stored commit index, which can be behind what the previous host has shown.
     if (applied >= this.#applied || status.id !== this.#status?.id || status.cluster !== this.#status.cluster) {
       this.#applied = applied;
       this.#state = state;
     }
-    this.#stateOfHost = state;
+    this.#hostState = state;
     this.#status = status;
-    if (pending !== undefined) this.#calls.noteStored(pending);
+    if (pending !== undefined) this.#calls.markStored(pending);
     const acknowledged = this.#calls.settle(answers);
     if (pending !== undefined) {
       const shown = pending.filter((it) => it.status !== "refused" || !acknowledged.includes(it.id));
@@ -92,10 +95,10 @@ export class Guest<State, Command> implements Backend<State, Command> {
 
   async write(command: Command, { signal }: WriteOptions): Promise<State> {
     this.#checkRunning();
-    const written = { command: copyOf(command), writtenAt: Date.now(), version: this.#machine.version ?? 1 };
+    const written = { command: jsonCopy(command), writtenAt: Date.now(), version: this.#machine.version ?? 1 };
     if (signal?.aborted)
       throw new ServiceError("busy", "the change was not sent: its signal is aborted", undefined, "discarded");
-    const { id, answer } = this.#calls.begin({ type: "write", ...written, wasStored: false });
+    const { id, result } = this.#calls.begin({ type: "write", ...written, wasStored: false });
     const abort = (): void => {
       this.discard(id).then(
         (isDiscarded) => this.#calls.reject(id, abortError(isDiscarded)),
@@ -104,7 +107,7 @@ export class Guest<State, Command> implements Backend<State, Command> {
     };
     signal?.addEventListener("abort", abort);
     try {
-      return (await answer).state!;
+      return (await result).state!;
     } finally {
       signal?.removeEventListener("abort", abort);
     }
@@ -112,22 +115,22 @@ export class Guest<State, Command> implements Backend<State, Command> {
 
   async writeForClient(command: Command, client: ClientWrite): Promise<State> {
     this.#checkRunning();
-    return (await this.#calls.begin({ type: "writeForClient", command: copyOf(command), client }).answer).state!;
+    return (await this.#calls.begin({ type: "writeForClient", command: jsonCopy(command), client }).result).state!;
   }
 
   async read(): Promise<State> {
     this.#checkRunning();
-    return (await this.#calls.begin({ type: "read" }).answer).state!;
+    return (await this.#calls.begin({ type: "read" }).result).state!;
   }
 
   async discard(target: string): Promise<boolean> {
     this.#checkRunning();
-    return (await this.#calls.begin({ type: "discard", target }).answer).isDiscarded!;
+    return (await this.#calls.begin({ type: "discard", target }).result).isDiscarded!;
   }
 
-  async act(type: Act): Promise<void> {
+  async administer(type: ClusterOperation): Promise<void> {
     this.#checkRunning();
-    await this.#calls.begin({ type }).answer;
+    await this.#calls.begin({ type }).result;
   }
 
   #checkRunning(): void {
@@ -136,7 +139,7 @@ export class Guest<State, Command> implements Backend<State, Command> {
   }
 
   stop(): Promise<void> {
-    this.#stopped ??= briefly(this.#calls.answered()).then(() => this.#close());
+    this.#stopped ??= withGracePeriod(this.#calls.allSettled()).then(() => this.#close());
     return this.#stopped;
   }
 
@@ -185,14 +188,14 @@ export class Guest<State, Command> implements Backend<State, Command> {
 }
 
 /** Returns a command as all nodes will read it. */
-function copyOf<Command>(command: Command): Command {
+function jsonCopy<Command>(command: Command): Command {
   let text: string;
   try {
-    text = JSON.stringify(plain(command, "the command", ADVICE));
+    text = JSON.stringify(freezeJson(command, "the command", ADVICE));
   } catch (error) {
-    throw unsendable(error);
+    throw invalidCommand(error);
   }
-  if (new TextEncoder().encode(text).length > MOST_BYTES) throw callError("too-long");
+  if (new TextEncoder().encode(text).length > MAX_BYTES) throw callError("too-long");
   return JSON.parse(text) as Command;
 }
 

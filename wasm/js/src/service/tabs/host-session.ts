@@ -1,39 +1,40 @@
 import { ServiceError, reason } from "../error.js";
 import { Member } from "../member.js";
 import type { NamedOptions } from "../options.js";
-import { briefly } from "../grace-period.js";
+import { withGracePeriod } from "../grace-period.js";
 import { Journal } from "../pending/journal.js";
 import { openSplit } from "../pending/split-store.js";
 import type { Store } from "../store.js";
 import { Host, type HostEvents } from "./host.js";
 
-/** The reason with which to abort a tenure, so that the node hands over to the others first. */
+/** The abort reason for a graceful stop of a session, in which the node first transfers its leadership. */
 export const STOP = "stop";
 
-/** A host, as its tab uses it. */
-export type Reception<State, Command> = Pick<Host<State, Command>, "receive" | "dismiss">;
+/** The part of a host that its tab uses. */
+export type HostHandle<State, Command> = Pick<Host<State, Command>, "receive" | "removeGuest">;
 
-export interface Tenure<State, Command> extends Pick<HostEvents<State, Command>, "send"> {
+/** One run of a node and its host, from opening the store to closing it. */
+export interface HostSession<State, Command> extends Pick<HostEvents<State, Command>, "send"> {
   readonly options: NamedOptions<State, Command> & { readonly store: Store };
-  /** Ends the tenure. */
+  /** Aborting this controller ends the session. */
   readonly controller: AbortController;
   /** Rejects if another tab has taken the store. */
   readonly fence?: () => Promise<void>;
-  onReady(host: Reception<State, Command>): void;
+  onReady(host: HostHandle<State, Command>): void;
 }
 
 /** Runs a node with its host until the controller is aborted, and closes the store. Rejects if the node fails before that. */
-export async function runTenure<State, Command>(tenure: Tenure<State, Command>): Promise<void> {
-  const { signal } = tenure.controller;
+export async function runHostSession<State, Command>(session: HostSession<State, Command>): Promise<void> {
+  const { signal } = session.controller;
   try {
-    await run(tenure);
+    await run(session);
   } catch (error) {
-    fail(tenure.controller, error);
+    fail(session.controller, error);
   }
   if (signal.reason instanceof ServiceError) throw signal.reason;
 }
 
-/** Only the first reason counts: so a node that has lost its store to another tab has not failed. */
+/** Only the first abort reason counts, so a node whose store was taken over by another tab has not failed. */
 function fail(controller: AbortController, error: unknown): void {
   controller.abort(error instanceof ServiceError ? error : new ServiceError("stopped", reason(error), error));
 }
@@ -44,7 +45,7 @@ async function run<State, Command>({
   fence,
   send,
   onReady,
-}: Tenure<State, Command>): Promise<void> {
+}: HostSession<State, Command>): Promise<void> {
   const { signal } = controller;
   let member: Member<State, Command> | undefined;
   let host: Host<State, Command> | undefined;
@@ -71,7 +72,7 @@ async function run<State, Command>({
     host = new Host(member, journal, { send, onFailure });
     onReady(host);
     await ended;
-    if (signal.reason === STOP) await Promise.all([journal.save(), briefly(member.stop())]);
+    if (signal.reason === STOP) await Promise.all([journal.save(), withGracePeriod(member.stop())]);
   } finally {
     abort();
     await store.close();

@@ -1,17 +1,19 @@
 import { failureOf } from "../error.js";
 import type { Member } from "../member.js";
-import { Desk } from "../pending/command-queue.js";
+import { CommandQueue } from "../pending/command-queue.js";
 import type { Journal } from "../pending/journal.js";
-import { type Answer, type Call, type Frame, type Request, type View, guestOf } from "./protocol.js";
+import { type CallResult, type Call, type Frame, type Request, type ServiceView, guestOf } from "./protocol.js";
 
 const PARTS = ["state", "status", "pending"] as const;
 
-/** A guest, as the host knows it. The seat of a closed tab stays, so it must not keep an old state. */
-interface Seat<State> {
+/**
+ * What the host knows about a guest. The entry of a closed tab is never removed, so it must not retain an old state.
+ */
+interface GuestState<State> {
   isPolling: boolean;
-  /** The revision of its last frame. */
+  /** The revision of the last frame that the guest was sent. */
   revision: number;
-  answers: Answer<State>[];
+  answers: CallResult<State>[];
 }
 
 export interface HostEvents<State, Command> {
@@ -23,21 +25,21 @@ export interface HostEvents<State, Command> {
 /** Serves the guests of a node: executes their calls, and sends them the changes. */
 export class Host<State, Command> {
   readonly #member: Member<State, Command>;
-  readonly #desk: Desk<State, Command>;
+  readonly #queue: CommandQueue<State, Command>;
   readonly #events: HostEvents<State, Command>;
-  readonly #seats = new Map<string, Seat<State>>();
-  #view: View<State, Command> | undefined;
+  readonly #guests = new Map<string, GuestState<State>>();
+  #view: ServiceView<State, Command> | undefined;
   #revision = 0;
   /** The revision in which each part of the view has last changed. */
   readonly #changed = { state: 0, status: 0, pending: 0 };
-  #isAwake = false;
+  #isFlushQueued = false;
   #isEnded = false;
 
   constructor(member: Member<State, Command>, journal: Journal<Command>, events: HostEvents<State, Command>) {
     this.#member = member;
     this.#events = events;
-    this.#desk = new Desk(journal, member, {
-      onOutcome: (id, outcome) => this.#answer({ id, ...outcome }),
+    this.#queue = new CommandQueue(journal, member, {
+      onOutcome: (id, outcome) => this.#respond({ id, ...outcome }),
       onChange: () => this.wake(),
       onFailure: events.onFailure,
     });
@@ -45,74 +47,76 @@ export class Host<State, Command> {
 
   receive(guest: string, requests: readonly Request<Command>[]): void {
     if (this.#isEnded) return;
-    const seat = this.#seats.get(guest) ?? { isPolling: false, revision: 0, answers: [] };
-    this.#seats.set(guest, seat);
+    const guestState = this.#guests.get(guest) ?? { isPolling: false, revision: 0, answers: [] };
+    this.#guests.set(guest, guestState);
     for (const request of requests) {
       if (request.type === "poll") {
-        request.acknowledged.forEach((id) => this.#desk.acknowledge(id));
-        seat.isPolling = true;
+        request.acknowledged.forEach((id) => this.#queue.acknowledge(id));
+        guestState.isPolling = true;
         this.wake();
       } else if (request.type === "write") {
         const { type: _, ...submission } = request;
-        this.#desk.submit(submission);
+        this.#queue.submit(submission);
       } else {
         const { id } = request;
         this.#execute(request).then(
-          (answer) => this.#answer(answer),
-          (error) => this.#answer({ id, failure: failureOf(error) }),
+          (result) => this.#respond(result),
+          (error) => this.#respond({ id, failure: failureOf(error) }),
         );
       }
     }
   }
 
-  async #execute(call: Exclude<Call<Command>, { type: "write" }>): Promise<Answer<State>> {
+  async #execute(call: Exclude<Call<Command>, { type: "write" }>): Promise<CallResult<State>> {
     const { id } = call;
     if (call.type === "read") return { id, state: await this.#member.read() };
     if (call.type === "writeForClient")
       return { id, state: await this.#member.writeForClient(call.command, call.client) };
-    if (call.type === "discard") return { id, isDiscarded: await this.#desk.discard(call.target) };
+    if (call.type === "discard") return { id, isDiscarded: await this.#queue.discard(call.target) };
     await this.#member[call.type]();
     return { id };
   }
 
-  #answer(answer: Answer<State>): void {
-    this.#seats.get(guestOf(answer.id))?.answers.push(answer);
+  #respond(result: CallResult<State>): void {
+    this.#guests.get(guestOf(result.id))?.answers.push(result);
     this.wake();
   }
 
-  /** Sends what has changed, after the outcomes that the node has just decided. */
+  /**
+   * Schedules frames with what has changed. The delay lets them include the outcomes that the node has just decided.
+   */
   wake(): void {
-    if (this.#isAwake) return;
-    this.#isAwake = true;
+    if (this.#isFlushQueued) return;
+    this.#isFlushQueued = true;
     Promise.resolve()
       .then(() => this.#flush())
       .catch(this.#events.onFailure);
   }
 
   #flush(): void {
-    this.#isAwake = false;
+    this.#isFlushQueued = false;
     const { state, status, applied } = this.#member;
-    const view = { state, status, pending: this.#desk.pending };
+    const view = { state, status, pending: this.#queue.pending };
     this.#revision += 1;
     for (const part of PARTS) {
       if (view[part] !== this.#view?.[part]) this.#changed[part] = this.#revision;
     }
     this.#view = view;
-    for (const [guest, { isPolling, revision, answers }] of this.#seats) {
+    for (const [guest, { isPolling, revision, answers }] of this.#guests) {
       if (this.#isEnded || !isPolling) continue;
       const changes = PARTS.filter((part) => this.#changed[part] > revision).map((part) => [part, view[part]]);
       if (changes.length === 0 && answers.length === 0) continue;
-      this.#seats.set(guest, { isPolling: false, revision: this.#revision, answers: [] });
+      this.#guests.set(guest, { isPolling: false, revision: this.#revision, answers: [] });
       this.#events.send(guest, { ...Object.fromEntries(changes), applied, answers });
     }
   }
 
   /** Forgets a guest that has stopped. */
-  dismiss(guest: string): void {
-    this.#seats.delete(guest);
+  removeGuest(guest: string): void {
+    this.#guests.delete(guest);
   }
 
-  /** From now on, the guests hear nothing. They repeat their calls to the next host. */
+  /** Stops sending frames. The guests resend their calls to the next host. */
   end(): void {
     this.#isEnded = true;
   }

@@ -12,7 +12,7 @@ export class TabLock {
   /** Resolves when the lock is released after {@link end}. Rejects if the browser refuses locks, or `hold` fails. */
   readonly released: Promise<void>;
 
-  constructor(name: string, hold: (tenure: AbortController) => Promise<void>) {
+  constructor(name: string, hold: (session: AbortController) => Promise<void>) {
     this.#name = name;
     this.released = this.#run(hold);
   }
@@ -21,7 +21,7 @@ export class TabLock {
     return this.#isHeld;
   }
 
-  async #run(hold: (tenure: AbortController) => Promise<void>): Promise<void> {
+  async #run(hold: (session: AbortController) => Promise<void>): Promise<void> {
     while (!this.#isEnded) {
       const attempt = new AbortController();
       const options = this.#mustSteal ? { steal: true } : { signal: attempt.signal };

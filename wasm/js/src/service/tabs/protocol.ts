@@ -1,22 +1,23 @@
-// The messages between the host, which runs the node, and its guests. Each service is a guest, also that in the host's tab.
-import type { Act } from "../backend.js";
+// The protocol between tabs. The tab that holds the lock is the host, and runs the node. Every service is a guest of
+// that host, including the service in the host's own tab. The field names are sent between tabs.
+import type { ClusterOperation } from "../backend.js";
 import type { ClientWrite } from "../engine.js";
 import type { Failure } from "../error.js";
 import type { MemberStatus } from "../members/status.js";
 import type { Submission } from "../pending/command-queue.js";
 import type { PendingData } from "../pending/pending.js";
 
-/** A request that gets an {@link Answer}. Its id begins with that of its guest, and a colon. */
+/** A request that gets a {@link CallResult}. Its ID starts with the guest's ID and a colon. */
 export type Call<Command> =
   | ({ readonly type: "write" } & Submission<Command>)
   | { readonly type: "writeForClient"; readonly id: string; readonly command: Command; readonly client: ClientWrite }
   | { readonly type: "discard"; readonly id: string; readonly target: string }
-  | { readonly type: "read" | Act; readonly id: string };
+  | { readonly type: "read" | ClusterOperation; readonly id: string };
 
-/** A guest polls again after each frame. So frames do not pile up for a tab that is frozen or closed. */
+/** A guest polls again after each frame. This backpressure keeps frames from piling up for a frozen or closed tab. */
 export type Request<Command> = Call<Command> | { readonly type: "poll"; readonly acknowledged: readonly string[] };
 
-export interface Answer<State> {
+export interface CallResult<State> {
   readonly id: string;
   readonly state?: State;
   readonly isDiscarded?: boolean;
@@ -24,17 +25,17 @@ export interface Answer<State> {
 }
 
 /** Everything that a service shows. */
-export interface View<State, Command> {
+export interface ServiceView<State, Command> {
   readonly state: State;
   readonly status: MemberStatus;
   readonly pending: readonly PendingData<Command>[];
 }
 
-/** The parts of the view that have changed since the last frame for this guest, and answers. */
-export interface Frame<State, Command> extends Partial<View<State, Command>> {
-  /** The log index that the host's state has reached. */
+/** The parts of the view that have changed since the guest's last frame, and the results of its calls. */
+export interface Frame<State, Command> extends Partial<ServiceView<State, Command>> {
+  /** The host's applied index. */
   readonly applied: number;
-  readonly answers: readonly Answer<State>[];
+  readonly answers: readonly CallResult<State>[];
 }
 
 export function guestOf(id: string): string {

@@ -2,7 +2,7 @@ import { ServiceError } from "../error.js";
 import { MachineState } from "../machine.js";
 import type { NamedOptions } from "../options.js";
 import { directLink } from "./direct.js";
-import { Guest, type Link } from "./guest.js";
+import { Guest, type HostLink } from "./guest.js";
 import { Tab } from "./tab.js";
 
 /** Starts a service with a name: among the tabs of a browser, or on its own if it has a store. */
@@ -13,7 +13,7 @@ export async function startGuest<State, Command>(
   const { machine, store } = options;
   new MachineState(machine); // Checks `initial`, also in a tab that never runs the node.
   if (store === undefined) checkTabs();
-  const link = (guest: Guest<State, Command>): Link =>
+  const link = (guest: Guest<State, Command>): HostLink =>
     store ? directLink({ ...options, store }, guest) : new Tab(options, guest);
   const guest = new Guest(machine, link, publish);
   await guest.started;

@@ -1,46 +1,47 @@
 import { ServiceError, reason } from "../error.js";
-import { plain } from "../json.js";
+import { freezeJson } from "../json.js";
 import type { NamedOptions } from "../options.js";
 import { storageError } from "../storage-error.js";
 import type { FencedStore } from "./fenced-store.js";
 import { findFormerStores } from "./former-stores.js";
-import type { Guest, Link } from "./guest.js";
+import type { Guest, HostLink } from "./guest.js";
 import { TabLock } from "./lock.js";
-import { ALL, HOST, type Message, Post } from "./channel.js";
+import { ALL, HOST, type Message, TabChannel } from "./channel.js";
 import { type Frame, mapStates } from "./protocol.js";
-import { runShifts } from "./restart-loop.js";
-import { type Reception, STOP, type Tenure } from "./host-session.js";
+import { runRestartLoop } from "./restart-loop.js";
+import { type HostHandle, STOP, type HostSession } from "./host-session.js";
 import { Watchdog, whenAwake } from "./watchdog.js";
 
 const OUTDATED = "Another tab runs a newer version of this page. Reload this one.";
 
 /** Links a guest to the tab that holds the lock of its name, and runs the node while this tab holds it. */
-export class Tab<State, Command> implements Link {
+export class Tab<State, Command> implements HostLink {
   readonly #options: NamedOptions<State, Command>;
   /** The name of the lock, the database and the channels. */
   readonly #name: string;
   readonly #guest: Guest<State, Command>;
-  readonly #post: Post<Command>;
-  readonly #endListening: readonly (() => void)[];
+  readonly #channel: TabChannel<Command>;
+  readonly #unlisten: readonly (() => void)[];
   readonly #lock: TabLock;
   readonly #watchdog: Watchdog;
   /** The epoch of the newest host. Earlier hosts are ignored. */
   #epoch = 0;
-  /** Gives the lock up. */
+  /** Defined while this tab holds the lock. Aborting the controller releases the lock. */
   #holding: AbortController | undefined;
-  #hosted: { readonly host: Reception<State, Command>; readonly epoch: number } | undefined;
+  /** The host in this tab, while it runs. */
+  #hosted: { readonly host: HostHandle<State, Command>; readonly epoch: number } | undefined;
   #isEnded = false;
 
   constructor(options: NamedOptions<State, Command>, guest: Guest<State, Command>) {
     this.#options = options;
     this.#name = `raftbare-tabs:${options.name}`;
     this.#guest = guest;
-    this.#post = new Post(this.#name, options.machine.version ?? 1, guest.id, {
+    this.#channel = new TabChannel(this.#name, options.machine.version ?? 1, guest.id, {
       onMessage: (from, message) => this.#receive(from, message),
       onNewer: () => guest.fail(new ServiceError("stopped", OUTDATED, undefined, "outdated")),
     });
-    this.#endListening = [ALL, guest.id].map((address) => this.#post.listen(address));
-    this.#post.send(ALL, { type: "hello" });
+    this.#unlisten = [ALL, guest.id].map((address) => this.#channel.listen(address));
+    this.#channel.send(ALL, { type: "hello" });
     this.#lock = new TabLock(this.#name, (holding) => this.#hold(holding));
     this.#lock.released.catch((error: unknown) => this.#fail(error));
     this.#watchdog = new Watchdog(
@@ -49,11 +50,11 @@ export class Tab<State, Command> implements Link {
     );
   }
 
-  /** Asks for a sign of life if a person looks at this tab or a call waits. */
+  /** Pings the host if this tab is visible or a call is waiting. Returns whether it did. */
   #ping(): boolean {
-    const mustWork = globalThis.document?.hidden !== true || this.#guest.isWaiting;
-    if (this.#lock.isHeld || !mustWork) return false;
-    this.#post.send(HOST, { type: "ping" });
+    const needsHost = globalThis.document?.hidden !== true || this.#guest.isWaiting;
+    if (this.#lock.isHeld || !needsHost) return false;
+    this.#channel.send(HOST, { type: "ping" });
     return true;
   }
 
@@ -63,34 +64,34 @@ export class Tab<State, Command> implements Link {
       case "hello":
       case "ping":
         return whenAwake(() => {
-          if (this.#lock.isHeld) this.#post.send(from, { type: "here", epoch: this.#hosted?.epoch ?? 0 });
+          if (this.#lock.isHeld) this.#channel.send(from, { type: "here", epoch: this.#hosted?.epoch ?? 0 });
         });
       case "bye":
-        return hosted?.host.dismiss(from);
+        return hosted?.host.removeGuest(from);
       case "requests":
         if (message.epoch === hosted?.epoch) hosted.host.receive(from, message.requests);
         return;
       case "here":
-        return this.#hear(from, message.epoch);
+        return this.#onHostAlive(from, message.epoch);
       case "frame":
         if (message.epoch === this.#epoch) this.#show(message.frame);
     }
   }
 
-  #hear(from: string, epoch: number): void {
-    if (epoch === 0 || epoch >= this.#epoch) this.#watchdog.hear();
+  #onHostAlive(from: string, epoch: number): void {
+    if (epoch === 0 || epoch >= this.#epoch) this.#watchdog.onAlive();
     if (epoch <= this.#epoch) return;
     this.#epoch = epoch;
-    this.#guest.connect(from, (requests) => this.#post.send(HOST, { type: "requests", epoch, requests }));
+    this.#guest.connect(from, (requests) => this.#channel.send(HOST, { type: "requests", epoch, requests }));
   }
 
   #show(frame: Frame<unknown, Command>): void {
     const { load, version = 1 } = this.#options.machine;
     this.#watchdog.reset();
     try {
-      // `plain` freezes the state, as it is in the tab of the node.
+      // `freezeJson` freezes the state, as it is in the tab of the node.
       this.#guest.receive(
-        mapStates(frame, (saved) => (load ? load(saved, version) : plain(saved as State, "the state", ""))),
+        mapStates(frame, (saved) => (load ? load(saved, version) : freezeJson(saved as State, "the state", ""))),
       );
     } catch (error) {
       this.#guest.fail(new ServiceError("stopped", `the saved state cannot be loaded: ${reason(error)}`, error));
@@ -98,26 +99,26 @@ export class Tab<State, Command> implements Link {
   }
 
   async #hold(holding: AbortController): Promise<void> {
-    const endListening = this.#post.listen(HOST);
+    const unlisten = this.#channel.listen(HOST);
     this.#holding = holding;
     try {
-      await runShifts(
+      await runRestartLoop(
         this.#name,
         holding,
         () => this.#epoch,
-        (store, controller) => this.#tenure(store, controller, holding),
+        (store, controller) => this.#prepareSession(store, controller, holding),
       );
     } finally {
       this.#holding = undefined;
-      endListening();
+      unlisten();
     }
   }
 
-  async #tenure(
+  async #prepareSession(
     store: FencedStore,
     controller: AbortController,
     holding: AbortController,
-  ): Promise<Tenure<State, Command>> {
+  ): Promise<HostSession<State, Command>> {
     const { name, machine } = this.#options;
     const guest = this.#guest;
     controller.signal.addEventListener("abort", () => {
@@ -130,13 +131,13 @@ export class Tab<State, Command> implements Link {
       send: (to, frame) => {
         const { epoch } = store;
         if (to !== guest.id)
-          this.#post.send(to, { type: "frame", epoch, frame: mapStates(frame, machine.save ?? ((it) => it)) });
+          this.#channel.send(to, { type: "frame", epoch, frame: mapStates(frame, machine.save ?? ((it) => it)) });
         else if (epoch === this.#epoch) guest.receive(frame);
       },
       onReady: (host) => {
         this.#hosted = { host, epoch: store.epoch };
         this.#watchdog.reset();
-        this.#post.send(ALL, { type: "here", epoch: store.epoch });
+        this.#channel.send(ALL, { type: "here", epoch: store.epoch });
         if (store.epoch < this.#epoch) return holding.abort();
         this.#epoch = store.epoch;
         return guest.connect(guest.id, (requests) => host.receive(guest.id, requests));
@@ -152,8 +153,8 @@ export class Tab<State, Command> implements Link {
     if (!this.#isEnded) {
       this.#isEnded = true;
       this.#watchdog.end();
-      this.#endListening.forEach((end) => end());
-      this.#post.send(HOST, { type: "bye" });
+      this.#unlisten.forEach((end) => end());
+      this.#channel.send(HOST, { type: "bye" });
       this.#lock.end();
       this.#holding?.abort(STOP);
     }

@@ -1,23 +1,23 @@
 const PING_MS = 250;
-const FIRST_PATIENCE = 4;
-const MOST_PATIENCE = 64;
+const INITIAL_MISSED_PINGS = 4;
+const MAX_MISSED_PINGS = 64;
 
 /**
- * Notices that the tab with the node does not answer.
+ * Detects that the host's tab is unresponsive.
  *
- * It counts pings, not time: so a pause of this tab is not blamed on the other one.
+ * The watchdog counts pings instead of time, so a pause of this tab is not blamed on the host.
  */
 export class Watchdog {
   readonly #timer: ReturnType<typeof setInterval>;
   #unanswered = 0;
-  #patience = FIRST_PATIENCE;
+  #allowedMisses = INITIAL_MISSED_PINGS;
 
   /** `ping` returns whether it has sent a ping. */
   constructor(ping: () => boolean, onSilence: () => void) {
     this.#timer = setInterval(() => {
-      if (this.#unanswered >= this.#patience) {
-        // Two slow tabs must not take the lock from each other forever, before either has started its node.
-        this.#patience = Math.min(2 * this.#patience, MOST_PATIENCE);
+      if (this.#unanswered >= this.#allowedMisses) {
+        // Back off, or two slow tabs could steal the lock from each other forever, before either has started its node.
+        this.#allowedMisses = Math.min(2 * this.#allowedMisses, MAX_MISSED_PINGS);
         this.#unanswered = 0;
         onSilence();
       }
@@ -25,15 +25,15 @@ export class Watchdog {
     }, PING_MS);
   }
 
-  /** Takes note of a sign of life. */
-  hear(): void {
+  /** Records a sign of life. */
+  onAlive(): void {
     this.#unanswered = 0;
   }
 
-  /** Takes note that a node has started. */
+  /** Records that a node has started, which also resets the backoff. */
   reset(): void {
     this.#unanswered = 0;
-    this.#patience = FIRST_PATIENCE;
+    this.#allowedMisses = INITIAL_MISSED_PINGS;
   }
 
   end(): void {
@@ -42,15 +42,15 @@ export class Watchdog {
 }
 
 /**
- * Calls `act` in a task that does not run while this tab is frozen, and is not delayed while it is hidden.
+ * Calls `action` in a task that does not run while this tab is frozen, and is not delayed while it is hidden.
  *
  * Chromium lets a frozen tab take messages from a `BroadcastChannel`, although its store and its timers stand still.
  */
-export function whenAwake(act: () => void): void {
+export function whenAwake(action: () => void): void {
   const { port1, port2 } = new MessageChannel();
   port1.onmessage = () => {
     port1.close();
-    act();
+    action();
   };
   port2.postMessage(null);
 }

@@ -26,7 +26,10 @@ export function noNetwork(): Offline | undefined {
   return { code: "no-network", message: "this device is offline: connect it to a network" };
 }
 
-/** Says why none of these servers is connected. It names only their hosts, because the rest can contain a secret. */
+/**
+ * Explains why none of these servers is connected. Names only the hosts, because the rest of a URL can contain a
+ * secret.
+ */
 export function offlineFrom(urls: readonly string[], wasConnected: boolean): Offline {
   const hosts = urls.map((url) => new URL(url).host).join(", ");
   return (

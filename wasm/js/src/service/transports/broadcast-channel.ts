@@ -2,8 +2,8 @@ import { text } from "../../check.js";
 import type { Transport } from "../transport.js";
 
 /**
- * Connects the tabs, frames and workers of one origin in one browser. All nodes of a cluster use the same name, and other
- * clusters another one.
+ * Connects the tabs, frames and workers of one origin in one browser. All nodes of a cluster use the same name, which
+ * no other cluster may use.
  */
 export function broadcastChannel(name: string): Transport {
   const fullName = `raftbare:${text(name, "name")}`;

@@ -3,12 +3,12 @@ import { type Socket, SocketLink } from "./socket.js";
 
 export type SocketClass = new (url: string) => Socket;
 
-/** The first and the longest pause before the next attempt. */
-const PAUSE_MS = { first: 250, most: 4_000 };
-/** The number of beats that a relay can be silent: at first, and at most on a slow link. */
-const PATIENCE = { first: 4, most: 64 };
+/** The delay before reconnecting. */
+const BACKOFF_MS = { initial: 250, max: 4_000 };
+/** For how many keepalive ticks a relay may be silent. The limit grows on a slow link. */
+const MAX_SILENT_TICKS = { initial: 4, max: 64 };
 
-/** Returns the class for connections: that of the options, or the global one. */
+/** Returns the `WebSocket` class from the options, or else the global class. */
 export function socketClass(options: Record<string, unknown>, example: string): SocketClass {
   const Class = options.WebSocket ?? globalThis.WebSocket;
   if (typeof Class !== "function")
@@ -16,7 +16,7 @@ export function socketClass(options: Record<string, unknown>, example: string): 
   return Class as SocketClass;
 }
 
-/** Keeps a connection to a relay: if it ends, a new one begins. */
+/** Maintains a connection to a relay, and reconnects with exponential backoff. */
 export class Dialer implements Link {
   state: "new" | "open" | "failed" = "new";
   readonly #open: () => Socket;
@@ -24,8 +24,8 @@ export class Dialer implements Link {
   readonly #onChange: () => void;
   #link: SocketLink | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
-  #pauseMs = PAUSE_MS.first;
-  #patience = PATIENCE.first;
+  #backoffMs = BACKOFF_MS.initial;
+  #maxSilentTicks = MAX_SILENT_TICKS.initial;
 
   /** Calls `onChange` after each connection that opens or ends. */
   constructor(open: () => Socket, receive: (packet: Uint8Array) => void, onChange: () => void) {
@@ -35,19 +35,19 @@ export class Dialer implements Link {
   }
 
   connect(): void {
-    const link: SocketLink = new SocketLink(this.#open(), this.#patience, {
+    const link: SocketLink = new SocketLink(this.#open(), this.#maxSilentTicks, {
       open: () => {
-        this.#pauseMs = PAUSE_MS.first;
+        this.#backoffMs = BACKOFF_MS.initial;
         this.state = "open";
         this.#onChange();
       },
       receive: this.#receive,
       end: (wasSilent) => {
         // A long packet on a slow link looks like silence. If that happens again and again, wait longer for it.
-        if (link.pulse.age > PATIENCE.most * 2) this.#patience = PATIENCE.first;
-        else if (wasSilent) this.#patience = Math.min(2 * this.#patience, PATIENCE.most);
-        this.#timer = setTimeout(() => this.connect(), this.#pauseMs);
-        this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS.most);
+        if (link.keepalive.age > MAX_SILENT_TICKS.max * 2) this.#maxSilentTicks = MAX_SILENT_TICKS.initial;
+        else if (wasSilent) this.#maxSilentTicks = Math.min(2 * this.#maxSilentTicks, MAX_SILENT_TICKS.max);
+        this.#timer = setTimeout(() => this.connect(), this.#backoffMs);
+        this.#backoffMs = Math.min(2 * this.#backoffMs, BACKOFF_MS.max);
         this.state = "failed";
         this.#onChange();
       },

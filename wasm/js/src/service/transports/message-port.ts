@@ -1,7 +1,7 @@
 import { describe, object } from "../../check.js";
 import type { Transport } from "../transport.js";
 
-/** A `MessagePort`, a worker, or anything else with these two methods. */
+/** A `MessagePort`, a worker, or anything else with these methods. */
 export interface Port {
   postMessage(packet: Uint8Array): void;
   addEventListener(type: "message", listener: (event: { readonly data: unknown }) => void): void;
@@ -13,8 +13,8 @@ export interface Port {
 /**
  * Connects a node with others through a port to each: `messagePort({ 2: portToNode2, 3: portToNode3 })`.
  *
- * Packets from a port can be for any node, so a port can also lead to a place that passes them on. Packets for a node
- * without a port go to all ports.
+ * Packets from a port can be for any node, so a port can also lead to a router. Packets for a node without a port go to
+ * all ports.
  */
 export function messagePort(ports: Readonly<Record<number, Port>>): Transport {
   for (const [id, port] of Object.entries(object(ports, "ports"))) {

@@ -1,15 +1,15 @@
 import { describe, object } from "../../check.js";
 import { addresses } from "./address.js";
 import { type Dialer, socketClass } from "./dialer.js";
-import { type Link, Routes, headOf } from "./routes.js";
+import { type Link, Routes, readHeader } from "./routes.js";
 import { type Socket, SocketLink } from "./socket.js";
-import { EVERYBODY, type Transport } from "../transport.js";
+import { BROADCAST, type Transport } from "../transport.js";
 import { type WebSocketOptions, dialAll } from "./web-socket.js";
 
-/** The server side of `webSocket()`. It is also the transport of a node in the same program. */
+/** The server side of `webSocket()`. A relay is also the transport of a node in the same process. */
 export interface Relay extends Transport {
   /**
-   * Takes a connection, such as that of the package ws: `server.on("connection", relay.connect)`.
+   * Accepts a connection, such as one from the package ws: `server.on("connection", relay.connect)`.
    *
    * Each connection can act as any node: authenticate its user first.
    */
@@ -17,16 +17,16 @@ export interface Relay extends Transport {
 }
 
 export interface RelayOptions extends WebSocketOptions {
-  /** The addresses of the relays of the other servers. The node in this program connects to each of them. */
+  /** The addresses of the other servers' relays. The node in this process connects to each of them. */
   readonly others?: readonly string[];
 }
 
-/** The number of beats that a node can be silent. It is generous, because an upload shows no progress. */
-const PATIENCE = 30;
+/** For how many keepalive ticks a node may be silent. The limit is generous, because an upload shows no progress. */
+const MAX_SILENT_TICKS = 30;
 
 /**
- * Passes packets on between nodes in browsers and programs elsewhere, which cannot reach each other. It ends connections
- * that have not answered its pings for a minute.
+ * Forwards packets between nodes that cannot reach each other, such as browsers. Closes connections that have not
+ * responded to pings for a minute.
  *
  * ```ts
  * import { relay } from "raftbare/service/node";
@@ -41,45 +41,45 @@ export function relay(options: RelayOptions = {}): Relay {
   const others = addresses(given.others ?? [], "others[]");
   const Class = others.length === 0 ? undefined : socketClass(given, "relay({ others, WebSocket })");
   const routes = new Routes();
-  const guests = new Set<Link>();
-  /** The node in this program. Its number is known from its first packet. */
-  let own:
+  const inbound = new Set<Link>();
+  /** The node in this process. Its ID is known from its first packet. */
+  let local:
     | { readonly receive: (packet: Uint8Array) => void; readonly dialers: Dialer[]; id: number | undefined }
     | undefined;
 
-  // Only the packets of guests are passed on, and only to guests. So no packet goes round in a circle of relays.
+  // Packets are forwarded only between inbound connections, so no packet can loop among relays.
   const forward = (packet: Uint8Array, sender: Link): void => {
-    const head = headOf(packet);
-    if (head === undefined || head.from === EVERYBODY) return;
-    routes.learn(head.from, sender, "direct");
-    own?.receive(packet);
-    if (head.to === own?.id) return;
-    for (const link of routes.choose(head.to, [...guests])) if (link !== sender) link.send(packet);
+    const header = readHeader(packet);
+    if (header === undefined || header.from === BROADCAST) return;
+    routes.learn(header.from, sender, "direct");
+    local?.receive(packet);
+    if (header.to === local?.id) return;
+    for (const link of routes.choose(header.to, [...inbound])) if (link !== sender) link.send(packet);
   };
   return {
     connect: (socket) => {
       if (typeof (socket as Socket | undefined)?.addEventListener !== "function") {
         throw new TypeError(`connect needs a WebSocket, got ${describe(socket)}`);
       }
-      const guest: Link = new SocketLink(socket, PATIENCE, {
-        receive: (packet) => forward(packet, guest),
+      const link: Link = new SocketLink(socket, MAX_SILENT_TICKS, {
+        receive: (packet) => forward(packet, link),
         end() {
-          guests.delete(guest);
-          routes.forget(guest);
+          inbound.delete(link);
+          routes.forget(link);
         },
       });
-      guests.add(guest);
+      inbound.add(link);
     },
     send(to, packet) {
-      if (own !== undefined) own.id = headOf(packet)?.from;
-      for (const link of routes.choose(to, [...guests, ...(own?.dialers ?? [])])) link.send(packet);
+      if (local !== undefined) local.id = readHeader(packet)?.from;
+      for (const link of routes.choose(to, [...inbound, ...(local?.dialers ?? [])])) link.send(packet);
     },
     listen(receive) {
-      if (own !== undefined) throw new Error("a node uses this relay already: others need connections of their own");
+      if (local !== undefined) throw new Error("a node uses this relay already: others need connections of their own");
       const dialers = Class === undefined ? [] : dialAll(others, Class, routes, receive);
-      own = { receive, dialers, id: undefined };
+      local = { receive, dialers, id: undefined };
       return () => {
-        own = undefined;
+        local = undefined;
         for (const dialer of dialers) dialer.close();
       };
     },

@@ -1,4 +1,4 @@
-import { EVERYBODY } from "../transport.js";
+import { BROADCAST } from "../transport.js";
 
 /** A connection that carries packets. */
 export interface Link {
@@ -6,57 +6,57 @@ export interface Link {
 }
 
 /** The receiver and the sender of a packet. */
-export interface Head {
+export interface Header {
   readonly to: number;
   readonly from: number;
 }
 
-/** The first byte of a packet, and the number of bytes before its content; see `wasm/src/service/packet.rs`. */
+/** The first byte of a packet, and the length of its header; see `wasm/src/service/packet.rs`. */
 export const FORMAT = 0x72;
-export const HEAD_BYTES = 26;
+export const HEADER_BYTES = 26;
 
-/** A node that was silent for this time can be behind another link. */
-const FRESH_MS = 1_000;
+/** A route expires after this time without a packet, since the node may have moved to another link. */
+const ROUTE_TTL_MS = 1_000;
 
-/** Reads the head of a packet. Returns nothing for other bytes. */
-export function headOf(packet: Uint8Array): Head | undefined {
-  if (packet[0] !== FORMAT || packet.length < HEAD_BYTES) return undefined;
+/** Reads the header of a packet. Returns `undefined` for other bytes. */
+export function readHeader(packet: Uint8Array): Header | undefined {
+  if (packet[0] !== FORMAT || packet.length < HEADER_BYTES) return undefined;
   const view = new DataView(packet.buffer, packet.byteOffset);
   return { to: Number(view.getBigUint64(1, true)), from: Number(view.getBigUint64(9, true)) };
 }
 
-/** Learns from the packets that arrive which link leads to which node. */
+/** A routing table that learns from incoming packets which link leads to which node. */
 export class Routes {
-  readonly #places = new Map<number, { readonly link: Link; readonly heardMs: number }>();
+  readonly #routes = new Map<number, { readonly link: Link; readonly heardMs: number }>();
   /** The nodes that have used each direct link. */
   readonly #senders = new Map<Link, Set<number>>();
 
-  /** Notes the link of a packet. A link through a relay does not replace another link that works. */
-  learn(from: number, link: Link, way: "direct" | "relayed"): void {
-    if (way === "direct") this.#senders.set(link, (this.#senders.get(link) ?? new Set<number>()).add(from));
-    if (way === "direct" || (this.#placeOf(from) ?? link) === link)
-      this.#places.set(from, { link, heardMs: performance.now() });
+  /** Records the link on which a packet has arrived. A relayed route does not replace another live route. */
+  learn(from: number, link: Link, via: "direct" | "relayed"): void {
+    if (via === "direct") this.#senders.set(link, (this.#senders.get(link) ?? new Set<number>()).add(from));
+    if (via === "direct" || (this.#linkTo(from) ?? link) === link)
+      this.#routes.set(from, { link, heardMs: performance.now() });
   }
 
   /** Forgets the nodes behind a link that has ended. */
   forget(link: Link): void {
     this.#senders.delete(link);
-    for (const [id, place] of this.#places) if (place.link === link) this.#places.delete(id);
+    for (const [id, route] of this.#routes) if (route.link === link) this.#routes.delete(id);
   }
 
   /**
-   * Returns the link that leads to a node if `links` contains it, and otherwise all that can lead there. So the packets for
-   * the many members that are away do not burden those that are here.
+   * Returns the link that leads to a node if `links` contains it, and otherwise every link that might lead there. So
+   * packets for absent members do not burden the direct links of other members.
    */
   choose(to: number, links: readonly Link[]): readonly Link[] {
-    if (to === EVERYBODY) return links;
-    const place = this.#placeOf(to);
-    if (place !== undefined && links.includes(place)) return [place];
+    if (to === BROADCAST) return links;
+    const route = this.#linkTo(to);
+    if (route !== undefined && links.includes(route)) return [route];
     return links.filter((link) => this.#senders.get(link)?.has(to) ?? true);
   }
 
-  #placeOf(id: number): Link | undefined {
-    const place = this.#places.get(id);
-    return place !== undefined && performance.now() - place.heardMs < FRESH_MS ? place.link : undefined;
+  #linkTo(id: number): Link | undefined {
+    const route = this.#routes.get(id);
+    return route !== undefined && performance.now() - route.heardMs < ROUTE_TTL_MS ? route.link : undefined;
   }
 }

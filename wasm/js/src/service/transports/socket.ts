@@ -1,4 +1,4 @@
-import { Pulse } from "./keepalive.js";
+import { Keepalive } from "./keepalive.js";
 import type { Link } from "./routes.js";
 
 /** The part of a `WebSocket` that nodes use. */
@@ -14,48 +14,48 @@ export interface Socket {
   addEventListener(type: "open" | "close" | "error", listener: () => void): void;
 }
 
-/** The events of a {@link SocketLink}. None follows `end`. */
+/** The events of a {@link SocketLink}. No event follows `end`. */
 export interface SocketEvents {
   open?(): void;
   receive(packet: Uint8Array): void;
-  /** `wasSilent`: the connection was open, and the other side has not answered its pings. */
+  /** `wasSilent` means that the connection was open, and the peer stopped responding to pings. */
   end(wasSilent: boolean): void;
 }
 
-/** Packets are dropped while this number of bytes waits for the network. Nodes repeat what they need. */
-const MOST_BUFFERED = 1 << 24;
+/** Packets are dropped while this many bytes wait to be sent. Nodes retransmit what they need. */
+const MAX_BUFFERED = 1 << 24;
 const OPEN = 1;
 
-/** A `WebSocket` that carries packets, and ends when the other side no longer answers. */
+/** A `WebSocket` that carries packets, and closes when the peer stops responding. */
 export class SocketLink implements Link {
-  readonly pulse: Pulse;
+  readonly keepalive: Keepalive;
   readonly #socket: Socket;
   #events: SocketEvents | undefined;
 
-  /** `patience` is the number of beats that the other side can be silent. */
-  constructor(socket: Socket, patience: number, events: SocketEvents) {
+  /** `maxSilentTicks` is the number of keepalive ticks for which the peer may be silent. */
+  constructor(socket: Socket, maxSilentTicks: number, events: SocketEvents) {
     this.#socket = socket;
     this.#events = events;
-    this.pulse = new Pulse(this, patience, () => this.#onSilence());
+    this.keepalive = new Keepalive(this, maxSilentTicks, () => this.#onSilence());
     socket.binaryType = "arraybuffer";
     socket.addEventListener("open", () => {
-      this.pulse.reset();
-      this.pulse.ping();
+      this.keepalive.reset();
+      this.keepalive.ping();
       this.#events?.open?.();
     });
     socket.addEventListener("message", ({ data }) => {
       if (!(data instanceof ArrayBuffer)) return;
       const packet = new Uint8Array(data);
-      if (!this.pulse.takes(packet)) this.#events?.receive(packet);
+      if (!this.keepalive.handle(packet)) this.#events?.receive(packet);
     });
     socket.addEventListener("close", () => this.#detach()?.end(false));
-    // The end of the connection follows. Without a listener, some sockets throw.
+    // A `close` event follows. Some sockets throw if `error` has no listener.
     socket.addEventListener("error", () => {});
   }
 
   /** Sends a packet if the connection is open. */
   send(packet: Uint8Array): void {
-    if (this.#socket.readyState === OPEN && this.#socket.bufferedAmount < MOST_BUFFERED) this.#socket.send(packet);
+    if (this.#socket.readyState === OPEN && this.#socket.bufferedAmount < MAX_BUFFERED) this.#socket.send(packet);
   }
 
   /** Ends the connection, without an event. */
@@ -66,7 +66,7 @@ export class SocketLink implements Link {
 
   #onSilence(): void {
     const isOpen = this.#socket.readyState === OPEN;
-    if (isOpen && !this.pulse.isAnswered) return;
+    if (isOpen && !this.keepalive.isSupported) return;
     // The event `close` would wait for the other side.
     const events = this.#detach();
     if (this.#socket.terminate === undefined) this.#socket.close();
@@ -77,7 +77,7 @@ export class SocketLink implements Link {
   #detach(): SocketEvents | undefined {
     const events = this.#events;
     this.#events = undefined;
-    this.pulse.end();
+    this.keepalive.end();
     return events;
   }
 }

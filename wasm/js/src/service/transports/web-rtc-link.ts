@@ -1,34 +1,34 @@
-import { BEAT_MS, Pulse } from "./keepalive.js";
+import { TICK_MS, Keepalive } from "./keepalive.js";
 import type { Link } from "./routes.js";
 
-/** The events of a {@link RtcLink}. None follows `end`. */
+/** The events of an {@link RtcLink}. No event follows `end`. */
 export interface RtcEvents {
   open(): void;
   receive(packet: Uint8Array): void;
   end(): void;
 }
 
-/** All browsers take messages of this size. A packet is cut into parts, each after a byte that marks the last one. */
+/** All browsers accept messages of this size. A packet is split into parts, whose first byte is 1 in the last part. */
 const PART_BYTES = 16_000;
 /** Packets are dropped while this number of bytes waits for the network. Chromium closes a channel at 16 MiB. */
-const MOST_BUFFERED = 1 << 23;
+const MAX_BUFFERED = 1 << 23;
 /** A longer packet is not from a node. */
-const MOST_BYTES = 1 << 22;
-/** The number of beats that the other browser can be silent. */
-const PATIENCE = 4;
-/** The longest wait for the addresses of this browser. A STUN server that is down takes much longer. */
-const GATHERING_MS = 2 * BEAT_MS;
+const MAX_BYTES = 1 << 22;
+/** For how many keepalive ticks the other browser may be silent. */
+const MAX_SILENT_TICKS = 4;
+/** The longest wait for ICE gathering. With a STUN server that is down, gathering takes much longer. */
+const GATHERING_MS = 2 * TICK_MS;
 
 /** A connection to another browser. */
 export class RtcLink implements Link {
-  /** The number of the other browser's transport. An invitation gets it with its answer. */
+  /** The mesh ID of the other browser. For an invitation, it is unknown until the answer arrives. */
   peer: number | undefined;
   wasOpen = false;
   readonly #connection: RTCPeerConnection;
   readonly #channel: RTCDataChannel;
   readonly #timeout: ReturnType<typeof setTimeout>;
   #events: RtcEvents | undefined;
-  #pulse: Pulse | undefined;
+  #keepalive: Keepalive | undefined;
   #parts: Uint8Array[] = [];
 
   /** The link ends if it has not opened after `timeoutMs`. */
@@ -40,7 +40,7 @@ export class RtcLink implements Link {
     this.#channel = this.#connection.createDataChannel("raftbare", { negotiated: true, id: 0 });
     this.#channel.binaryType = "arraybuffer";
     this.#channel.onopen = () => this.#open();
-    this.#channel.onmessage = ({ data }) => this.#take(new Uint8Array(data as ArrayBuffer));
+    this.#channel.onmessage = ({ data }) => this.#onMessage(new Uint8Array(data as ArrayBuffer));
     this.#channel.onclose = () => this.end();
   }
 
@@ -49,11 +49,11 @@ export class RtcLink implements Link {
   }
 
   /** Whether this link has made an offer that is not answered yet. */
-  get isCalling(): boolean {
+  get hasPendingOffer(): boolean {
     return this.#connection.signalingState === "have-local-offer";
   }
 
-  /** Returns the answer to an offer, or without one, an offer. Both contain all addresses of this browser. */
+  /** Returns the SDP answer to `offer` or, without `offer`, an SDP offer. Both contain all ICE candidates. */
   async describe(offer?: string): Promise<string> {
     const connection = this.#connection;
     if (offer !== undefined) await connection.setRemoteDescription({ type: "offer", sdp: offer });
@@ -66,17 +66,17 @@ export class RtcLink implements Link {
     return connection.localDescription!.sdp;
   }
 
-  /** Takes the answer to the offer of this link. */
+  /** Applies the answer to this link's offer. */
   complete(answer: string): Promise<void> {
     return this.#connection.setRemoteDescription({ type: "answer", sdp: answer });
   }
 
   send(packet: Uint8Array): void {
-    if (!this.isOpen || this.#channel.bufferedAmount > MOST_BUFFERED) return;
+    if (!this.isOpen || this.#channel.bufferedAmount > MAX_BUFFERED) return;
     try {
       for (let at = 0; at < packet.length; at += PART_BYTES) {
         const isLast = at + PART_BYTES >= packet.length;
-        this.#channel.send(joined([Uint8Array.of(Number(isLast)), packet.subarray(at, at + PART_BYTES)]));
+        this.#channel.send(concat([Uint8Array.of(Number(isLast)), packet.subarray(at, at + PART_BYTES)]));
       }
     } catch {
       this.end(); // The other browser must not join the parts that were sent with those of the next packet.
@@ -87,7 +87,7 @@ export class RtcLink implements Link {
     const events = this.#events;
     this.#events = undefined;
     clearTimeout(this.#timeout);
-    this.#pulse?.end();
+    this.#keepalive?.end();
     this.#connection.close();
     events?.end();
   }
@@ -96,20 +96,20 @@ export class RtcLink implements Link {
     if (this.wasOpen || this.#events === undefined) return;
     this.wasOpen = true;
     clearTimeout(this.#timeout);
-    this.#pulse = new Pulse(this, PATIENCE, () => this.end());
+    this.#keepalive = new Keepalive(this, MAX_SILENT_TICKS, () => this.end());
     this.#events.open();
   }
 
-  #take(message: Uint8Array): void {
-    this.#pulse?.reset();
-    if (this.#parts.push(message.subarray(1)) * PART_BYTES > MOST_BYTES) return this.end();
+  #onMessage(message: Uint8Array): void {
+    this.#keepalive?.reset();
+    if (this.#parts.push(message.subarray(1)) * PART_BYTES > MAX_BYTES) return this.end();
     if (message[0] !== 1) return;
-    const packet = joined(this.#parts.splice(0));
-    if (this.#pulse?.takes(packet) !== true) this.#events?.receive(packet);
+    const packet = concat(this.#parts.splice(0));
+    if (this.#keepalive?.handle(packet) !== true) this.#events?.receive(packet);
   }
 }
 
-function joined(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
+function concat(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
   let at = 0;
   for (const part of parts) {

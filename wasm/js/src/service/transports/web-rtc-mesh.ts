@@ -1,12 +1,20 @@
 import { noNetwork } from "./address.js";
-import { BEAT_MS } from "./keepalive.js";
-import { Routes, headOf } from "./routes.js";
-import { EVERYBODY, type Offline, type Transport } from "../transport.js";
+import { TICK_MS } from "./keepalive.js";
+import { Routes, readHeader } from "./routes.js";
+import { BROADCAST, type Offline, type Transport } from "../transport.js";
 import { RtcLink } from "./web-rtc-link.js";
-import { type Description, type Note, draw, noteIn, packetOf } from "./web-rtc-signaling.js";
+import {
+  type Description,
+  type SignalingMessage,
+  randomId,
+  decodeSignaling,
+  encodeSignaling,
+} from "./web-rtc-signaling.js";
 
-/** The time in which a connection must open: if programs carry its notes, and if people do. */
-const TIMEOUT_MS = { program: 15_000, people: 900_000 };
+/**
+ * The time within which a connection must open: with a signaling transport, and when users copy the messages by hand.
+ */
+const TIMEOUT_MS = { automatic: 15_000, manual: 900_000 };
 
 const BLOCKED: Offline = {
   code: "unreachable",
@@ -24,16 +32,17 @@ const LEFT: Offline = {
 /**
  * The connections of one browser to all others.
  *
- * Each browser says hello at every beat, through the signalling transport and through its neighbours. Of two browsers that
- * are not connected, that with the lower number makes an offer. So one connection leads to all others.
+ * Each browser broadcasts a hello at every tick, through the signaling transport and through its neighbours. Of two
+ * browsers that are not connected, the browser with the lower ID makes an offer. So one connection leads to a full
+ * mesh.
  */
 export class Mesh {
-  readonly id = draw();
+  readonly id = randomId();
   readonly #configuration: RTCConfiguration;
   readonly #signal: Transport | undefined;
   readonly #receive: (packet: Uint8Array) => void;
   readonly #report: (offline: Offline | undefined) => void;
-  /** The links, by the numbers of their calls. */
+  /** The links, by the `call` ID of their offers. */
   readonly #links = new Map<number, RtcLink>();
   readonly #routes = new Routes();
   readonly #endSignal: (() => void) | undefined;
@@ -41,7 +50,7 @@ export class Mesh {
   #signalOffline: Offline | undefined;
   #reported: Offline | undefined;
   #wasConnected = false;
-  /** The time at which the last attempt has failed, unless a link has opened since. */
+  /** When the last connection attempt failed, unless a link has opened since. */
   #failedMs = -Infinity;
   #hasEnded = false;
 
@@ -56,36 +65,38 @@ export class Mesh {
     this.#receive = receive;
     this.#report = report;
     this.#endSignal = signal?.listen(
-      (packet) => this.#hear(noteIn(packet)),
+      (packet) => this.#onSignaling(decodeSignaling(packet)),
       (offline) => {
         this.#signalOffline = offline;
-        this.#update();
+        this.#reportStatus();
       },
     );
-    this.#timer = setInterval(() => this.#beat(), BEAT_MS);
-    queueMicrotask(() => this.#beat());
+    this.#timer = setInterval(() => this.#tick(), TICK_MS);
+    queueMicrotask(() => this.#tick());
   }
 
   send(to: number, packet: Uint8Array): void {
     for (const link of this.#routes.choose(to, [...this.#links.values()])) link.send(packet);
   }
 
-  /** Returns an offer for one browser, or for `EVERYBODY`: an invitation that the first answer uses up. */
-  async offer(to: number): Promise<Note> {
-    const call = draw();
-    const link = this.#add(call, to === EVERYBODY ? undefined : to, to === EVERYBODY);
+  /** Returns an offer for one browser, or for `BROADCAST`: an invitation that the first answer uses up. */
+  async offer(to: number): Promise<SignalingMessage> {
+    const call = randomId();
+    const link = this.#add(call, to === BROADCAST ? undefined : to, to === BROADCAST);
     return { to, from: this.id, type: "offer", call, sdp: await link.describe() };
   }
 
-  /** Whether {@link take} can use an offer or an answer: the first is new, or a link waits for the second. */
-  expects({ type, call, to }: Note & Description): boolean {
+  /**
+   * Whether {@link accept} can use a message: an offer must be new, and an answer must have a link that waits for it.
+   */
+  expects({ type, call, to }: SignalingMessage & Description): boolean {
     const link = this.#links.get(call);
-    return type === "offer" ? link === undefined : to === this.id && link?.isCalling === true;
+    return type === "offer" ? link === undefined : to === this.id && link?.hasPendingOffer === true;
   }
 
-  /** Takes an answer, or an offer. Returns the answer to the offer. */
-  async take({ type, to, from, call, sdp }: Note & Description): Promise<Note | undefined> {
-    const link = this.#links.get(call) ?? this.#add(call, from, to === EVERYBODY);
+  /** Handles an offer or an answer. For an offer, returns the answer. */
+  async accept({ type, to, from, call, sdp }: SignalingMessage & Description): Promise<SignalingMessage | undefined> {
+    const link = this.#links.get(call) ?? this.#add(call, from, to === BROADCAST);
     link.peer = from;
     try {
       if (type === "offer") return { to: from, from: this.id, type: "answer", call, sdp: await link.describe(sdp) };
@@ -104,69 +115,74 @@ export class Mesh {
     for (const link of this.#links.values()) link.end();
   }
 
-  #add(call: number, peer: number | undefined, isByPeople: boolean): RtcLink {
-    const link: RtcLink = new RtcLink(this.#configuration, peer, TIMEOUT_MS[isByPeople ? "people" : "program"], {
+  #add(call: number, peer: number | undefined, isManual: boolean): RtcLink {
+    const link: RtcLink = new RtcLink(this.#configuration, peer, TIMEOUT_MS[isManual ? "manual" : "automatic"], {
       open: () => {
         [this.#wasConnected, this.#failedMs] = [true, -Infinity];
-        this.#beat();
+        this.#tick();
       },
-      receive: (packet) => this.#arrive(packet, link),
+      receive: (packet) => this.#onPacket(packet, link),
       end: () => {
         this.#links.delete(call);
         this.#routes.forget(link);
         if (!link.wasOpen) this.#failedMs = performance.now();
-        this.#update();
+        this.#reportStatus();
       },
     });
     this.#links.set(call, link);
     return link;
   }
 
-  #arrive(packet: Uint8Array, link: RtcLink): void {
-    const note = noteIn(packet);
-    if (note === undefined) {
-      const head = headOf(packet);
-      if (head !== undefined) this.#routes.learn(head.from, link, "direct");
+  #onPacket(packet: Uint8Array, link: RtcLink): void {
+    const message = decodeSignaling(packet);
+    if (message === undefined) {
+      const header = readHeader(packet);
+      if (header !== undefined) this.#routes.learn(header.from, link, "direct");
       return this.#receive(packet);
     }
-    // Only the first browser on the way passes a note on.
-    if (note.from === link.peer && note.to !== this.id) {
+    // A signaling message is forwarded for one hop only.
+    if (message.from === link.peer && message.to !== this.id) {
       for (const other of this.#links.values()) {
-        if (other !== link && (note.to === EVERYBODY || note.to === other.peer)) other.send(packet);
+        if (other !== link && (message.to === BROADCAST || message.to === other.peer)) other.send(packet);
       }
     }
-    return this.#hear(note);
+    return this.#onSignaling(message);
   }
 
-  #hear(note: Note | undefined): void {
-    if (note === undefined || this.#hasEnded || note.from === this.id || (note.to !== this.id && note.to !== EVERYBODY))
+  #onSignaling(message: SignalingMessage | undefined): void {
+    if (
+      message === undefined ||
+      this.#hasEnded ||
+      message.from === this.id ||
+      (message.to !== this.id && message.to !== BROADCAST)
+    )
       return;
     // After a failure, the next hello begins another attempt.
-    this.#reply(note).then(
-      (reply) => reply && this.#tell(reply),
+    this.#respondTo(message).then(
+      (response) => response && this.#sendSignaling(response),
       () => {},
     );
   }
 
-  async #reply(note: Note): Promise<Note | undefined> {
-    if (note.type !== "hello") return this.expects(note) ? this.take(note) : undefined;
-    if ([...this.#links.values()].some(({ peer }) => peer === note.from)) return undefined;
-    return this.id < note.from ? this.offer(note.from) : { to: note.from, from: this.id, type: "hello" };
+  async #respondTo(message: SignalingMessage): Promise<SignalingMessage | undefined> {
+    if (message.type !== "hello") return this.expects(message) ? this.accept(message) : undefined;
+    if ([...this.#links.values()].some(({ peer }) => peer === message.from)) return undefined;
+    return this.id < message.from ? this.offer(message.from) : { to: message.from, from: this.id, type: "hello" };
   }
 
-  #tell(note: Note): void {
+  #sendSignaling(message: SignalingMessage): void {
     if (this.#hasEnded) return;
-    const packet = packetOf(note);
-    this.#signal?.send(note.to, packet);
+    const packet = encodeSignaling(message);
+    this.#signal?.send(message.to, packet);
     for (const link of this.#links.values()) link.send(packet);
   }
 
-  #beat(): void {
-    this.#tell({ to: EVERYBODY, from: this.id, type: "hello" });
-    this.#update();
+  #tick(): void {
+    this.#sendSignaling({ to: BROADCAST, from: this.id, type: "hello" });
+    this.#reportStatus();
   }
 
-  #update(): void {
+  #reportStatus(): void {
     const offline = this.#offline();
     if (this.#hasEnded || offline?.message === this.#reported?.message) return;
     this.#reported = offline;
@@ -176,8 +192,8 @@ export class Mesh {
   #offline(): Offline | undefined {
     if ([...this.#links.values()].some(({ isOpen }) => isOpen)) return undefined;
     if (this.#signal === undefined) return noNetwork() ?? (this.#wasConnected ? LEFT : UNINVITED);
-    // While another browser is there, attempts follow each other.
-    const isBlocked = performance.now() - this.#failedMs < 2 * TIMEOUT_MS.program;
+    // As long as another browser is online, each failed attempt is followed by another.
+    const isBlocked = performance.now() - this.#failedMs < 2 * TIMEOUT_MS.automatic;
     return this.#signalOffline ?? (isBlocked ? BLOCKED : undefined);
   }
 }

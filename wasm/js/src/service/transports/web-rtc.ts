@@ -1,8 +1,8 @@
 import { describe, object, text } from "../../check.js";
 import { ServiceError, reason } from "../error.js";
-import { EVERYBODY, type Transport } from "../transport.js";
+import { BROADCAST, type Transport } from "../transport.js";
 import { Mesh } from "./web-rtc-mesh.js";
-import { noteInText, textOf } from "./web-rtc-signaling.js";
+import { decodeInvitation, encodeInvitation } from "./web-rtc-signaling.js";
 
 export interface WebRtcOptions {
   /**
@@ -16,7 +16,9 @@ export interface WebRtcOptions {
 export interface WebRtc extends Transport {
   /** Calls `signal` with an invitation for one other browser. It expires after 15 minutes. */
   invite(): Promise<void>;
-  /** Takes a text of another browser. If it is an invitation, calls `signal` with the answer, which must go back. */
+  /**
+   * Accepts a text from another browser. For an invitation, calls `signal` with the answer, which you must carry back.
+   */
   accept(text: string): Promise<void>;
 }
 
@@ -74,7 +76,7 @@ export function webRtc(
   return {
     ...transport,
     async invite() {
-      await signal(textOf(await running().offer(EVERYBODY)));
+      await signal(encodeInvitation(await running().offer(BROADCAST)));
     },
     async accept(given) {
       const answer = await accept(running(), text(given, "text"));
@@ -98,17 +100,17 @@ function checkBrowser(configuration: RTCConfiguration): void {
   }
 }
 
-/** Takes a text that a person has copied. Returns the answer to an invitation. */
+/** Accepts a text that a user has copied. For an invitation, returns the answer. */
 async function accept(mesh: Mesh, given: string): Promise<string | undefined> {
   const invalid = (message: string, cause?: unknown): ServiceError => new ServiceError("invalid", message, cause);
-  const note = noteInText(given);
-  if (note === undefined || note.type === "hello")
+  const message = decodeInvitation(given);
+  if (message === undefined || message.type === "hello")
     throw invalid("this text is no invitation and no answer: copy all of it");
-  if (note.from === mesh.id) throw invalid("this text is from this browser: paste it into the other one");
-  if (!mesh.expects(note))
+  if (message.from === mesh.id) throw invalid("this text is from this browser: paste it into the other one");
+  if (!mesh.expects(message))
     throw invalid("this text was used already, has expired, or is for another browser: begin with a new invitation");
-  const answer = await mesh.take(note).catch((error: unknown) => {
+  const answer = await mesh.accept(message).catch((error: unknown) => {
     throw invalid("this text is damaged: begin with a new invitation", error);
   });
-  return answer && textOf(answer);
+  return answer && encodeInvitation(answer);
 }

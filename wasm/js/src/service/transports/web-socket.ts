@@ -1,18 +1,21 @@
 import { object } from "../../check.js";
 import { addresses, offlineFrom } from "./address.js";
 import { Dialer, type SocketClass, socketClass } from "./dialer.js";
-import { Routes, headOf } from "./routes.js";
+import { Routes, readHeader } from "./routes.js";
 import type { Socket } from "./socket.js";
 import type { Offline, Transport } from "../transport.js";
 
 export interface WebSocketOptions {
-  /** The class for connections, where there is no global one, as in Node.js 20: `import { WebSocket } from "ws"`. */
+  /** The `WebSocket` class, where there is no global one, as in Node.js 20: `import { WebSocket } from "ws"`. */
   readonly WebSocket?: new (
     url: string,
   ) => Socket;
 }
 
-/** Connects to relays, and notes in `routes` which nodes are behind them. Calls `onChange` when one comes or goes. */
+/**
+ * Connects to relays, and records in `routes` which nodes are behind them. Calls `onChange` when a connection opens or
+ * closes.
+ */
 export function dialAll(
   urls: readonly string[],
   Class: SocketClass,
@@ -24,8 +27,8 @@ export function dialAll(
     const dialer: Dialer = new Dialer(
       () => new Class(url),
       (packet) => {
-        const head = headOf(packet);
-        if (head !== undefined) routes.learn(head.from, dialer, "relayed");
+        const header = readHeader(packet);
+        if (header !== undefined) routes.learn(header.from, dialer, "relayed");
         receive(packet);
       },
       () => {
@@ -46,8 +49,8 @@ export function dialAll(
 }
 
 /**
- * Connects a node with the others through a server that has a `relay()`. If the connection ends or no longer answers, a
- * new one begins. With a list of addresses, the node connects to all of them, and one that works is enough.
+ * Connects a node to its peers through a server that runs a `relay()`, and reconnects if the connection closes or stops
+ * responding. With a list of addresses, the node connects to all of them, and one working relay is enough.
  *
  * ```ts
  * const transport = webSocket("wss://example.org/list");
