@@ -1,4 +1,4 @@
-import { ready, readySync } from "./ready.js";
+import { ready, readySync } from "./instantiate.js";
 import * as glue from "./wasm/raftbare.js";
 
 /**

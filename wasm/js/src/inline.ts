@@ -1,4 +1,4 @@
-import { readySync } from "./ready.js";
+import { readySync } from "./instantiate.js";
 import * as glue from "./wasm/raftbare.js";
 import { base64 } from "./wasm/raftbare_inline.js";
 

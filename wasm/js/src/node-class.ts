@@ -8,7 +8,7 @@ import { type NodeEvent, readEvent } from "./event.js";
 import type { Log } from "./log.js";
 import { type Message, checkMessage } from "./message.js";
 import { type NodeOptions, rawOptions } from "./options.js";
-import { Parts, checkStored } from "./parts.js";
+import { Parts, checkStored } from "./node-handle.js";
 import { type LogPosition, checkPosition } from "./position.js";
 import { type ReadToken, makeToken, rawToken } from "./read.js";
 import { plain, show } from "./show.js";

@@ -4,7 +4,7 @@ import { type LogEntries, checkEntries } from "../entries.js";
 import type { Log } from "../log.js";
 import { type Message, checkMessage } from "../message.js";
 import { Node, partsOf } from "../node-class.js";
-import { checkStored } from "../parts.js";
+import { checkStored } from "../node-handle.js";
 import { type LogPosition, checkPosition } from "../position.js";
 import { show } from "../show.js";
 import { COMMIT_STATUSES, type CommitStatus } from "../status.js";

@@ -1,6 +1,6 @@
 import type { Log } from "../log.js";
 import { Node } from "../node-class.js";
-import { Parts, checkStored } from "../parts.js";
+import { Parts, checkStored } from "../node-handle.js";
 import { simulator } from "./binding.js";
 
 /** The same {@link Node}, in the simulator's module: there the {@link Checker} can see it. */
