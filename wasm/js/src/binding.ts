@@ -1,4 +1,7 @@
-/** The private class of the WebAssembly module; see `wasm/src/node.rs`. Numbers are addresses where bytes lie. */
+/**
+ * The private class of the WebAssembly module; see `wasm/src/node.rs`. Where a method returns bytes, its result is
+ * their address.
+ */
 export interface RawNode {
   free(): void;
   reserve(length: number): number;
@@ -27,46 +30,46 @@ export interface RawNode {
   readStatus(read: never): number;
 }
 
-/** A module that is ready. */
+/** An instantiated module. */
 export interface Binding {
   readonly RawNode: new (id: bigint) => RawNode;
   readonly memory: { readonly buffer: ArrayBuffer };
 }
 
 /** The largest argument in bytes. A value that does not fit into the module's memory would stop the module. */
-const MOST_BYTES = 1 << 24;
+const MAX_BYTES = 1 << 24;
 
-let main: Binding | undefined;
+let current: Binding | undefined;
 
-/** Makes nodes those of this module from now on. */
+/** Makes this module the module of all new nodes. */
 export function bind(binding: Binding): void {
-  main = binding;
+  current = binding;
 }
 
-/** Whether new nodes are those of the module with this class. */
+/** Whether new nodes use the module with this class. */
 export function isBound(RawNode: Binding["RawNode"]): boolean {
-  return main?.RawNode === RawNode;
+  return current?.RawNode === RawNode;
 }
 
-/** The module of new nodes. */
+/** Returns the module of new nodes. Throws if no module is instantiated yet. */
 export function bound(): Binding {
-  if (main === undefined) {
+  if (current === undefined) {
     throw new Error("raftbare is not ready: await init(), or call initSync(), before the first node is made");
   }
-  return main;
+  return current;
 }
 
-/** Something in the module that has a buffer. */
+/** An object in the module that has a buffer for arguments. */
 interface Buffered {
   reserve(length: number): number;
 }
 
-/** Puts an argument where the module reads it. */
+/** Copies an argument into the object's buffer. */
 export function put(binding: Binding, raw: Buffered, bytes: Uint8Array): void {
-  if (bytes.length > MOST_BYTES) {
-    throw new RangeError(`at most ${MOST_BYTES} bytes can be handed over, not ${bytes.length}`);
+  if (bytes.length > MAX_BYTES) {
+    throw new RangeError(`at most ${MAX_BYTES} bytes can be handed over, not ${bytes.length}`);
   }
   const address = raw.reserve(bytes.length);
-  // Only now: memory that has grown has another buffer.
+  // Read `buffer` after `reserve`: growing the memory replaces it.
   new Uint8Array(binding.memory.buffer, address, bytes.length).set(bytes);
 }

@@ -1,4 +1,6 @@
-/** The largest number that Raft counts to: terms, indexes and identifiers have 64 bits. */
+// Validates arguments. Each check returns its value, or throws a `TypeError` or `RangeError` that names the argument.
+
+/** The largest term, index or node ID: they have 64 bits. */
 export const MAX_U64 = 0xffff_ffff_ffff_ffffn;
 
 /** Describes a value for an error message. */
@@ -11,7 +13,7 @@ export function describe(value: unknown): string {
   return typeof value === "object" ? "an object" : String(typeof value);
 }
 
-/** Checks a term, an index, an identifier or a sequence number. WebAssembly would wrap a value that is out of range. */
+/** Checks a term, an index, a node ID or a sequence number. WebAssembly would wrap a value that is out of range. */
 export function u64(value: unknown, name: string): bigint {
   if (typeof value !== "bigint") {
     throw new TypeError(`${name} must be a bigint such as 1n, got ${describe(value)}`);
@@ -22,13 +24,13 @@ export function u64(value: unknown, name: string): bigint {
   return value;
 }
 
-/** Checks a number of things. */
-export function count(value: unknown, name: string, most: number = Number.MAX_SAFE_INTEGER): number {
+/** Checks a non-negative integer. */
+export function count(value: unknown, name: string, max: number = Number.MAX_SAFE_INTEGER): number {
   if (typeof value !== "number") {
     throw new TypeError(`${name} must be a number, got ${describe(value)}`);
   }
-  if (!Number.isInteger(value) || value < 0 || value > most) {
-    throw new RangeError(`${name} must be a whole number from 0 to ${most}, got ${value}`);
+  if (!Number.isInteger(value) || value < 0 || value > max) {
+    throw new RangeError(`${name} must be a whole number from 0 to ${max}, got ${value}`);
   }
   return value;
 }
@@ -65,7 +67,7 @@ export function bytes(value: unknown, name: string): Uint8Array {
   return value;
 }
 
-/** Checks a list of identifiers. */
+/** Checks a list of node IDs. */
 export function ids(value: unknown, name: string): bigint[] {
   if (typeof value !== "object" || value === null || !(Symbol.iterator in value)) {
     throw new TypeError(`${name} must be a list of bigints, got ${describe(value)}`);
@@ -74,7 +76,7 @@ export function ids(value: unknown, name: string): bigint[] {
 }
 
 /**
- * Fails to compile where a case of a union is not handled, and throws should one come at run time all the same.
+ * Fails to compile if a case of a union is not handled, and throws if such a case occurs at run time.
  *
  * ```ts
  * import { assertNever, type Action } from "raftbare";

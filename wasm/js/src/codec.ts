@@ -15,7 +15,7 @@ export interface HardState {
 
 /**
  * Encodes a message, in the same format as the Rust crate: browsers, servers and microcontrollers can form one cluster.
- * The texts of commands are not included; see {@link encodeEnvelope}.
+ * The payloads of commands are not included; see {@link encodeEnvelope}.
  *
  * ```ts
  * encodeMessage({ type: "requestVoteReply", from: 2n, term: 1n, seqno: 9n, voteGranted: true }); // 22 02 01 09
@@ -38,7 +38,7 @@ export function decodeMessage(bytes: Uint8Array, limits?: Limits): Message {
 }
 
 /**
- * Encodes a message with the texts of its commands: one payload for each `command` among its entries, in order.
+ * Encodes a message with its payloads: one for each `command` among its entries, in order.
  *
  * ```ts
  * const payloads = [];
@@ -82,7 +82,7 @@ export function decodeEnvelope(bytes: Uint8Array, limits?: Limits): { message: M
 }
 
 /**
- * Log entries as bytes, for a store.
+ * Encodes log entries, for storage.
  *
  * ```ts
  * writeAndSync("log", encodeEntries(stored));
@@ -98,7 +98,7 @@ export function decodeEntries(bytes: Uint8Array, limits?: Limits): LogEntries {
 }
 
 /**
- * A configuration as bytes, for a store: a snapshot has one.
+ * Encodes a configuration, for storage with a snapshot.
  *
  * ```ts
  * encodeConfig(new ClusterConfig({ voters: [1n, 2n, 5n] })); // 35 03 01 01 03 00 00
@@ -114,7 +114,7 @@ export function decodeConfig(bytes: Uint8Array, limits?: Limits): ClusterConfig 
 }
 
 /**
- * Term and vote as bytes, for a store.
+ * Encodes a term and a vote, for storage.
  *
  * ```ts
  * writeAndSync("state", encodeHardState(node));

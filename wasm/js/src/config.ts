@@ -1,6 +1,6 @@
 import { describe, ids, object, u64 } from "./check.js";
 
-const NOBODY: readonly bigint[] = Object.freeze([]);
+const EMPTY: readonly bigint[] = Object.freeze([]);
 
 /** A {@link ClusterConfig} in JSON. */
 export interface ClusterConfigJson {
@@ -10,7 +10,7 @@ export interface ClusterConfigJson {
 }
 
 /**
- * The members of a cluster (§6). A value: it never changes.
+ * The members of a cluster (§6). Immutable.
  *
  * While `newVoters` is empty, a majority of `voters` decides. While it is not, the configuration is *joint*
  * (C_old,new): elections and commits need a majority of `voters` **and** a majority of `newVoters`.
@@ -28,11 +28,11 @@ export class ClusterConfig {
   readonly voters: readonly bigint[];
   /** The future voters (C_new), ascending. Empty unless a change is in progress. */
   readonly newVoters: readonly bigint[];
-  /** Nodes that get the log but do not count for a majority, ascending. */
+  /** The learners: nodes that receive the log but do not count for a majority, ascending. */
   readonly nonVoters: readonly bigint[];
 
   /**
-   * Makes a configuration of these members, in any order; without any, one of nobody.
+   * Creates a configuration of these members, in any order. Without members, the configuration is empty.
    *
    * ```ts
    * new ClusterConfig({ voters: [3n, 1n, 3n] }).voters; // [1n, 3n]
@@ -69,7 +69,7 @@ export class ClusterConfig {
   }
 
   /**
-   * The joint configuration that leads from the present voters to the changed ones (§6), for
+   * The joint configuration that leads from the current voters to the new voters (§6), for
    * {@link RaftNode.proposeConfig}.
    *
    * A node that is added and removed is removed. A non-voter that is added becomes a voter. A removed voter leaves
@@ -93,7 +93,7 @@ export class ClusterConfig {
   }
 
   /**
-   * The members as `JSON.stringify` writes them: identifiers are decimal text.
+   * The members as `JSON.stringify` writes them: node IDs are decimal strings.
    *
    * ```ts
    * JSON.stringify(new ClusterConfig({ voters: [1n, 2n] })); // '{"voters":["1","2"],"newVoters":[],"nonVoters":[]}'
@@ -113,12 +113,12 @@ export class ClusterConfig {
 }
 
 function sorted(value: unknown, name: string): readonly bigint[] {
-  if (value === undefined) return NOBODY;
+  if (value === undefined) return EMPTY;
   const unique = [...new Set(ids(value, name))];
   return Object.freeze(unique.sort((a, b) => (a < b ? -1 : 1)));
 }
 
-/** Takes a configuration from a user. */
+/** Validates a configuration that a user has passed. */
 export function checkConfig(value: unknown, name: string): ClusterConfig {
   if (!(value instanceof ClusterConfig)) {
     throw new TypeError(`${name} must be a ClusterConfig, got ${describe(value)}`);

@@ -4,8 +4,8 @@ import { type LogPosition, checkPosition, formatPosition } from "./position.js";
 import { show } from "./show.js";
 
 /**
- * One entry of the log (§5.3): the first one of a leader's term, a configuration, or one of your commands. You keep the
- * text of a command under its position.
+ * One entry of the log (§5.3): the first entry of a leader's term, a configuration, or one of your commands. You keep
+ * the payload of a command under its position.
  *
  * ```ts
  * import { assertNever, type LogEntry } from "raftbare";
@@ -30,7 +30,7 @@ export type LogEntry =
 
 const COMMAND: LogEntry = Object.freeze({ type: "command" });
 
-/** Takes an entry from a user. */
+/** Validates an entry that a user has passed. */
 function checkEntry(value: unknown): LogEntry {
   const entry = object(value, "entry");
   switch (entry.type) {
@@ -64,7 +64,7 @@ function checkEntry(value: unknown): LogEntry {
 export class LogEntries {
   #prev: LogPosition;
   #lastIndex: bigint;
-  /** The `term` entries, and the configurations, each with its index, rising. All others are commands. */
+  /** The `term` entries and the configurations, each in ascending order of indexes. All other entries are commands. */
   #terms: { readonly index: bigint; readonly term: bigint }[] = [];
   #configs: { readonly index: bigint; readonly config: ClusterConfig }[] = [];
 
@@ -264,7 +264,7 @@ export class LogEntries {
     show(LogEntries.prototype, "LogEntries", String);
   }
 
-  /** Whether a value has this class's own parts; a structured clone has lost them. */
+  /** Whether a value has this class's private fields, which a structured clone loses. */
   static is(value: unknown): value is LogEntries {
     return typeof value === "object" && value !== null && #terms in value;
   }
@@ -293,7 +293,7 @@ export class LogEntries {
     return items;
   }
 
-  /** The entries that are no commands, rising. */
+  /** The entries other than commands, in ascending order of indexes. */
   #others(): { index: bigint; item: Item }[] {
     const terms = this.#terms.map(({ index, term }) => ({ index, item: { type: "term", term } as Item }));
     const configs = this.#configs.map(({ index, config }) => ({
@@ -316,7 +316,7 @@ export type Item =
   | { readonly type: "clusterConfig"; readonly config: ClusterConfig }
   | { readonly type: "commands"; readonly count: bigint };
 
-/** Takes entries from a user. */
+/** Validates entries that a user has passed. */
 export function checkEntries(value: unknown, name: string): LogEntries {
   if (!LogEntries.is(value)) {
     throw new TypeError(

@@ -1,9 +1,9 @@
-import { ready, readySync } from "./instantiate.js";
+import { instantiate, instantiateSync } from "./instantiate.js";
 import * as glue from "./wasm/raftbare.js";
 
 /**
- * Loads the module, from where you say: an URL, a `Response` or a promise of one, its bytes, or a compiled
- * `WebAssembly.Module`. Without an argument, from its place in the package.
+ * Loads the module from a URL, a `Response` or a promise of one, its bytes, or a compiled `WebAssembly.Module`. Without
+ * an argument, loads the file in the package.
  *
  * ```ts
  * import { Node, init } from "raftbare/init";
@@ -14,11 +14,11 @@ import * as glue from "./wasm/raftbare.js";
 export async function init(
   source: string | object = new URL("./wasm/raftbare_bg.wasm", import.meta.url),
 ): Promise<void> {
-  await ready(glue, source);
+  await instantiate(glue, source);
 }
 
 /**
- * As {@link init}, with bytes or a compiled module that are there already: nothing to wait for.
+ * Like {@link init}, but synchronous, from bytes or a compiled module.
  *
  * ```ts
  * import { Node, initSync } from "raftbare/init";
@@ -28,7 +28,7 @@ export async function init(
  * ```
  */
 export function initSync(module: object): void {
-  readySync(glue, module as WebAssembly.Module);
+  instantiateSync(glue, module as WebAssembly.Module);
 }
 
 export * from "./api.js";

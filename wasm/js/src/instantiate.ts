@@ -1,27 +1,27 @@
 import { type Binding, bind, isBound } from "./binding.js";
 
-/** The functions that the generator writes for a module. */
+/** The glue code that wasm-bindgen generates for a module. */
 interface Glue {
   readonly RawNode: Binding["RawNode"];
   initSync(source: { module: BufferSource | WebAssembly.Module }): { readonly memory: WebAssembly.Memory };
 }
 
-/** Makes a module ready whose bytes are there. If another entry has done that already, both share its instance. */
-export function readySync(glue: Glue, module: BufferSource | WebAssembly.Module): void {
+/** Instantiates a module from bytes. If another entry point has done so already, both share the instance. */
+export function instantiateSync(glue: Glue, module: BufferSource | WebAssembly.Module): void {
   bind({ RawNode: glue.RawNode, memory: glue.initSync({ module }).memory as Binding["memory"] });
 }
 
 /**
- * Makes a module ready that must be loaded first.
+ * Fetches and instantiates a module.
  *
- * The glue could load it, too, but would replace an instance that another entry has made meanwhile, together with the
- * memory of its nodes.
+ * The glue code could fetch the module too, but it would replace an instance that another entry point has created
+ * meanwhile, together with the memory of that instance's nodes.
  */
-export async function ready(glue: Glue, source: unknown): Promise<void> {
-  if (!isBound(glue.RawNode)) readySync(glue, await compiled(source));
+export async function instantiate(glue: Glue, source: unknown): Promise<void> {
+  if (!isBound(glue.RawNode)) instantiateSync(glue, await compiled(source));
 }
 
-/** Takes an address, a response or a promise of one, bytes, or a module. */
+/** Compiles a module from a URL, a response or a promise of one, bytes, or a compiled module. */
 async function compiled(source: unknown): Promise<WebAssembly.Module> {
   const isAddress = typeof source === "string" || source instanceof URL || source instanceof Request;
   const given = await (isAddress ? fetch(source) : source);

@@ -12,7 +12,7 @@ import { show } from "./show.js";
  * ```ts
  * import { ClusterConfig, Log, LogEntries, LogPosition } from "raftbare";
  *
- * const log = new Log(new ClusterConfig(), new LogEntries(LogPosition.ZERO)); // a log without anything
+ * const log = new Log(new ClusterConfig(), new LogEntries(LogPosition.ZERO)); // an empty log
  * ```
  */
 export class Log {
@@ -100,7 +100,7 @@ export class Log {
   }
 }
 
-/** Takes a log from a user. */
+/** Validates a log that a user has passed. */
 export function checkLog(value: unknown, name: string): Log {
   if (!(value instanceof Log)) throw new TypeError(`${name} must be a Log, got ${describe(value)}`);
   return value;

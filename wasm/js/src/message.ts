@@ -8,7 +8,7 @@ export interface MessageHeader {
   readonly from: bigint;
   /** The sender's term. */
   readonly term: bigint;
-  /** The number of the call; a reply has that of its call. */
+  /** The sequence number of the call. A reply has the number of its call. */
   readonly seqno: bigint;
 }
 
@@ -19,7 +19,7 @@ export interface RequestVoteCall extends MessageHeader {
   readonly lastPosition: LogPosition;
 }
 
-/** The answer to a {@link RequestVoteCall}. */
+/** The response to a {@link RequestVoteCall}. */
 export interface RequestVoteReply extends MessageHeader {
   readonly type: "requestVoteReply";
   /** Whether the candidate has the vote. */
@@ -31,11 +31,11 @@ export interface AppendEntriesCall extends MessageHeader {
   readonly type: "appendEntriesCall";
   /** The leader's commit index. */
   readonly commitIndex: bigint;
-  /** The entries. Send the texts of their commands along: see {@link encodeEnvelope}. */
+  /** The entries. Send the payloads of their commands along: see {@link encodeEnvelope}. */
   readonly entries: LogEntries;
 }
 
-/** The answer to an {@link AppendEntriesCall}. */
+/** The response to an {@link AppendEntriesCall}. */
 export interface AppendEntriesReply extends MessageHeader {
   readonly type: "appendEntriesReply";
   /** The follower's log is known to equal the leader's up to here, if the leader's log contains this position. */
@@ -43,7 +43,7 @@ export interface AppendEntriesReply extends MessageHeader {
 }
 
 /**
- * A message between nodes: a call or reply of one of Raft's two remote procedures.
+ * A message between nodes: a call or reply of one of Raft's two RPCs.
  *
  * Messages are plain objects. Send them as the bytes of {@link encodeMessage}, which are the same in every language.
  * For logs, use {@link formatMessage}, or `JSON.stringify` with {@link jsonReplacer}.

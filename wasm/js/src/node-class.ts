@@ -8,20 +8,20 @@ import { type NodeEvent, readEvent } from "./event.js";
 import type { Log } from "./log.js";
 import { type Message, checkMessage } from "./message.js";
 import { type NodeOptions, rawOptions } from "./options.js";
-import { Parts, checkStored } from "./node-handle.js";
+import { NodeHandle, checkStored } from "./node-handle.js";
 import { type LogPosition, checkPosition } from "./position.js";
 import { type ReadToken, makeToken, rawToken } from "./read.js";
 import { plain, show } from "./show.js";
 import { COMMIT_STATUSES, type CommitStatus, type NodeJson, ROLES, type ReadStatus, type Role } from "./status.js";
 
-/** @internal The parts of a node, for the simulator. */
-export let partsOf: (node: Node) => Parts;
+/** @internal Returns the handle of a node, for the simulator. */
+export let handleOf: (node: Node) => NodeHandle;
 
 /**
  * A node of a Raft cluster: a state machine without I/O. Messages, timeouts and proposals go in, and {@link Action}s
  * come out, which you must execute. `RaftNode` is the same class. Use that name where the DOM's own `Node` is in scope.
  *
- * Terms, indexes and identifiers are bigints. A value that is out of range or of the wrong type throws a `RangeError`
+ * Terms, indexes and node IDs are bigints. A value that is out of range or of the wrong type throws a `RangeError`
  * or `TypeError`, and changes nothing.
  *
  * ```ts
@@ -34,16 +34,16 @@ export let partsOf: (node: Node) => Parts;
  * ```
  */
 export class Node {
-  #parts: Parts | undefined;
+  #handle: NodeHandle | undefined;
 
   /** Nodes are made by {@link Node.start} and {@link Node.restart}. */
-  protected constructor(parts: unknown) {
-    if (!(parts instanceof Parts)) throw new TypeError("a node is made by Node.start or Node.restart");
-    this.#parts = parts;
+  protected constructor(handle: unknown) {
+    if (!(handle instanceof NodeHandle)) throw new TypeError("a node is made by Node.start or Node.restart");
+    this.#handle = handle;
   }
 
   static {
-    partsOf = (node) => node.#use();
+    handleOf = (node) => node.#live();
     show(Node.prototype, "Node", (node) => node.#view());
   }
 
@@ -59,7 +59,7 @@ export class Node {
    * ```
    */
   static start(id: bigint): Node {
-    return new Node(new Parts(bound(), id));
+    return new Node(new NodeHandle(bound(), id));
   }
 
   /**
@@ -75,16 +75,16 @@ export class Node {
    */
   static restart(id: bigint, currentTerm: bigint, votedFor: bigint | undefined, log: Log): Node {
     const stored = checkStored(currentTerm, votedFor, log);
-    return new Node(new Parts(bound(), id).restart(...stored));
+    return new Node(new NodeHandle(bound(), id).restart(...stored));
   }
 
-  #use(): Parts {
-    if (this.#parts === undefined) throw new Error("this node was freed");
-    return this.#parts;
+  #live(): NodeHandle {
+    if (this.#handle === undefined) throw new Error("this node was freed");
+    return this.#handle;
   }
 
   /**
-   * Creates a cluster of these voters. This node becomes a candidate at once, or the leader if it is the only voter.
+   * Bootstraps a cluster of these voters. This node becomes a candidate at once, or the leader if it is the only voter.
    * Call this on one node only, and start the others.
    *
    * Returns the position of the configuration's entry, or {@link LogPosition.INVALID} if there are no voters, or this
@@ -96,9 +96,9 @@ export class Node {
    */
   createCluster(initialVoters: Iterable<bigint>): LogPosition {
     const config = new ClusterConfig({ voters: ids(initialVoters, "initialVoters") });
-    const parts = this.#use();
-    parts.put((writer) => writer.config(config));
-    return parts.at(parts.raw.createCluster()).position();
+    const handle = this.#live();
+    handle.put((writer) => writer.config(config));
+    return handle.at(handle.raw.createCluster()).position();
   }
 
   /**
@@ -114,13 +114,13 @@ export class Node {
    */
   proposeConfig(newConfig: ClusterConfig): LogPosition {
     const config = checkConfig(newConfig, "newConfig");
-    const parts = this.#use();
-    parts.put((writer) => writer.config(config));
-    return parts.at(parts.raw.proposeConfig()).position();
+    const handle = this.#live();
+    handle.put((writer) => writer.config(config));
+    return handle.at(handle.raw.proposeConfig()).position();
   }
 
   /**
-   * Proposes a command. Keep its text under the position that is returned: the node knows the command by its position.
+   * Proposes a command. Keep its payload under the position that is returned: the node knows the command by its position.
    *
    * Returns {@link LogPosition.INVALID} if this node is not the leader. See {@link leaderId}.
    *
@@ -131,8 +131,8 @@ export class Node {
    * ```
    */
   proposeCommand(): LogPosition {
-    const parts = this.#use();
-    return parts.at(parts.raw.proposeCommand()).position();
+    const handle = this.#live();
+    return handle.at(handle.raw.proposeCommand()).position();
   }
 
   /**
@@ -145,9 +145,9 @@ export class Node {
    */
   handleMessage(message: Message): void {
     const checked = checkMessage(message);
-    const parts = this.#use();
-    parts.put((writer) => writer.message(checked));
-    parts.raw.handleMessage();
+    const handle = this.#live();
+    handle.put((writer) => writer.message(checked));
+    handle.raw.handleMessage();
   }
 
   /**
@@ -159,7 +159,7 @@ export class Node {
    * ```
    */
   handleElectionTimeout(): void {
-    this.#use().raw.handleElectionTimeout();
+    this.#live().raw.handleElectionTimeout();
   }
 
   /**
@@ -178,9 +178,9 @@ export class Node {
   handleSnapshotInstalled(lastIncludedPosition: LogPosition, lastIncludedConfig: ClusterConfig): boolean {
     const { term, index } = checkPosition(lastIncludedPosition, "lastIncludedPosition");
     const config = checkConfig(lastIncludedConfig, "lastIncludedConfig");
-    const parts = this.#use();
-    parts.put((writer) => writer.config(config));
-    return parts.raw.handleSnapshotInstalled(term, index);
+    const handle = this.#live();
+    handle.put((writer) => writer.config(config));
+    return handle.raw.handleSnapshotInstalled(term, index);
   }
 
   /**
@@ -193,7 +193,7 @@ export class Node {
    */
   setOptions(options: NodeOptions): void {
     const raw = rawOptions(options);
-    this.#use().raw.setOptions(...raw);
+    this.#live().raw.setOptions(...raw);
   }
 
   /**
@@ -207,7 +207,7 @@ export class Node {
    */
   handleLogPersisted(position: LogPosition): void {
     const { term, index } = checkPosition(position, "position");
-    this.#use().raw.handleLogPersisted(term, index);
+    this.#live().raw.handleLogPersisted(term, index);
   }
 
   /**
@@ -222,7 +222,7 @@ export class Node {
   handleHardStatePersisted(currentTerm: bigint, votedFor: bigint | undefined): void {
     const term = u64(currentTerm, "currentTerm");
     const vote = votedFor === undefined ? 0n : u64(votedFor, "votedFor");
-    this.#use().raw.handleHardStatePersisted(term, votedFor !== undefined, vote);
+    this.#live().raw.handleHardStatePersisted(term, votedFor !== undefined, vote);
   }
 
   /**
@@ -238,18 +238,18 @@ export class Node {
    */
   transferLeadership(target: bigint): boolean {
     u64(target, "target");
-    return this.#use().raw.transferLeadership(target);
+    return this.#live().raw.transferLeadership(target);
   }
 
   /** Aborts the current transfer. Returns whether there was one. There can still be an election. */
   abortTransfer(): boolean {
-    return this.#use().raw.abortTransfer();
+    return this.#live().raw.abortTransfer();
   }
 
   /** The oldest queued event; `undefined` if there are no more, or without {@link NodeOptions.events}. */
   nextEvent(): NodeEvent | undefined {
-    const parts = this.#use();
-    return readEvent(parts.at(parts.raw.nextEvent()));
+    const handle = this.#live();
+    return readEvent(handle.at(handle.raw.nextEvent()));
   }
 
   /**
@@ -260,7 +260,7 @@ export class Node {
    * ```
    */
   heartbeat(): boolean {
-    return this.#use().raw.heartbeat();
+    return this.#live().raw.heartbeat();
   }
 
   /**
@@ -272,7 +272,7 @@ export class Node {
    * ```
    */
   readIndex(): ReadToken | undefined {
-    const raw = this.#use().raw.readIndex();
+    const raw = this.#live().raw.readIndex();
     return raw === undefined ? undefined : makeToken(raw);
   }
 
@@ -287,8 +287,8 @@ export class Node {
   readStatus(token: ReadToken): ReadStatus {
     const read = rawToken(token);
     if (read === undefined) throw new TypeError(`token must be a ReadToken, got ${describe(token)}`);
-    const parts = this.#use();
-    const wire = parts.at(parts.raw.readStatus(read as never));
+    const handle = this.#live();
+    const wire = handle.at(handle.raw.readStatus(read as never));
     const type = wire.word(["pending", "ready", "lost"] as const);
     return type === "ready" ? { type, index: wire.integer() } : { type };
   }
@@ -304,8 +304,8 @@ export class Node {
    */
   drainActions(most: number = 0xffff_ffff): Action[] {
     const limit = count(most, "most", 0xffff_ffff);
-    const parts = this.#use();
-    return parts.at(parts.raw.drain(limit)).actions();
+    const handle = this.#live();
+    return handle.at(handle.raw.drain(limit)).actions();
   }
 
   /**
@@ -321,13 +321,13 @@ export class Node {
 
   /** The pending actions, without taking them: use {@link drainActions} for that. */
   get actions(): Actions {
-    const parts = this.#use();
-    return new Actions(parts.at(parts.raw.actions()).actions());
+    const handle = this.#live();
+    return new Actions(handle.at(handle.raw.actions()).actions());
   }
 
   #state() {
-    const parts = this.#use();
-    const wire = parts.at(parts.raw.state());
+    const handle = this.#live();
+    const wire = handle.at(handle.raw.state());
     return {
       id: wire.integer(),
       role: wire.word(ROLES),
@@ -341,7 +341,7 @@ export class Node {
     };
   }
 
-  /** The identifier of this node. */
+  /** The ID of this node. */
   get id(): bigint {
     return this.#state().id;
   }
@@ -381,12 +381,12 @@ export class Node {
 
   #member(id: bigint) {
     u64(id, "id");
-    const parts = this.#use();
-    const wire = parts.at(parts.raw.member(id));
+    const handle = this.#live();
+    const wire = handle.at(handle.raw.member(id));
     return { matchIndex: wire.optional(), hasLostTail: wire.boolean() };
   }
 
-  /** Whether this candidate still asks whether it could be elected (thesis §9.6). */
+  /** Whether this candidate is still in the pre-vote phase (thesis §9.6). */
   get isPreCandidate(): boolean {
     return this.#state().isPreCandidate;
   }
@@ -408,14 +408,14 @@ export class Node {
 
   /** A copy of the log: the snapshot's position and configuration, and the entries after it. */
   get log(): Log {
-    const parts = this.#use();
-    return parts.at(parts.raw.log()).log();
+    const handle = this.#live();
+    return handle.at(handle.raw.log()).log();
   }
 
   /** The configuration in force: the last one in the log, committed or not (§6). */
   get config(): ClusterConfig {
-    const parts = this.#use();
-    return parts.at(parts.raw.config()).config();
+    const handle = this.#live();
+    return handle.at(handle.raw.config()).config();
   }
 
   /** All members except this node, ascending: the receivers of a broadcast. */
@@ -433,7 +433,7 @@ export class Node {
    */
   getCommitStatus(position: LogPosition): CommitStatus {
     const { term, index } = checkPosition(position, "position");
-    return COMMIT_STATUSES[this.#use().raw.getCommitStatus(term, index)]!;
+    return COMMIT_STATUSES[this.#live().raw.getCommitStatus(term, index)]!;
   }
 
   /** The node in the notation: `1 leader t1 vote 1 commit 2 snapshot {} log 0/0[config({1}) term(1)]`. */
@@ -447,7 +447,7 @@ export class Node {
   }
 
   /**
-   * The state of this node as `JSON.stringify` writes it: terms, indexes and identifiers are decimal text, the log is
+   * The state of this node as `JSON.stringify` writes it: terms, indexes and node IDs are decimal strings, the log is
    * in the notation. Returns a plain object that does not change with the node.
    *
    * ```ts
@@ -461,8 +461,8 @@ export class Node {
 
   /** Frees the memory of the node, which can no longer be used. A second call does nothing. */
   free(): void {
-    this.#parts?.raw.free();
-    this.#parts = undefined;
+    this.#handle?.raw.free();
+    this.#handle = undefined;
   }
 
   /** As {@link free}: `using node = Node.start(1n)` calls it at the end of the block. */

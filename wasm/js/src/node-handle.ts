@@ -4,8 +4,8 @@ import { Writer } from "./codec/writer.js";
 import { type Log, checkLog } from "./log.js";
 import { Wire } from "./wire.js";
 
-/** A node in its module. */
-export class Parts {
+/** A node in the WebAssembly module, with helpers for passing arguments and reading results. */
+export class NodeHandle {
   readonly binding: Binding;
   readonly raw: RawNode;
 
@@ -24,7 +24,7 @@ export class Parts {
     return new Wire(this.binding, address);
   }
 
-  /** Puts what was stored in the place of the new node. */
+  /** Replaces the new node by a node that has restarted from this state. */
   restart(currentTerm: bigint, votedFor: bigint | undefined, log: Log): this {
     const { snapshotConfig, entries } = log;
     let configLength = 0;
@@ -38,7 +38,7 @@ export class Parts {
   }
 }
 
-/** Takes what was stored from a user. */
+/** Validates the persistent state that a user has passed. */
 export function checkStored(
   currentTerm: unknown,
   votedFor: unknown,

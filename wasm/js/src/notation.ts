@@ -48,7 +48,10 @@ export function formatMessage(message: Message): string {
   }
 }
 
-/** Number of bits of a vote request's number. The kind is above them, and is shown in the name of the message. */
+/**
+ * The width of the counter in a vote request's sequence number. The bits above it hold the kind, which names the
+ * message.
+ */
 const COUNTER_BITS = 50n;
 const KINDS = ["RequestVote", "PreVote", "TransferVote", "CampaignNow"] as const;
 
@@ -58,7 +61,7 @@ function voteHeader({ from, term, seqno }: RequestVoteCall | RequestVoteReply): 
   return `${from} t${term} #${number} ${voteKind(seqno)}`;
 }
 
-/** @internal The kind of a vote request with this number. */
+/** @internal The kind of a vote request with this sequence number. */
 export function voteKind(seqno: bigint): (typeof KINDS)[number] {
   return KINDS[Number(seqno >> COUNTER_BITS)] ?? KINDS[0];
 }

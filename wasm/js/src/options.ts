@@ -32,7 +32,7 @@ export interface NodeOptions {
 
 const SWITCHES = ["neverLeads", "refusesLostTail", "asynchronousStorage", "events"] as const;
 
-/** The options as the module takes them: the silent timeouts (0 for none), the switches as bits, the timeouts. */
+/** Encodes the options for the module: `silentTimeouts` (0 if off), the switches as bits, and `transferTimeouts`. */
 export function rawOptions(options: NodeOptions): [silentTimeouts: number, switches: number, transferTimeouts: number] {
   const given = object(options, "options");
   const { stableLeadership: stable, transferTimeouts = 8 } = given;

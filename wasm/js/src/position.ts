@@ -53,8 +53,8 @@ export const LogPosition = Object.freeze({
   },
 
   /**
-   * Which of two logs that end at these positions is more up-to-date (§5.4.1): negative for the other, positive for
-   * the one, 0 for neither. The later term wins; with equal terms the longer log. Fits `Array.prototype.sort`.
+   * Compares two logs that end at these positions (§5.4.1): positive if `one` is more up to date, negative if `other`
+   * is, and 0 if they are equal. The later term wins, and then the longer log. Suits `Array.prototype.sort`.
    */
   compare(one: LogPosition, other: LogPosition): number {
     const [a, b] = one.term === other.term ? [one.index, other.index] : [one.term, other.term];
@@ -73,7 +73,7 @@ export function formatPosition(position: LogPosition): string {
   return LogPosition.isInvalid(position) ? "invalid" : `${position.term}/${position.index}`;
 }
 
-/** Takes a position from a user. */
+/** Validates a position that a user has passed. */
 export function checkPosition(value: unknown, name: string): LogPosition {
   const { term, index } = object(value, name);
   return { term: u64(term, `${name}.term`), index: u64(index, `${name}.index`) };

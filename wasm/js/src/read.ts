@@ -1,8 +1,8 @@
 import { show } from "./show.js";
 
-/** @internal Makes a token of what the module has given out. */
+/** @internal Wraps a token that the module has returned. */
 export let makeToken: (raw: object) => ReadToken;
-/** @internal The token that the module has returned. */
+/** @internal Unwraps a token. Returns `undefined` for any other value. */
 export let rawToken: (token: unknown) => object | undefined;
 
 /**

@@ -36,7 +36,7 @@ export function jsonReplacer(_key: string, value: unknown): unknown {
   return typeof value === "bigint" ? `${value}` : value;
 }
 
-/** A copy made of plain objects, arrays, texts, numbers and booleans. */
+/** A copy made of plain objects, arrays, strings, numbers and booleans. */
 export function plain(value: object): unknown {
   return JSON.parse(JSON.stringify(value, jsonReplacer));
 }

@@ -1,7 +1,7 @@
 import type { ClusterConfigJson } from "./config.js";
 
 /**
- * The role of a node (§5.1, figure 4): it answers, it asks for votes, or it proposes.
+ * The role of a node (§5.1, figure 4).
  *
  * ```ts
  * const interval = node.role === "leader" ? 50 : 300 + 300 * Math.random();
@@ -27,7 +27,7 @@ export type CommitStatus = "in-progress" | "committed" | "rejected" | "unknown";
  * The state of a read, returned by {@link RaftNode.readStatus}.
  *
  * - `pending`: not confirmed yet.
- * - `ready`: answer it from a state to which all entries up to `index` are applied.
+ * - `instantiate`: answer it from a state to which all entries up to `index` are applied.
  * - `lost`: this node is no longer the leader of that term: start a new read at the leader.
  *
  * ```ts
@@ -54,7 +54,7 @@ export interface NodeJson {
   readonly log: string;
 }
 
-/** @internal The words of the module, in their order. */
+/** @internal The roles, in the order of their codes in the module. */
 export const ROLES: readonly Role[] = ["follower", "candidate", "leader"];
 /** @internal */
 export const COMMIT_STATUSES: readonly CommitStatus[] = ["in-progress", "committed", "rejected", "unknown"];

@@ -4,25 +4,28 @@ import { NO_LIMITS, Reader } from "./codec/reader.js";
 import type { LogPosition } from "./position.js";
 import { Log } from "./log.js";
 
-/** Reads what the module has written: the codec's forms with plain integers between them. See `wasm/src/bytes.rs`. */
+/**
+ * Reads a result of the module: values in the codec's format, with fixed-width integers between them. See
+ * `wasm/src/bytes.rs`.
+ */
 export class Wire extends Reader {
   constructor(binding: Binding, address: number) {
     super(new Uint8Array(binding.memory.buffer, address), NO_LIMITS);
   }
 
-  /** An integer of eight bytes, the lowest first. */
+  /** Reads a little-endian integer of 64 bits. */
   integer(): bigint {
     const low = this.#half();
     const high = this.#half();
     return high === 0 ? BigInt(low) : (BigInt(high) << 32n) | BigInt(low);
   }
 
-  /** An integer of four bytes. */
+  /** Reads a little-endian integer of 32 bits. */
   #half(): number {
     return (this.byte() | (this.byte() << 8) | (this.byte() << 16) | (this.byte() << 24)) >>> 0;
   }
 
-  /** One of these. */
+  /** Reads a one-byte code, and returns the element of `words` at that index. */
   word<T>(words: readonly T[]): T {
     return words[this.byte()]!;
   }
@@ -47,7 +50,7 @@ export class Wire extends Reader {
     return new TextDecoder().decode(this.bytes(this.integer()));
   }
 
-  /** As many values as there are said to be. */
+  /** Reads a count, and then that many values. */
   list<T>(one: () => T): T[] {
     const values: T[] = [];
     for (let left = Number(this.integer()); left > 0; left -= 1) values.push(one());

@@ -11,13 +11,13 @@ export const tag = {
 /** Kinds of stored values. */
 export const stored = { hardState: 0, entries: 1, config: 2 } as const;
 
-/** Meanings of the first number of an item. Higher numbers are numbers of commands. */
+/** The first varint of an item. A higher value encodes a run of commands. */
 export const item = { term: 0n, config: 1n } as const;
 
 /** Position of the kind within a sequence number. */
 export const KIND_SHIFT = 50n;
 
-/** Modulo 2^64. */
+/** Reduces a value modulo 2^64. */
 export function wrap(value: bigint): bigint {
   return BigInt.asUintN(64, value);
 }

@@ -83,7 +83,7 @@ export class Reader {
     if (value !== tag.stored || kind !== wanted) this.#wrongTag();
   }
 
-  /** Seven bits a byte, the lowest first; the highest bit says that there are more. */
+  /** An unsigned LEB128 varint. */
   number(): bigint {
     let low = 0;
     for (let shift = 0; shift < 28; shift += 7) {
@@ -103,7 +103,7 @@ export class Reader {
     return this.#fail(problem.notCanonical);
   }
 
-  /** A difference of either sign: small ones are small numbers. */
+  /** A zigzag-encoded varint. */
   signed(): bigint {
     const number = this.number();
     return number & 1n ? wrap(~(number >> 1n)) : number >> 1n;
@@ -157,7 +157,7 @@ export class Reader {
   #header(kind: bigint): MessageHeader {
     const [from, term, number] = [this.number(), this.number(), this.number()];
     const own = number >> KIND_SHIFT;
-    // A kind that the number itself has would be another form of the same number.
+    // The kinds 1 to 3 belong in the tag. Anything else would be a second encoding of the same sequence number.
     if (kind === 0n ? own >= 1n && own <= 3n : own !== 0n) this.#fail(problem.notCanonical);
     return { from, term, seqno: number | (kind << KIND_SHIFT) };
   }
@@ -186,7 +186,7 @@ export class Reader {
     return entries;
   }
 
-  /** Appends an entry that is no command. */
+  /** Appends a `term` or `clusterConfig` entry. */
   #pushOther(entries: LogEntries, first: bigint, others: number): void {
     const isTerm = first === item.term;
     const last = entries.lastPosition;

@@ -5,7 +5,7 @@ import type { LogPosition } from "../position.js";
 import { VERSION } from "./error.js";
 import { KIND_SHIFT, item, stored, tag, wrap } from "./layout.js";
 
-/** Writes the parts of values that were checked. */
+/** Encodes the parts of values that have been validated. */
 export class Writer {
   #buffer = new Uint8Array(64);
   #length = 0;
@@ -36,7 +36,7 @@ export class Writer {
     this.#buffer = larger;
   }
 
-  /** Seven bits a byte, the lowest first; the highest bit says that there are more. */
+  /** An unsigned LEB128 varint. */
   number(value: bigint): void {
     let rest = value;
     while (rest >= 0x80n) {
@@ -91,7 +91,7 @@ export class Writer {
     this.byte((VERSION << 5) | (kind << 3) | value);
   }
 
-  /** A difference of either sign: small ones are small numbers. */
+  /** A zigzag-encoded varint. */
   #signed(difference: bigint): void {
     this.number(difference < 0n ? -2n * difference - 1n : 2n * difference);
   }
@@ -105,26 +105,26 @@ export class Writer {
     const items = entries.items();
     this.number(BigInt(items.length));
     let term = entries.prevPosition.term;
-    for (const one of items) {
-      switch (one.type) {
+    for (const next of items) {
+      switch (next.type) {
         case "commands":
-          this.#run(one.count);
+          this.#run(next.count);
           break;
         case "term":
           this.number(item.term);
-          this.number(wrap(one.term - term));
-          term = one.term;
+          this.number(wrap(next.term - term));
+          term = next.term;
           break;
         case "clusterConfig":
           this.number(item.config);
-          this.#config(one.config);
+          this.#config(next.config);
           break;
       }
     }
   }
 
   #run(commands: bigint): void {
-    // A run of all 2^64 - 1 indexes has no number above it: the largest stands for it, as in the core.
+    // A run of all 2^64 - 1 indexes would overflow, so the largest value stands for it, as in the core.
     const number = commands + item.config;
     this.number(wrap(number) === number ? number : commands);
   }

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
-import { readySync } from "../instantiate.js";
+import { instantiateSync } from "../instantiate.js";
 import * as glue from "../wasm/raftbare_dev.js";
 
-readySync(glue, readFileSync(new URL("../wasm/raftbare_dev_bg.wasm", import.meta.url)));
+instantiateSync(glue, readFileSync(new URL("../wasm/raftbare_dev_bg.wasm", import.meta.url)));
 
 export * from "../api.js";

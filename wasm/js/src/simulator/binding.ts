@@ -68,7 +68,7 @@ export interface RawChecker extends Raw {
   commitIndex(): bigint;
 }
 
-/** The classes that the generator writes for the simulator's module. */
+/** The classes that wasm-bindgen generates for the simulator's module. */
 interface Classes {
   readonly RawNode: Binding["RawNode"];
   readonly RawSimulation: new () => RawSimulation;
@@ -82,12 +82,12 @@ export type SimulatorBinding = Binding & Classes;
 
 let binding: SimulatorBinding | undefined;
 
-/** The module is ready. */
+/** Registers the instantiated module. */
 export function bindSimulator(classes: Classes, memory: { readonly buffer: unknown }): void {
   binding = { ...classes, memory: memory as Binding["memory"] };
 }
 
-/** The module. */
+/** Returns the module. Throws if it is not instantiated yet. */
 export function simulator(): SimulatorBinding {
   if (binding === undefined) throw new Error("the simulator is not ready");
   return binding;

@@ -3,7 +3,7 @@ import { Writer } from "../codec/writer.js";
 import { type LogEntries, checkEntries } from "../entries.js";
 import type { Log } from "../log.js";
 import { type Message, checkMessage } from "../message.js";
-import { Node, partsOf } from "../node-class.js";
+import { Node, handleOf } from "../node-class.js";
 import { checkStored } from "../node-handle.js";
 import { type LogPosition, checkPosition } from "../position.js";
 import { show } from "../show.js";
@@ -20,15 +20,15 @@ export interface Stored {
 }
 
 /**
- * Raft's guarantees (figure 3), and what an integration must keep, checked of nodes that you run: put your own store
- * and transport around the `Node` of `raftbare/simulator`, let them fail as you like, and tell the checker what
- * happens. Each check returns what does not hold, or `undefined`.
+ * Checks Raft's guarantees (figure 3), and the rules for integrations, on nodes that you run: put your own store and
+ * transport around the `Node` of `raftbare/simulator`, inject faults, and tell the checker what happens. Each check
+ * returns the violation, or `undefined`.
  *
  * ```ts
  * import { Checker, Node } from "raftbare/simulator";
  *
  * const checker = new Checker();
- * const node = Node.start(1n); // of the simulator: one of "raftbare" lives in another module
+ * const node = Node.start(1n); // the simulator's Node: that of "raftbare" is in another module
  * // Before a message is sent:
  * checker.checkSent(to, message, readWhatIsOnDisk())?.property; // "Persist before send": sent too early
  * // After every input and every action:
@@ -52,7 +52,7 @@ export class Checker extends Handle<RawChecker> {
    */
   checkNode(node: Node, stored: Stored): Violation | undefined {
     if (!(node instanceof Node)) throw new TypeError(`node must be a Node, got ${describe(node)}`);
-    const { binding, raw } = partsOf(node);
+    const { binding, raw } = handleOf(node);
     if (binding !== simulator()) throw new TypeError("node must be a Node of raftbare/simulator");
     this.#setStored(stored);
     this.raw.checkNode(raw as never);
@@ -92,7 +92,10 @@ export class Checker extends Handle<RawChecker> {
     return this.#violation;
   }
 
-  /** Checks a node's answer about a proposal: it must agree with the committed entries, and must never change. */
+  /**
+   * Checks the status that a node reports for a proposal: it must agree with the committed entries, and must never
+   * change.
+   */
   checkStatus(position: LogPosition, status: CommitStatus): Violation | undefined {
     const { term, index } = checkPosition(position, "position");
     const number = COMMIT_STATUSES.indexOf(status);
@@ -101,7 +104,7 @@ export class Checker extends Handle<RawChecker> {
     return this.#violation;
   }
 
-  /** A node has crashed: earlier values in memory no longer count. */
+  /** Records that a node has crashed, so that its earlier volatile state no longer counts. */
   noteCrash(id: bigint): void {
     this.raw.noteCrash(u64(id, "id"));
   }

@@ -4,7 +4,7 @@ import { plain } from "../show.js";
 import { type Raw, simulator } from "./binding.js";
 import { SimulatorWire } from "./wire.js";
 
-/** Something that lives in the simulator's module, until {@link Handle.free}. */
+/** A handle of an object in the simulator's module, valid until {@link Handle.free}. */
 export abstract class Handle<R extends Raw> {
   #raw: R | undefined;
 
@@ -19,7 +19,7 @@ export abstract class Handle<R extends Raw> {
     return this.#raw;
   }
 
-  /** @internal Becomes a handle of something else. */
+  /** @internal Frees the current object, and takes ownership of `raw`. */
   protected replace(raw: R): void {
     this.free();
     this.#raw = raw;

@@ -1,7 +1,7 @@
 import { boolean, count, object, text } from "../check.js";
 import { type NodeOptions, rawOptions, readOptions } from "../options.js";
 
-/** How many things go wrong. Probabilities are per thousand, times in microseconds. */
+/** The faults of a simulation. Probabilities are per thousand, times in microseconds. */
 export interface SimulationOptions {
   /** Number of servers, members or not: 1 to 9. Default 3. */
   readonly servers: number;
@@ -17,7 +17,7 @@ export interface SimulationOptions {
   readonly delayUs: number;
   /** Probability that a message takes up to a hundred times as long, and is overtaken by others. */
   readonly straggling: number;
-  /** Probability that a program processes further inputs before it has taken all actions. */
+  /** Probability that a server handles further inputs before it has taken all actions. */
   readonly partialDrain: number;
   /** Probability that a server crashes before one of the actions that it takes. */
   readonly crashInDrain: number;
@@ -42,7 +42,7 @@ export interface SimulationOptions {
 
 type World = Omit<SimulationOptions, "nodeOptions">;
 
-const CALM: World = {
+const DEFAULTS: World = {
   servers: 3,
   voters: 3,
   loss: 0,
@@ -60,26 +60,26 @@ const CALM: World = {
   snapshots: false,
 };
 
-const MOST: Partial<Record<keyof World, number>> = {
+const MAX: Partial<Record<keyof World, number>> = {
   servers: 9,
   delayUs: 1_000_000_000,
   faultEveryUs: 1_000_000_000,
   clientEveryUs: 1_000_000_000,
 };
 
-/** In the order of the module. */
-const NAMES = Object.keys(CALM) as (keyof World)[];
+/** The option names, in the order that the module expects. */
+const NAMES = Object.keys(DEFAULTS) as (keyof World)[];
 
-/** Takes options from a user. Returns them as the module takes them; see `wasm/src/simulator/options.rs`. */
+/** Validates a user's options, and encodes them for the module; see `wasm/src/simulator/options.rs`. */
 export function rawSimulationOptions(value: unknown): number[] {
   const given = object(value, "options");
   for (const name of Object.keys(given)) {
-    if (!(name in CALM) && name !== "nodeOptions") throw new TypeError(`there is no option ${name}`);
+    if (!(name in DEFAULTS) && name !== "nodeOptions") throw new TypeError(`there is no option ${name}`);
   }
   const checked = NAMES.map((name) => {
-    const one = given[name] ?? (name === "voters" ? (given.servers ?? CALM.servers) : CALM[name]);
-    const isFlag = typeof CALM[name] === "boolean";
-    return [name, Number(isFlag ? boolean(one, name) : count(one, name, MOST[name] ?? 1_000))];
+    const option = given[name] ?? (name === "voters" ? (given.servers ?? DEFAULTS.servers) : DEFAULTS[name]);
+    const isFlag = typeof DEFAULTS[name] === "boolean";
+    return [name, Number(isFlag ? boolean(option, name) : count(option, name, MAX[name] ?? 1_000))];
   });
   const options = Object.fromEntries(checked) as Record<keyof World, number>;
   for (const name of ["servers", "voters", "burst"] as const) {
@@ -89,11 +89,11 @@ export function rawSimulationOptions(value: unknown): number[] {
   return [...NAMES.map((name) => options[name]), ...rawOptions(given.nodeOptions ?? {})];
 }
 
-/** Reads the options that {@link rawSimulationOptions} makes such numbers of. */
+/** Decodes the numbers of {@link rawSimulationOptions}. */
 export function readSimulationOptions(next: () => number): SimulationOptions {
   const values = NAMES.map((name) => {
     const value = next();
-    return [name, typeof CALM[name] === "boolean" ? value > 0 : value];
+    return [name, typeof DEFAULTS[name] === "boolean" ? value > 0 : value];
   });
   const world = Object.fromEntries(values) as unknown as World;
   return { ...world, nodeOptions: readOptions(next(), next(), next()) };
@@ -102,7 +102,7 @@ export function readSimulationOptions(next: () => number): SimulationOptions {
 /** A deliberate bug in all simulated servers, to test that the checker finds it. */
 export type Flaw = (typeof FLAWS)[number];
 
-/** All of them, in the order of the module: `raftbare_sim::flaw::Flaw`. */
+/** All flaws, in the order of `raftbare_sim::flaw::Flaw`. */
 export const FLAWS = [
   "voteNotStored",
   "termNotStored",
@@ -131,7 +131,7 @@ export const FLAWS = [
 /** Bugs in the reports to nodes with asynchronous storage. */
 export type LateFlaw = (typeof LATE_FLAWS)[number];
 
-/** All of them, in the order of the module: `raftbare_sim::async_storage::AsyncStorageFlaw`. */
+/** All flaws of asynchronous storage, in the order of `raftbare_sim::async_storage::AsyncStorageFlaw`. */
 export const LATE_FLAWS = [
   "logReportedEarly",
   "hardStateReportedEarly",

@@ -30,7 +30,7 @@ export interface ServerOutline {
   readonly node:
     | {
         readonly role: Role;
-        /** Whether it is a candidate that still asks whether it could be elected. */
+        /** Whether the node is a candidate in the pre-vote phase. */
         readonly isPreCandidate: boolean;
         readonly currentTerm: bigint;
         readonly votedFor: bigint | undefined;

@@ -8,7 +8,7 @@ export type Report =
   | { readonly type: "hardState"; readonly currentTerm: bigint; readonly votedFor: bigint | undefined }
   | { readonly type: "log"; readonly position: LogPosition };
 
-/** The fates of messages, in the order of the module. `unheard`: the message has arrived at a node that is down. */
+/** What can happen to a message, in the order of the module. `unheard` means that the receiver was down. */
 export const FATES = ["received", "lost", "held", "released", "duplicated", "truncated", "unheard"] as const;
 
 /**
@@ -37,9 +37,9 @@ export type ScriptEvent =
   | { readonly type: "witnessStored"; readonly node: bigint; readonly record: WitnessRecord }
   /** An event of a node with the option `events`, and its description. */
   | { readonly type: "nodeEvent"; readonly node: bigint; readonly text: string; readonly event: NodeEvent | undefined }
-  /** A bug has violated a promise to Raft, but no guarantee yet. */
+  /** A bug has violated a rule for integrations, but no guarantee yet. */
   | { readonly type: "noted"; readonly violation: Violation }
-  /** The answer of a node to a client. `positions` has the first and the last position of a proposal. */
+  /** The response of a node to a client. `positions` has the first and the last position of a proposal. */
   | {
       readonly type: "answered";
       readonly node: bigint;

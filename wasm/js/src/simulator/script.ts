@@ -34,9 +34,8 @@ export class ScriptWorld extends Handle<RawScriptWorld> {
   }
 
   /**
-   * Plays a whole script in a new world. The text of the result is the script with what happened under each verb: what
-   * a scenario file holds. The bytes of a file can be in UTF-8 or UTF-16; of another encoding a `SyntaxError` names the
-   * line.
+   * Plays a whole script in a new world. The resulting text is the script with the output under each verb, as in a
+   * scenario file. Bytes must be UTF-8 or UTF-16; otherwise a `SyntaxError` names the line.
    *
    * ```ts
    * ScriptWorld.play("start 1\ncreate 1 {1}\nexpect 1 leader commit 2").failure; // undefined
@@ -60,13 +59,13 @@ export class ScriptWorld extends Handle<RawScriptWorld> {
     return world;
   }
 
-  /** Plays a line, or some. Throws a `SyntaxError`, and nothing has happened, if they are no script. */
+  /** Plays one or more lines. If they are not a valid script, throws a `SyntaxError` and changes nothing. */
   step(lines: string): Played {
     this.put(new TextEncoder().encode(text(lines, "lines")));
     return played(this.at(this.raw.step()));
   }
 
-  /** The servers and witnesses that were ever started, in the order of their identifiers. */
+  /** The servers and witnesses that were ever started, in the order of their IDs. */
   get servers(): ServerState[] {
     const wire = this.at(this.raw.servers());
     return this.#servers(wire);
@@ -122,7 +121,7 @@ export class ScriptWorld extends Handle<RawScriptWorld> {
     return { ...summary, servers };
   }
 
-  /** @internal The same with more about each node. */
+  /** @internal Like {@link outline}, with more about each node. */
   summary(after: bigint): Summary {
     const wire = this.at(this.raw.outline(u64(after, "after")));
     return {

@@ -98,8 +98,8 @@ export class Simulation extends Handle<RawSimulation> {
   }
 
   /**
-   * Makes a rough world: the seed draws its own mixture of what goes wrong. It is the one that
-   * `cargo xtask simulate` runs, with `--options` and `--async-storage`.
+   * Creates a simulation whose mix of faults is derived from the seed. `cargo xtask simulate` runs the same
+   * simulations, with `--options` and `--async-storage`.
    *
    * ```ts
    * Simulation.rough(7n).runAndHeal(1_000);
@@ -116,14 +116,14 @@ export class Simulation extends Handle<RawSimulation> {
     return world;
   }
 
-  /** A world that goes on the same: to look ahead, to come back, to try something else. */
+  /** Returns an independent copy that continues identically. */
   clone(): Simulation {
     const world = new Simulation(0n);
     world.replace(this.raw.duplicate());
     return world;
   }
 
-  /** Runs the next event, and checks. Returns what does not hold, from then on always. */
+  /** Runs the next event, and checks the guarantees. After a violation, always returns that violation. */
   step(): Violation | undefined {
     return this.run(1);
   }
@@ -146,7 +146,7 @@ export class Simulation extends Handle<RawSimulation> {
     return this.violation;
   }
 
-  /** The first thing that did not hold. */
+  /** The first violation, if any. */
   get violation(): Violation | undefined {
     return this.at(this.raw.violation()).violation();
   }
@@ -185,7 +185,7 @@ export class Simulation extends Handle<RawSimulation> {
     return readSimulationOptions(() => Number(wire.integer()));
   }
 
-  /** The servers, in the order of their identifiers. */
+  /** The servers, in the order of their IDs. */
   get servers(): ServerState[] {
     const wire = this.at(this.raw.servers());
     return wire.list(() => wire.server());
@@ -204,7 +204,7 @@ export class Simulation extends Handle<RawSimulation> {
     }));
   }
 
-  /** A hash of all that has happened. The same seed, options and interventions give the same, here and in Rust. */
+  /** A hash of the run so far. The same seed, options and interventions give the same hash, here and in Rust. */
   get traceHash(): bigint {
     return BigInt.asUintN(64, this.raw.traceHash());
   }

@@ -17,15 +17,14 @@ export interface Violation {
 /** A node of a simulated server. */
 export interface NodeState {
   readonly role: Role;
-  /** Whether it is a candidate that still asks whether it could be elected. */
+  /** Whether the node is a candidate in the pre-vote phase. */
   readonly isPreCandidate: boolean;
   readonly currentTerm: bigint;
   readonly votedFor: bigint | undefined;
   readonly leaderId: bigint | undefined;
   readonly commitIndex: bigint;
   /**
-   * The index up to which its log is stored, as far as it knows. Without asynchronous storage, this is the complete
-   * log.
+   * The index up to which the node knows its log to be durable. Without asynchronous storage, this is the last index.
    */
   readonly durableIndex: bigint;
   /** The target of this leader's current leadership transfer. */

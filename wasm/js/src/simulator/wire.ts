@@ -7,7 +7,7 @@ import type { NodeSummary, Recorded, Summary } from "./played.js";
 import { FATES, type Report, type ScriptEvent } from "./script-event.js";
 import type { Flying, NodeState, Payload, ServerState, Violation, Write } from "./state.js";
 
-/** The kinds of actions as {@link Wire.action} numbers them, and none. */
+/** The kinds of actions, in the order of their codes in {@link Wire.action}. The last code means no action. */
 const ACTION_TYPES: readonly (Action["type"] | undefined)[] = [
   "setElectionTimeout",
   "saveCurrentTerm",
@@ -20,9 +20,9 @@ const ACTION_TYPES: readonly (Action["type"] | undefined)[] = [
 ];
 
 /** The kinds of events in a recording, in the order of their numbers in the module. */
-const DEEDS = ["start", "crash", "timeout", "propose", "send", "receive", "drop", "note"] as const;
+const RECORDED_KINDS = ["start", "crash", "timeout", "propose", "send", "receive", "drop", "note"] as const;
 
-/** Reads what the simulator's classes hand over; see `wasm/src/simulator/parts.rs`. */
+/** Reads the results of the simulator's classes; see `wasm/src/simulator/wire.rs`. */
 export class SimulatorWire extends Wire {
   violation(): Violation | undefined {
     return this.boolean() ? { property: this.text(), detail: this.text() } : undefined;
@@ -99,7 +99,7 @@ export class SimulatorWire extends Wire {
   }
 
   recorded(): Recorded {
-    return { node: this.integer(), did: this.word(DEEDS), to: this.optional(), text: this.text() };
+    return { node: this.integer(), did: this.word(RECORDED_KINDS), to: this.optional(), text: this.text() };
   }
 
   /** An event; `undefined` for one that only prints a state. See `wasm/src/simulator/event.rs`. */

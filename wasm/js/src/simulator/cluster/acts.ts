@@ -25,7 +25,7 @@ export interface CrashPoint {
 
 /** Everything that you can do to a cluster. An act that is impossible throws a `RangeError`, and changes nothing. */
 export abstract class Acts {
-  /** The present state in depth: what {@link Cluster.snapshot} is made of, with `bigint`s and the logs as they are. */
+  /** The full current state, from which {@link Cluster.snapshot} is derived, with `bigint`s and complete logs. */
   abstract get state(): Readonly<ClusterState>;
 
   /**
@@ -36,7 +36,10 @@ export abstract class Acts {
    */
   abstract act(line: string, time?: number): Step | undefined;
 
-  /** The leader; of several that believe to be one, that of the highest term. `undefined` without one. */
+  /**
+   * The leader or, if several nodes believe that they lead, the leader with the highest term. `undefined` if there is
+   * none.
+   */
   get leader(): number | undefined {
     const leaders = [...this.state.outline].filter(([, node]) => node?.role === "leader");
     return leaders.sort(([, one], [, other]) => Number(other!.currentTerm - one!.currentTerm))[0]?.[0];
@@ -62,8 +65,8 @@ export abstract class Acts {
   }
 
   #propose(line: string): LogPosition | undefined {
-    const answer = this.act(line)?.played.details.find((event) => event.type === "answered");
-    const position = answer?.type === "answered" ? answer.positions[0] : undefined;
+    const response = this.act(line)?.played.details.find((event) => event.type === "answered");
+    const position = response?.type === "answered" ? response.positions[0] : undefined;
     return position === undefined || LogPosition.isInvalid(position) ? undefined : position;
   }
 
@@ -179,7 +182,7 @@ export abstract class Acts {
   }
 }
 
-/** Takes the identifier of a node from a user. */
+/** Validates a node ID that a user has passed. */
 function id(value: number): number {
   return count(value, "node");
 }

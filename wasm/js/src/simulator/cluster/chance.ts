@@ -7,19 +7,19 @@ function mix(value: number): number {
 }
 
 /**
- * A number from 0 up to but not including 1 that follows from a seed and from what it is for. There is no state to
- * keep, so a run that is played again, or goes on from the middle, draws the same.
+ * Returns a pseudo-random number in [0, 1) that depends only on the seed and the purpose. There is no generator state,
+ * so a run that is replayed or resumed gets the same numbers.
  */
-export function chance(seed: number, ...purpose: readonly number[]): number {
+export function randomFraction(seed: number, ...purpose: readonly number[]): number {
   let mixed = mix(seed ^ 0x9e3779b9);
   for (const part of purpose) mixed = mix(mixed ^ mix(part + 0x6d2b79f5));
   return mixed / 0x1_0000_0000;
 }
 
-/** A whole number in a range, both ends included. */
-export function draw([least, most]: Range, share: number): number {
-  return least + Math.floor(share * (most - least + 1));
+/** Maps a fraction in [0, 1) to an integer in a range, both ends included. */
+export function inRange([min, max]: Range, fraction: number): number {
+  return min + Math.floor(fraction * (max - min + 1));
 }
 
-/** The least and the most. */
+/** An inclusive range: minimum and maximum. */
 export type Range = readonly [number, number];

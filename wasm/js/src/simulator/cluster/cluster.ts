@@ -5,7 +5,7 @@ import { Acts, MOST_NODES } from "./acts.js";
 import type { History } from "./history.js";
 import { type Observer, Run } from "./run.js";
 import { readScenario, scenarioText } from "./scenario.js";
-import { CALM, type Settings, checkSettings, settingLines } from "./settings.js";
+import { DEFAULTS, type Settings, checkSettings, settingLines } from "./settings.js";
 import { type ClusterSnapshot, takeSnapshot } from "./snapshot.js";
 import type { Broken, ClusterState } from "./state.js";
 import type { Step } from "./step.js";
@@ -23,10 +23,10 @@ export interface ClusterOptions extends Settings {
 const NO_OBSERVER: Observer<undefined> = { initial: undefined, next: () => undefined };
 
 /** Number of events in a snapshot. */
-const MOST_EVENTS = 100;
+const MAX_EVENTS = 100;
 
-/** The most real time that one frame of {@link Cluster.play} stands for. So a page does not jump after a pause. */
-const MOST_FRAME_MS = 100;
+/** The most real time that one frame of {@link Cluster.play} covers, so that a page does not jump after a pause. */
+const MAX_FRAME_MS = 100;
 
 /**
  * A simulated cluster with a clock, for pages that show Raft. Elections, heartbeats and messages happen automatically;
@@ -133,7 +133,7 @@ export class Cluster<T = undefined> extends Acts {
    */
   readonly snapshot = (): ClusterSnapshot => {
     if (this.#isChanged || this.#snapshot === undefined) {
-      const events = this.#run.recent.flatMap((step) => step.events).slice(-MOST_EVENTS);
+      const events = this.#run.recent.flatMap((step) => step.events).slice(-MAX_EVENTS);
       const { future } = this.#run;
       this.#snapshot = takeSnapshot(this.state, events, this.#snapshot, future === this.#future);
       this.#future = future;
@@ -143,7 +143,7 @@ export class Cluster<T = undefined> extends Acts {
   };
 
   /**
-   * Calls `listener` with the snapshot now, and after each change. Returns a function that ends this. A cluster is a
+   * Calls `listener` with the snapshot now, and after each change. Returns a function that unsubscribes. A cluster is a
    * Svelte store.
    */
   readonly subscribe = (listener: (snapshot: ClusterSnapshot) => void): (() => void) => {
@@ -199,7 +199,7 @@ export class Cluster<T = undefined> extends Acts {
     let before = performance.now();
     const tick = (): void => {
       const now = performance.now();
-      this.runUntil(this.time + Math.min(now - before, MOST_FRAME_MS) * 1_000 * speed);
+      this.runUntil(this.time + Math.min(now - before, MAX_FRAME_MS) * 1_000 * speed);
       before = now;
     };
     if (typeof requestAnimationFrame === "undefined") {
@@ -243,7 +243,7 @@ function newClusterLines(size: number, servers: number, settings: Partial<Settin
   const ids = (most: number, after = 0): string =>
     Array.from({ length: most - after }, (_, at) => after + at + 1).join(",");
   return [
-    ...settingLines({ ...CALM, ...checkSettings(settings) }),
+    ...settingLines({ ...DEFAULTS, ...checkSettings(settings) }),
     `manual ${ids(MOST_NODES)}`,
     `restart ${ids(servers)} t0 vote - snapshot {} log 0/0[config({${ids(size)}})]`,
     ...(servers < size ? [`witness ${ids(size, servers)}`] : []),

@@ -8,26 +8,26 @@ function idsOf(line: string, all: Iterable<number>): number[] {
 }
 
 /** Updates the disks after a line. */
-export function followDisks(state: ClusterState, line: string): void {
+export function updateDisks(state: ClusterState, line: string): void {
   const [verb] = line.split(" ", 1);
-  const meant = verb === "write" || verb === "report" ? idsOf(line, state.outline.keys()) : [];
+  const targets = verb === "write" || verb === "report" ? idsOf(line, state.outline.keys()) : [];
   for (const [id, node] of state.outline) {
     if (node?.isAsynchronous !== true) {
       state.disks.delete(id);
       continue;
     }
     const { doneAt, hasNews } = state.disks.get(id) ?? { doneAt: undefined, hasNews: false };
-    const isMeant = meant.includes(id);
-    const isAtWork = doneAt !== undefined && !(verb === "write" && isMeant);
+    const isTarget = targets.includes(id);
+    const isAtWork = doneAt !== undefined && !(verb === "write" && isTarget);
     state.disks.set(id, {
       doneAt: node.waitingWrites === 0 ? undefined : isAtWork ? doneAt : state.now + diskTime(state, id),
-      hasNews: isMeant ? verb === "write" : hasNews,
+      hasNews: isTarget ? verb === "write" : hasNews,
     });
   }
 }
 
-/** `#: stick 2`: its disk makes no write from now on; `#: unstick 2`: it begins the one that waits anew. */
-export function stick(state: ClusterState, id: number, isStuck: boolean): void {
+/** Handles `#: stick 2`, which freezes the disk of node 2, and `#: unstick 2`, which restarts its pending write. */
+export function setDiskFrozen(state: ClusterState, id: number, isStuck: boolean): void {
   if (!state.outline.has(id)) throw new SyntaxError(`there is no node ${id}, whose disk could get stuck`);
   const others = [...state.stuck].filter((other) => other !== id);
   state.stuck = new Set(isStuck ? [...others, id] : others);

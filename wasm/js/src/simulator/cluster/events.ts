@@ -10,7 +10,7 @@ import type { ClusterState } from "./state.js";
 /** Data that a node has stored: its term, its vote, log entries, or a snapshot. */
 export type StoredPart = "term" | "vote" | "entries" | "snapshot";
 
-type Deed =
+type EventBody =
   | { readonly type: "started" | "crashed" | "timedOut"; readonly node: number }
   /** A message has left. It says when it arrives. */
   | { readonly type: "sent"; readonly node: number; readonly message: SimulatedMessage }
@@ -34,7 +34,7 @@ type Deed =
  * Something that happened in a {@link Cluster}, as plain data. `time` is in simulated microseconds. Later versions may
  * add types.
  */
-export type ClusterEvent = Deed & { readonly time: number };
+export type ClusterEvent = EventBody & { readonly time: number };
 
 const INPUTS: Partial<Record<Recorded["did"], "started" | "crashed" | "timedOut">> = {
   start: "started",
@@ -69,24 +69,25 @@ export interface StepResults {
 /** The events of a step: first inputs, then changes of the nodes, then messages that they have sent. */
 export function eventsOf(step: StepResults): ClusterEvent[] {
   const { line, played, before, after, at: time } = step;
-  const deeds: Deed[] = [];
+  const bodies: EventBody[] = [];
   for (const { node, did } of played.recorded) {
     const type = INPUTS[did];
-    if (type !== undefined) deeds.push({ type, node: Number(node) });
+    if (type !== undefined) bodies.push({ type, node: Number(node) });
   }
-  for (const event of played.details) deeds.push(...deedsOf(step, event));
+  for (const event of played.details) bodies.push(...bodiesOf(step, event));
   for (const [node, now] of after.outline) {
-    if (now !== undefined) deeds.push(...changes(node, before.outline.get(node), now));
+    if (now !== undefined) bodies.push(...changes(node, before.outline.get(node), now));
   }
   for (const flight of after.flights.values()) {
-    if (!before.flights.has(flight.number)) deeds.push({ type: "sent", node: flight.from, message: messageOf(flight) });
+    if (!before.flights.has(flight.number))
+      bodies.push({ type: "sent", node: flight.from, message: messageOf(flight) });
   }
-  if (!line.startsWith("lose")) deeds.push(...lostAtOnce(step));
-  return deeds.map((deed) => ({ time, ...deed }));
+  if (!line.startsWith("lose")) bodies.push(...lostAtOnce(step));
+  return bodies.map((body) => ({ time, ...body }));
 }
 
 /** Messages over links that are cut. */
-function lostAtOnce({ played, at }: StepResults): Deed[] {
+function lostAtOnce({ played, at }: StepResults): EventBody[] {
   const lost = played.recorded.filter(({ did, to }) => did === "drop" && to !== undefined);
   return lost.map(({ node, to, text }) => {
     const [from, payload] = [Number(node), parsePayload(text)];
@@ -99,7 +100,7 @@ function atOnce(time: number, isLost: boolean): Pick<Flight, "sentAt" | "arrives
   return { sentAt: time, arrivesAt: time, isLost, isHeld: false };
 }
 
-function deedsOf({ before, after, played, at }: StepResults, event: ScriptEvent): Deed[] {
+function bodiesOf({ before, after, played, at }: StepResults, event: ScriptEvent): EventBody[] {
   switch (event.type) {
     case "received":
     case "unheard":
@@ -136,17 +137,18 @@ function deedsOf({ before, after, played, at }: StepResults, event: ScriptEvent)
   }
 }
 
-function changes(node: number, before: NodeSummary | undefined, now: NodeSummary): Deed[] {
-  const deeds: Deed[] = [];
+function changes(node: number, before: NodeSummary | undefined, now: NodeSummary): EventBody[] {
+  const bodies: EventBody[] = [];
   const term = Number(now.currentTerm);
-  if (before !== undefined && before.currentTerm !== now.currentTerm) deeds.push({ type: "changedTerm", node, term });
-  if (before !== undefined && before.role !== now.role) deeds.push({ type: "changedRole", node, role: now.role, term });
+  if (before !== undefined && before.currentTerm !== now.currentTerm) bodies.push({ type: "changedTerm", node, term });
+  if (before !== undefined && before.role !== now.role)
+    bodies.push({ type: "changedRole", node, role: now.role, term });
   const isNewVote = before?.votedFor !== now.votedFor || before?.currentTerm !== now.currentTerm;
   if (before !== undefined && isNewVote && now.votedFor !== undefined) {
-    deeds.push({ type: "voted", node, for: Number(now.votedFor), term });
+    bodies.push({ type: "voted", node, for: Number(now.votedFor), term });
   }
   const { commitIndex, applied } = now;
-  if (commitIndex > (before?.commitIndex ?? 0n)) deeds.push({ type: "committed", node, index: Number(commitIndex) });
-  if (applied > (before?.applied ?? 0n)) deeds.push({ type: "applied", node, index: Number(applied) });
-  return deeds;
+  if (commitIndex > (before?.commitIndex ?? 0n)) bodies.push({ type: "committed", node, index: Number(commitIndex) });
+  if (applied > (before?.applied ?? 0n)) bodies.push({ type: "applied", node, index: Number(applied) });
+  return bodies;
 }

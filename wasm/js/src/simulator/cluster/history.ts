@@ -1,7 +1,7 @@
-/** The lines of a run and their times. The same few lines come again and again, so each is kept once. */
+/** The lines of a run and their times. The same few lines recur, so their texts are interned. */
 export class History {
   #texts: string[] = [];
-  #places = new Map<string, number>();
+  #textIndexes = new Map<string, number>();
   #lines = new Uint32Array(1 << 10);
   #times = new Float64Array(1 << 10);
   #length = 0;
@@ -12,7 +12,7 @@ export class History {
 
   push(line: string, at: number): void {
     if (this.#length === this.#lines.length) this.#grow();
-    this.#lines[this.#length] = this.#place(line);
+    this.#lines[this.#length] = this.#intern(line);
     this.#times[this.#length] = at;
     this.#length += 1;
   }
@@ -46,21 +46,21 @@ export class History {
     this.#length = Math.min(this.#length, length);
   }
 
-  /** The first lines of this history, to go on differently. */
+  /** Returns a copy of the first `length` lines, which can continue differently. */
   fork(length: number): History {
     const fork = new History();
     fork.#texts = [...this.#texts];
-    fork.#places = new Map(this.#places);
+    fork.#textIndexes = new Map(this.#textIndexes);
     fork.#lines = this.#lines.slice();
     fork.#times = this.#times.slice();
     fork.#length = length;
     return fork;
   }
 
-  #place(line: string): number {
-    const known = this.#places.get(line);
+  #intern(line: string): number {
+    const known = this.#textIndexes.get(line);
     if (known !== undefined) return known;
-    this.#places.set(line, this.#texts.length);
+    this.#textIndexes.set(line, this.#texts.length);
     return this.#texts.push(line) - 1;
   }
 

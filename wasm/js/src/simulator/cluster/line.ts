@@ -2,10 +2,10 @@ import type { Outline, Played } from "../played.js";
 import type { ScriptEvent } from "../script-event.js";
 import type { Violation } from "../state.js";
 import { isComment, parseDirective } from "./directive.js";
-import { followDisks, stick } from "./disks.js";
+import { updateDisks, setDiskFrozen } from "./disks.js";
 import { type Flight, address } from "./message.js";
-import { followOptions } from "./node-options.js";
-import { launch, wind, workTime } from "./schedule.js";
+import { updateOptions } from "./node-options.js";
+import { newFlight, newTimer, workTime } from "./schedule.js";
 import { changeSetting } from "./settings.js";
 import type { ClusterState } from "./state.js";
 import { Step } from "./step.js";
@@ -25,18 +25,18 @@ export function playLine(state: ClusterState, line: string, at: number): Step {
   const { outline, flights } = state;
   let played = NOTHING;
   const directive = parseDirective(line);
-  if (directive !== undefined) direct(state, directive.name, directive.words, directive.numbers);
+  if (directive !== undefined) applyDirective(state, directive.name, directive.words, directive.numbers);
   else if (!isComment(line)) played = playVerb(state, line);
   const step = new Step(line, state, played, { outline, flights });
   state.lines += 1;
   return step;
 }
 
-function direct(state: ClusterState, name: string, words: readonly string[], numbers: readonly number[]): void {
+function applyDirective(state: ClusterState, name: string, words: readonly string[], numbers: readonly number[]): void {
   if (name === "at") return;
   if (name === "arrive") return putOff(state, words.slice(0, -1).join(" "), numbers.at(-1) ?? NaN);
   if (name === "command") return nameCommand(state, words);
-  if (name === "stick" || name === "unstick") return stick(state, numbers[0] ?? NaN, name === "stick");
+  if (name === "stick" || name === "unstick") return setDiskFrozen(state, numbers[0] ?? NaN, name === "stick");
   const settings = changeSetting(state.settings, name, numbers);
   if (settings === undefined) throw new SyntaxError(`"#: ${[name, ...words].join(" ")}" says nothing`);
   state.settings = settings;
@@ -49,7 +49,7 @@ function putOff(state: ClusterState, wanted: string, inUs: number): void {
   if (flight === undefined || !(inUs >= 0)) throw new SyntaxError(`no message is put off by "${wanted} ${inUs}"`);
   const done = Math.min(0.95, (state.now - flight.sentAt) / Math.max(1, flight.arrivesAt - flight.sentAt));
   const arrivesAt = state.now + inUs;
-  // It keeps its place on the way, and goes slower.
+  // The message keeps its progress along the link, and slows down.
   const sentAt = Math.round(arrivesAt - inUs / (1 - done));
   state.flights = new Map(state.flights).set(flight.number, { ...flight, sentAt, arrivesAt, isLost: false });
 }
@@ -74,26 +74,26 @@ function playVerb(state: ClusterState, line: string): Played {
   if (verb === "witness") {
     state.witnesses = new Set([...state.outline.keys()].filter((id) => state.world.isWitness(BigInt(id))));
   }
-  followFlights(state, outline);
-  followTimers(state, played.details);
-  followWork(state, line);
-  followDisks(state, line);
-  if (verb === "timeout") forgetTimers(state, line);
+  updateFlights(state, outline);
+  updateTimers(state, played.details);
+  updateWork(state, line);
+  updateDisks(state, line);
+  if (verb === "timeout") clearFiredTimers(state, line);
   if (verb === "options") {
     const servers = [...state.outline.keys()].filter((id) => !state.witnesses.has(id));
-    state.options = followOptions(state.options, line, servers);
+    state.options = updateOptions(state.options, line, servers);
   }
-  const promises = played.details.flatMap((event) => (event.type === "noted" ? [event.violation] : []));
-  for (const promise of promises) breakProperty(state, promise, false);
-  if (violation !== undefined) breakProperty(state, violation, true);
+  const nonFatal = played.details.flatMap((event) => (event.type === "noted" ? [event.violation] : []));
+  for (const broken of nonFatal) recordViolation(state, broken, false);
+  if (violation !== undefined) recordViolation(state, violation, true);
   return played;
 }
 
-function breakProperty(state: ClusterState, { property, detail }: Violation, isFatal: boolean): void {
+function recordViolation(state: ClusterState, { property, detail }: Violation, isFatal: boolean): void {
   state.broken = [...state.broken, { property, detail, line: state.lines, isFatal }];
 }
 
-function followFlights(state: ClusterState, outline: Outline): void {
+function updateFlights(state: ClusterState, outline: Outline): void {
   const before = state.flights;
   const sent = new Map(outline.sent.map((flying) => [Number(flying.number), flying]));
   const after = new Map<number, Flight>();
@@ -103,9 +103,9 @@ function followFlights(state: ClusterState, outline: Outline): void {
     if (known !== undefined) {
       // A known message that is reported again was truncated.
       const cut = flying === undefined ? known : { ...known, text: flying.text, payload: flying.payload };
-      after.set(number, keptOn(state, cut, isHeld));
+      after.set(number, withHeld(state, cut, isHeld));
     } else if (flying !== undefined) {
-      after.set(number, { ...launch(state, flying), isHeld });
+      after.set(number, { ...newFlight(state, flying), isHeld });
     }
   };
   outline.inFlight.forEach((number) => keep(Number(number), false));
@@ -114,37 +114,37 @@ function followFlights(state: ClusterState, outline: Outline): void {
   state.flights = after;
 }
 
-/** A held message keeps its place, and continues from there when it is released. */
-function keptOn({ now }: ClusterState, flight: Flight, isHeld: boolean): Flight {
+/** A held message keeps its progress, and continues from there when it is released. */
+function withHeld({ now }: ClusterState, flight: Flight, isHeld: boolean): Flight {
   if (flight.isHeld === isHeld) return flight;
   if (isHeld) return { ...flight, isHeld };
   const by = Math.max(0, now - flight.arrivesAt);
   return { ...flight, isHeld, isLost: false, sentAt: flight.sentAt + by, arrivesAt: flight.arrivesAt + by };
 }
 
-function followTimers(state: ClusterState, events: readonly ScriptEvent[]): void {
+function updateTimers(state: ClusterState, events: readonly ScriptEvent[]): void {
   for (const event of events) {
     if (event.type !== "executed" || event.actions.every(({ type }) => type !== "setElectionTimeout")) continue;
     const id = Number(event.node);
     const node = state.outline.get(id);
     if (node === undefined) continue;
     state.timerCount += 1;
-    state.timers.set(id, wind(state, id, node.role));
+    state.timers.set(id, newTimer(state, id, node.role));
   }
   for (const [id, node] of state.outline) if (node === undefined) state.timers.delete(id);
 }
 
 /** A timer that has fired is stopped, unless it was restarted. */
-function forgetTimers(state: ClusterState, line: string): void {
+function clearFiredTimers(state: ClusterState, line: string): void {
   const ids = line.split(" ")[1] ?? "";
   for (const [id, { setAt }] of state.timers) {
-    const isMeant = ids === "*" || ids.split(",").includes(String(id));
-    if (isMeant && setAt < state.now) state.timers.delete(id);
+    const isTarget = ids === "*" || ids.split(",").includes(String(id));
+    if (isTarget && setAt < state.now) state.timers.delete(id);
   }
 }
 
-/** A node with something to do does one thing after the other. */
-function followWork(state: ClusterState, line: string): void {
+/** Schedules the next action of each node. A node executes one action at a time. */
+function updateWork(state: ClusterState, line: string): void {
   const [verb, taking] = line.split(" ");
   for (const [id, node] of state.outline) {
     const has = state.work.has(id) && !(verb === "take" && taking === String(id));

@@ -41,7 +41,7 @@ export function messageKind(message: Message): Exclude<MessageKind, "installSnap
 
 /** A message or a snapshot between two nodes. All times are in simulated microseconds. */
 export interface Flight {
-  /** Its place among all that were ever sent. */
+  /** The message's number, in the order of sending. */
   readonly number: number;
   readonly from: number;
   readonly to: number;
@@ -55,7 +55,9 @@ export interface Flight {
   readonly isHeld: boolean;
 }
 
-/** A message on its way, as data. It has covered `(time - sentAt) / (arrivesAt - sentAt)` of it. */
+/**
+ * A message in flight, as plain data. It has covered the fraction `(time - sentAt) / (arrivesAt - sentAt)` of its link.
+ */
 export interface SimulatedMessage {
   readonly id: number;
   readonly type: MessageKind;
@@ -93,7 +95,7 @@ export function messageOf(flight: Flight): SimulatedMessage {
   };
 }
 
-/** The share of its way after which a lost message disappears. */
+/** The fraction of the link after which a lost message disappears. */
 const LOST_AT = 0.6;
 
 /** The time at which a message arrives or disappears. */
@@ -101,7 +103,10 @@ export function endOf({ sentAt, arrivesAt, isLost }: Flight): number {
   return isLost ? sentAt + Math.round((arrivesAt - sentAt) * LOST_AT) : arrivesAt;
 }
 
-/** How scripts name one message: by its link, and its place there among those in flight, or among those held. */
+/**
+ * Returns a message's address in scripts: its link, and its position among that link's messages in flight, or held
+ * messages.
+ */
 export function address(flights: Iterable<Flight>, flight: Flight): string {
   let place = 0;
   for (const other of flights) {

@@ -18,8 +18,8 @@ export function optionsLine(node: number | "*", options: NodeOptions): string {
   return `options ${node} ${words.join(" ") || "default"}`;
 }
 
-/** The options of nodes after a line that gives some, and was played. */
-export function followOptions(
+/** Returns the options of all nodes after an `options` line was played. */
+export function updateOptions(
   known: ReadonlyMap<number, NodeOptions>,
   line: string,
   all: Iterable<number>,
@@ -35,6 +35,6 @@ export function followOptions(
     ...(transferTimeouts !== undefined && { transferTimeouts }),
     ...Object.fromEntries(NAMES.filter((name) => words.includes(SWITCHES[name])).map((name) => [name, true])),
   };
-  const meant = ids === "*" ? [...all] : ids.split(",").map(Number);
-  return new Map([...known, ...meant.map((id) => [id, options] as const)]);
+  const targets = ids === "*" ? [...all] : ids.split(",").map(Number);
+  return new Map([...known, ...targets.map((id) => [id, options] as const)]);
 }

@@ -4,18 +4,19 @@ import { nextDue } from "./schedule.js";
 import { type Broken, type ClusterState, cloneState, isEnded, startState } from "./state.js";
 import type { Step } from "./step.js";
 
-/** Number of lines between two checkpoints at first. If there are too many checkpoints, every other one goes. */
+/** The initial number of lines between two checkpoints. With too many checkpoints, every other one is dropped. */
 const SPACING = 400;
-const MOST_CHECKPOINTS = 48;
+const MAX_CHECKPOINTS = 48;
 
 /** Maximum number of lines at the same time. Timeouts of 0 would otherwise stop the clock. */
-const MOST_AT_ONCE = 10_000;
+const MAX_LINES_PER_INSTANT = 10_000;
 
 /** Number of steps whose events are kept. */
-const MOST_STEPS = 100;
+const MAX_RECENT_STEPS = 100;
 
 /**
- * A value that follows a {@link Cluster}: whenever that goes to another time, the value is the one that belongs there.
+ * A value that is derived from the steps of a {@link Cluster}. When the cluster moves to another time, the value moves
+ * with it.
  *
  * ```ts
  * const elections: Observer<number> = {
@@ -39,48 +40,48 @@ export interface Observer<T> {
   record?(step: Step): void;
 }
 
-interface Moment<T> {
+interface Checkpoint<T> {
   readonly state: ClusterState;
   readonly observed: T;
   readonly recent: readonly Step[];
 }
 
-function copy<T>(moment: Moment<T>): Moment<T> {
-  return { ...moment, state: cloneState(moment.state) };
+function copy<T>(checkpoint: Checkpoint<T>): Checkpoint<T> {
+  return { ...checkpoint, state: cloneState(checkpoint.state) };
 }
 
 /**
- * A run with its past: the lines so far, a place among them, and the state there. After the last line it continues
- * automatically. To go back, or to any time, it plays the lines again from a checkpoint.
+ * A run with its history: the lines so far, a position among them, and the state at that position. After the last line,
+ * the run continues automatically. To seek, it replays lines from a checkpoint.
  */
 export class Run<T> {
   readonly history: History;
   readonly #observer: Observer<T>;
-  #moment: Moment<T>;
-  #checkpoints: Moment<T>[];
+  #current: Checkpoint<T>;
+  #checkpoints: Checkpoint<T>[];
   #spacing = SPACING;
   #broken: readonly Broken[] = [];
   #future = 0;
 
-  constructor(observer: Observer<T>, history = new History(), moment?: Moment<T>) {
+  constructor(observer: Observer<T>, history = new History(), checkpoint?: Checkpoint<T>) {
     this.history = history;
     this.#observer = observer;
-    this.#moment = moment ?? { state: startState(), observed: observer.initial, recent: [] };
-    this.#checkpoints = [copy(this.#moment)];
+    this.#current = checkpoint ?? { state: startState(), observed: observer.initial, recent: [] };
+    this.#checkpoints = [copy(this.#current)];
     this.#broken = this.state.broken;
   }
 
   get state(): ClusterState {
-    return this.#moment.state;
+    return this.#current.state;
   }
 
   get observed(): T {
-    return this.#moment.observed;
+    return this.#current.observed;
   }
 
   /** The newest steps. */
   get recent(): readonly Step[] {
-    return this.#moment.recent;
+    return this.#current.recent;
   }
 
   get isAtEnd(): boolean {
@@ -92,7 +93,7 @@ export class Run<T> {
     return this.#broken;
   }
 
-  /** Number of futures that were forgotten. In another one, a position can have another entry. */
+  /** How often the history was truncated. After a truncation, a log position can have another entry. */
   get future(): number {
     return this.#future;
   }
@@ -106,10 +107,10 @@ export class Run<T> {
   act(line: string, at = this.state.now): Step | undefined {
     if (isEnded(this.state)) return undefined;
     const step = this.#play(line, at);
-    if (step.place < this.history.length) this.#forget(step.place);
+    if (step.place < this.history.length) this.#truncate(step.place);
     this.history.push(line, at);
     this.#observer.record?.(step);
-    this.#keep();
+    this.#checkpointIfDue();
     return step;
   }
 
@@ -118,7 +119,7 @@ export class Run<T> {
     if (!this.isAtEnd) {
       const { lines } = this.state;
       const step = this.#play(this.history.line(lines), this.history.at(lines));
-      this.#keep();
+      this.#checkpointIfDue();
       return step;
     }
     const due = nextDue(this.state);
@@ -129,7 +130,7 @@ export class Run<T> {
   runUntil(wanted: number): void {
     const time = Math.round(wanted);
     let atOnce = 0;
-    for (let at = this.nextAt; at !== undefined && at <= time && atOnce < MOST_AT_ONCE; at = this.nextAt) {
+    for (let at = this.nextAt; at !== undefined && at <= time && atOnce < MAX_LINES_PER_INSTANT; at = this.nextAt) {
       atOnce = at > this.state.now ? 0 : atOnce + 1;
       this.step();
     }
@@ -142,7 +143,7 @@ export class Run<T> {
     const from = this.#checkpoints.findLast(({ state }) => state.lines <= wanted)!;
     if (wanted < this.state.lines || from.state.lines > this.state.lines || time !== undefined) {
       this.state.world.free();
-      this.#moment = copy(from);
+      this.#current = copy(from);
     }
     while (this.state.lines < wanted) this.step();
     if (time !== undefined) this.state.now = Math.max(this.state.now, time);
@@ -160,7 +161,7 @@ export class Run<T> {
   /** An independent run with the same past up to here. */
   fork(observer = this.#observer): Run<T> {
     const { lines } = this.state;
-    const fork = new Run(observer, this.history.fork(lines), copy(this.#moment));
+    const fork = new Run(observer, this.history.fork(lines), copy(this.#current));
     const past = this.#checkpoints.filter(({ state }) => state.lines < lines);
     fork.#checkpoints = [...past.map(copy), ...fork.#checkpoints];
     fork.#spacing = this.#spacing;
@@ -174,36 +175,36 @@ export class Run<T> {
   }
 
   #play(line: string, at: number): Step {
-    const { state, observed, recent } = this.#moment;
+    const { state, observed, recent } = this.#current;
     const step = playLine(state, line, at);
-    this.#moment = {
+    this.#current = {
       state,
       observed: this.#observer.next(observed, step, state),
-      recent: [...recent.slice(1 - MOST_STEPS), step],
+      recent: [...recent.slice(1 - MAX_RECENT_STEPS), step],
     };
     return step;
   }
 
-  #forget(from: number): void {
+  #truncate(from: number): void {
     this.#future += 1;
     this.history.truncate(from);
     this.#broken = this.#broken.filter(({ line }) => line < from);
     this.#drop(({ state }) => state.lines > from);
   }
 
-  #drop(isGone: (moment: Moment<T>) => boolean): void {
-    this.#checkpoints.filter(isGone).forEach(({ state }) => state.world.free());
-    this.#checkpoints = this.#checkpoints.filter((moment) => !isGone(moment));
+  #drop(mustDrop: (checkpoint: Checkpoint<T>) => boolean): void {
+    this.#checkpoints.filter(mustDrop).forEach(({ state }) => state.world.free());
+    this.#checkpoints = this.#checkpoints.filter((checkpoint) => !mustDrop(checkpoint));
   }
 
-  #keep(): void {
+  #checkpointIfDue(): void {
     const { lines, broken } = this.state;
     if (broken.length > this.#broken.length) this.#broken = broken;
     if (lines < this.#checkpoints.at(-1)!.state.lines + this.#spacing) return;
-    this.#checkpoints.push(copy(this.#moment));
-    if (this.#checkpoints.length <= MOST_CHECKPOINTS) return;
+    this.#checkpoints.push(copy(this.#current));
+    if (this.#checkpoints.length <= MAX_CHECKPOINTS) return;
     this.#spacing *= 2;
-    const gone = new Set(this.#checkpoints.filter((_, at) => at % 2));
-    this.#drop((moment) => gone.has(moment));
+    const dropped = new Set(this.#checkpoints.filter((_, at) => at % 2));
+    this.#drop((checkpoint) => dropped.has(checkpoint));
   }
 }

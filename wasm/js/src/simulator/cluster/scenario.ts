@@ -1,7 +1,7 @@
 import { directiveLine, isComment, parseDirective } from "./directive.js";
 import type { History } from "./history.js";
 
-/** Between two lines of a scenario that says no times. */
+/** The microseconds between two lines of a scenario that specifies no times. */
 const PACE = 20_000;
 
 /** The first lines of a run as a script. Rust plays it like this simulator. */
@@ -20,7 +20,7 @@ export function scenarioText(history: History, length: number): string {
 interface Line {
   readonly line: string;
   readonly at: number;
-  /** Its place in the text, from 1. */
+  /** The line number, from 1. */
   readonly number: number;
 }
 

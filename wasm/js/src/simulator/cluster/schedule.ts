@@ -1,4 +1,4 @@
-import { chance, draw } from "./chance.js";
+import { randomFraction, inRange } from "./chance.js";
 import type { Action } from "../../action.js";
 import type { Role } from "../../status.js";
 import type { Flying } from "../state.js";
@@ -15,10 +15,10 @@ const LATENCY = 1;
 const LOSS = 2;
 const TIMER = 3;
 
-/** How long a message takes, and whether it arrives, follows from its number. */
-export function launch({ settings, now }: ClusterState, flying: Flying): Flight {
+/** Puts a message in flight. Its latency and its loss depend only on the settings and its number. */
+export function newFlight({ settings, now }: ClusterState, flying: Flying): Flight {
   const number = Number(flying.number);
-  const latency = draw(settings.latency, chance(settings.seed, LATENCY, number));
+  const latency = inRange(settings.latency, randomFraction(settings.seed, LATENCY, number));
   const { text, payload } = flying;
   return {
     number,
@@ -28,25 +28,28 @@ export function launch({ settings, now }: ClusterState, flying: Flying): Flight 
     payload,
     sentAt: now,
     arrivesAt: now + latency,
-    isLost: chance(settings.seed, LOSS, number) * 1_000 < settings.loss,
+    isLost: randomFraction(settings.seed, LOSS, number) * 1_000 < settings.loss,
     isHeld: false,
   };
 }
 
-/** The timer of a node that has this role. That of a witness fires after a heartbeat, and before any election. */
-export function wind({ settings, now, timerCount, witnesses }: ClusterState, id: number, role: Role): Timer {
+/**
+ * Starts the timer of a node in this role. A witness's timer is longer than a heartbeat interval, and shorter than any
+ * election timeout.
+ */
+export function newTimer({ settings, now, timerCount, witnesses }: ClusterState, id: number, role: Role): Timer {
   if (witnesses.has(id))
     return { setAt: now, firesAt: now + Math.floor((settings.heartbeat + settings.election[0]) / 2) };
-  const random = draw(settings.election, chance(settings.seed, TIMER, timerCount, id));
+  const random = inRange(settings.election, randomFraction(settings.seed, TIMER, timerCount, id));
   return { setAt: now, firesAt: now + (role === "leader" ? settings.heartbeat : random) };
 }
 
-/** How long the disk of a node takes for a write: without end while it is stuck. */
+/** Returns how long a node's disk takes for a write: `Infinity` while the disk is frozen. */
 export function diskTime({ settings, stuck }: ClusterState, id: number): number {
   return stuck.has(id) ? Infinity : settings.disk;
 }
 
-/** How long an action takes: with asynchronous storage, to store is to hand over. */
+/** Returns how long an action takes. With asynchronous storage, a storing action only queues the write. */
 export function workTime(state: ClusterState, id: number, action: Action["type"]): number {
   const isStoring = action === "saveCurrentTerm" || action === "saveVotedFor" || action === "appendLogEntries";
   return isStoring && state.outline.get(id)?.isAsynchronous !== true ? diskTime(state, id) : 0;

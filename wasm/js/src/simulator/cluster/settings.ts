@@ -19,7 +19,7 @@ export interface Settings {
 }
 
 /** The defaults. */
-export const CALM: Settings = {
+export const DEFAULTS: Settings = {
   seed: 1,
   latency: [9_000, 15_000],
   loss: 0,
@@ -42,19 +42,19 @@ export function changeSetting(settings: Settings, name: string, values: readonly
   return isNeverZero && first === 0 ? undefined : { ...settings, [name]: first };
 }
 
-/** The directives that set these: `#: latency 9000 15000`. */
+/** Returns the directives for these settings, such as `#: latency 9000 15000`. */
 export function settingLines(settings: Partial<Settings>): string[] {
   return Object.entries(settings).map(([name, value]) => directiveLine(name, ...[value].flat()));
 }
 
-/** Takes settings from a user. */
+/** Validates settings that a user has passed. */
 export function checkSettings(value: unknown): Partial<Settings> {
   const given = Object.entries(object(value, "settings")).filter(([, setting]) => setting !== undefined);
   for (const [name, setting] of given) {
-    const names = Object.keys(CALM);
+    const names = Object.keys(DEFAULTS);
     if (!names.includes(name)) throw new TypeError(`there is no setting ${name}: use ${names.join(", ")}`);
-    if (changeSetting(CALM, name, [setting].flat() as number[]) !== undefined) continue;
-    const wanted = Array.isArray(CALM[name as Setting]) ? "[LEAST, MOST] in microseconds" : "a whole number from 0";
+    if (changeSetting(DEFAULTS, name, [setting].flat() as number[]) !== undefined) continue;
+    const wanted = Array.isArray(DEFAULTS[name as Setting]) ? "[LEAST, MOST] in microseconds" : "a whole number from 0";
     throw new RangeError(`${name} must be ${name === "heartbeat" ? "a whole number from 1" : wanted}`);
   }
   return Object.fromEntries(given);

@@ -36,7 +36,7 @@ export interface SimulatedNode {
   readonly appliedIndex: number;
   /** The voters, with the future ones during a change. */
   readonly voters: readonly number[];
-  /** Its election timer, or of a leader that for the next heartbeat. */
+  /** The election timer or, on a leader, the heartbeat timer. */
   readonly timer: Timer | null;
 }
 
@@ -58,7 +58,7 @@ export interface ClusterSnapshot {
 }
 
 /**
- * A snapshot. Parts that equal those of `before` are the same. `isSameFuture` is false if `before` can have other
+ * Takes a snapshot that shares all unchanged parts with `before`. `isSameFuture` is false if `before` can have other
  * entries at the same positions.
  */
 export function takeSnapshot(

@@ -1,7 +1,7 @@
 import type { NodeOptions } from "../../options.js";
 import type { NodeSummary } from "../played.js";
 import { ScriptWorld } from "../script.js";
-import { CALM, type Settings } from "./settings.js";
+import { DEFAULTS, type Settings } from "./settings.js";
 import type { Flight } from "./message.js";
 
 /**
@@ -27,7 +27,7 @@ export interface Broken {
   readonly detail: string;
   /** Number of lines that were played before. */
   readonly line: number;
-  /** Whether it is one of Raft's guarantees, so that the run ends; else a promise that a bug has broken. */
+  /** Whether the property is one of Raft's guarantees, which ends the run. Otherwise it is a rule for integrations. */
   readonly isFatal: boolean;
 }
 
@@ -42,7 +42,7 @@ export interface ClusterState {
   /** Number of lines that were played. */
   lines: number;
   settings: Settings;
-  /** A summary of each node by its identifier; `undefined` while it is down. */
+  /** A summary of each node by its ID; `undefined` while it is down. */
   outline: ReadonlyMap<number, NodeSummary | undefined>;
   /** The nodes that are witnesses. */
   witnesses: ReadonlySet<number>;
@@ -72,7 +72,7 @@ export function startState(): ClusterState {
     world: new ScriptWorld(),
     now: 0,
     lines: 0,
-    settings: CALM,
+    settings: DEFAULTS,
     outline: new Map(),
     witnesses: new Set(),
     flights: new Map(),
