@@ -10,17 +10,17 @@ use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::buffer::Buffer;
 
-mod alone;
+mod bootstrap;
 mod disk;
-mod founding;
 mod items;
+mod jobs;
 mod machine;
 mod member;
-mod open;
+mod membership;
 mod packet;
+mod single_voter;
 mod start;
 mod status;
-mod storing;
 mod versions;
 
 use disk::Payload;

@@ -4,8 +4,8 @@ mod checker;
 mod event;
 mod notation;
 mod options;
-mod parts;
 mod script;
+mod wire;
 mod world;
 
 pub use checker::RawChecker;

@@ -11,12 +11,12 @@ use raftbare_service::engine::{
     About, Engine, Error, Options, Output, RequestId, Roster, roster_in_log,
 };
 
-use super::alone::{begin, recover};
+use super::bootstrap::Founding;
 use super::disk::{Disk, Payload};
-use super::founding::Founding;
 use super::items::{Items, Kind, Outcome, Reason};
 use super::machine::Machine;
 use super::packet::{Content, Hello, Packet};
+use super::single_voter::{begin, recover};
 use super::start::{Beginning, Rows, StartError};
 
 /// A running node.

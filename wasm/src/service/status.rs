@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use raftbare::replica::Problem;
 use raftbare::{NodeId, Role};
 
-use super::founding::Heard;
+use super::bootstrap::Heard;
 use super::items::Items;
 use super::member::Member;
 

@@ -1,6 +1,6 @@
 //! [`RawChecker`]: Raft's guarantees, checked of nodes that JavaScript runs.
 
-use super::parts::{PutMore, broken, numbers};
+use super::wire::{PutMore, broken, numbers};
 use crate::buffer::Buffer;
 use crate::bytes::{LIMITS, decode_log};
 use crate::node::RawNode;

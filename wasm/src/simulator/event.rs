@@ -1,6 +1,6 @@
 //! Encodes the events of a script as values. The other side is `js/src/simulator/script-event.ts`.
 
-use super::parts::{PutMore, put_flying};
+use super::wire::{PutMore, put_flying};
 use crate::bytes::{Put, event as put_told};
 use alloc::vec::Vec;
 use raftbare::{LogPosition, NodeId};

@@ -1,6 +1,6 @@
 //! [`RawNotation`]: the notation, read.
 
-use super::parts::{PutMore, text};
+use super::wire::{PutMore, text};
 use crate::buffer::Buffer;
 use crate::bytes::Put;
 use alloc::string::String;

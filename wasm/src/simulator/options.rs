@@ -1,6 +1,6 @@
 //! The faults of a simulation and the options of its nodes, as integers in the order of `js/src/simulator/options.ts`.
 
-use super::parts::numbers;
+use super::wire::numbers;
 use crate::bytes::{Put, node_options, raw_node_options};
 use alloc::vec::Vec;
 use raftbare::NodeOptions;

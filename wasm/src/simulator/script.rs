@@ -1,7 +1,7 @@
 //! [`RawScriptWorld`]: a world in which only that happens what a script says.
 
 use super::event::{Fate, put_event};
-use super::parts::{PutMore, broken, put_flying, text};
+use super::wire::{PutMore, broken, put_flying, text};
 use crate::buffer::Buffer;
 use crate::bytes::{Put, commit_status, role};
 use alloc::string::{String, ToString};

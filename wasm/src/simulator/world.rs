@@ -1,8 +1,8 @@
 //! [`RawSimulation`]: a simulated cluster that runs automatically.
 
 use super::options;
-use super::parts::PutMore;
 use super::trace::Traced;
+use super::wire::PutMore;
 use crate::buffer::Buffer;
 use crate::bytes::Put;
 use alloc::boxed::Box;

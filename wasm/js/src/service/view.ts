@@ -30,7 +30,7 @@ export interface NodeView {
   readonly members: readonly MemberView[];
 }
 
-/** Reads what `wasm/src/service/open.rs` has written. */
+/** Reads what `wasm/src/service/membership.rs` has written. */
 export function readView(reader: ItemReader): NodeView {
   const number = (): number => reader.number();
   const flag = (): boolean => number() === 1;
