@@ -1,6 +1,7 @@
-//! Results as bytes: the codec's forms, one behind the other, with plain integers between them.
+//! Encodes results: values in the codec's format, with fixed-width integers between them. Imports nothing else of this
+//! crate.
 //!
-//! Integers have eight bytes, the lowest first; words have one. The other side of this is `js/src/wire.ts`.
+//! Integers are little-endian `u64`s, and codes are single bytes. `js/src/wire.ts` reads the results.
 
 use alloc::vec::Vec;
 use raftbare::codec::{self, Limits};
@@ -17,13 +18,13 @@ pub(crate) const LIMITS: Limits = Limits {
     members: usize::MAX,
 };
 
-/// Appends values to a result. That a vector takes all bytes is why no error is handed on.
+/// Appends values to a result. Encoding errors are ignored, because writing to a `Vec` cannot fail.
 pub(crate) trait Put {
     /// An integer.
     fn number(&mut self, value: u64);
-    /// A word.
-    fn word(&mut self, value: u8);
-    /// An identifier or another number that may be missing.
+    /// A one-byte code.
+    fn byte(&mut self, value: u8);
+    /// A flag, and the integer if there is one.
     fn optional(&mut self, value: Option<u64>);
     /// A term and an index.
     fn position(&mut self, position: LogPosition);
@@ -39,7 +40,7 @@ pub(crate) trait Put {
     fn action(&mut self, action: &Action);
     /// Writes all pending actions, in order.
     fn actions(&mut self, actions: &Actions);
-    /// There is nothing more to do.
+    /// The marker that ends a list of actions.
     fn end_of_actions(&mut self);
 }
 
@@ -48,12 +49,12 @@ impl Put for Vec<u8> {
         self.extend_from_slice(&value.to_le_bytes());
     }
 
-    fn word(&mut self, value: u8) {
+    fn byte(&mut self, value: u8) {
         self.push(value);
     }
 
     fn optional(&mut self, value: Option<u64>) {
-        self.word(u8::from(value.is_some()));
+        self.byte(u8::from(value.is_some()));
         if let Some(value) = value {
             self.number(value);
         }
@@ -83,65 +84,65 @@ impl Put for Vec<u8> {
 
     fn action(&mut self, action: &Action) {
         match action {
-            Action::SetElectionTimeout => self.word(0),
-            Action::SaveCurrentTerm => self.word(1),
-            Action::SaveVotedFor => self.word(2),
+            Action::SetElectionTimeout => self.byte(0),
+            Action::SaveCurrentTerm => self.byte(1),
+            Action::SaveVotedFor => self.byte(2),
             Action::BroadcastMessage(message) => {
-                self.word(3);
+                self.byte(3);
                 self.message(message);
             }
             Action::AppendLogEntries(entries) => {
-                self.word(4);
+                self.byte(4);
                 self.entries(entries);
             }
             Action::SendMessage(to, message) => {
-                self.word(5);
+                self.byte(5);
                 self.number(to.get());
                 self.message(message);
             }
             Action::InstallSnapshot(to) => {
-                self.word(6);
+                self.byte(6);
                 self.number(to.get());
             }
         }
     }
 
-    // From the fields, since the iterator takes; to copy it for that is a kilobyte of code.
+    // Reads the fields, because iterating would consume the actions, and cloning them costs a kilobyte of code.
     fn actions(&mut self, actions: &Actions) {
-        for (is_set, word) in [
+        for (is_set, byte) in [
             (actions.set_election_timeout, 0),
             (actions.save_current_term, 1),
             (actions.save_voted_for, 2),
         ] {
             if is_set {
-                self.word(word);
+                self.byte(byte);
             }
         }
         if let Some(message) = &actions.broadcast_message {
-            self.word(3);
+            self.byte(3);
             self.message(message);
         }
         if let Some(entries) = &actions.append_log_entries {
-            self.word(4);
+            self.byte(4);
             self.entries(entries);
         }
         for (to, message) in &actions.send_messages {
-            self.word(5);
+            self.byte(5);
             self.number(to.get());
             self.message(message);
         }
         for to in &actions.install_snapshots {
-            self.word(6);
+            self.byte(6);
             self.number(to.get());
         }
     }
 
     fn end_of_actions(&mut self) {
-        self.word(7);
+        self.byte(7);
     }
 }
 
-/// The word of a role.
+/// Returns the code of a role.
 pub(crate) const fn role(role: Role) -> u8 {
     match role {
         Role::Follower => 0,
@@ -150,7 +151,7 @@ pub(crate) const fn role(role: Role) -> u8 {
     }
 }
 
-/// The word of what has become of a proposal.
+/// Returns the code of a commit status.
 pub(crate) const fn commit_status(status: CommitStatus) -> u8 {
     match status {
         CommitStatus::InProgress => 0,
@@ -160,15 +161,15 @@ pub(crate) const fn commit_status(status: CommitStatus) -> u8 {
     }
 }
 
-/// How far a read is: a word, and the index where there is one.
+/// Writes the status of a read: a code, and the index if the read is ready.
 pub(crate) fn read_status(status: ReadStatus, result: &mut Vec<u8>) {
     match status {
-        ReadStatus::Pending => result.word(0),
+        ReadStatus::Pending => result.byte(0),
         ReadStatus::Ready(index) => {
-            result.word(1);
+            result.byte(1);
             result.number(index.get());
         }
-        ReadStatus::Lost => result.word(2),
+        ReadStatus::Lost => result.byte(2),
     }
 }
 
@@ -180,8 +181,8 @@ pub(crate) fn decode_log(bytes: &[u8], config_len: usize) -> Option<Log> {
     Some(Log::new(config, entries))
 }
 
-/// The options of a node: the silent timeouts of stable leadership or 0, the switches as bits, lowest first, in the
-/// order of `js/src/options.ts`, the timeouts of a transfer.
+/// Decodes the options of a node. `silent_timeouts` is 0 without stable leadership. `switches` has one bit for each
+/// switch, lowest first, in the order of `js/src/options.ts`.
 pub(crate) fn node_options(
     silent_timeouts: u8,
     switches: u8,
@@ -199,7 +200,7 @@ pub(crate) fn node_options(
     options
 }
 
-/// The integers of which [`node_options`] makes these options.
+/// The inverse of [`node_options`].
 #[cfg(feature = "simulator")]
 pub(crate) fn raw_node_options(options: &NodeOptions) -> [u8; 3] {
     let stable = options.stable_leadership;
@@ -221,13 +222,13 @@ pub(crate) fn raw_node_options(options: &NodeOptions) -> [u8; 3] {
 pub(crate) fn event(event: Option<Event>, result: &mut Vec<u8>) {
     match event {
         Some(Event::BecameLeader(term)) => {
-            result.word(1);
+            result.byte(1);
             result.number(term.get());
         }
         Some(Event::SteppedDown(term, reason)) => {
-            result.word(2);
+            result.byte(2);
             result.number(term.get());
-            result.word(match reason {
+            result.byte(match reason {
                 StepDown::Removed => 1,
                 StepDown::Silence => 2,
                 StepDown::StorageStalled => 3,
@@ -235,27 +236,27 @@ pub(crate) fn event(event: Option<Event>, result: &mut Vec<u8>) {
             });
         }
         Some(Event::ConfigCommitted(position)) => {
-            result.word(3);
+            result.byte(3);
             result.position(position);
         }
         Some(Event::SnapshotWanted(id)) => {
-            result.word(4);
+            result.byte(4);
             result.number(id.get());
         }
         Some(Event::FollowerLostTail(id)) => {
-            result.word(5);
+            result.byte(5);
             result.number(id.get());
         }
         Some(Event::TransferEnded(target, outcome)) => {
-            result.word(6);
+            result.byte(6);
             result.number(target.get());
-            result.word(match outcome {
+            result.byte(match outcome {
                 TransferOutcome::Done => 0,
                 TransferOutcome::TimedOut => 1,
                 TransferOutcome::Aborted => 2,
                 _ => 3,
             });
         }
-        _ => result.word(0),
+        _ => result.byte(0),
     }
 }

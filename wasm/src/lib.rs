@@ -8,8 +8,8 @@
 //! This crate never calls JavaScript: an exception in the middle of a method would leave the object borrowed forever.
 //! So TypeScript checks and encodes the arguments first, and then calls.
 //!
-//! Features: `wasm-bindgen` exports the class, `simulator` also exports the simulator, `service` exports a node with a state
-//! machine in JavaScript, and `messages` adds panic messages.
+//! Features: `wasm-bindgen` exports the class, `simulator` also exports the simulator, `service` exports a node with a
+//! state machine in JavaScript, and `messages` adds panic messages.
 #![cfg_attr(target_arch = "wasm32", no_std)]
 #![deny(missing_docs)]
 #![cfg_attr(

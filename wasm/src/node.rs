@@ -1,5 +1,7 @@
 //! [`RawNode`]: [`raftbare::Node`] for JavaScript.
 //!
+//! This module may import `buffer` and `bytes`.
+//!
 //! Bytes pass through a buffer of the node. JavaScript reserves space, writes an argument there and calls a method. If
 //! the method returns an address, the result is there until the next call. `false` means that the bytes are invalid and
 //! that nothing has changed. This should never happen, because TypeScript has checked them before.
@@ -21,7 +23,7 @@ pub struct RawNode {
     buffer: Buffer,
 }
 
-/// A read under way. Garbage collection frees it.
+/// A read in progress. JavaScript's garbage collector frees it.
 #[wasm_bindgen]
 #[derive(Debug)]
 pub struct RawReadToken {
@@ -29,7 +31,7 @@ pub struct RawReadToken {
 }
 
 impl RawNode {
-    /// Puts a result into the buffer, and says where it is.
+    /// Writes a result into the buffer, and returns its address.
     fn result(&mut self, put: impl FnOnce(&mut Node, &mut Vec<u8>)) -> *const u8 {
         self.buffer.result(|result| put(&mut self.node, result))
     }
@@ -185,20 +187,20 @@ impl RawNode {
     }
 }
 
-/// Questions.
+/// Queries.
 #[wasm_bindgen]
 impl RawNode {
-    /// The small things: identifier, role, term, vote, leader and commit index; and what is beyond the basic
-    /// algorithm: whether it is a pre-candidate, durable index, target of a transfer.
+    /// Returns the scalar state: ID, role, term, vote, leader, commit index, whether the node is a pre-candidate,
+    /// durable index, and the target of a transfer.
     pub fn state(&mut self) -> *const u8 {
         self.result(|node, result| {
             result.number(node.id().get());
-            result.word(role(node.role()));
+            result.byte(role(node.role()));
             result.number(node.current_term().get());
             result.optional(node.voted_for().map(NodeId::get));
             result.optional(node.leader_id().map(NodeId::get));
             result.number(node.commit_index().get());
-            result.word(u8::from(node.is_pre_candidate()));
+            result.byte(u8::from(node.is_pre_candidate()));
             result.number(node.durable_index().get());
             result.optional(node.transfer_target().map(NodeId::get));
         })
@@ -209,7 +211,7 @@ impl RawNode {
         let id = NodeId::new(id);
         self.result(|node, result| {
             result.optional(node.match_index(id).map(LogIndex::get));
-            result.word(u8::from(node.has_lost_tail(id)));
+            result.byte(u8::from(node.has_lost_tail(id)));
         })
     }
 
@@ -223,7 +225,7 @@ impl RawNode {
         self.result(|node, result| result.config(node.config()))
     }
 
-    /// [`Node::actions`], all of them, none taken.
+    /// [`Node::actions`], without taking them.
     pub fn actions(&mut self) -> *const u8 {
         self.result(|node, result| {
             result.actions(node.actions());

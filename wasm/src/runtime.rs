@@ -1,4 +1,4 @@
-//! Replaces the standard library: memory, and the panic handler.
+//! The allocator and the panic handler, in place of the standard library's.
 //!
 //! Without the standard library, the module is half as large.
 
@@ -12,8 +12,8 @@ fn panic(info: &core::panic::PanicInfo<'_>) -> ! {
     wasm_bindgen::throw_str(&alloc::string::ToString::to_string(info))
 }
 
-/// The core does not panic, so this is for a mistake in it. The trap is an exception without a reason; the module
-/// with the feature `messages` has one.
+/// The core panics only if it has a bug. A trap becomes an exception without a message; the feature `messages` adds
+/// one.
 #[cfg(not(feature = "messages"))]
 #[panic_handler]
 fn panic(_: &core::panic::PanicInfo<'_>) -> ! {

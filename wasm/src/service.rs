@@ -1,7 +1,9 @@
 //! [`RawService`]: a node with a state machine in JavaScript, its store and its clients.
 //!
-//! JavaScript is the event loop: it passes on packets and requests, calls [`RawService::turn`], and executes the items that
-//! this returns. All times are in milliseconds since its start.
+//! JavaScript is the event loop: it passes in packets and requests, calls [`RawService::turn`], and executes the items
+//! that the turn returns. All times are in milliseconds since the node's start.
+//!
+//! This module may import `buffer`, but neither `node` nor `simulator`, whose features are independent of it.
 
 use alloc::vec::Vec;
 
@@ -26,9 +28,9 @@ mod versions;
 use disk::Payload;
 use machine::Machine;
 use member::{Member, outcome};
-use start::{Beginning, Rows, StartError};
+use start::{Rows, StartError, StartMode};
 
-/// A node that has not started, and then a running one. Methods of a running node do nothing before.
+/// A node of the service. Until [`start`](Self::start) has succeeded, the methods of a running node do nothing.
 ///
 /// Bytes pass through a buffer, as with `RawNode`.
 #[wasm_bindgen]
@@ -41,7 +43,7 @@ pub struct RawService {
 
 #[wasm_bindgen]
 impl RawService {
-    /// Makes a node without rows.
+    /// Creates a node that has loaded no rows.
     #[wasm_bindgen(constructor)]
     #[must_use]
     pub fn new() -> Self {
@@ -53,27 +55,27 @@ impl RawService {
         self.buffer.reserve(len)
     }
 
-    /// Takes the row in the buffer. The keys must rise.
+    /// Loads the row in the buffer. Keys must be ascending.
     pub fn load(&mut self, key: f64) {
         self.rows.load(key as i64, self.buffer.argument());
     }
 
-    /// Starts the node with the rows. The buffer has the first nodes, numbers rising, with eight bytes each. The version
-    /// is 0 for a program without `needsVersion`.
+    /// Starts the node from the loaded rows. The buffer holds the IDs of the initial cluster, ascending, with eight
+    /// bytes each. `version` is 0 for an application without `needsVersion`.
     ///
-    /// Without first nodes, the cluster is open: JavaScript decides who belongs to it. Then the node keeps the number
-    /// that the store has, and gets `id` only with an empty one. If it `is_alone`, it makes itself the only member.
+    /// Without an initial cluster, the membership is dynamic, and JavaScript manages it. The node then keeps the ID in
+    /// its store, and uses `id` only if the store is empty. With `is_alone`, the node makes itself the only member.
     ///
-    /// Returns 0, or the number of the node to which the store belongs. -1: the store is damaged. -2: a newer version has
-    /// written it.
+    /// Returns 0 on success, the ID of the store's owner if that is another node, -1 if the store is damaged, and -2 if
+    /// a newer version has written it.
     pub fn start(&mut self, id: f64, seed: u64, store: u64, version: u32, is_alone: bool) -> f64 {
         let rows = core::mem::take(&mut self.rows);
-        let beginning = match numbers(self.buffer.argument()) {
-            nodes if !nodes.is_empty() => Beginning::FirstNodes(nodes),
-            _ if is_alone => Beginning::Alone,
-            _ => Beginning::Open,
+        let mode = match read_ids(self.buffer.argument()) {
+            nodes if !nodes.is_empty() => StartMode::FirstNodes(nodes),
+            _ if is_alone => StartMode::Alone,
+            _ => StartMode::Dynamic,
         };
-        match Member::start(id as u64, rows, (seed, store), beginning, version) {
+        match Member::start(id as u64, rows, (seed, store), mode, version) {
             Ok(member) => self.member = Some(member),
             Err(StartError::OtherNode(id)) => return id as f64,
             Err(StartError::Damaged) => return -1.0,
@@ -82,96 +84,97 @@ impl RawService {
         0.0
     }
 
-    /// Takes the packet in the buffer.
+    /// Handles the packet in the buffer.
     pub fn receive(&mut self, now_ms: f64) {
         if let Some(member) = &mut self.member {
             member.receive(self.buffer.argument(), now_ms as u64);
         }
     }
 
-    /// Does all that is due. The items follow in the buffer.
+    /// Advances the node. Returns the address of the items that JavaScript must execute.
     pub fn turn(&mut self, now_ms: f64) -> *const u8 {
         self.result(|member, result| member.turn(now_ms as u64, result))
     }
 
-    /// When [`turn`](Self::turn) must be called, if nothing happens before.
+    /// Returns the time at which [`turn`](Self::turn) must be called, unless input arrives earlier.
     #[must_use]
     pub fn deadline(&self, now_ms: f64) -> f64 {
         let member = self.member.as_ref();
         member.map_or(f64::INFINITY, |it| it.deadline(now_ms as u64) as f64)
     }
 
-    /// Takes note that the changes of the last batch are stored.
+    /// Reports that the last batch is durable.
     pub fn stored(&mut self) {
         self.member.iter_mut().for_each(Member::stored);
     }
 
-    /// Takes the state in the buffer, which the last turn has asked for.
+    /// Completes the snapshot that the last turn has requested, with the state in the buffer.
     pub fn save(&mut self) {
         if let Some(member) = &mut self.member {
             member.save(self.buffer.argument());
         }
     }
 
-    /// Begins to write the command in the buffer, as soon as the version that it needs is agreed. Returns the number of
-    /// the request, or minus an outcome.
+    /// Starts to write the command in the buffer, which needs the version `needs` to be finalized. Returns the request
+    /// ID, or the negated code of an outcome.
     pub fn write(&mut self, needs: u32, now_ms: f64) -> f64 {
         let command = self.command(needs);
         self.request(|engine| engine.write(command, now_ms as u64))
     }
 
-    /// As [`write`](Self::write), for a client that has a session of its own.
+    /// Like [`write`](Self::write), for a client that has its own session.
     pub fn write_for_client(
         &mut self,
         needs: u32,
         session: f64,
-        number: f64,
-        open_from: f64,
+        seq: f64,
+        first_unacked: f64,
         now_ms: f64,
     ) -> f64 {
         let write = ClientWrite {
             session: session as u64,
-            number: number as u64,
-            open_from: open_from as u64,
+            number: seq as u64,
+            open_from: first_unacked as u64,
             command: self.command(needs),
         };
         self.request(|engine| engine.write_for_client(write, now_ms as u64))
     }
 
-    /// Begins a read, as [`write`](Self::write).
+    /// Starts a linearizable read. The result is that of [`write`](Self::write).
     pub fn read(&mut self, now_ms: f64) -> f64 {
         self.request(|engine| engine.read(now_ms as u64))
     }
 
-    /// The data for managing an open cluster follows in the buffer.
+    /// Returns the address of the data that JavaScript needs to manage a dynamic membership.
     pub fn view(&mut self) -> *const u8 {
         self.result(|member, result| member.view(result))
     }
 
-    /// Takes the next step towards the members in the buffer, with eight bytes each. This many of them come first, and vote.
+    /// Proposes the next step towards the members in the buffer, with eight bytes each. The first `voters` members are
+    /// voters, and the rest are learners.
     pub fn configure(&mut self, voters: usize) {
-        let members = numbers(self.buffer.argument());
-        if let (Some(member), Some((voters, copies))) =
+        let members = read_ids(self.buffer.argument());
+        if let (Some(member), Some((voters, learners))) =
             (&mut self.member, members.split_at_checked(voters))
         {
-            member.configure(voters, copies);
+            member.configure(voters, learners);
         }
     }
 
-    /// The status follows in the buffer.
+    /// Returns the address of the status.
     pub fn status(&mut self, now_ms: f64) -> *const u8 {
         self.result(|member, result| member.status(now_ms as u64, result))
     }
 
-    /// Begins to stop.
+    /// Starts a graceful shutdown.
     pub fn leave(&mut self, now_ms: f64) {
         if let Some(member) = &mut self.member {
             member.leave(now_ms as u64);
         }
     }
 
-    /// The changes follow in the buffer that the store has not seen: whose it is, before the first turn, and the committed
-    /// index, after the last one.
+    /// Returns the address of the unsaved metadata: the node's identity before the first turn, and the commit index
+    /// after the last turn.
     pub fn unsaved(&mut self) -> *const u8 {
         self.result(Member::unsaved)
     }
@@ -187,7 +190,7 @@ impl RawService {
         })
     }
 
-    /// Returns the command in the buffer, and notes the version that it needs.
+    /// Returns the command in the buffer, and records the version that it needs.
     fn command(&self, needs: u32) -> Vec<u8> {
         if let Some(member) = &self.member {
             member.engine.machine().set_needs(needs);
@@ -200,15 +203,15 @@ impl RawService {
         begin: impl FnOnce(&mut Engine<Machine, Payload>) -> Result<RequestId, Error>,
     ) -> f64 {
         match self.member.as_mut().map(|it| it.request(begin)) {
-            Some(Ok(number)) => number as f64,
+            Some(Ok(id)) => id as f64,
             Some(Err(error)) => -(outcome(&error) as u8 as f64),
             None => 0.0,
         }
     }
 }
 
-/// Reads numbers of eight bytes each.
-fn numbers(bytes: &[u8]) -> Vec<u64> {
-    let (numbers, _) = bytes.as_chunks();
-    numbers.iter().copied().map(u64::from_le_bytes).collect()
+/// Reads node IDs of eight bytes each.
+fn read_ids(bytes: &[u8]) -> Vec<u64> {
+    let (ids, _) = bytes.as_chunks();
+    ids.iter().copied().map(u64::from_le_bytes).collect()
 }

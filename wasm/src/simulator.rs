@@ -1,4 +1,6 @@
-//! The simulator and its checker for JavaScript: features of [`raftbare_sim`], thin as [`node`](crate::node) is.
+//! Thin JavaScript bindings for the simulator and the checker of [`raftbare_sim`].
+//!
+//! This module may import `buffer`, `bytes` and [`node`](crate::node), but not `service`.
 
 mod checker;
 mod event;

@@ -1,7 +1,7 @@
-//! `raftbare-bindgen MODULE.wasm FOLDER NAME`: writes `NAME.js`, `NAME.d.ts` and `NAME_bg.wasm` into the folder.
+//! `raftbare-bindgen MODULE.wasm FOLDER NAME`: writes `NAME.js`, `NAME.d.ts` and `NAME_bg.wasm` into `FOLDER`.
 //!
-//! The generator must be of the very version of the library that was compiled in. As a package of this workspace
-//! it stands in the same lock file, so they cannot part.
+//! The generator must have exactly the version of the `wasm-bindgen` library that was compiled in. As a package of this
+//! workspace it shares the lock file, so the two cannot diverge.
 
 use anyhow::{Result, bail};
 use std::{env, path::PathBuf};
@@ -21,7 +21,7 @@ fn main() -> Result<()> {
         .out_name(name)
         .web(true)?
         .typescript(true)
-        // The entries of the package say where the module is: a bundler would else take one into every build.
+        // The package's entry points locate the module. Otherwise a bundler would include it in every build.
         .omit_default_module_path(true)
         .keep_debug(false);
     bindgen.generate(PathBuf::from(folder))

@@ -1,91 +1,96 @@
-//! [`Founding`]: how a node with an empty store finds its cluster.
+//! [`Bootstrap`]: how the nodes of a static cluster, all with empty stores, create that cluster.
 
 use alloc::vec::Vec;
 
 use super::packet::Hello;
 
-/// The first nodes, as far as this one has heard of them.
+/// What this node has heard from the other nodes of the initial cluster.
 ///
-/// The node with the lowest number creates the cluster, once all of them are up, new, and have the same list. If fewer were
-/// enough, a node that has lost its data could create a second cluster while the others are down.
+/// The node with the lowest ID bootstraps the cluster, once all initial nodes are up, have empty stores, and agree on
+/// the initial cluster. If fewer nodes sufficed, a node that has lost its data could create a second cluster while the
+/// others are down.
 #[derive(Debug)]
-pub(super) struct Founding {
+pub(super) struct Bootstrap {
     id: u64,
-    /// Numbers rising.
-    list: Vec<u64>,
-    /// The last answer of each node, and when it came.
-    heard: Vec<(u64, u64, Heard)>,
-    ask_ms: u64,
+    /// The IDs of the initial cluster, ascending.
+    first_nodes: Vec<u64>,
+    /// The last hello of each peer: the peer's ID, the time of arrival, and what the hello said.
+    peers: Vec<(u64, u64, PeerState)>,
+    /// When the peers must be probed again.
+    next_probe_ms: u64,
 }
 
+/// What a peer's hello says about it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Heard {
+pub(super) enum PeerState {
+    /// The peer has no cluster, and agrees on the initial cluster.
     New,
-    OtherList,
-    /// It belongs to a cluster, which will contact this node.
+    /// The peer has no cluster, and is configured with another initial cluster.
+    OtherFirstNodes,
+    /// The peer belongs to a cluster, whose leader will contact this node.
     Member,
 }
 
-impl Founding {
-    const ASK_MS: u64 = 200;
-    /// Answers are valid for this time. Browsers let a tab in the background ask only once in a second.
-    const FRESH_MS: u64 = 3_000;
+impl Bootstrap {
+    const PROBE_MS: u64 = 200;
+    /// How long a hello is valid. Browsers let a background tab probe only once a second.
+    const HELLO_TTL_MS: u64 = 3_000;
 
-    pub(super) fn new(id: u64, list: Vec<u64>) -> Self {
+    pub(super) fn new(id: u64, first_nodes: Vec<u64>) -> Self {
         Self {
             id,
-            list,
-            heard: Vec::new(),
-            ask_ms: 0,
+            first_nodes,
+            peers: Vec::new(),
+            next_probe_ms: 0,
         }
     }
 
-    pub(super) fn list(&self) -> &[u64] {
-        &self.list
+    pub(super) fn first_nodes(&self) -> &[u64] {
+        &self.first_nodes
     }
 
     pub(super) fn others(&self) -> impl Iterator<Item = u64> {
         let id = self.id;
-        self.list.iter().copied().filter(move |it| *it != id)
+        self.first_nodes.iter().copied().filter(move |it| *it != id)
     }
 
-    /// When the others must be asked again.
+    /// Returns when the peers must be probed again.
     pub(super) fn deadline(&self) -> u64 {
-        self.ask_ms
+        self.next_probe_ms
     }
 
-    /// Returns whether the others must be asked now.
-    pub(super) fn must_ask(&mut self, now_ms: u64) -> bool {
-        let is_due = now_ms >= self.ask_ms;
+    /// Returns whether the peers must be probed now, and if so, schedules the next probe.
+    pub(super) fn must_probe(&mut self, now_ms: u64) -> bool {
+        let is_due = now_ms >= self.next_probe_ms;
         if is_due {
-            self.ask_ms = now_ms.saturating_add(Self::ASK_MS);
+            self.next_probe_ms = now_ms.saturating_add(Self::PROBE_MS);
         }
         is_due
     }
 
-    pub(super) fn note(&mut self, from: u64, hello: &Hello, now_ms: u64) {
-        let heard = match hello {
-            Hello { is_new: false, .. } => Heard::Member,
-            Hello { list, .. } if *list == self.list => Heard::New,
-            Hello { .. } => Heard::OtherList,
+    pub(super) fn on_hello(&mut self, from: u64, hello: &Hello, now_ms: u64) {
+        let peer_state = match hello {
+            Hello { is_new: false, .. } => PeerState::Member,
+            Hello { first_nodes, .. } if *first_nodes == self.first_nodes => PeerState::New,
+            Hello { .. } => PeerState::OtherFirstNodes,
         };
-        self.heard.retain(|it| it.0 != from);
-        self.heard.push((from, now_ms, heard));
+        self.peers.retain(|it| it.0 != from);
+        self.peers.push((from, now_ms, peer_state));
     }
 
-    /// Returns the last answer of a node, if it is new enough.
-    pub(super) fn heard(&self, id: u64, now_ms: u64) -> Option<Heard> {
-        let found = self.heard.iter().find(|it| it.0 == id);
+    /// Returns what a peer's last hello said, unless that hello has expired.
+    pub(super) fn peer_state(&self, id: u64, now_ms: u64) -> Option<PeerState> {
+        let found = self.peers.iter().find(|it| it.0 == id);
         found
-            .filter(|it| now_ms.saturating_sub(it.1) <= Self::FRESH_MS)
+            .filter(|it| now_ms.saturating_sub(it.1) <= Self::HELLO_TTL_MS)
             .map(|it| it.2)
     }
 
-    /// Returns whether this node must create the cluster now.
-    pub(super) fn is_complete(&self, now_ms: u64) -> bool {
-        self.list.first() == Some(&self.id)
+    /// Returns whether this node must bootstrap the cluster now.
+    pub(super) fn is_ready(&self, now_ms: u64) -> bool {
+        self.first_nodes.first() == Some(&self.id)
             && self
                 .others()
-                .all(|id| self.heard(id, now_ms) == Some(Heard::New))
+                .all(|id| self.peer_state(id, now_ms) == Some(PeerState::New))
     }
 }

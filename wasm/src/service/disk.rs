@@ -1,4 +1,4 @@
-//! [`Disk`]: the rows that JavaScript stores, and the snapshot, which is in memory, too.
+//! [`Disk`]: turns the engine's batches into changes of the rows that JavaScript stores, and caches the snapshot.
 
 use alloc::rc::Rc;
 use alloc::vec::Vec;
@@ -12,29 +12,29 @@ use super::items::{Items, Kind};
 /// A command in the log.
 pub(super) type Payload = Rc<[u8]>;
 
-/// The rows before those of the replica. Those of the log have their indexes as keys.
+/// The keys of the metadata rows, which are below the replica's rows. Log entries have their indexes as keys.
 pub(super) mod key {
-    /// The format, the number of the node, and the identity of the store.
-    pub(crate) const ABOUT: i64 = -3;
-    /// The index up to which the log is known to be committed.
+    /// The format version, the node ID, and the store ID.
+    pub(crate) const IDENTITY: i64 = -3;
+    /// The stored commit index.
     pub(crate) const APPLIED: i64 = -2;
     /// The bytes of the snapshot.
     pub(crate) const SNAPSHOT: i64 = -1;
 }
 
-/// The store of a node, which changes in steps that are stored whole or not at all.
+/// The module's view of a node's store, which changes in atomic steps.
 #[derive(Debug, Default)]
 pub(super) struct Disk {
-    /// The first and the last log entry that is stored.
+    /// The indexes of the first and the last stored entry. `None` if the log is empty.
     log: Option<(u64, u64)>,
     /// The stored snapshot.
     snapshot: Vec<u8>,
     /// The snapshot that is being stored.
     next_snapshot: Option<Vec<u8>>,
-    /// The part of a snapshot that has come from the leader.
+    /// The part of a snapshot that has arrived from the leader.
     incoming: Vec<u8>,
-    /// A snapshot of the own state, until a batch brings it into use.
-    own: Option<(LogPosition, Vec<u8>)>,
+    /// A snapshot of this node's state, until a batch installs it.
+    local: Option<(LogPosition, Vec<u8>)>,
 }
 
 impl Disk {
@@ -50,12 +50,12 @@ impl Disk {
         &self.snapshot
     }
 
-    pub(super) fn set_own(&mut self, position: LogPosition, bytes: Vec<u8>) {
-        self.own = Some((position, bytes));
+    pub(super) fn set_local(&mut self, position: LogPosition, bytes: Vec<u8>) {
+        self.local = Some((position, bytes));
     }
 
-    /// Writes the changes that a batch makes to the rows. A part of a snapshot makes none: after a restart, the leader sends
-    /// the whole one again.
+    /// Writes the changes that a batch makes to the rows. Snapshot chunks are not stored: after a restart, the leader
+    /// sends the whole snapshot again.
     pub(super) fn store(&mut self, batch: &Batch<Payload>, items: &mut Vec<u8>) {
         if let Some(chunk) = batch.chunk() {
             let start = usize::try_from(chunk.offset()).unwrap_or(usize::MAX);
@@ -63,8 +63,8 @@ impl Disk {
             self.incoming.extend_from_slice(chunk.bytes());
         }
         if let Some(snapshot) = batch.snapshot() {
-            let own = self.own.take_if(|it| it.0 == snapshot.position());
-            let bytes = own.map_or_else(|| mem::take(&mut self.incoming), |it| it.1);
+            let local = self.local.take_if(|it| it.0 == snapshot.position());
+            let bytes = local.map_or_else(|| mem::take(&mut self.incoming), |it| it.1);
             put(items, key::SNAPSHOT, &bytes);
             self.next_snapshot = Some(bytes);
         }
@@ -73,7 +73,7 @@ impl Disk {
                 Change::Remove(keys) => self.remove(*keys.start(), *keys.end(), items),
                 Change::Put(key, value) => {
                     let mut bytes = Vec::new();
-                    let _ = value.encode(&mut bytes); // A vector has room.
+                    let _ = value.encode(&mut bytes); // Writing to a `Vec` cannot fail.
                     put(items, i64::try_from(key).unwrap_or(i64::MAX), &bytes);
                     if key > 0 {
                         let first = self.log.map_or(key, |it| it.0);
@@ -84,14 +84,14 @@ impl Disk {
         }
     }
 
-    /// Takes note that the last batch is stored.
+    /// Records that the last batch is durable.
     pub(super) fn stored(&mut self) {
         if let Some(bytes) = self.next_snapshot.take() {
             self.snapshot = bytes;
         }
     }
 
-    /// Removes log entries from the beginning or from the end.
+    /// Removes a prefix or a suffix of the log.
     fn remove(&mut self, from: u64, to: u64, items: &mut Vec<u8>) {
         let Some((first, last)) = self.log else {
             return;
@@ -111,7 +111,7 @@ impl Disk {
     }
 }
 
-/// Stores a row.
+/// Appends the item that stores a row.
 pub(super) fn put(items: &mut Vec<u8>, key: i64, bytes: &[u8]) {
     items.kind(Kind::Put);
     items.extend_from_slice(&(key as f64).to_le_bytes());

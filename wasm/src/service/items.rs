@@ -1,41 +1,41 @@
-//! [`Items`]: what a node wants JavaScript to do, as bytes.
+//! [`Items`]: the work that a node hands to JavaScript, as bytes.
 //!
-//! Numbers are floating-point numbers of eight bytes, the lowest byte first, so JavaScript reads them without a `BigInt`.
-//! `js/src/service/items.ts` reads the items.
+//! Numbers are little-endian `f64`s, so JavaScript reads them without a `BigInt`. `js/src/service/items.ts` reads the
+//! items.
 
 use alloc::vec::Vec;
 
-/// The kinds of items, which are their first bytes.
+/// The kind of an item, which is its first byte.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Kind {
     End,
-    /// Send a packet to a node: its number, bytes.
+    /// Send a packet: the receiver's ID, bytes.
     Send,
-    /// Apply a command: index, cluster time, the agreed version or 0, bytes.
+    /// Apply a command: index, cluster time, the finalized version or 0, bytes.
     Apply,
     /// Replace the state by these bytes.
     Load,
-    /// A request has ended: its number, an [`Outcome`], and the index that the state must have reached for the answer.
+    /// A request has completed: its ID, an [`Outcome`], and the index that must be applied before it resolves.
     Answer,
-    /// Store the changes that follow. Then, if the first number is 1, report that.
+    /// Store the changes that follow a flag. If the flag is 1, they are a batch: call `stored` afterwards.
     Store,
     /// Store bytes under a key.
     Put,
-    /// Remove all keys from the first one to the last one.
+    /// Remove an inclusive range of keys.
     Remove,
-    /// Return the state as bytes at once.
+    /// Call `save` with the state immediately.
     Save,
     /// The node has stopped, for a [`Reason`]. A version or 0 follows.
     Stop,
-    /// The state has all commands up to this index.
+    /// The applied index.
     Applied,
-    /// The others do not need this node, which wants to leave.
-    Free,
-    /// The cluster has agreed on this version.
+    /// The node is shutting down, and the cluster no longer needs it.
+    MayStop,
+    /// The cluster has finalized this version.
     Agreed,
 }
 
-/// The end of a request.
+/// The outcome of a request.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Outcome {
     Done,
@@ -52,9 +52,9 @@ pub(super) enum Outcome {
 pub(super) enum Reason {
     /// The log or a snapshot cannot be read.
     Unreadable,
-    /// The cluster knows another store of this node.
+    /// The cluster knows this node by another store ID.
     OtherStore,
-    /// The data is of a program with `needsVersion`, which this program lacks.
+    /// The data was written with `needsVersion`, which this application lacks.
     Newer,
 }
 

@@ -9,14 +9,14 @@ use super::disk::{key, put};
 use super::items::{Items, Kind};
 use super::member::Member;
 use super::packet::Content;
-use super::start::encode_about;
+use super::start::encode_identity;
 
 impl Member {
-    /// How long the store can lack the newest committed index. Usually, the next batch brings it.
-    const NOTE_MS: u64 = 300;
+    /// How long the stored commit index may lag. Usually the next batch stores it earlier.
+    const COMMIT_FLUSH_MS: u64 = 300;
 
-    /// Begins all jobs of the engine, and ends those that need no JavaScript.
-    pub(super) fn begin_jobs(&mut self, items: &mut Vec<u8>) {
+    /// Starts all jobs of the engine, and finishes the jobs that need no JavaScript.
+    pub(super) fn run_jobs(&mut self, items: &mut Vec<u8>) {
         while let Some(job) = self.engine.next_job() {
             match job {
                 Job::Store(batch) => {
@@ -32,10 +32,10 @@ impl Member {
                 Job::SendChunk(to, chunk) => {
                     let start = usize::try_from(chunk.offset()).unwrap_or(usize::MAX);
                     let rest = self.disk.snapshot().get(start..).unwrap_or_default();
-                    // The snapshot can have been replaced since. The receiver finds out.
+                    // The snapshot may have been replaced meanwhile, which the receiver detects.
                     if let Some(bytes) = rest.get(..chunk.len()) {
                         let mut frame = Vec::new();
-                        let _ = chunk.encode(bytes, &mut frame); // A vector has room.
+                        let _ = chunk.encode(bytes, &mut frame); // Writing to a `Vec` cannot fail.
                         self.send(to.get(), Content::Frame(&frame));
                     }
                 }
@@ -48,41 +48,41 @@ impl Member {
                     self.engine.finish(Done::Loaded(snapshot, bytes));
                     items.append(&mut self.engine.machine().take_items());
                 }
-                // Only with an option that is off.
+                // This job occurs only with an option that is off here.
                 Job::SaveCopy(new) => drop(self.engine.finish(Done::NotSaved(new))),
             }
         }
     }
 
-    /// Lets JavaScript store these changes, and with them what else has changed.
+    /// Asks JavaScript to store these changes, together with any unsaved metadata.
     fn write(&mut self, has_batch: bool, changes: &[u8], items: &mut Vec<u8>) {
         items.kind(Kind::Store);
         items.number(u64::from(has_batch));
         if mem::take(&mut self.is_new_store) {
-            put(items, key::ABOUT, &encode_about(self.id, self.store));
+            put(items, key::IDENTITY, &encode_identity(self.id, self.store));
         }
         let applied = self.engine.applied();
-        if applied > self.noted {
-            self.noted = applied;
+        if applied > self.stored_commit {
+            self.stored_commit = applied;
             put(items, key::APPLIED, &applied.to_le_bytes());
         }
-        self.note_ms = None;
+        self.commit_flush_ms = None;
         items.extend_from_slice(changes);
         items.kind(Kind::End);
     }
 
-    /// Lets the store know how far the log is committed. So a node that starts alone has its newest state.
-    pub(super) fn note_applied(&mut self, now_ms: u64, items: &mut Vec<u8>) {
-        if self.engine.applied() <= self.noted {
+    /// Stores the commit index when that is due, so that a node that restarts without its peers has its newest state.
+    pub(super) fn flush_commit_index(&mut self, now_ms: u64, items: &mut Vec<u8>) {
+        if self.engine.applied() <= self.stored_commit {
             return;
         }
-        let next_ms = now_ms.saturating_add(Self::NOTE_MS);
-        if now_ms >= *self.note_ms.get_or_insert(next_ms) {
+        let next_ms = now_ms.saturating_add(Self::COMMIT_FLUSH_MS);
+        if now_ms >= *self.commit_flush_ms.get_or_insert(next_ms) {
             self.write(false, &[], items);
         }
     }
 
-    /// Takes note that a batch is stored.
+    /// Finishes the batch that JavaScript has stored.
     pub(super) fn stored(&mut self) {
         self.disk.stored();
         if let Some(batch) = self.batch.take() {
@@ -90,19 +90,19 @@ impl Member {
         }
     }
 
-    /// Takes the state for a snapshot.
+    /// Completes the pending snapshot with the state from JavaScript.
     pub(super) fn save(&mut self, state: &[u8]) {
         if let Some((mut new, mut bytes)) = self.saving.take() {
             bytes.extend_from_slice(state);
             new.write(&bytes);
-            self.disk.set_own(new.position(), bytes);
+            self.disk.set_local(new.position(), bytes);
             self.engine.finish(Done::Saved(new));
         }
     }
 
-    /// Writes what the store should know and does not.
+    /// Writes the unsaved metadata.
     pub(super) fn unsaved(&mut self, items: &mut Vec<u8>) {
-        if self.is_new_store || self.engine.applied() > self.noted {
+        if self.is_new_store || self.engine.applied() > self.stored_commit {
             self.write(false, &[], items);
         }
         items.kind(Kind::End);

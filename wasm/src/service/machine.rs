@@ -9,14 +9,16 @@ use raftbare_service::{Context, FormatError, RawMachine};
 
 use super::items::{Items, Kind};
 
-/// Collects the commands and states for JavaScript, which applies them after the call that has brought them.
+/// Queues commands and snapshots for JavaScript, which applies them after the current call has returned.
 ///
-/// So no function of the user runs while this module works, and an exception there cannot leave it half done.
+/// So no user code runs inside this module, and a user's exception cannot leave the module inconsistent.
 #[derive(Default)]
 pub(super) struct Machine {
     items: Cell<Vec<u8>>,
-    /// 0 for a program without `needsVersion`. Then logs and snapshots keep the form that all releases can read.
+    /// The application's version, or 0 without `needsVersion`. With 0, logs and snapshots keep the format that all
+    /// releases can read.
     version: u32,
+    /// The version that the next write of this node needs.
     needs: Cell<u32>,
 }
 
@@ -28,12 +30,12 @@ impl Machine {
         }
     }
 
-    /// Returns whether the program takes part in agreements on versions.
-    pub(super) fn agrees(&self) -> bool {
+    /// Returns whether the application takes part in finalizing versions.
+    pub(super) fn finalizes_versions(&self) -> bool {
         self.version > 0
     }
 
-    /// Sets the version that the next write of this node needs. The engine asks only at the sender.
+    /// Sets the version that the next write of this node needs. The engine asks for it only on the proposing node.
     pub(super) fn set_needs(&self, version: u32) {
         self.needs.set(version);
     }
@@ -45,7 +47,7 @@ impl Machine {
 }
 
 impl RawMachine for Machine {
-    /// The answer is the index: the sender waits until its own state has the command.
+    /// The response is the command's index, so that the proposer can wait until it has applied the command itself.
     fn apply_raw(
         &mut self,
         command: &[u8],
@@ -74,7 +76,7 @@ impl RawMachine for Machine {
         Ok(())
     }
 
-    /// JavaScript checks `oldestVersion`, because commands before the first agreement have versions of their own.
+    /// JavaScript checks `oldestVersion`, because commands before the first finalization carry their own versions.
     fn versions_raw(&self) -> RangeInclusive<u32> {
         0..=self.version
     }

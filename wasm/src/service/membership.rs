@@ -1,4 +1,4 @@
-//! A [`Member`] of an open cluster, whose members come and go. `js/src/service/members` decides who they are.
+//! Dynamic membership: what a [`Member`] reports to `js/src/service/members`, and how it applies the decisions.
 
 use alloc::vec::Vec;
 
@@ -9,20 +9,19 @@ use super::items::Items;
 use super::member::Member;
 
 impl Member {
-    /// Writes the number of this node, the identity that first nodes have given its cluster or 0, the term and the index at
-    /// the end of its log, the committed index, and whether it has lost data. Then the number of members, and for each: its
-    /// number, whether it votes, how much of the log this leader knows it to have, whether it has lost data, and whether a
-    /// new version waits for it.
+    /// Writes the node ID, the cluster ID from a static bootstrap or 0, the last log term and index, the commit index,
+    /// and whether this node has lost data. Then the number of members, and for each member: its ID, whether it votes,
+    /// its match index, whether it has lost data, and whether it blocks an upgrade.
     pub(super) fn view(&self, result: &mut Vec<u8>) {
         let replica = self.engine.replica();
         let node = replica.node();
         let (config, last) = (node.config(), node.log().last_position());
         result.number(self.id);
-        // JavaScript has 53 bits.
+        // A JavaScript number holds 53 bits.
         result.number(
             self.engine
                 .replicated()
-                .roster()
+                .membership()
                 .cluster()
                 .map_or(0, |it| it >> 11 | 1),
         );
@@ -50,23 +49,23 @@ impl Member {
         }
     }
 
-    /// Takes the next step towards these members, if this node leads and no change is under way. A voter that becomes a
-    /// copy is no member for one step.
-    pub(super) fn configure(&mut self, voters: &[u64], copies: &[u64]) {
+    /// Proposes the next step towards this membership, if this node leads and no change is in progress. A voter that
+    /// becomes a learner leaves the cluster for one step.
+    pub(super) fn configure(&mut self, voters: &[u64], learners: &[u64]) {
         let replica = self.engine.replica_mut();
-        let present = replica.node().config();
+        let current = replica.node().config();
         let mut next = ClusterConfig::new();
-        next.voters.clone_from(&present.voters);
+        next.voters.clone_from(&current.voters);
         next.new_voters
             .extend(voters.iter().copied().map(NodeId::new));
         if next.new_voters == next.voters {
             next.new_voters.clear();
         }
-        let copies = copies.iter().copied().map(NodeId::new);
+        let learners = learners.iter().copied().map(NodeId::new);
         next.non_voters
-            .extend(copies.filter(|id| !present.voters.contains(id)));
-        if next != *present {
-            // JavaScript asks again.
+            .extend(learners.filter(|id| !current.voters.contains(id)));
+        if next != *current {
+            // If the proposal is rejected, JavaScript retries.
             let _ = replica.propose_config(next);
         }
     }

@@ -1,11 +1,11 @@
-//! [`Packet`]: what nodes send each other, with the names of both.
+//! [`Packet`]: the wire format between nodes.
 
 use alloc::vec::Vec;
 
 /// The first byte of a packet. Other bytes on the same channel are ignored.
 const FORMAT: u8 = 0x72;
 
-/// A packet from node `from`, whose store has this identity, to node `to`.
+/// A packet from node `from`, whose store has the ID `store`, to node `to`.
 #[derive(Debug)]
 pub(super) struct Packet<'a> {
     pub(super) to: u64,
@@ -18,23 +18,24 @@ pub(super) struct Packet<'a> {
 pub(super) enum Content<'a> {
     /// A frame for the engine.
     Frame(&'a [u8]),
-    /// A question to a node with which this one will make a cluster, or the answer.
+    /// A bootstrap probe, or the response to one.
     Hello(Hello),
-    /// The cluster knows another store of the node with this one.
+    /// The receiver's store ID, `store`, is not the ID by which the cluster knows that node.
     Refused {
         store: u64,
-        /// The identity of the cluster.
+        /// The cluster ID.
         cluster: u64,
     },
 }
 
 #[derive(Debug)]
 pub(super) struct Hello {
-    pub(super) is_question: bool,
-    /// The node belongs to no cluster yet.
+    /// Whether the receiver must respond with its own hello.
+    pub(super) is_request: bool,
+    /// Whether the sender has no cluster yet.
     pub(super) is_new: bool,
-    /// Its first nodes, numbers rising.
-    pub(super) list: Vec<u64>,
+    /// The sender's initial cluster, ascending. Empty unless `is_new`.
+    pub(super) first_nodes: Vec<u64>,
 }
 
 impl Packet<'_> {
@@ -50,8 +51,8 @@ impl Packet<'_> {
                 bytes.extend_from_slice(frame);
             }
             Content::Hello(hello) => {
-                bytes.push(1 | u8::from(hello.is_question) << 1 | u8::from(hello.is_new) << 2);
-                bytes.extend(hello.list.iter().flat_map(|id| id.to_le_bytes()));
+                bytes.push(1 | u8::from(hello.is_request) << 1 | u8::from(hello.is_new) << 2);
+                bytes.extend(hello.first_nodes.iter().flat_map(|id| id.to_le_bytes()));
             }
             Content::Refused { store, cluster } => {
                 bytes.push(8);
@@ -64,7 +65,7 @@ impl Packet<'_> {
 }
 
 impl<'a> Packet<'a> {
-    /// Reads a packet. `None`: the bytes are something else.
+    /// Decodes a packet. Returns `None` for any other bytes.
     pub(super) fn decode(bytes: &'a [u8]) -> Option<Self> {
         let mut rest = bytes.strip_prefix(&[FORMAT])?;
         let (to, from, store) = (number(&mut rest)?, number(&mut rest)?, number(&mut rest)?);
@@ -76,9 +77,9 @@ impl<'a> Packet<'a> {
                 cluster: number(&mut rest)?,
             },
             flags if flags & 1 != 0 => Content::Hello(Hello {
-                is_question: flags & 2 != 0,
+                is_request: flags & 2 != 0,
                 is_new: flags & 4 != 0,
-                list: core::iter::from_fn(|| number(&mut rest)).collect(),
+                first_nodes: core::iter::from_fn(|| number(&mut rest)).collect(),
             }),
             _ => return None,
         };

@@ -6,8 +6,9 @@ use raftbare::replica::{Replica, Stored, StoredError};
 
 use super::disk::Payload;
 
-/// Lets a node lead at once if it needs no other vote. If it `is_alone` and has no cluster, it begins one.
-pub(super) fn begin(replica: &mut Replica<Payload>, is_alone: bool) {
+/// Starts an election immediately if the node is the only voter. Otherwise, with `is_alone`, bootstraps a cluster
+/// unless the node has one.
+pub(super) fn campaign_if_alone(replica: &mut Replica<Payload>, is_alone: bool) {
     let id = replica.node().id();
     if replica.node().config().voters.iter().eq([&id]) {
         replica.handle_timeout();
@@ -16,7 +17,7 @@ pub(super) fn begin(replica: &mut Replica<Payload>, is_alone: bool) {
     }
 }
 
-/// Makes a node that has just started from this store the only member of its cluster.
+/// Recovers from quorum loss: makes a node that has just started from `stored` the only member of its cluster.
 pub(super) fn recover(
     replica: &mut Replica<Payload>,
     stored: Stored<Payload>,

@@ -1,4 +1,4 @@
-//! [`Rows`]: what a store holds, and the state that follows from it.
+//! [`Rows`]: the contents of a store, and the state that is restored from them.
 
 use alloc::vec::Vec;
 
@@ -10,7 +10,7 @@ use raftbare_service::engine::{Fault, Replicated};
 use super::disk::{Payload, key};
 use super::machine::Machine;
 
-/// The version of the rows.
+/// The format version of the rows.
 const FORMAT: u8 = 1;
 
 /// Why a node cannot start from its store.
@@ -18,43 +18,44 @@ const FORMAT: u8 = 1;
 pub(super) enum StartError {
     /// A row is missing, or cannot be read.
     Damaged,
-    /// A newer version of this package has written it.
+    /// A newer version of this package has written the store.
     NewerFormat,
-    /// It belongs to this node.
+    /// The store belongs to the node with this ID.
     OtherNode(u64),
 }
 
 /// How a node finds its cluster.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Beginning {
-    /// These nodes begin it together, numbers rising. They are its members forever.
+pub(super) enum StartMode {
+    /// Static membership: these nodes, ascending, bootstrap the cluster together and stay its only members.
     FirstNodes(Vec<u64>),
-    /// JavaScript finds it.
-    Open,
-    /// It is open, and this node makes itself its only member.
+    /// Dynamic membership: JavaScript discovers the cluster.
+    Dynamic,
+    /// Dynamic membership, and this node makes itself the only member.
     Alone,
 }
 
 /// The rows of a store.
 #[derive(Debug, Default)]
 pub(super) struct Rows {
-    /// The number of the node, and the identity of the store.
-    about: Option<(u64, u64)>,
-    /// The index up to which the log is known to be committed.
+    /// The node ID and the store ID.
+    identity: Option<(u64, u64)>,
+    /// The stored commit index.
     pub(super) applied: u64,
-    /// A version above that of the program, on which the log has agreed up to that index.
+    /// A version newer than the application's, if the log has finalized one up to the commit index.
     pub(super) newer: Option<u32>,
-    /// The state has a higher version than the snapshot.
+    /// Whether the restored state has a higher version than the snapshot.
     pub(super) is_upgraded: bool,
     pub(super) snapshot: Vec<u8>,
     pub(super) stored: Stored<Payload>,
     /// The first and the last index of the log.
     pub(super) log: Option<(u64, u64)>,
+    /// The first error that loading a row has met.
     error: Option<StartError>,
 }
 
 impl Rows {
-    /// Takes the next row, in the order of the keys.
+    /// Loads the next row. Keys must be ascending.
     pub(super) fn load(&mut self, key: i64, bytes: &[u8]) {
         if let Err(error) = self.read(key, bytes) {
             self.error.get_or_insert(error);
@@ -63,7 +64,7 @@ impl Rows {
 
     fn read(&mut self, key: i64, bytes: &[u8]) -> Result<(), StartError> {
         match key {
-            key::ABOUT => self.about = Some(decode_about(bytes)?),
+            key::IDENTITY => self.identity = Some(decode_identity(bytes)?),
             key::APPLIED => self.applied = number(bytes)?,
             key::SNAPSHOT => self.snapshot = bytes.to_vec(),
             _ => {
@@ -79,23 +80,23 @@ impl Rows {
         Ok(())
     }
 
-    /// Returns the number of the node to which the store belongs.
+    /// Returns the ID of the node that owns the store.
     pub(super) fn owner(&self) -> Option<u64> {
-        self.about.map(|it| it.0)
+        self.identity.map(|it| it.0)
     }
 
-    /// Returns the identity of the store. `None`: it is empty.
-    pub(super) fn identity(&self, id: u64) -> Result<Option<u64>, StartError> {
+    /// Returns the store ID, or `None` if the store is empty.
+    pub(super) fn store_id(&self, id: u64) -> Result<Option<u64>, StartError> {
         self.error.map_or(Ok(()), Err)?;
-        match self.about {
+        match self.identity {
             Some((owner, _)) if owner != id => Err(StartError::OtherNode(owner)),
             None if self.log.is_some() => Err(StartError::Damaged),
-            about => Ok(about.map(|it| it.1)),
+            identity => Ok(identity.map(|it| it.1)),
         }
     }
 
-    /// Returns the replica as it was, to read its log, and the state with all commands that are known to be committed. Sets
-    /// [`Stored::applied`] accordingly. The state ends before data of a newer program.
+    /// Returns the stored replica, for reading its log, and the state with all commands that are known to be committed.
+    /// Sets [`Stored::applied`] accordingly. Applying halts before data of a newer version.
     pub(super) fn restore(
         &mut self,
         id: u64,
@@ -109,7 +110,7 @@ impl Rows {
         if let Some(snapshot) = replica.snapshot() {
             match state.load(&self.snapshot) {
                 Ok(()) => self.stored.applied = snapshot.position().index,
-                // The engine tries again in its first turn, and stalls.
+                // The engine tries again in its first turn, and then halts apply.
                 Err(Fault::Newer(_)) => return Ok((replica, state)),
                 Err(_) => return Err(StartError::Damaged),
             }
@@ -134,15 +135,15 @@ impl Rows {
     }
 }
 
-/// Returns the row that says whose store this is.
-pub(super) fn encode_about(id: u64, store: u64) -> Vec<u8> {
+/// Encodes the identity row.
+pub(super) fn encode_identity(id: u64, store: u64) -> Vec<u8> {
     let mut bytes = [FORMAT].to_vec();
     bytes.extend(id.to_le_bytes());
     bytes.extend(store.to_le_bytes());
     bytes
 }
 
-fn decode_about(bytes: &[u8]) -> Result<(u64, u64), StartError> {
+fn decode_identity(bytes: &[u8]) -> Result<(u64, u64), StartError> {
     let (format, rest) = bytes.split_first().ok_or(StartError::Damaged)?;
     if *format != FORMAT {
         return Err(StartError::NewerFormat);

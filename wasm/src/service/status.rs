@@ -5,23 +5,25 @@ use alloc::vec::Vec;
 use raftbare::replica::Problem;
 use raftbare::{NodeId, Role};
 
-use super::bootstrap::Heard;
+use super::bootstrap::PeerState;
 use super::items::Items;
 use super::member::Member;
 
-/// The problems that a status can list. A number follows each: that of a node, a version, an index, or 0.
+/// The problems that a status can list, in the order of `js/src/service/status.ts`. Each has an argument: a node ID, a
+/// version, an index, or 0.
 #[derive(Debug, Clone, Copy)]
-enum Trouble {
-    Other,
+enum ProblemCode {
+    /// Also the fallback for a problem that has no code of its own.
+    MemberTakesNothing,
     StoreStalled,
     NoLeader,
     MemberSilent,
     MemberLostData,
-    /// A first node has not answered yet, so there is no cluster.
+    /// An initial node has not responded yet, so there is no cluster.
     FirstNodeMissing,
-    /// A first node has another list.
-    OtherList,
-    Strangers,
+    /// An initial node is configured with another initial cluster.
+    OtherFirstNodes,
+    OtherCluster,
     LostData,
     SnapshotDamaged,
     MemberRejectsSnapshot,
@@ -31,8 +33,8 @@ enum Trouble {
     MemberStalled,
 }
 
-impl Trouble {
-    /// In an open cluster, JavaScript has the words and the remedies for these.
+impl ProblemCode {
+    /// Returns whether JavaScript reports this problem itself when the membership is dynamic.
     fn is_about_presence(self) -> bool {
         matches!(
             self,
@@ -42,8 +44,8 @@ impl Trouble {
 }
 
 impl Member {
-    /// Writes role, leader, term, whether this node is outdated, the number of voters and these, the number of problems
-    /// and these.
+    /// Writes the role, the leader, the term, whether this node is outdated, the list of voters, and the list of
+    /// problems. Each list starts with its length.
     pub(super) fn status(&self, now_ms: u64, result: &mut Vec<u8>) {
         let node = self.engine.replica().node();
         result.number(match node.role() {
@@ -58,55 +60,55 @@ impl Member {
         result.number(voters.len() as u64);
         voters.iter().for_each(|id| result.number(id.get()));
 
-        let mut problems = self.troubles(now_ms);
+        let mut problems = self.bootstrap_problems(now_ms);
         if problems.is_empty() {
-            problems = self.engine.replica().problems().map(trouble).collect();
+            problems = self.engine.replica().problems().map(problem_code).collect();
         }
-        if self.is_open {
+        if self.is_dynamic {
             problems.retain(|it| !it.0.is_about_presence());
         }
         match self.newer {
-            Some(version) => problems.push((Trouble::Outdated, version.into())),
-            None => problems.extend(self.engine.problems().map(trouble)),
+            Some(version) => problems.push((ProblemCode::Outdated, version.into())),
+            None => problems.extend(self.engine.problems().map(problem_code)),
         }
-        if self.has_strangers {
-            problems.push((Trouble::Strangers, 0));
+        if self.sees_other_cluster {
+            problems.push((ProblemCode::OtherCluster, 0));
         }
         result.number(problems.len() as u64);
-        for (trouble, id) in problems {
-            result.number(trouble as u64);
-            result.number(id);
+        for (code, argument) in problems {
+            result.number(code as u64);
+            result.number(argument);
         }
     }
 
     /// Returns why there is no cluster yet.
-    fn troubles(&self, now_ms: u64) -> Vec<(Trouble, u64)> {
-        let Some(founding) = &self.founding else {
+    fn bootstrap_problems(&self, now_ms: u64) -> Vec<(ProblemCode, u64)> {
+        let Some(bootstrap) = &self.bootstrap else {
             return Vec::new();
         };
-        let trouble = |id| match founding.heard(id, now_ms) {
-            None => Some((Trouble::FirstNodeMissing, id)),
-            Some(Heard::OtherList) => Some((Trouble::OtherList, id)),
-            Some(Heard::New | Heard::Member) => None,
+        let problem = |id| match bootstrap.peer_state(id, now_ms) {
+            None => Some((ProblemCode::FirstNodeMissing, id)),
+            Some(PeerState::OtherFirstNodes) => Some((ProblemCode::OtherFirstNodes, id)),
+            Some(PeerState::New | PeerState::Member) => None,
         };
-        founding.others().filter_map(trouble).collect()
+        bootstrap.others().filter_map(problem).collect()
     }
 }
 
-fn trouble(problem: Problem) -> (Trouble, u64) {
+fn problem_code(problem: Problem) -> (ProblemCode, u64) {
     match problem {
-        Problem::StoreStalled => (Trouble::StoreStalled, 0),
-        Problem::NoLeader => (Trouble::NoLeader, 0),
-        Problem::MemberSilent(id) => (Trouble::MemberSilent, id.get()),
-        Problem::MemberLostData(id) => (Trouble::MemberLostData, id.get()),
-        Problem::LostData => (Trouble::LostData, 0),
-        Problem::SnapshotDamaged => (Trouble::SnapshotDamaged, 0),
-        Problem::MemberRejectsSnapshot(id) => (Trouble::MemberRejectsSnapshot, id.get()),
-        Problem::MemberTakesNothing(id) => (Trouble::Other, id.get()),
-        Problem::NotUpgraded { node, .. } => (Trouble::NotUpgraded, node.get()),
-        Problem::Outdated { version } => (Trouble::Outdated, version.into()),
-        Problem::CommandUnreadable { index } => (Trouble::CommandUnreadable, index),
-        Problem::MemberStalled { node } => (Trouble::MemberStalled, node.get()),
-        _ => (Trouble::Other, 0),
+        Problem::StoreStalled => (ProblemCode::StoreStalled, 0),
+        Problem::NoLeader => (ProblemCode::NoLeader, 0),
+        Problem::MemberSilent(id) => (ProblemCode::MemberSilent, id.get()),
+        Problem::MemberLostData(id) => (ProblemCode::MemberLostData, id.get()),
+        Problem::LostData => (ProblemCode::LostData, 0),
+        Problem::SnapshotDamaged => (ProblemCode::SnapshotDamaged, 0),
+        Problem::MemberRejectsSnapshot(id) => (ProblemCode::MemberRejectsSnapshot, id.get()),
+        Problem::MemberTakesNothing(id) => (ProblemCode::MemberTakesNothing, id.get()),
+        Problem::NotUpgraded { node, .. } => (ProblemCode::NotUpgraded, node.get()),
+        Problem::Outdated { version } => (ProblemCode::Outdated, version.into()),
+        Problem::CommandUnreadable { index } => (ProblemCode::CommandUnreadable, index),
+        Problem::MemberStalled { node } => (ProblemCode::MemberStalled, node.get()),
+        _ => (ProblemCode::MemberTakesNothing, 0),
     }
 }

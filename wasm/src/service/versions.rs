@@ -1,4 +1,4 @@
-//! A [`Member`] whose program is too old for the data of its cluster.
+//! Versions: the finalized version of a [`Member`], and what happens if its application is too old.
 
 use alloc::vec::Vec;
 
@@ -8,24 +8,24 @@ use super::items::{Items, Kind, Reason};
 use super::member::Member;
 
 impl Member {
-    /// Returns why the state cannot follow the log.
+    /// Returns why apply is halted, if it is.
     pub(super) fn fault(&self) -> Option<Fault> {
         let stall = self.engine.stall().map(|it| it.fault);
         self.newer.map(Fault::Newer).or(stall)
     }
 
-    /// Returns why this node must stop, and a version or 0. Only a program with `needsVersion` expects to run without a
-    /// state.
+    /// Returns why this node must stop, with a version or 0. Only an application with `needsVersion` keeps running
+    /// while apply is halted.
     pub(super) fn must_stop(&self) -> Option<(Reason, u32)> {
         match self.fault()? {
-            _ if self.engine.machine().agrees() => None,
+            _ if self.engine.machine().finalizes_versions() => None,
             Fault::Newer(version) => Some((Reason::Newer, version)),
             _ => Some((Reason::Unreadable, 0)),
         }
     }
 
-    /// Writes the agreed version, if there is one. JavaScript needs it before it saves its state.
-    pub(super) fn note_version(&self, items: &mut Vec<u8>) {
+    /// Writes the finalized version, if there is one. JavaScript needs it before it takes a snapshot.
+    pub(super) fn put_version(&self, items: &mut Vec<u8>) {
         let version = self.engine.replicated().version();
         if version > 0 {
             items.kind(Kind::Agreed);

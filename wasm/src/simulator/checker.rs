@@ -1,6 +1,6 @@
-//! [`RawChecker`]: Raft's guarantees, checked of nodes that JavaScript runs.
+//! [`RawChecker`]: checks Raft's guarantees on nodes that JavaScript runs.
 
-use super::wire::{PutMore, broken, numbers};
+use super::wire::{PutSimulator, numbers, violation_of};
 use crate::buffer::Buffer;
 use crate::bytes::{LIMITS, decode_log};
 use crate::node::RawNode;
@@ -48,14 +48,14 @@ impl Stored {
 
 #[wasm_bindgen]
 impl RawChecker {
-    /// Has seen nothing yet.
+    /// Creates a checker for a new cluster.
     #[wasm_bindgen(constructor)]
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Makes room for an argument.
+    /// Reserves space for an argument of `len` bytes, and returns its address.
     pub fn reserve(&mut self, len: usize) -> *mut u8 {
         self.buffer.reserve(len)
     }
@@ -81,17 +81,17 @@ impl RawChecker {
     #[wasm_bindgen(js_name = checkNode)]
     pub fn check_node(&mut self, node: &RawNode) {
         let Some(stored) = &self.stored else { return };
-        let machine = Machine {
+        let observed = ObservedNode {
             node: node.node(),
             stored,
         };
-        let mut verdict = self.checker.check_server(&machine);
+        let mut verdict = self.checker.check_server(&observed);
         if verdict.is_ok() && node.node().actions().is_empty() {
-            verdict = Checker::check_drained(&machine);
+            verdict = Checker::check_drained(&observed);
         }
         let id = node.node().id();
         let verdict = verdict.and_then(|()| self.checker.check_disk(id, &stored.durable()));
-        self.violation = broken(verdict);
+        self.violation = violation_of(verdict);
     }
 
     /// [`Checker::check_sent`] of the message in the buffer.
@@ -105,7 +105,7 @@ impl RawChecker {
         let verdict = self
             .checker
             .check_sent(from, to, &stored.durable(), &message);
-        self.violation = broken(verdict);
+        self.violation = violation_of(verdict);
     }
 
     /// [`Checker::check_stored`] of the entries in the buffer, whose commands are the integers behind them.
@@ -122,7 +122,7 @@ impl RawChecker {
         let verdict = self
             .checker
             .check_stored(&entries, |position| commands.get(&position.index).copied());
-        self.violation = broken(verdict);
+        self.violation = violation_of(verdict);
     }
 
     /// [`Checker::check_applied`].
@@ -131,10 +131,10 @@ impl RawChecker {
         let applied = LogIndex::new(applied);
         let state = State { applied, digest };
         let verdict = self.checker.check_applied(NodeId::new(id), state);
-        self.violation = broken(verdict);
+        self.violation = violation_of(verdict);
     }
 
-    /// [`Checker::check_status`]: 0 to 3 as the node says it.
+    /// [`Checker::check_status`], with the code that `RawNode::get_commit_status` returns.
     #[wasm_bindgen(js_name = checkStatus)]
     pub fn check_status(&mut self, term: u64, index: u64, status: u8) {
         let position = LogPosition {
@@ -147,7 +147,7 @@ impl RawChecker {
             2 => CommitStatus::Rejected,
             _ => CommitStatus::Unknown,
         };
-        self.violation = broken(self.checker.check_status(position, status));
+        self.violation = violation_of(self.checker.check_status(position, status));
     }
 
     /// [`Checker::note_crash`].
@@ -169,21 +169,21 @@ fn commands_of(
     entries: &LogEntries,
     commands: impl Iterator<Item = u64>,
 ) -> BTreeMap<LogIndex, u64> {
-    let placed: Vec<LogIndex> = entries
+    let indexes: Vec<LogIndex> = entries
         .iter_with_positions()
         .filter(|(_, entry)| *entry == LogEntry::Command)
         .map(|(position, _)| position.index)
         .collect();
-    placed.into_iter().zip(commands).collect()
+    indexes.into_iter().zip(commands).collect()
 }
 
-/// A node with its store, of which JavaScript has the rest: it is only looked at.
-struct Machine<'a> {
+/// A read-only view of a node and its store, for the checker. JavaScript drives the node.
+struct ObservedNode<'a> {
     node: &'a Node,
     stored: &'a Stored,
 }
 
-impl Integration for Machine<'_> {
+impl Integration for ObservedNode<'_> {
     type Packet = ();
 
     fn node(&self) -> Option<&Node> {

@@ -1,7 +1,7 @@
 //! Encodes the events of a script as values. The other side is `js/src/simulator/script-event.ts`.
 
-use super::wire::{PutMore, put_flying};
-use crate::bytes::{Put, event as put_told};
+use super::wire::{PutSimulator, put_flying};
+use crate::bytes::{Put, event as put_node_event};
 use alloc::vec::Vec;
 use raftbare::{LogPosition, NodeId};
 use raftbare_sim::notation::parse_position;
@@ -33,19 +33,19 @@ impl Fate {
     }
 }
 
-/// An event, or the word for one that only prints what is known otherwise.
+/// Writes an event. Events that only print known state share one code, and have no content.
 pub(super) fn put_event(result: &mut Vec<u8>, fate: Fate, event: &Event) {
-    let mut begin = |word, id: &NodeId| {
-        result.word(word);
+    let mut begin = |byte, id: &NodeId| {
+        result.byte(byte);
         result.number(id.get());
     };
     match event {
         Event::Message(flying) => {
-            result.word(fate as u8);
+            result.byte(fate as u8);
             put_flying(result, flying);
         }
         Event::Unheard(flying) => {
-            result.word(Fate::Unheard as u8);
+            result.byte(Fate::Unheard as u8);
             put_flying(result, flying);
         }
         Event::Executed(id, actions) => {
@@ -58,7 +58,7 @@ pub(super) fn put_event(result: &mut Vec<u8>, fate: Fate, event: &Event) {
         }
         Event::Wrote(id, writes) => {
             begin(9, id);
-            result.list(writes, PutMore::write);
+            result.list(writes, PutSimulator::write);
         }
         Event::Reported(id, reports) => {
             begin(10, id);
@@ -67,10 +67,10 @@ pub(super) fn put_event(result: &mut Vec<u8>, fate: Fate, event: &Event) {
         Event::Told(id, event) => {
             begin(11, id);
             result.text(event);
-            put_told(Some(*event), result);
+            put_node_event(Some(*event), result);
         }
         Event::Noted(violation) => {
-            result.word(12);
+            result.byte(12);
             result.violation(Some(violation));
         }
         Event::Answer(id, answer) => {
@@ -86,12 +86,12 @@ pub(super) fn put_event(result: &mut Vec<u8>, fate: Fate, event: &Event) {
             result.optional(record.alone.map(NodeId::get));
         }
         Event::Pending(..) | Event::Waiting(..) | Event::State(_) | Event::Sent(..) => {
-            result.word(14);
+            result.byte(14);
         }
     }
 }
 
-/// The positions in an answer, the first and the last of several.
+/// Returns the positions in a response: of a range, the first and the last.
 fn positions(answer: &str) -> Vec<LogPosition> {
     let ends = answer.split("..").map(parse_position);
     ends.collect::<Result<_, _>>().unwrap_or_default()
@@ -100,12 +100,12 @@ fn positions(answer: &str) -> Vec<LogPosition> {
 fn put_report(result: &mut Vec<u8>, report: &Report) {
     match report {
         Report::HardState(term, vote) => {
-            result.word(0);
+            result.byte(0);
             result.number(term.get());
             result.optional(vote.map(NodeId::get));
         }
         Report::Log(position) => {
-            result.word(1);
+            result.byte(1);
             result.position(*position);
         }
     }

@@ -1,6 +1,6 @@
-//! [`RawNotation`]: the notation, read.
+//! [`RawNotation`]: parses the notation for messages, actions and logs.
 
-use super::wire::{PutMore, text};
+use super::wire::{PutSimulator, text};
 use crate::buffer::Buffer;
 use crate::bytes::Put;
 use alloc::string::String;
@@ -10,7 +10,7 @@ use raftbare_sim::notation::{
 };
 use wasm_bindgen::prelude::wasm_bindgen;
 
-/// A text that is read.
+/// A parser for the text in its buffer.
 #[wasm_bindgen]
 #[derive(Debug, Default)]
 pub struct RawNotation {
@@ -26,11 +26,11 @@ impl RawNotation {
         let parsed = parse(&text(self.buffer.argument()));
         self.buffer.result(|result| match parsed {
             Ok(value) => {
-                result.word(1);
+                result.byte(1);
                 put(result, value);
             }
             Err(what) => {
-                result.word(0);
+                result.byte(0);
                 result.text(&what);
             }
         })
@@ -39,14 +39,14 @@ impl RawNotation {
 
 #[wasm_bindgen]
 impl RawNotation {
-    /// Nothing to read yet.
+    /// Creates a parser with an empty buffer.
     #[wasm_bindgen(constructor)]
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Makes room for an argument.
+    /// Reserves space for an argument of `len` bytes, and returns its address.
     pub fn reserve(&mut self, len: usize) -> *mut u8 {
         self.buffer.reserve(len)
     }

@@ -1,7 +1,7 @@
-//! [`RawScriptWorld`]: a world in which only that happens what a script says.
+//! [`RawScriptWorld`]: a simulated cluster that a script drives step by step.
 
 use super::event::{Fate, put_event};
-use super::wire::{PutMore, broken, put_flying, text};
+use super::wire::{PutSimulator, put_flying, text, violation_of};
 use crate::buffer::Buffer;
 use crate::bytes::{Put, commit_status, role};
 use alloc::string::{String, ToString};
@@ -22,7 +22,7 @@ pub struct RawScriptWorld {
 
 /// The result of playing lines of a script.
 struct Played {
-    /// Why it is no script, with the line.
+    /// The syntax error, with its line.
     error: Option<(usize, String)>,
     /// The violation, with its line.
     violation: Option<(usize, Violation)>,
@@ -34,7 +34,7 @@ struct Played {
 
 impl Played {
     fn put(self, result: &mut Vec<u8>) {
-        result.word(u8::from(self.error.is_some()));
+        result.byte(u8::from(self.error.is_some()));
         if let Some((line, what)) = self.error {
             result.number(line as u64);
             result.text(&what);
@@ -45,7 +45,7 @@ impl Played {
         result.list(self.events, |result, event| result.text(&event));
         result.list(self.recorded, |result, recorded| {
             result.number(recorded.node.get());
-            result.word(recorded.did as u8);
+            result.byte(recorded.did as u8);
             result.optional(recorded.to.map(NodeId::get));
             result.text(&recorded.text);
         });
@@ -64,12 +64,12 @@ impl RawScriptWorld {
         Self::default()
     }
 
-    /// Makes room for an argument.
+    /// Reserves space for an argument of `len` bytes, and returns its address.
     pub fn reserve(&mut self, len: usize) -> *mut u8 {
         self.buffer.reserve(len)
     }
 
-    /// A world that goes on the same.
+    /// Returns an independent copy that continues identically.
     #[must_use]
     pub fn duplicate(&self) -> Self {
         Self {
@@ -78,7 +78,7 @@ impl RawScriptWorld {
         }
     }
 
-    /// Does what the lines in the buffer say, up to the first that does not hold.
+    /// Plays the lines in the buffer, up to the first violation.
     pub fn step(&mut self) -> *const u8 {
         let played = self.play_lines(&text(self.buffer.argument()));
         self.buffer.result(|result| played.put(result))
@@ -109,7 +109,7 @@ impl RawScriptWorld {
     pub fn servers(&mut self) -> *const u8 {
         let servers = self.world.servers();
         self.buffer
-            .result(|result| result.list(servers, PutMore::server))
+            .result(|result| result.list(servers, PutSimulator::server))
     }
 
     /// [`World::in_flight`], then [`World::held`].
@@ -120,8 +120,8 @@ impl RawScriptWorld {
         })
     }
 
-    /// The small things of all servers, the numbers of what is in flight and of what is held, and what has a number
-    /// above this one.
+    /// Returns a summary of each server, the numbers of the messages in flight and of the held messages, and the
+    /// messages in flight with a number above `after`.
     pub fn outline(&mut self, after: u64) -> *const u8 {
         let world = &self.world;
         self.buffer.result(|result| {
@@ -138,7 +138,7 @@ impl RawScriptWorld {
     pub fn server(&mut self, id: u64) -> *const u8 {
         let server = self.world.servers().find(|server| server.id.get() == id);
         self.buffer
-            .result(|result| result.list(server, PutMore::server))
+            .result(|result| result.list(server, PutSimulator::server))
     }
 
     /// The status of a proposal according to one node; `Unknown` while it is down, and of a witness.
@@ -177,21 +177,21 @@ impl RawScriptWorld {
     }
 }
 
-/// Identifier, and of a running node role, whether that is still a pre-candidate's, term, vote, leader, commit index,
-/// the kind of its next action, whether its storage is asynchronous, how many writes wait, whom it refuses, the position
-/// of its last entry, and the applied index.
+/// Writes a server's ID and, if its node is running: role, pre-candidacy, term, vote, leader, commit index, the kind of
+/// the next action, whether storage is asynchronous, the number of pending writes, the excluded followers, the last log
+/// position, and the applied index.
 fn put_outline(result: &mut Vec<u8>, server: &Server) {
     result.number(server.id.get());
-    result.word(u8::from(server.node.is_some()));
+    result.byte(u8::from(server.node.is_some()));
     let Some(node) = &server.node else { return };
-    result.word(role(node.role()));
-    result.word(u8::from(node.is_pre_candidate()));
+    result.byte(role(node.role()));
+    result.byte(u8::from(node.is_pre_candidate()));
     result.number(node.current_term().get());
     result.optional(node.voted_for().map(NodeId::get));
     result.optional(node.leader_id().map(NodeId::get));
     result.number(node.commit_index().get());
     result.kind(server.next_action().as_ref());
-    result.word(u8::from(server.has_async_storage()));
+    result.byte(u8::from(server.has_async_storage()));
     result.number(server.waiting_writes().len() as u64);
     result.lost_tails(node);
     result.position(node.log().last_position());
@@ -216,10 +216,10 @@ impl RawScriptWorld {
         };
         for line in script.lines() {
             let Some(verb) = &line.verb else { continue };
-            let violation = broken(self.world.step(verb));
+            let violation = violation_of(self.world.step(verb));
             let events = self.world.take_events();
-            let told = events.iter().map(ToString::to_string);
-            played.events.extend(told);
+            let texts = events.iter().map(ToString::to_string);
+            played.events.extend(texts);
             let fate = Fate::of(verb);
             played
                 .details

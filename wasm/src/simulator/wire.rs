@@ -11,21 +11,21 @@ use raftbare_sim::script::Flying;
 use raftbare_sim::server::{Payload, Server};
 use raftbare_sim::write::Write;
 
-/// Appends what only the simulator has.
-pub(super) trait PutMore: Put {
+/// Appends the values that only the simulator has.
+pub(super) trait PutSimulator: Put {
     /// A text, with its length before it.
     fn text(&mut self, text: &impl Display);
-    /// How many values follow, and the values.
+    /// A count, and then the values.
     fn list<T>(&mut self, values: impl IntoIterator<Item = T>, put: impl Fn(&mut Self, T));
     /// A property that does not hold, if there is one.
     fn violation(&mut self, violation: Option<&Violation>);
-    /// A node, all of it.
+    /// The complete state of a node.
     fn node(&mut self, node: &Node);
-    /// Whom a leader refuses.
+    /// The followers that a leader has excluded for lost data.
     fn lost_tails(&mut self, node: &Node);
     /// The data that survives a crash.
     fn disk(&mut self, disk: &Disk);
-    /// A server with its node, if that runs, its disk, and what is on its way there.
+    /// A server: its node if that is running, its disk, and its pending writes.
     fn server(&mut self, server: &Server);
     /// A pending write.
     fn write(&mut self, write: &Write);
@@ -35,7 +35,7 @@ pub(super) trait PutMore: Put {
     fn kind(&mut self, action: Option<&Action>);
 }
 
-impl PutMore for Vec<u8> {
+impl PutSimulator for Vec<u8> {
     fn text(&mut self, text: &impl Display) {
         let text = text.to_string();
         self.number(text.len() as u64);
@@ -49,7 +49,7 @@ impl PutMore for Vec<u8> {
     }
 
     fn violation(&mut self, violation: Option<&Violation>) {
-        self.word(u8::from(violation.is_some()));
+        self.byte(u8::from(violation.is_some()));
         if let Some(violation) = violation {
             self.text(&violation.property);
             self.text(&violation.detail);
@@ -57,8 +57,8 @@ impl PutMore for Vec<u8> {
     }
 
     fn node(&mut self, node: &Node) {
-        self.word(role(node.role()));
-        self.word(u8::from(node.is_pre_candidate()));
+        self.byte(role(node.role()));
+        self.byte(u8::from(node.is_pre_candidate()));
         self.number(node.current_term().get());
         self.optional(node.voted_for().map(NodeId::get));
         self.optional(node.leader_id().map(NodeId::get));
@@ -91,7 +91,7 @@ impl PutMore for Vec<u8> {
 
     fn server(&mut self, server: &Server) {
         self.number(server.id.get());
-        self.word(u8::from(server.node.is_some()));
+        self.byte(u8::from(server.node.is_some()));
         if let Some(node) = &server.node {
             self.node(node);
         }
@@ -104,16 +104,16 @@ impl PutMore for Vec<u8> {
     fn write(&mut self, write: &Write) {
         match write {
             Write::HardState(term, vote) => {
-                self.word(0);
+                self.byte(0);
                 self.number(term.get());
                 self.optional(vote.map(NodeId::get));
             }
             Write::Append(entries, _) => {
-                self.word(1);
+                self.byte(1);
                 self.entries(entries);
             }
             Write::Snapshot(snapshot) => {
-                self.word(2);
+                self.byte(2);
                 self.position(snapshot.position);
                 self.config(&snapshot.config);
             }
@@ -123,11 +123,11 @@ impl PutMore for Vec<u8> {
     fn payload(&mut self, payload: &Payload) {
         match payload {
             Payload::Raft(message, _) => {
-                self.word(1);
+                self.byte(1);
                 self.message(message);
             }
             Payload::Snapshot(snapshot) => {
-                self.word(2);
+                self.byte(2);
                 self.position(snapshot.position);
                 self.config(&snapshot.config);
             }
@@ -135,7 +135,7 @@ impl PutMore for Vec<u8> {
     }
 
     fn kind(&mut self, action: Option<&Action>) {
-        self.word(match action {
+        self.byte(match action {
             Some(Action::SetElectionTimeout) => 0,
             Some(Action::SaveCurrentTerm) => 1,
             Some(Action::SaveVotedFor) => 2,
@@ -149,7 +149,7 @@ impl PutMore for Vec<u8> {
 }
 
 /// The violation, if there is one.
-pub(super) fn broken(verdict: Verdict) -> Option<Violation> {
+pub(super) fn violation_of(verdict: Verdict) -> Option<Violation> {
     verdict.err()
 }
 

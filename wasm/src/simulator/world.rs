@@ -2,7 +2,7 @@
 
 use super::options;
 use super::trace::Traced;
-use super::wire::PutMore;
+use super::wire::PutSimulator;
 use crate::buffer::Buffer;
 use crate::bytes::Put;
 use alloc::boxed::Box;
@@ -19,7 +19,7 @@ use raftbare_sim::server::Server;
 use raftbare_sim::simulation::Simulation;
 use wasm_bindgen::prelude::wasm_bindgen;
 
-/// A [`Simulation`] with what did not hold in it.
+/// A [`Simulation`] and its first violation.
 #[wasm_bindgen]
 #[derive(Debug)]
 pub struct RawSimulation {
@@ -32,30 +32,30 @@ pub struct RawSimulation {
 /// A simulation of servers of one kind.
 #[derive(Debug, Clone)]
 enum World {
-    /// Whose disks have stored when the action is taken.
-    Prompt(Box<Traced<Server>>),
+    /// Servers whose writes are durable as soon as the action is taken.
+    SyncStorage(Box<Traced<Server>>),
     /// Servers with asynchronous storage.
     AsyncStorage(Box<Traced<AsyncStorageServer>>),
 }
 
-/// Does the same in a world of either kind.
+/// Evaluates an expression for a world of either kind.
 macro_rules! in_world {
     ($any:expr, $world:ident => $act:expr) => {
         match $any {
-            World::Prompt($world) => $act,
+            World::SyncStorage($world) => $act,
             World::AsyncStorage($world) => $act,
         }
     };
 }
 
 impl World {
-    /// With asynchronous storage, disks take their time. The number of a flaw is its place among those of the kind.
+    /// Creates a world with the kind of storage that `nodes` asks for. `flaw` is an index into the flaws of that kind.
     fn new(seed: u64, options: Options, nodes: NodeOptions, flaw: u32) -> Self {
         match nodes.asynchronous_storage {
             true => Self::AsyncStorage(trace(async_storage_world(seed, options, flaw), nodes)),
             false => {
                 let flaw = pick(Flaw::ALL, flaw);
-                Self::Prompt(trace(Simulation::with_flaw(seed, options, flaw), nodes))
+                Self::SyncStorage(trace(Simulation::with_flaw(seed, options, flaw), nodes))
             }
         }
     }
@@ -70,7 +70,7 @@ fn trace<I: Integration>(mut simulation: Simulation<I>, nodes: NodeOptions) -> B
     Box::new(Traced::new(simulation))
 }
 
-/// One of these, or none.
+/// Returns the element at an index, if there is one.
 fn pick<T: Copy>(all: &[T], number: u32) -> Option<T> {
     all.get(usize::try_from(number).ok()?).copied()
 }
@@ -91,23 +91,23 @@ impl RawSimulation {
         }
     }
 
-    /// Remembers the first thing that did not hold.
-    fn judge(&mut self, verdict: Verdict) {
+    /// Records a violation, unless there is an earlier one.
+    fn keep_first_violation(&mut self, verdict: Verdict) {
         if let Err(violation) = verdict {
             self.violation.get_or_insert(violation);
         }
     }
 
-    /// A run with the same interventions has the same hash, and only that.
-    fn note(&mut self, verb: &impl Display) {
+    /// Adds an intervention to the trace hash, so that only runs with the same interventions have the same hash.
+    fn record(&mut self, verb: &impl Display) {
         in_world!(&mut self.world, world => world.note(verb));
     }
 }
 
-/// How a world comes to be, and how it goes on.
+/// Creating and running a simulation.
 #[wasm_bindgen]
 impl RawSimulation {
-    /// A calm world of one server, in the place of which the others come.
+    /// Creates a placeholder with one server and no faults, which `create` or `rough` replaces.
     #[wasm_bindgen(constructor)]
     #[must_use]
     pub fn new() -> Self {
@@ -115,7 +115,7 @@ impl RawSimulation {
         Self::of(World::new(0, Options::calm(1, 1), nodes, u32::MAX), nodes)
     }
 
-    /// Makes room for an argument.
+    /// Reserves space for an argument of `len` bytes, and returns its address.
     pub fn reserve(&mut self, len: usize) -> *mut u8 {
         self.buffer.reserve(len)
     }
@@ -143,7 +143,7 @@ impl RawSimulation {
         *self = Self::of(World::new(seed, options, nodes, flaw), nodes);
     }
 
-    /// A world that goes on the same.
+    /// Returns an independent copy that continues identically.
     #[must_use]
     pub fn duplicate(&self) -> Self {
         Self {
@@ -161,15 +161,15 @@ impl RawSimulation {
                 return;
             }
             let verdict = in_world!(&mut self.world, world => world.step());
-            self.judge(verdict);
+            self.keep_first_violation(verdict);
         }
     }
 
     /// [`Simulation::heal`].
     pub fn heal(&mut self) {
-        self.note(&"heal");
+        self.record(&"heal");
         let verdict = in_world!(&mut self.world, world => world.simulation.heal());
-        self.judge(verdict);
+        self.keep_first_violation(verdict);
     }
 
     /// [`Simulation::run_and_heal`]: runs `steps` events, ends all faults, and checks that all servers agree.
@@ -177,79 +177,79 @@ impl RawSimulation {
     pub fn run_and_heal(&mut self, steps: u32) {
         self.run(steps);
         if self.violation.is_none() {
-            self.note(&"run and heal");
+            self.record(&"run and heal");
             let verdict = in_world!(&mut self.world, world => world.simulation.run_and_heal(0));
-            self.judge(verdict);
+            self.keep_first_violation(verdict);
         }
     }
 }
 
-/// A hand in the world.
+/// Interventions.
 #[wasm_bindgen]
 impl RawSimulation {
     /// [`Simulation::withdraw`].
     pub fn withdraw(&mut self, number: u64) -> bool {
-        self.note(&format!("withdraw {number}"));
+        self.record(&format!("withdraw {number}"));
         in_world!(&mut self.world, world => world.simulation.withdraw(number))
     }
 
     /// [`Simulation::put_off`].
     #[wasm_bindgen(js_name = putOff)]
     pub fn put_off(&mut self, number: u64, by_us: u64) -> bool {
-        self.note(&format!("put off {number} by {by_us}"));
+        self.record(&format!("put off {number} by {by_us}"));
         in_world!(&mut self.world, world => world.simulation.put_off(number, by_us))
     }
 
     /// [`Simulation::repeat`].
     pub fn repeat(&mut self, number: u64, by_us: u64) -> bool {
-        self.note(&format!("repeat {number} after {by_us}"));
+        self.record(&format!("repeat {number} after {by_us}"));
         in_world!(&mut self.world, world => world.simulation.repeat(number, by_us))
     }
 
     /// [`Simulation::crash_server`].
     pub fn crash(&mut self, id: u64) {
-        self.note(&format!("crash {id}"));
+        self.record(&format!("crash {id}"));
         let id = NodeId::new(id);
         let verdict = in_world!(&mut self.world, world => world.simulation.crash_server(id));
-        self.judge(verdict);
+        self.keep_first_violation(verdict);
     }
 
     /// [`Simulation::restart_server`].
     pub fn restart(&mut self, id: u64) {
-        self.note(&format!("restart {id}"));
+        self.record(&format!("restart {id}"));
         let id = NodeId::new(id);
         let verdict = in_world!(&mut self.world, world => world.simulation.restart_server(id));
-        self.judge(verdict);
+        self.keep_first_violation(verdict);
     }
 
     /// [`Simulation::fire_timer`].
     #[wasm_bindgen(js_name = fireTimer)]
     pub fn fire_timer(&mut self, id: u64) {
-        self.note(&format!("timeout {id}"));
+        self.record(&format!("timeout {id}"));
         let id = NodeId::new(id);
         let verdict = in_world!(&mut self.world, world => world.simulation.fire_timer(id));
-        self.judge(verdict);
+        self.keep_first_violation(verdict);
     }
 
     /// [`Simulation::propose_at`]; the position follows in the buffer.
     pub fn propose(&mut self, id: u64) -> *const u8 {
-        self.note(&format!("propose {id}"));
+        self.record(&format!("propose {id}"));
         let id = NodeId::new(id);
         let (position, verdict) =
             in_world!(&mut self.world, world => world.simulation.propose_at(id));
-        self.judge(verdict);
+        self.keep_first_violation(verdict);
         self.buffer.result(|result| result.position(position))
     }
 
     /// [`Simulation::transfer_from`].
     pub fn transfer(&mut self, id: u64, target: u64) -> bool {
-        self.note(&format!("transfer {id} {target}"));
+        self.record(&format!("transfer {id} {target}"));
         let (id, target) = (NodeId::new(id), NodeId::new(target));
         let begun = in_world!(&mut self.world, world => world.simulation.transfer_from(id, target));
         match begun {
             Ok(is_begun) => is_begun,
             Err(violation) => {
-                self.judge(Err(violation));
+                self.keep_first_violation(Err(violation));
                 false
             }
         }
@@ -257,14 +257,14 @@ impl RawSimulation {
 
     /// [`Simulation::cut_link`].
     pub fn cut(&mut self, from: u64, to: u64) {
-        self.note(&format!("cut {from}->{to}"));
+        self.record(&format!("cut {from}->{to}"));
         let (from, to) = (NodeId::new(from), NodeId::new(to));
         in_world!(&mut self.world, world => world.simulation.cut_link(from, to));
     }
 
     /// [`Simulation::mend_links`].
     pub fn mend(&mut self) {
-        self.note(&"mend");
+        self.record(&"mend");
         in_world!(&mut self.world, world => world.simulation.mend_links());
     }
 
@@ -277,10 +277,10 @@ impl RawSimulation {
     }
 }
 
-/// Questions.
+/// Queries.
 #[wasm_bindgen]
 impl RawSimulation {
-    /// The hash of all that has happened.
+    /// Returns the hash of the run so far.
     #[wasm_bindgen(js_name = traceHash)]
     #[must_use]
     pub fn trace_hash(&self) -> u64 {
@@ -294,7 +294,7 @@ impl RawSimulation {
         in_world!(&self.world, world => world.simulation.now_us())
     }
 
-    /// The first thing that did not hold.
+    /// Returns the first violation, if any.
     pub fn violation(&mut self) -> *const u8 {
         let violation = self.violation.as_ref();
         self.buffer.result(|result| result.violation(violation))
@@ -331,9 +331,9 @@ impl RawSimulation {
     /// [`Simulation::servers`].
     pub fn servers(&mut self) -> *const u8 {
         self.buffer.result(|result| match &self.world {
-            World::Prompt(world) => {
+            World::SyncStorage(world) => {
                 let servers = world.simulation.servers();
-                result.list(servers, PutMore::server);
+                result.list(servers, PutSimulator::server);
             }
             World::AsyncStorage(world) => {
                 let servers = world.simulation.servers();
@@ -350,11 +350,11 @@ impl RawSimulation {
                 result.number(pending.number);
                 result.number(pending.at_us);
                 result.optional(pending.server.map(NodeId::get));
-                result.word(u8::from(pending.is_timer));
+                result.byte(u8::from(pending.is_timer));
                 result.text(&pending.text);
                 match pending.packet {
                     Some(packet) => result.payload(packet),
-                    None => result.word(0),
+                    None => result.byte(0),
                 }
             });
         })
