@@ -49,7 +49,7 @@ pub(super) struct Turn {
 pub struct Process<M> {
     pub engine: Engine<M, Vec<u8>>,
     pub maintenance: Option<Maintenance>,
-    pub explaining: Option<Diagnostics>,
+    pub diagnostics: Option<Diagnostics>,
     pub copy: Option<ReadCopy<M>>,
     pub thread: Thread,
     /// The clock of the process, which starts at 0, and how far it has jumped ahead.
@@ -90,7 +90,7 @@ impl<M: RawMachine + Default> Process<M> {
         let recovery = (config.has_maintenance).then(|| PoisonRecovery::new(&mut engine, &[]));
         Self {
             maintenance: recovery.map(Maintenance::new),
-            explaining: (config.has_diagnostics)
+            diagnostics: (config.has_diagnostics)
                 .then(|| Diagnostics::new(engine.replica().node(), 0)),
             engine,
             copy,
@@ -125,13 +125,13 @@ impl<M: RawMachine + Default> Process<M> {
     /// Begins a graceful shutdown. A leader hands over first.
     pub fn shut_down(&mut self) {
         self.shutdown = Some(GracefulShutdown::new(self.now_ms, 1_000));
-        (self.explaining.iter_mut()).for_each(Diagnostics::on_shutdown);
+        (self.diagnostics.iter_mut()).for_each(Diagnostics::on_shutdown);
     }
 
     /// Returns the problems that the engine, the consistency check and the diagnostics report.
     pub fn problems(&self) -> Vec<Problem> {
         let divergence = (self.maintenance.iter()).flat_map(|it| it.consistency_check().problems());
-        let diagnosed = self.explaining.iter().flat_map(Diagnostics::problems);
+        let diagnosed = self.diagnostics.iter().flat_map(Diagnostics::problems);
         (self.engine.problems().chain(divergence).chain(diagnosed)).collect()
     }
 
@@ -184,7 +184,7 @@ impl<M: RawMachine + Default> Process<M> {
             turn.has_shut_down = true;
             return turn;
         }
-        if let Some(diagnostics) = &mut self.explaining {
+        if let Some(diagnostics) = &mut self.diagnostics {
             turn.leader_change = diagnostics.step(engine, now_ms, self.times);
         }
         if let Some(maintenance) = &mut self.maintenance {
@@ -208,7 +208,7 @@ impl<M: RawMachine + Default> Process<M> {
             }
         }
         self.begin_jobs(config, random);
-        let deadlines = self.explaining.iter().map(Diagnostics::deadline);
+        let deadlines = self.diagnostics.iter().map(Diagnostics::deadline);
         self.deadline_ms = deadlines.fold(self.engine.deadline(now_ms), u64::min);
         turn
     }
@@ -224,7 +224,7 @@ impl<M: RawMachine + Default> Process<M> {
             }
             return;
         }
-        (self.explaining.iter_mut()).for_each(|it| it.on_packet(sender, bytes));
+        (self.diagnostics.iter_mut()).for_each(|it| it.on_packet(sender, bytes));
         match bytes {
             [] => engine.replica_mut().handle_partial_envelope(sender),
             _ => engine.receive(sender, bytes, self.now_ms),
