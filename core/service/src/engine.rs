@@ -166,6 +166,8 @@ pub struct Engine<M, P> {
     pub(crate) frames: Vec<(NodeId, Vec<u8>)>,
     /// The responses to emit at the end of the turn.
     responses: Vec<Response>,
+    /// Whether the last turn ended during a leadership transfer. The next input can already complete the transfer.
+    pub(crate) was_transferring: bool,
 }
 
 impl<M: RawMachine, P: Payload> Engine<M, P> {
@@ -214,6 +216,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             random,
             frames: Vec::new(),
             responses: Vec::new(),
+            was_transferring: false,
         })
     }
 

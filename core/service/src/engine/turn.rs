@@ -120,6 +120,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         for (id, response) in self.responses.drain(..) {
             emit(Output::Answer(id, response));
         }
+        self.was_transferring = self.replica().node().transfer_target().is_some();
         applied
     }
 

@@ -164,12 +164,12 @@ impl Diagnostics {
         };
         let node = engine.replica().node();
         let is_still_leader = engine.is_leader() && node.current_term().get() == term;
-        let transfer = match node.transfer_target() {
+        let transfer = match node.transfer_target().is_some() || engine.was_transferring {
             _ if !node.config().voters.contains(&node.id()) => Some((Cause::Operator, 0)),
-            Some(_) if self.is_shutting_down => Some((Cause::Shutdown, 0)),
-            Some(_) if engine.stall().is_some() => Some((Cause::StalledState, 0)),
-            Some(_) => Some((Cause::Operator, 0)),
-            None => None,
+            true if self.is_shutting_down => Some((Cause::Shutdown, 0)),
+            true if engine.stall().is_some() => Some((Cause::StalledState, 0)),
+            true => Some((Cause::Operator, 0)),
+            false => None,
         };
         if transfer.is_some() {
             self.transfer_ms = self.stall_log.now_ms;

@@ -131,16 +131,17 @@ fn the_sentence_is_completed_when_the_former_leader_is_back() {
     assert_eq!(sentences(&mut cluster, 1, 1), [second]);
 }
 
-/// The leader must have a turn between the start of the handover and its successor's vote request. If it has none, as with
-/// seed 2, the diagnostics miss the handover and call the cause unknown.
+/// With some seeds, the successor's vote request is the leader's first input after the handover has begun.
 #[test]
 fn a_leader_that_is_removed_hands_over_for_the_operator() {
-    let mut cluster = servers(3, 3);
-    let engine = cluster.engine(1);
-    engine.change_members(Change::Remove(1), 1_000).unwrap();
-    work(&mut cluster, 2_000);
-    let causes = sentences(&mut cluster, 3, 1).into_iter().map(|it| it.cause);
-    assert!(causes.eq([Some(Cause::Operator)]));
+    for seed in 0..24 {
+        let mut cluster = servers(seed, 3);
+        let engine = cluster.engine(1);
+        engine.change_members(Change::Remove(1), 1_000).unwrap();
+        work(&mut cluster, 2_000);
+        let causes = sentences(&mut cluster, 3, 1).into_iter().map(|it| it.cause);
+        assert!(causes.eq([Some(Cause::Operator)]), "seed {seed}");
+    }
 }
 
 #[test]
