@@ -1,4 +1,6 @@
-//! [`Client`]: writes and reads from programs that are no nodes.
+//! [`Client`]: access to a cluster from a process that is not one of its nodes.
+//!
+//! May import `protocol` and the modules before it in `lib.rs`.
 
 use std::any::Any;
 use std::fmt;
@@ -27,10 +29,10 @@ pub use queries::WatchQuery;
 use nodes::Nodes;
 use session::Sessions;
 
-/// Access to a cluster for a program that is no node of it.
+/// Access to a cluster from a process that is not one of its nodes.
 ///
-/// It asks any of the nodes, and another one when the first does not answer. The answers name the present
-/// members, so a client that is in use follows the cluster to new nodes. It also continues after
+/// A client sends each request to one node, and fails over to another if that node does not respond. Responses carry the
+/// current membership, so an active client follows the cluster to new nodes. It also keeps working after
 /// [`restore`](crate::restore) and [`recover`](crate::recover). Share it between tasks in an [`Arc`].
 ///
 /// ```no_run
@@ -45,7 +47,7 @@ use session::Sessions;
 /// # async fn run() -> Result<(), Error> {
 /// let counter = Client::<Counter>::connect(["alpha:7100", "beta:7100"]).await?;
 /// println!("{} after my write", counter.write(5).await?);
-/// println!("{} in a fresh read", counter.read(|counter| counter.0).await?);
+/// println!("{} in a linearizable read", counter.read(|counter| counter.0).await?);
 /// let mut watch = counter.watch();
 /// loop {
 ///     println!("now {}", watch.next().await?.0);
@@ -55,7 +57,7 @@ use session::Sessions;
 pub struct Client<M> {
     nodes: Nodes,
     sessions: Sessions,
-    /// The last [`State`] that has come. Without its type, a client can be shared even if the state cannot.
+    /// The last [`State`] that was received. Its type is erased, so that the client is `Sync` even if `M` is not.
     state: Mutex<Option<Arc<dyn Any + Send + Sync>>>,
     machine: PhantomData<fn() -> M>,
     timeout: Duration,
@@ -63,7 +65,7 @@ pub struct Client<M> {
 
 /// A state that a node has sent.
 struct State<M> {
-    /// The index only names the state in this incarnation of this node.
+    /// The incarnation of that node. `index` identifies the state only within this incarnation.
     incarnation: u64,
     index: u64,
     checksum: u32,
@@ -71,7 +73,7 @@ struct State<M> {
 }
 
 impl<M: StateMachine> Client<M> {
-    /// Connects to a cluster, of which these are addresses of nodes. One that answers is enough.
+    /// Connects to a cluster through the addresses of some of its nodes. One reachable node is enough.
     pub async fn connect<A: Into<String>>(
         nodes: impl IntoIterator<Item = A>,
     ) -> Result<Self, Error> {
@@ -80,7 +82,7 @@ impl<M: StateMachine> Client<M> {
 
     /// Connects like [`connect`](Self::connect) to a cluster whose nodes use [`Builder::tls`](crate::Builder::tls).
     ///
-    /// The certificates of the nodes must contain the hosts of these addresses. It needs the feature `tls`.
+    /// The certificates of the nodes must contain the hosts of these addresses. Requires the feature `tls`.
     #[cfg(feature = "tls")]
     pub async fn connect_tls<A: Into<String>>(
         nodes: impl IntoIterator<Item = A>,
@@ -101,7 +103,7 @@ impl<M: StateMachine> Client<M> {
         })
     }
 
-    /// Sets the longest time that a call waits for its answer. Default: 10 seconds.
+    /// Sets the timeout of each request, including its retries. Default: 10 seconds.
     #[must_use]
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
@@ -114,21 +116,24 @@ impl<M: StateMachine> Client<M> {
         if command.len() > MAX_CONTENT {
             return Err(engine::Error::TooLong(MAX_CONTENT).into());
         }
-        let begun = Instant::now();
+        let started = Instant::now();
         loop {
             let mut write = self.sessions.begin_write();
-            let left = self.timeout.saturating_sub(begun.elapsed());
-            let (reply, _) = self.nodes.ask(left, |_| write.question(&command)).await?;
-            if let Response::Written(answer) = reply {
-                write.note_answer(answer.len());
+            let left = self.timeout.saturating_sub(started.elapsed());
+            let (response, _) = self
+                .nodes
+                .send_request(left, |_| write.request(&command))
+                .await?;
+            if let Response::Written(answer) = response {
+                write.complete(answer.len());
                 return read_answer::<M>(&answer).map_err(Error::unreadable_answer);
             }
-            if let Response::Applied(reason) = reply {
-                write.note_answer(usize::MAX);
+            if let Response::Applied(reason) = response {
+                write.complete(usize::MAX);
                 return Err(Error::Applied(reason));
             }
-            warn!("the cluster does not know the session of this client, which begins a new one");
-            if !(write.end_session() && matches!(reply, Response::UnknownSession)) {
+            warn!("the cluster does not know the session of this client: starting a new session");
+            if !(write.end_session() && matches!(response, Response::UnknownSession)) {
                 return Err(Error::TimedOut);
             }
         }
@@ -136,9 +141,9 @@ impl<M: StateMachine> Client<M> {
 }
 
 impl<M: StateMachine + Send + Sync> Client<M> {
-    /// Calls `read` with the state, which contains every write that was acknowledged before.
+    /// A linearizable read: calls `read` with a state that contains every write that was acknowledged before this call.
     ///
-    /// If the state has changed since the last call, all of it comes over the network. Above some 100 kB, use
+    /// If the state has changed since the last call, the whole state is transferred. Above about 100 kB, use
     /// [`query`](Self::query). A state of more than 64 MiB is refused.
     pub async fn read<T>(&self, read: impl FnOnce(&M) -> T) -> Result<T, Error> {
         let known = lock(&self.state).clone();
@@ -157,7 +162,7 @@ impl<M: StateMachine + Send + Sync> Client<M> {
         Ok(read(&new.or(known).ok_or(Error::TimedOut)?.machine))
     }
 
-    /// Returns the states that the nodes will have. Above some 100 kB, use [`watch_query`](Self::watch_query).
+    /// Subscribes to changes of the whole state. Above about 100 kB, use [`watch_query`](Self::watch_query).
     #[must_use]
     pub fn watch(&self) -> Watch<'_, M> {
         Watch {
@@ -166,12 +171,12 @@ impl<M: StateMachine + Send + Sync> Client<M> {
         }
     }
 
-    /// Asks for a state. `None`: it is the one that the question names.
+    /// Requests a state. Returns `None` if the state that the request names is still current.
     async fn fetch(
         &self,
-        question: impl FnMut(u64) -> Request,
+        request: impl FnMut(u64) -> Request,
     ) -> Result<Option<Arc<State<M>>>, Error> {
-        match self.nodes.ask(self.timeout, question).await? {
+        match self.nodes.send_request(self.timeout, request).await? {
             (Response::Known, _) => Ok(None),
             (Response::State { index, bytes }, incarnation) => {
                 let machine =
@@ -190,25 +195,25 @@ impl<M: StateMachine + Send + Sync> Client<M> {
     }
 }
 
-/// The states of a cluster, as they change. [`Client::watch`] makes it.
+/// A subscription to the state of a cluster, created by [`Client::watch`].
 pub struct Watch<'a, M> {
     client: &'a Client<M>,
     state: Option<Arc<State<M>>>,
 }
 
 impl<M: StateMachine + Send + Sync> Watch<'_, M> {
-    /// Returns the present state, and at later calls the next one, once there is one. States in between can be left out.
+    /// The first call returns the current state. Later calls wait for a newer state, and may skip intermediate states.
     ///
     /// After an error you can call this again.
     pub async fn next(&mut self) -> Result<&M, Error> {
         loop {
-            let question = |incarnation| match &self.state {
+            let request = |incarnation| match &self.state {
                 None => Request::Watch { known: 0 },
                 Some(it) if it.incarnation == incarnation => Request::Watch { known: it.index },
-                // Another node can lag, or have another past. A fresh state is right for both.
+                // Another incarnation can lag, or have a different history. A linearizable read is right in both cases.
                 Some(_) => Request::Read { known: 0 },
             };
-            let Some(state) = self.client.fetch(question).await? else {
+            let Some(state) = self.client.fetch(request).await? else {
                 continue;
             };
             let old = self.state.as_ref().map(|it| (it.index, it.checksum));
@@ -223,7 +228,7 @@ impl<M: StateMachine + Send + Sync> Watch<'_, M> {
 impl<M> Drop for Client<M> {
     fn drop(&mut self) {
         if let Some(end) = self.sessions.end() {
-            self.nodes.tell(&end);
+            self.nodes.send_oneway(&end);
         }
     }
 }
@@ -231,7 +236,7 @@ impl<M> Drop for Client<M> {
 impl<M> fmt::Debug for Client<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Client")
-            .field("addresses", &self.nodes.given)
+            .field("addresses", &self.nodes.seeds)
             .finish_non_exhaustive()
     }
 }

@@ -1,10 +1,12 @@
-//! [`Error`]: the end of a call without an answer; [`Stop`]: the end of a node.
+//! The public error types: [`Error`] for a failed request, and [`Stop`] for a node that cannot run.
+//!
+//! This module imports no other module of the crate.
 
 use std::fmt;
 
 use raftbare_service::{FormatError, engine};
 
-/// The reason why a call has no answer.
+/// The reason why a request has failed.
 ///
 /// | Error | Was the command applied? | What you can do |
 /// |---|---|---|
@@ -15,28 +17,28 @@ use raftbare_service::{FormatError, engine};
 /// | `Stopped` | unknown | end the process with [`Stop::exit_code`] |
 /// | `Applied` | yes | do not send it again; the text says why its answer is missing |
 ///
-/// `Debug` writes the same text as `Display`, so that `?` in `main` and `unwrap` show it.
+/// `Debug` writes the same text as `Display`, so that `?` in `main` and `unwrap` show a readable message.
 #[derive(Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Error {
-    /// The command or query is refused, for this reason. Sending it again is useless until that has changed.
+    /// The command or query was rejected for this reason. Retrying is useless until the cause is fixed.
     Invalid(String),
-    /// Too many calls are waiting at this node. The command was not sent.
+    /// Backpressure: too many requests are queued at this node. The command was not sent.
     Busy,
-    /// No answer has arrived in time. Perhaps no majority of the nodes is up.
+    /// No response arrived in time. The cluster may have lost its quorum.
     TimedOut,
     /// This node has stopped.
     Stopped(Stop),
-    /// No answer has arrived in time, because this node or client is kept out of the cluster, for this reason.
+    /// No response arrived in time, because the cluster excludes this node or client for this reason.
     Excluded(String),
-    /// The command was applied, but you cannot have its answer, for this reason.
+    /// The command was applied, but its answer is unavailable for this reason.
     Applied(String),
 }
 
 impl Error {
     pub(crate) fn unreadable_answer(_: FormatError) -> Self {
         Self::Applied(
-            "this program cannot read its answer: upgrade it to the version of the nodes".into(),
+            "this binary cannot read its answer: upgrade it to the version of the nodes".into(),
         )
     }
 }
@@ -76,11 +78,14 @@ impl From<engine::Error> for Error {
     }
 }
 
-/// The reason why a node could not start, or has stopped. Its text says what you can do.
+/// The reason why a node could not start, or has stopped. The message says what you can do.
 #[derive(Clone, PartialEq, Eq)]
+#[doc(alias = "Fatal")]
 pub struct Stop {
+    /// The process exit code. See [`Self::exit_code`].
     code: u8,
     text: String,
+    /// See [`Self::is_unreadable_data`].
     is_unreadable: bool,
 }
 
@@ -90,9 +95,9 @@ impl Stop {
     /// | Code | Reason |
     /// |---|---|
     /// | 0 | [`Service::shutdown`](crate::Service::shutdown) |
-    /// | 1 | the port cannot be opened, or this program cannot go on |
+    /// | 1 | the port cannot be opened, or the node cannot continue |
     /// | 2 | the settings are wrong |
-    /// | 3 | the store cannot be used, or the cluster refuses this node for good |
+    /// | 3 | the store cannot be used, or the cluster refuses this node permanently |
     #[must_use]
     pub fn exit_code(&self) -> u8 {
         self.code
@@ -107,7 +112,7 @@ impl Stop {
         }
     }
 
-    /// Returns whether the node has stopped at a command or a snapshot that this program cannot read.
+    /// Returns whether the node has stopped at a command or a snapshot that this binary cannot decode.
     #[must_use]
     pub fn is_unreadable_data(&self) -> bool {
         self.is_unreadable

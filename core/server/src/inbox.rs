@@ -1,4 +1,6 @@
-//! [`Input`]: everything that comes to the thread of a node.
+//! [`Input`]: the messages that other threads send to the node thread.
+//!
+//! May import `cluster` and the modules before it in `lib.rs`.
 
 pub(crate) mod batcher;
 
@@ -21,60 +23,64 @@ use crate::storage::disk::{Payload, Report, StoreTimes};
 use crate::storage::spool::Spool;
 use crate::util::queue_limit::Permit;
 
-/// Everything that a node waits for.
+/// An event for the node thread.
 pub(crate) enum Input<M> {
-    /// A frame from another node.
+    /// A frame from a peer. The permit applies backpressure until the frame is processed.
     Frame(NodeId, Vec<u8>, Permit),
-    /// More bytes of an incomplete frame have arrived from another node.
+    /// More bytes of an incomplete frame have arrived from a peer, which is therefore alive.
     Arriving(NodeId),
+    /// A request, with its completion callback.
     Call(Call, Then<M>),
-    /// Calls of clients.
+    /// A batch of client requests.
     Calls(Vec<(Call, Then<M>)>),
-    /// The end of a job for the disk.
+    /// The disk thread has finished a job, or the store has failed.
     Done(Box<Report<Replicated<M>>>),
-    /// The scout has greeted the other nodes.
+    /// Peer discovery has finished a round.
     Scouted(discovery::Report),
-    /// The line to this witness has news.
+    /// The state of the link to this witness has changed.
     Witnessed(u64, WitnessReport),
-    /// The node that has asked for this change is gone.
+    /// Cancels a membership change, because the node that requested it has disconnected.
     Withdraw(Change),
-    /// The cluster refuses this node for good.
+    /// The cluster refuses this node permanently.
     Refused(Refusal),
-    /// This member of another cluster has connected to this node, under the ID of this node.
+    /// This member of another cluster has connected, and expects a peer with this node's ID here.
     Claimed(u64),
+    /// A backup or a peer needs a copy of the state.
     Export(Export),
-    /// The second copy was written as the next snapshot.
+    /// The read copy has been serialized as the next snapshot.
     Spooled(Box<(NewSnapshot, io::Result<Spool>)>),
-    /// The second copy has a new checksum, which took this time.
+    /// The read copy has computed a checksum, which took this long.
     Checked(Checksum, Duration),
-    /// The keeper of the state has mail.
+    /// The backend has events to process.
     News,
-    /// Another thread cannot go on.
+    /// Another thread has failed, so the node must stop.
     Failed(Stop),
-    /// Return metrics.
+    /// Asks for the metrics in Prometheus's text format.
     Measure(oneshot::Sender<String>),
+    /// Runs a function on the node thread.
     Visit(Visit<M>),
-    /// Hand over, answer the calls that are waiting, and stop.
+    /// Shuts down gracefully: transfers leadership, completes the pending requests, and stops.
     ShutDown,
-    /// Stop at once.
+    /// Stops immediately.
     End,
 }
 
-/// A request for the state.
+/// A request for a copy of the state.
 pub(crate) struct Export {
+    /// Whether the copy is a backup, from which a new cluster with other members can start.
     pub(crate) is_for_new_cluster: bool,
     pub(crate) sender: oneshot::Sender<io::Result<Exported>>,
 }
 
-/// The state of a node, for a backup or another node.
+/// A copy of the state, for a backup or a peer.
 pub(crate) enum Exported {
-    /// With the position of its last entry.
+    /// An encoded snapshot, with the position of its last entry.
     Snapshot(LogPosition, Spool),
     #[cfg(feature = "sqlite")]
     Database(SnapshotSender),
 }
 
-/// Returns the state of a node. `None`: the node has stopped.
+/// Returns a copy of the node's state, or `None` if the node has stopped.
 pub(crate) async fn export<M>(
     inbox: &Sender<Input<M>>,
     is_for_new_cluster: bool,
@@ -89,7 +95,7 @@ pub(crate) async fn export<M>(
     result.await.ok()
 }
 
-/// Runs a function on the thread of a node. `None`: the node has stopped.
+/// Runs a function on the node thread and returns its result, or `None` if the node has stopped.
 pub(crate) async fn visit<M, T: Send + 'static>(
     inbox: &Sender<Input<M>>,
     visit: impl FnOnce(Inside<'_, M>) -> T + Send + 'static,
@@ -100,47 +106,49 @@ pub(crate) async fn visit<M, T: Send + 'static>(
     result.await.ok()
 }
 
-/// A function that runs on the thread of a node, between two turns.
+/// A function that runs on the node thread, between two turns of the engine.
 pub(crate) type Visit<M> = Box<dyn FnOnce(Inside<'_, M>) + Send>;
 
-/// A node, on its own thread.
+/// Direct access to a node, for a function that runs on the node thread.
 #[derive(Debug)]
 pub struct Inside<'a, M> {
     pub engine: &'a mut Engine<M, Payload>,
-    /// The time since the start.
+    /// The time since the node started.
     pub now_ms: u64,
-    /// The part of that time in which the thread did not wait.
+    /// How long the node thread has been busy since the node started.
     pub busy: Duration,
     pub store_times: &'a StoreTimes,
 }
 
-/// A call of a user.
+/// A request from the application or from a client.
 #[derive(Debug)]
 pub(crate) enum Call {
+    /// An encoded command in this node's own session.
     Write(Vec<u8>),
+    /// A command in a client's session.
     ClientWrite(ClientWrite),
+    /// A linearizable read.
     Read,
-    /// A read that can be old.
+    /// A stale read.
     Peek,
-    /// A read of the second copy, on its thread.
-    Query {
-        is_fresh: bool,
-    },
+    /// A read of the read copy, on that copy's thread. It is linearizable if `is_fresh`.
+    Query { is_fresh: bool },
+    /// A membership change.
     Change(Change),
 }
 
-/// Receives the end of a call. It can leave the last step to the threads of the network.
+/// The completion callback of a request. It runs on the node thread, and can defer a last step to the network thread.
 pub(crate) type Then<M> = Box<dyn FnOnce(Result<End<'_, M>, Error>) -> Option<LastStep> + Send>;
 
-/// Passes an answer on to its connection. To wake the network takes longer than an answer, so those of a round go together.
+/// Passes a response to its connection. Waking the network thread costs more than a response, so these steps are batched.
 pub(crate) type LastStep = Box<dyn FnOnce() + Send>;
 
-/// The successful end of a call.
+/// The result of a successful request.
 #[derive(Debug)]
 pub(crate) struct End<'a, M> {
     pub(crate) state: &'a M,
-    /// Index up to which the state has all commands.
+    /// The index of the last entry that was applied to `state`.
     pub(crate) applied: u64,
-    /// The answer to a command.
+    /// The encoded answer, if the request was a command.
     pub(crate) answer: Vec<u8>,
 }

@@ -1,8 +1,8 @@
 //! Write a state machine once, and run it replicated on servers.
 //!
-//! You implement [`StateMachine`]: a type with the state, and one method that applies a command to it. A [`Service`] runs
-//! it on several nodes, which apply the same commands in the same order. The service goes on as long as a majority of the
-//! nodes is up, and no acknowledged write is lost.
+//! You implement [`StateMachine`]: a type that holds the state, and one method that applies a command to it. A [`Service`]
+//! runs the state machine on several nodes, which apply the same commands in the same order. The service is available as
+//! long as a majority of the nodes is up, and no acknowledged write is lost.
 //!
 //! ```no_run
 //! use raftbare_server::{Context, Service, StateMachine};
@@ -23,14 +23,14 @@
 //!
 //! #[tokio::main]
 //! async fn main() -> Result<(), Box<dyn std::error::Error>> {
-//!     // Start this program on three machines, with the numbers 1, 2 and 3.
+//!     // Start this binary on three machines, with the node IDs 1, 2 and 3.
 //!     let id: u64 = std::env::args().nth(1).ok_or("which node?")?.parse()?;
 //!     let counter = Service::<Counter>::builder(id, "counter-data")
 //!         .first_nodes([(1, "alpha:7100"), (2, "beta:7100"), (3, "gamma:7100")])
 //!         .start()
 //!         .await?;
 //!     println!("{} after my write", counter.write(1).await?);
-//!     println!("{} in a fresh read", counter.read(|counter| counter.0).await?);
+//!     println!("{} in a linearizable read", counter.read(|counter| counter.0).await?);
 //!     counter.shutdown().await?;
 //!     Ok(())
 //! }
@@ -40,8 +40,8 @@
 //!
 //! - Everyone who reaches a node's port can read and change the state. Protect the ports with a firewall, or use the feature
 //!   `tls`: then all connections are encrypted and need a certificate.
-//! - A node needs up to three times the memory of its state, because it keeps a second copy for queries and snapshots.
-//!   For a larger state, use the module `sqlite`, which has a feature of that name.
+//! - A node needs up to three times the memory of its state, because it keeps a read copy for queries and snapshots.
+//!   For a larger state, use the `sqlite` module, behind the feature of the same name.
 
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]

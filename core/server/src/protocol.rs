@@ -1,4 +1,8 @@
-//! The questions of clients, and the answers. Both are frames, and take turns.
+//! The client protocol. A client sends one [`Request`] frame at a time, and the node sends one [`Response`] frame back.
+//!
+//! Postcard encodes fields and variants by position, so their order is fixed.
+//!
+//! May import `storage` and the modules before it in `lib.rs`.
 
 pub(crate) mod encoding;
 pub(crate) mod failed_command;
@@ -11,55 +15,60 @@ use std::time::Duration;
 use raftbare_service::engine;
 use serde::{Deserialize, Serialize};
 
-/// How long a client waits for a new state before it must ask again.
+/// The long-poll timeout: how long a node holds a watch before the client must renew it.
 pub(crate) const WATCH: Duration = Duration::from_secs(20);
 
 /// A watched query runs at most this often.
 pub(crate) const WATCH_PAUSE: Duration = Duration::from_millis(10);
 
-/// The longest frame between a client and a node, and the longest command, answer or state in it.
+/// The maximum length of a frame between a client and a node.
 pub(crate) const MAX_FRAME: usize = 64 << 20;
+/// The maximum length of a command, an answer or a state in such a frame.
 pub(crate) const MAX_CONTENT: usize = MAX_FRAME - 64;
 
-/// A question of a client. Nodes before version 0.1.4 know the first three.
+/// A client's request. Nodes before version 0.1.4 know only the first three variants.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Request {
-    /// A command, which is applied once for all questions with this session and number.
+    /// A command. Retries with the same session and sequence number are deduplicated.
     Write {
         session: u64,
+        /// The sequence number within the session.
         number: u64,
-        /// The client has received the answers to all commands with lower numbers.
+        /// The first unacknowledged sequence number: the client has the answers to all earlier commands.
         open_from: u64,
-        #[serde(with = "at_once")]
+        #[serde(with = "as_bytes")]
         command: Vec<u8>,
     },
-    /// The state, fresh, unless the client has that of this index.
+    /// A linearizable read of the whole state. The state is omitted if its index is `known`.
     Read { known: u64 },
-    /// The next state after that of this index. The answer can take a while.
+    /// A long poll for the first state after index `known`.
     Watch { known: u64 },
+    /// A query, which the node evaluates.
     Query {
         when: When,
-        #[serde(with = "at_once")]
+        #[serde(with = "as_bytes")]
         query: Arc<Vec<u8>>,
     },
-    /// The client ends, and no longer needs the answers to commands below this number.
+    /// The client is closing, and acknowledges all commands below this sequence number.
     End { session: u64, open_from: u64 },
-    /// See [`transfer`](crate::backend::state_transfer).
+    /// A peer asks for a copy of the state. See [`state_transfer`](crate::backend::state_transfer).
     Transfer,
 }
 
-/// The state from which a query is answered.
+/// The consistency of a query. The variant names are part of the JSON protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) enum When {
+    /// A linearizable read.
     Fresh,
+    /// A stale read of the node's local state.
     Old,
-    /// The first one whose answer has another digest than this. That can take a while.
+    /// A long poll for the first result whose digest differs from this digest.
     Changed(u64),
 }
 
 impl Request {
-    /// Returns whether the node waits for a change before it replies.
+    /// Returns whether this is a long poll, for which the node waits for a change before it responds.
     pub(crate) fn is_watch(&self) -> bool {
         matches!(
             self,
@@ -72,28 +81,31 @@ impl Request {
     }
 }
 
-/// The answer to a question.
+/// A node's response to a [`Request`].
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Response {
-    Written(#[serde(with = "at_once")] Vec<u8>),
-    /// The client has the state already.
+    /// The answer of the applied command.
+    Written(#[serde(with = "as_bytes")] Vec<u8>),
+    /// Not modified: the client already has the state or the query's result.
     Known,
+    /// The encoded state as of this log index.
     State {
         index: u64,
-        #[serde(with = "at_once")]
+        #[serde(with = "as_bytes")]
         bytes: Arc<Vec<u8>>,
     },
-    /// Asking again is useless, for this reason.
+    /// The request was rejected for this reason, and must not be retried.
     Invalid(String),
-    /// This node cannot answer now. Another one may.
+    /// This node cannot serve the request now. The client should try another node.
     Failed,
     /// The session has expired, or is newer than the state with which the cluster was restored or recovered.
     UnknownSession,
-    /// This node is kept out of its cluster, for this reason. Another one may answer.
+    /// The cluster excludes this node for this reason. The client should try another node.
     Excluded(String),
+    /// The encoded result of a query, with a digest for [`When::Changed`].
     Found {
         digest: u64,
-        #[serde(with = "at_once")]
+        #[serde(with = "as_bytes")]
         bytes: Arc<Vec<u8>>,
     },
     /// The command was applied, but its answer cannot be sent, for this reason.
@@ -101,7 +113,7 @@ pub(crate) enum Response {
 }
 
 impl Response {
-    /// Returns the bytes with which the reply ends.
+    /// Returns the payload, which is always the end of the encoded response.
     pub(crate) fn content(&self) -> &[u8] {
         match self {
             Self::Written(bytes) => bytes,
@@ -110,7 +122,7 @@ impl Response {
         }
     }
 
-    /// Returns the bytes before the [content](Self::content), if that is too long to copy it at once.
+    /// Encodes the part before the [content](Self::content), if the content is too long to be copied in one step.
     pub(crate) fn head_if_long(&self) -> Option<Vec<u8>> {
         let len = Some(self.content().len()).filter(|len| *len > 1 << 16)?;
         let empty = match *self {
@@ -129,7 +141,7 @@ impl Response {
         postcard::to_extend(&len, head).ok()
     }
 
-    /// Returns the reply as clients before version 0.1.4 can read it.
+    /// Maps the response to a variant that clients before version 0.1.4 can decode.
     pub(crate) fn for_old_client(self) -> Self {
         match self {
             Self::UnknownSession | Self::Excluded(_) | Self::Applied(_) => Self::Failed,
@@ -149,15 +161,15 @@ impl From<engine::Error> for Response {
     }
 }
 
-/// The members of a cluster. When they have changed, they follow the next reply in its frame.
+/// The members of a cluster. After a change, the node appends them to the frame of its next response.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Members {
     pub(crate) cluster: Option<u64>,
     pub(crate) nodes: BTreeMap<u64, String>,
 }
 
-/// Copies bytes at once. The frame is the same as if serde took them one by one.
-mod at_once {
+/// Serializes a byte vector in one copy. The encoding is the same as serde's default, which goes byte by byte.
+mod as_bytes {
     use serde::{Deserialize, Deserializer, Serializer};
 
     pub(super) fn serialize<S: Serializer>(bytes: &[u8], to: S) -> Result<S::Ok, S::Error> {

@@ -32,7 +32,7 @@ impl StateMachine for Numbers {
     }
 }
 
-/// A folder whose syncs fail from some moment on.
+/// A directory or file whose fsyncs fail once `is_broken` is set.
 #[derive(Debug)]
 struct Failing<T: ?Sized> {
     is_broken: Arc<AtomicBool>,
@@ -103,8 +103,8 @@ impl StoreFile for Failing<dyn StoreFile> {
     }
 }
 
-/// Returns the end of a node whose syncs fail with this error, after its first write.
-async fn end_after(error: io::ErrorKind) -> Stop {
+/// Returns why a node stops when its fsyncs fail with this error after its first write.
+async fn stop_after(error: io::ErrorKind) -> Stop {
     let is_broken = Arc::new(AtomicBool::new(false));
     let folder = tempfile::tempdir().unwrap();
     let disk: Failing<dyn Folder> = Failing {
@@ -131,14 +131,14 @@ async fn end_after(error: io::ErrorKind) -> Stop {
 
 #[tokio::test]
 async fn a_failed_sync_stops_the_node_before_it_answers() {
-    let text = end_after(io::ErrorKind::Other).await.to_string();
+    let text = stop_after(io::ErrorKind::Other).await.to_string();
     assert!(text.starts_with("the store has failed: "), "{text}");
     assert!(text.contains("restart the machine before"), "{text}");
 }
 
 #[tokio::test]
 async fn after_a_full_disk_a_plain_restart_is_enough() {
-    let text = end_after(io::ErrorKind::StorageFull).await.to_string();
+    let text = stop_after(io::ErrorKind::StorageFull).await.to_string();
     assert!(text.contains("the disk is full"), "{text}");
     assert!(
         text.ends_with("Free some space, then start this node again"),
@@ -146,7 +146,7 @@ async fn after_a_full_disk_a_plain_restart_is_enough() {
     );
 }
 
-/// A node that was off gets a snapshot; later, all nodes continue from theirs.
+/// A node that was down gets a snapshot. Later, all nodes restart from their own snapshots.
 #[tokio::test]
 async fn nodes_continue_from_snapshots() {
     let folder = tempfile::tempdir().unwrap();
@@ -209,11 +209,11 @@ async fn a_turn_follows_a_slow_input_although_more_inputs_wait() {
         assert!(service.inbox.send(visit).is_ok());
     }
     drop(open);
-    // The time of a round counts when its turn has ended.
+    // The busy time grows only when a turn has ended.
     assert!(times.recv().unwrap() < times.recv().unwrap());
 }
 
-/// A number whose first snapshot takes until the test lets it go on.
+/// A counter whose first snapshot blocks until the test releases it.
 #[derive(Default, Serialize, Deserialize)]
 struct Slow(u64);
 

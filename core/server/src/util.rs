@@ -1,4 +1,6 @@
-//! Small helpers that know nothing about Raft. This module imports no other module of the crate.
+//! Small helpers that know nothing about Raft.
+//!
+//! This module imports no other module of the crate.
 
 pub(crate) mod checksum;
 pub(crate) mod deadline;

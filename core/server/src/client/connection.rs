@@ -17,8 +17,8 @@ use crate::net::stream::Stream;
 use crate::net::tls::Tls;
 use crate::protocol::{MAX_FRAME, Members, Request, Response};
 
-/// The time that each byte of a command may take on its way: that of 1 Mbit/s.
-const PER_BYTE: Duration = Duration::from_micros(8);
+/// The extra timeout for each byte of a command, which assumes a link of 1 Mbit/s.
+const TIMEOUT_PER_BYTE: Duration = Duration::from_micros(8);
 
 #[derive(Debug)]
 pub(super) struct Connection {
@@ -26,11 +26,11 @@ pub(super) struct Connection {
     /// See [`Details::incarnation`].
     pub(super) incarnation: u64,
     /// Whether the node is from before version 0.1.4.
-    is_old: bool,
+    is_legacy: bool,
 }
 
 impl Connection {
-    /// Connects. An error of the kind `InvalidData` is a refusal, against which no waiting helps.
+    /// Connects and performs the handshake. An error of the kind `InvalidData` is a permanent refusal.
     pub(super) async fn open(
         address: &str,
         service: &str,
@@ -41,24 +41,24 @@ impl Connection {
             ..Details::default()
         };
         let (stream, welcome, details) = dial(address, &Hello::Client, &own, tls).await?;
-        let card = welcome.map_err(|refusal| match refusal {
+        let peer = welcome.map_err(|refusal| match refusal {
             Refusal::Full(_) => io::Error::other(refusal.to_string()),
             _ => io::Error::new(io::ErrorKind::InvalidData, refusal.to_string()),
         })?;
-        // With an older node, only the connection is known to stay with one incarnation.
+        // An older node sends no incarnation, so each connection counts as a new incarnation.
         let incarnation = details
             .as_ref()
             .map_or_else(|| RandomState::new().hash_one(()), |it| it.incarnation);
-        let is_old = details.is_none();
+        let is_legacy = details.is_none();
         let members = Members {
-            cluster: card.cluster,
+            cluster: peer.cluster,
             nodes: details.unwrap_or_default().nodes,
         };
         Ok((
             Self {
                 stream: buffered(stream),
                 incarnation,
-                is_old,
+                is_legacy,
             },
             members,
         ))
@@ -72,46 +72,46 @@ impl Connection {
             .is_ready()
     }
 
-    /// Sends a question if the socket takes it at once, and closes the connection.
-    pub(super) fn tell(mut self, question: &Request) {
-        let write = unconstrained(write_value(&mut self.stream, question, MAX_FRAME));
+    /// Sends a request if the socket accepts it without blocking, then closes the connection.
+    pub(super) fn send_oneway(mut self, request: &Request) {
+        let write = unconstrained(write_value(&mut self.stream, request, MAX_FRAME));
         let _ = pin!(write).poll(&mut Context::from_waker(Waker::noop()));
     }
 
-    /// Returns the reply, and the members if they have changed. Fails when no byte arrives for as long as `patience`.
-    pub(super) async fn ask(
+    /// Returns the response, and the members if they have changed. Fails if no byte arrives for `idle_timeout`.
+    pub(super) async fn send_request(
         &mut self,
-        question: &Request,
-        patience: Duration,
+        request: &Request,
+        idle_timeout: Duration,
     ) -> io::Result<(Response, Option<Members>)> {
-        let len = match question {
+        let len = match request {
             Request::Write { command, .. } => u32::try_from(command.len()).unwrap_or(u32::MAX),
-            Request::Query { .. } if self.is_old => {
+            Request::Query { .. } if self.is_legacy => {
                 let text = "the node answers no queries: upgrade all nodes, with `.queries()` in their builders";
                 return Ok((Response::Invalid(text.into()), None));
             }
             _ => 0,
         };
-        let first = patience.saturating_add(PER_BYTE * len);
-        let silence = pin!(sleep(first));
-        timeout(first, write_value(&mut self.stream, question, MAX_FRAME)).await??;
-        let mut reader = Patient {
+        let first = idle_timeout.saturating_add(TIMEOUT_PER_BYTE * len);
+        let deadline = pin!(sleep(first));
+        timeout(first, write_value(&mut self.stream, request, MAX_FRAME)).await??;
+        let mut reader = IdleTimeout {
             stream: &mut self.stream,
-            silence,
-            patience,
+            deadline,
+            idle_timeout,
         };
         decode(&read_frame(&mut reader, MAX_FRAME + MAX_GREETING).await?)
     }
 }
 
-/// A reader whose time limit begins again with each byte.
-struct Patient<'a> {
+/// A reader whose timeout restarts whenever bytes arrive.
+struct IdleTimeout<'a> {
     stream: &'a mut BufReader<Stream>,
-    silence: Pin<&'a mut Sleep>,
-    patience: Duration,
+    deadline: Pin<&'a mut Sleep>,
+    idle_timeout: Duration,
 }
 
-impl AsyncRead for Patient<'_> {
+impl AsyncRead for IdleTimeout<'_> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -119,11 +119,11 @@ impl AsyncRead for Patient<'_> {
     ) -> Poll<io::Result<()>> {
         let read = Pin::new(&mut *self.stream).poll_read(context, bytes);
         if read.is_pending() {
-            let late = |()| Err(io::Error::new(io::ErrorKind::TimedOut, "no answer in time"));
-            return self.silence.as_mut().poll(context).map(late);
+            let timed_out = |()| Err(io::Error::new(io::ErrorKind::TimedOut, "no answer in time"));
+            return self.deadline.as_mut().poll(context).map(timed_out);
         }
-        let end = Instant::now() + self.patience;
-        self.silence.as_mut().reset(end);
+        let end = Instant::now() + self.idle_timeout;
+        self.deadline.as_mut().reset(end);
         read
     }
 }

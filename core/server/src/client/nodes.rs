@@ -1,4 +1,4 @@
-//! [`Nodes`]: asks one node after the other, until one answers.
+//! [`Nodes`]: connection pooling, retries, and failover between the nodes of a cluster.
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
@@ -14,96 +14,103 @@ use crate::net::tls::Tls;
 use crate::protocol::{Members, Request, Response, WATCH};
 use crate::util::lock::lock;
 
-/// How long a node may be silent before another one is asked. Each silence in a call adds as much.
-const PATIENCE: Duration = Duration::from_secs(2);
-const PAUSE: Duration = Duration::from_millis(50);
+/// How long a node may be silent before the client fails over. Each timeout of that node within a call adds this much again.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(2);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
-/// The nodes that a client was given, and the members that these have named.
+/// The nodes that a client can send requests to.
 #[derive(Debug)]
 pub(super) struct Nodes {
-    pub(super) given: Vec<String>,
+    /// The addresses that the application has passed to `connect`. Never empty.
+    pub(super) seeds: Vec<String>,
     service: &'static str,
     tls: Option<Tls>,
-    known: Mutex<Known>,
+    routing: Mutex<Routing>,
 }
 
 #[derive(Debug, Default)]
-struct Known {
+struct Routing {
+    /// The latest membership that a node has reported.
     members: Members,
-    /// The address that is asked next.
-    present: String,
-    /// Connections to that address that nobody uses now.
+    /// The address that gets the next request.
+    current: String,
+    /// The idle connections. All of them lead to `current`.
     idle: Vec<Connection>,
 }
 
 impl Nodes {
-    /// Waits until one of the nodes answers.
+    /// Tries the seeds in turn until one accepts a connection.
     pub(super) async fn connect(
-        given: Vec<String>,
+        seeds: Vec<String>,
         service: &'static str,
         tls: Option<Tls>,
         limit: Duration,
     ) -> Result<Self, Error> {
-        let present = given.first().cloned();
-        let present =
-            present.ok_or_else(|| Error::Invalid("no address of a node is given".into()))?;
-        let known = Mutex::new(Known {
-            present,
-            ..Known::default()
+        let current = seeds.first().cloned();
+        let current =
+            current.ok_or_else(|| Error::Invalid("no address of a node is given".into()))?;
+        let routing = Mutex::new(Routing {
+            current,
+            ..Routing::default()
         });
         let this = Self {
-            given,
+            seeds,
             service,
             tls,
-            known,
+            routing,
         };
-        let (begun, mut failures) = (Instant::now(), Failures::default());
-        while begun.elapsed() < limit {
-            let address = lock(&this.known).present.clone();
+        let (started, mut failures) = (Instant::now(), Failures::default());
+        while started.elapsed() < limit {
+            let address = lock(&this.routing).current.clone();
             match this.open(&address).await {
                 Ok(connection) => {
-                    this.keep(&address, connection);
+                    this.release(&address, connection);
                     return Ok(this);
                 }
-                Err(error) => this.leave(address, error, &mut failures),
+                Err(error) => this.fail_over(address, error, &mut failures),
             }
-            if let Some(refusal) = failures.refusal(&this.given) {
+            if let Some(refusal) = failures.refusal(&this.seeds) {
                 return Err(Error::Invalid(format!("cannot connect to {refusal}")));
             }
-            sleep(PAUSE).await;
+            sleep(RETRY_DELAY).await;
         }
-        Err(failures.into_error(&this.given))
+        Err(failures.into_error(&this.seeds))
     }
 
-    /// Returns a reply, and the incarnation of the node that gave it. `question` gets the incarnation of the node that is asked.
-    pub(super) async fn ask(
+    /// Sends a request, with retries and failover, for at most `limit`. Returns the response and the responder's
+    /// incarnation.
+    ///
+    /// `request` builds the request for each attempt from the incarnation of the target node.
+    pub(super) async fn send_request(
         &self,
         limit: Duration,
-        mut question: impl FnMut(u64) -> Request,
+        mut request: impl FnMut(u64) -> Request,
     ) -> Result<(Response, u64), Error> {
-        let (mut begun, mut failures) = (Instant::now(), Failures::default());
-        while begun.elapsed() < limit {
-            let address = lock(&self.known).present.clone();
-            let patience = failures.patience(&address);
+        let (mut started, mut failures) = (Instant::now(), Failures::default());
+        while started.elapsed() < limit {
+            let address = lock(&self.routing).current.clone();
+            let idle_timeout = failures.idle_timeout(&address);
             let attempt = async {
-                let left = || limit.saturating_sub(begun.elapsed());
-                let mut connection = timeout(left(), self.take(&address)).await??;
-                let question = question(connection.incarnation);
-                let answer = if question.is_watch() {
-                    // The first wait for a change is no failure, so its time does not count.
-                    let asked = Instant::now();
-                    let answer = connection.ask(&question, WATCH + patience).await;
+                let left = || limit.saturating_sub(started.elapsed());
+                let mut connection = timeout(left(), self.checkout(&address)).await??;
+                let request = request(connection.incarnation);
+                let result = if request.is_watch() {
+                    // A long poll is no failure, so its time does not count against the limit, unless an attempt has failed.
+                    let sent = Instant::now();
+                    let result = connection
+                        .send_request(&request, WATCH + idle_timeout)
+                        .await;
                     if failures.0.is_empty() {
-                        begun += asked.elapsed();
+                        started += sent.elapsed();
                     }
-                    answer
+                    result
                 } else {
-                    timeout(left(), connection.ask(&question, patience)).await?
+                    timeout(left(), connection.send_request(&request, idle_timeout)).await?
                 };
-                let ((reply, members), incarnation) = (answer?, connection.incarnation);
-                self.keep(&address, connection);
-                self.learn(members.unwrap_or_default());
-                Ok((reply, incarnation))
+                let ((response, members), incarnation) = (result?, connection.incarnation);
+                self.release(&address, connection);
+                self.update_members(members.unwrap_or_default());
+                Ok((response, incarnation))
             };
             let error = match attempt.await {
                 Ok((Response::Invalid(reason), _)) => return Err(Error::Invalid(reason)),
@@ -111,27 +118,27 @@ impl Nodes {
                 Ok((Response::Excluded(reason), _)) => {
                     io::Error::new(ErrorKind::InvalidData, reason)
                 }
-                Ok(answer) => return Ok(answer),
+                Ok(result) => return Ok(result),
                 Err(error) => error,
             };
-            self.leave(address, error, &mut failures);
-            sleep(PAUSE).await;
+            self.fail_over(address, error, &mut failures);
+            sleep(RETRY_DELAY).await;
         }
-        Err(failures.into_error(&self.given))
+        Err(failures.into_error(&self.seeds))
     }
 
-    /// Sends a last question, if that is possible without waiting.
-    pub(super) fn tell(&self, question: &Request) {
-        if let Some(connection) = lock(&self.known).idle.pop() {
-            connection.tell(question);
+    /// Sends a final request without waiting for a response, if there is an idle connection.
+    pub(super) fn send_oneway(&self, request: &Request) {
+        if let Some(connection) = lock(&self.routing).idle.pop() {
+            connection.send_oneway(request);
         }
     }
 
     /// Returns an idle connection, or a new one.
-    async fn take(&self, address: &str) -> io::Result<Connection> {
+    async fn checkout(&self, address: &str) -> io::Result<Connection> {
         let idle = || {
-            let mut known = lock(&self.known);
-            (known.present == address).then(|| known.idle.pop())?
+            let mut routing = lock(&self.routing);
+            (routing.current == address).then(|| routing.idle.pop())?
         };
         while let Some(mut connection) = idle() {
             if !connection.is_closed() {
@@ -144,36 +151,38 @@ impl Nodes {
     async fn open(&self, address: &str) -> io::Result<Connection> {
         let (connection, members) =
             Connection::open(address, self.service, self.tls.as_ref()).await?;
-        // From here, the address of a member can lead to another machine: think of `localhost` behind a tunnel.
-        let is_given = self.given.iter().any(|it| it == address);
-        if !is_given && members.cluster != lock(&self.known).members.cluster {
+        // Seen from the client, a member's address can lead to another machine, such as `localhost` behind a tunnel.
+        let is_seed = self.seeds.iter().any(|it| it == address);
+        if !is_seed && members.cluster != lock(&self.routing).members.cluster {
             return Err(io::Error::other(
-                "the node there is not known to be of this cluster",
+                "the node at this address is not known to belong to this cluster",
             ));
         }
-        self.learn(members);
+        self.update_members(members);
         Ok(connection)
     }
 
-    fn learn(&self, members: Members) {
+    fn update_members(&self, members: Members) {
         if members.cluster.is_some() && !members.nodes.is_empty() {
-            lock(&self.known).members = members;
+            lock(&self.routing).members = members;
         }
     }
 
-    fn keep(&self, address: &str, connection: Connection) {
-        let mut known = lock(&self.known);
-        if known.present == address {
-            known.idle.push(connection);
+    /// Returns a connection to the pool, unless the client has failed over meanwhile.
+    fn release(&self, address: &str, connection: Connection) {
+        let mut routing = lock(&self.routing);
+        if routing.current == address {
+            routing.idle.push(connection);
         }
     }
 
-    /// Moves on to the next address, unless another call has done so. The idle connections are likely to be dead, too.
-    fn leave(&self, address: String, error: io::Error, failures: &mut Failures) {
-        let mut known = lock(&self.known);
-        if known.present == address {
+    /// Switches to the next address, unless a concurrent call has done so. Drops the idle connections, which are likely dead
+    /// too.
+    fn fail_over(&self, address: String, error: io::Error, failures: &mut Failures) {
+        let mut routing = lock(&self.routing);
+        if routing.current == address {
             let mut all = Vec::new();
-            for it in self.given.iter().chain(known.members.nodes.values()) {
+            for it in self.seeds.iter().chain(routing.members.nodes.values()) {
                 if !all.contains(&it) {
                     all.push(it);
                 }
@@ -182,34 +191,34 @@ impl Nodes {
                 .iter()
                 .position(|it| **it == address)
                 .map_or(0, |place| place + 1);
-            known.present = all[next % all.len()].clone();
-            known.idle.clear();
+            routing.current = all[next % all.len()].clone();
+            routing.idle.clear();
         }
-        failures.note(address, error);
+        failures.record(address, error);
     }
 }
 
-/// For each address that has failed in a call: the last error, and how often it was silent.
+/// For each address that has failed during one call: the last error, and the number of timeouts.
 #[derive(Debug, Default)]
 struct Failures(BTreeMap<String, (io::Error, u32)>);
 
 impl Failures {
-    fn note(&mut self, address: String, error: io::Error) {
-        let is_silence = error.kind() == ErrorKind::TimedOut;
-        let (error, silences) = match self.0.remove(&address) {
-            // The end of the call cuts the last attempt short, which says less than the refusal before.
-            Some((old, silences)) if is_silence && is_refusal(&old) => (old, silences),
+    fn record(&mut self, address: String, error: io::Error) {
+        let is_timeout = error.kind() == ErrorKind::TimedOut;
+        let (error, timeouts) = match self.0.remove(&address) {
+            // The call's deadline interrupts the last attempt. That timeout says less than the earlier refusal.
+            Some((old, timeouts)) if is_timeout && is_refusal(&old) => (old, timeouts),
             old => (error, old.map_or(0, |it| it.1)),
         };
         self.0
-            .insert(address, (error, silences + u32::from(is_silence)));
+            .insert(address, (error, timeouts + u32::from(is_timeout)));
     }
 
-    fn patience(&self, address: &str) -> Duration {
-        PATIENCE * self.0.get(address).map_or(1, |it| it.1 + 1)
+    fn idle_timeout(&self, address: &str) -> Duration {
+        IDLE_TIMEOUT * self.0.get(address).map_or(1, |it| it.1 + 1)
     }
 
-    /// Returns an address and its reason, if all of these have refused.
+    /// If all of `addresses` have refused this client, returns the last address with its reason.
     fn refusal(&self, addresses: &[String]) -> Option<String> {
         let of = |address: &String| {
             let (error, _) = self.0.get(address).filter(|it| is_refusal(&it.0))?;
@@ -218,11 +227,11 @@ impl Failures {
         addresses.iter().map(of).collect::<Option<Vec<_>>>()?.pop()
     }
 
-    fn into_error(self, given: &[String]) -> Error {
+    fn into_error(self, seeds: &[String]) -> Error {
         for (address, (error, _)) in &self.0 {
             warn!(address, %error, "no node has answered in time");
         }
-        self.refusal(given).map_or(Error::TimedOut, Error::Excluded)
+        self.refusal(seeds).map_or(Error::TimedOut, Error::Excluded)
     }
 }
 

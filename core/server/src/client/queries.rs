@@ -1,4 +1,4 @@
-//! The queries of a client, and [`WatchQuery`]: an answer as it changes.
+//! A client's queries, and [`WatchQuery`]: a subscription to the result of a query.
 
 use std::fmt;
 use std::sync::Arc;
@@ -10,23 +10,25 @@ use crate::Error;
 use crate::protocol::format::Format;
 use crate::protocol::{Request, Response, When};
 
-/// The bytes of a query.
+/// An encoded query, or the reason why it cannot be encoded.
 type Encoded = Result<Arc<Vec<u8>>, Error>;
 
 impl<M: Queries> Client<M> {
-    /// Answers a query from the state with every write that was acknowledged before.
+    /// A linearizable query: the result reflects every write that was acknowledged before this call.
     ///
     /// The nodes need [`Builder::queries`](crate::Builder::queries).
     pub async fn query(&self, query: M::Query) -> Result<M::Found, Error> {
         Ok(self.find(encode::<M>(query), When::Fresh).await?.1)
     }
 
-    /// Answers a query from the state of the node that is asked. It can be old, but this works without a majority.
+    /// A stale query: one node evaluates it on its local state. The result can be out of date, but this works without a
+    /// quorum.
+    #[doc(alias = "query_stale")]
     pub async fn query_old(&self, query: M::Query) -> Result<M::Found, Error> {
         Ok(self.find(encode::<M>(query), When::Old).await?.1)
     }
 
-    /// Returns the answers to a query, as they change.
+    /// Subscribes to changes of a query's result.
     pub fn watch_query(&self, query: M::Query) -> WatchQuery<'_, M> {
         WatchQuery {
             client: self,
@@ -35,20 +37,20 @@ impl<M: Queries> Client<M> {
         }
     }
 
-    /// Returns an answer, and its digest.
+    /// Returns the digest of the result, and the result.
     async fn find(&self, query: Encoded, when: When) -> Result<(u64, M::Found), Error> {
         let query = query?;
-        let question = |_| Request::Query {
+        let request = |_| Request::Query {
             when,
             query: query.clone(),
         };
         loop {
-            return match self.nodes.ask(self.timeout, question).await?.0 {
+            return match self.nodes.send_request(self.timeout, request).await?.0 {
                 Response::Known => continue,
                 Response::Found { digest, bytes } => {
                     decode(&bytes).map(|it| (digest, it)).ok_or_else(|| {
                         Error::Invalid(
-                            "this program cannot read the answer to the query: upgrade it".into(),
+                            "this binary cannot read the answer to the query: upgrade it".into(),
                         )
                     })
                 }
@@ -60,14 +62,14 @@ impl<M: Queries> Client<M> {
 
 #[expect(
     clippy::needless_pass_by_value,
-    reason = "it must be gone before the call waits"
+    reason = "the query must be dropped before the caller awaits"
 )]
 fn encode<M: Queries>(query: M::Query) -> Encoded {
     let bytes = Format::Postcard.encode(&query, "the query", "send a shorter one");
     bytes.map(Arc::new).map_err(Error::Invalid)
 }
 
-/// The answers to a query, as they change. [`Client::watch_query`] makes it.
+/// A subscription to the result of a query, created by [`Client::watch_query`].
 #[must_use = "nothing happens until you call `next`"]
 pub struct WatchQuery<'a, M> {
     client: &'a Client<M>,
@@ -76,7 +78,7 @@ pub struct WatchQuery<'a, M> {
 }
 
 impl<M: Queries> WatchQuery<'_, M> {
-    /// Returns the fresh answer, and at later calls the next one that differs. Answers in between can be left out.
+    /// The first call is a linearizable query. Later calls wait for a different result, and may skip intermediate results.
     ///
     /// After an error you can call this again.
     pub async fn next(&mut self) -> Result<M::Found, Error> {

@@ -1,4 +1,4 @@
-//! [`Session`]: numbers the writes of a client, so that each is applied once.
+//! [`Session`]: gives each write of a client a sequence number, so that the cluster can deduplicate retries.
 
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, RandomState};
@@ -8,54 +8,55 @@ use std::time::{Duration, SystemTime};
 use crate::protocol::Request;
 use crate::util::lock::lock;
 
-/// The cluster forgets a session after a day without a write. It surely remembers one for this time.
-const REMEMBERED: Duration = Duration::from_secs(3_600);
+/// How long the client relies on an idle session. The cluster expires a session after a day without a write.
+const SAFE_LIFETIME: Duration = Duration::from_secs(3_600);
 
-/// Answers of up to this number of bytes take less room than the entry that would remove them.
-const SHORT: usize = 64;
+/// Stored answers up to this length take less space than the log entry that would acknowledge them.
+const MAX_SHORT_ANSWER: usize = 64;
 
-/// The present session of a client. Writes that have begun in an earlier one end in it.
+/// The current session of a client. A write stays in the session in which it started.
 #[derive(Debug)]
 pub(super) struct Sessions(Mutex<Arc<Mutex<Session>>>);
 
 #[derive(Debug)]
 struct Session {
     id: u64,
-    next: u64,
-    /// The numbers of the writes that wait for their answers.
-    open: BTreeSet<u64>,
-    /// Whether a write was answered.
-    is_known: bool,
+    next_seq: u64,
+    /// The sequence numbers of the writes that await a response. All are below `next_seq`.
+    pending: BTreeSet<u64>,
+    /// Whether a write has completed, which proves that the cluster has registered the session.
+    is_registered: bool,
+    /// Whether an answer was long enough to be worth acknowledging when the client closes.
     has_long_answers: bool,
-    /// Whether the cluster has forgotten the session.
-    is_over: bool,
-    /// Number of unanswered questions that would open the session.
+    /// Whether the cluster has reported the session as unknown.
+    is_expired: bool,
+    /// The number of requests without a response that would register the session if they were applied.
     openings: usize,
-    /// By the calendar, because an `Instant` stands still while the machine sleeps.
-    used: SystemTime,
+    /// When the last write started. This is wall-clock time, because an `Instant` stands still while the machine sleeps.
+    last_used: SystemTime,
 }
 
 impl Session {
     fn new() -> Arc<Mutex<Self>> {
         Arc::new(Mutex::new(Self {
             id: RandomState::new().hash_one(()),
-            next: 1,
-            open: BTreeSet::new(),
-            is_known: false,
+            next_seq: 1,
+            pending: BTreeSet::new(),
+            is_registered: false,
             has_long_answers: false,
-            is_over: false,
+            is_expired: false,
             openings: 0,
-            used: SystemTime::now(),
+            last_used: SystemTime::now(),
         }))
     }
 
     fn is_usable(&self) -> bool {
-        !self.is_over && is_recent(self.used)
+        !self.is_expired && is_recent(self.last_used)
     }
 }
 
 fn is_recent(time: SystemTime) -> bool {
-    time.elapsed().is_ok_and(|it| it < REMEMBERED)
+    time.elapsed().is_ok_and(|it| it < SAFE_LIFETIME)
 }
 
 impl Sessions {
@@ -63,86 +64,88 @@ impl Sessions {
         Self(Mutex::new(Session::new()))
     }
 
-    /// Returns the last question of a client, if it leaves answers behind.
+    /// Returns the request that acknowledges all answers, if the cluster stores long answers for this client.
     pub(super) fn end(&self) -> Option<Request> {
-        let present = lock(&self.0);
-        let session = lock(&present);
+        let current = lock(&self.0);
+        let session = lock(&current);
         session.has_long_answers.then(|| Request::End {
             session: session.id,
-            open_from: session.next,
+            open_from: session.next_seq,
         })
     }
 
     pub(super) fn begin_write(&self) -> Write {
-        let mut present = lock(&self.0);
-        if !lock(&present).is_usable() {
-            *present = Session::new();
+        let mut current = lock(&self.0);
+        if !lock(&current).is_usable() {
+            *current = Session::new();
         }
-        let mut session = lock(&present);
-        let (number, begun) = (session.next, SystemTime::now());
-        session.next += 1;
-        session.used = begun;
-        session.open.insert(number);
+        let mut session = lock(&current);
+        let (seq, started) = (session.next_seq, SystemTime::now());
+        session.next_seq += 1;
+        session.last_used = started;
+        session.pending.insert(seq);
         Write {
-            session: present.clone(),
-            number,
-            begun,
+            session: current.clone(),
+            seq,
+            started,
             is_opening: false,
         }
     }
 }
 
-/// A write that waits for its answer, until this is dropped.
+/// A write that counts as pending until this value is dropped.
 #[derive(Debug)]
 pub(super) struct Write {
     session: Arc<Mutex<Session>>,
-    number: u64,
-    begun: SystemTime,
-    /// Whether the last question would open the session.
+    seq: u64,
+    started: SystemTime,
+    /// Whether the request of the latest attempt would register the session.
     is_opening: bool,
 }
 
 impl Write {
-    /// Returns the question for the next attempt.
-    pub(super) fn question(&mut self, command: &[u8]) -> Request {
+    /// Returns the request for the next attempt.
+    pub(super) fn request(&mut self, command: &[u8]) -> Request {
         let mut session = lock(&self.session);
-        // Until a write was answered, the cluster may not know the session.
+        // Until a write has completed, the cluster may not know the session.
         let open_from = session
-            .open
+            .pending
             .first()
-            .filter(|_| session.is_known)
+            .filter(|_| session.is_registered)
             .map_or(1, |it| *it);
         self.is_opening = open_from == 1;
         session.openings += usize::from(self.is_opening);
         Request::Write {
             session: session.id,
-            number: self.number,
+            number: self.seq,
             open_from,
             command: command.to_vec(),
         }
     }
 
-    pub(super) fn note_answer(self, len: usize) {
+    /// Records that the write was applied, with an answer of `len` bytes.
+    pub(super) fn complete(self, len: usize) {
         let mut session = lock(&self.session);
-        session.is_known = true;
-        session.has_long_answers |= len > SHORT;
+        session.is_registered = true;
+        session.has_long_answers |= len > MAX_SHORT_ANSWER;
         session.openings -= usize::from(self.is_opening);
     }
 
-    /// Ends the session, which the cluster does not know. Returns whether this write is not applied and never will be.
+    /// Ends a session that the cluster does not know. Returns whether this write was not applied and never will be, so that
+    /// a retry in a new session is safe.
     ///
-    /// If the state contained a recent write, it would contain its session. And no copy of the write that is still in
-    /// flight can be applied, unless another question opens the session again.
+    /// If the state contained a recent write, the state would also contain that write's session. And no duplicate that is
+    /// still in flight can be applied, unless another request registers the session again.
     pub(super) fn end_session(self) -> bool {
         let mut session = lock(&self.session);
-        session.is_over = true;
-        session.openings == 0 && is_recent(self.begun)
+        session.is_expired = true;
+        session.openings == 0 && is_recent(self.started)
     }
 }
 
 impl Drop for Write {
     fn drop(&mut self) {
-        lock(&self.session).open.remove(&self.number);
+        lock(&self.session).pending.remove(&self.seq);
     }
 }
 
@@ -150,11 +153,11 @@ impl Drop for Write {
 mod tests {
     use super::*;
 
-    /// Returns the second write of a session whose first one took this number of attempts.
+    /// Returns the second write of a session whose first write took this number of attempts.
     fn second_write(sessions: &Sessions, attempts: usize) -> Write {
         let mut first = sessions.begin_write();
-        (0..attempts).for_each(|_| drop(first.question(&[])));
-        first.note_answer(0);
+        (0..attempts).for_each(|_| drop(first.request(&[])));
+        first.complete(0);
         sessions.begin_write()
     }
 
@@ -164,15 +167,15 @@ mod tests {
         assert!(second_write(&sessions, 1).end_session());
         assert!(!second_write(&sessions, 2).end_session());
         let mut slept = second_write(&sessions, 1);
-        assert_eq!(slept.number, 2);
-        slept.begun -= REMEMBERED;
+        assert_eq!(slept.seq, 2);
+        slept.started -= SAFE_LIFETIME;
         assert!(!slept.end_session());
     }
 
     #[test]
     fn a_client_that_has_slept_begins_a_new_session() {
         let sessions = Sessions::new();
-        lock(&second_write(&sessions, 1).session).used -= REMEMBERED;
-        assert_eq!(sessions.begin_write().number, 1);
+        lock(&second_write(&sessions, 1).session).last_used -= SAFE_LIFETIME;
+        assert_eq!(sessions.begin_write().seq, 1);
     }
 }

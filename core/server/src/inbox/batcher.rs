@@ -1,44 +1,45 @@
-//! [`Batcher`]: requests that go to the thread of the node together.
+//! [`Batcher`]: sends client requests to the node thread in batches.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::util::tasks::task;
 
-/// Collects what all tasks that are ready have for another thread. To wake that thread takes longer than a request.
+/// Batches the items of all ready tasks for another thread, because waking that thread costs more than a request.
 pub(crate) struct Batcher<T> {
-    waiting: Arc<Mutex<Vec<T>>>,
+    /// The items that are not sent yet. While there are any, exactly one task is scheduled to send them.
+    batch: Arc<Mutex<Vec<T>>>,
     send: Arc<dyn Fn(Vec<T>) + Send + Sync>,
 }
 
 impl<T: Send + 'static> Batcher<T> {
     pub(crate) fn new(send: impl Fn(Vec<T>) + Send + Sync + 'static) -> Self {
         Self {
-            waiting: Arc::default(),
+            batch: Arc::default(),
             send: Arc::new(send),
         }
     }
 
-    /// Passes this on, after the tasks that are ready now have had their turn.
-    pub(crate) fn push(&self, one: T) {
-        // The list is whole at every moment, even if a thread has panicked.
-        let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
-        waiting.push(one);
-        if waiting.len() > 1 {
+    /// Queues an item. The batch is sent after the tasks that are ready now have run.
+    pub(crate) fn push(&self, item: T) {
+        // A panic cannot leave the batch inconsistent.
+        let mut batch = self.batch.lock().unwrap_or_else(PoisonError::into_inner);
+        batch.push(item);
+        if batch.len() > 1 {
             return;
         }
-        let (waiting, send) = (self.waiting.clone(), self.send.clone());
+        let (batch, send) = (self.batch.clone(), self.send.clone());
         tokio::spawn(task(async move {
-            let all = std::mem::take(&mut *waiting.lock().unwrap_or_else(PoisonError::into_inner));
-            send(all);
+            let items = std::mem::take(&mut *batch.lock().unwrap_or_else(PoisonError::into_inner));
+            send(items);
         }));
     }
 }
 
 impl<T> Clone for Batcher<T> {
     fn clone(&self) -> Self {
-        let (waiting, send) = (self.waiting.clone(), self.send.clone());
-        Self { waiting, send }
+        let (batch, send) = (self.batch.clone(), self.send.clone());
+        Self { batch, send }
     }
 }
 

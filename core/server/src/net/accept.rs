@@ -1,4 +1,4 @@
-//! [`accept`]: connections that come in. [`Clients`] limits those of clients, so that nodes always find room.
+//! [`accept`]: the accept loop. [`Clients`] limits client connections, so that peers can always connect.
 
 use std::io;
 use std::sync::Arc;
@@ -14,33 +14,33 @@ use crate::util::tasks::{Task, task};
 mod pending;
 
 pub use pending::ConnectionPermit;
-use pending::{Greetings, Serve};
+use pending::{PendingHandshakes, Serve};
 
-/// Number of files that the process needs besides its clients: for the store, the other nodes, and greetings.
-const OTHER_FILES: u64 = 250;
+/// File descriptors that clients may not use. They are kept for the store, peers and pending handshakes.
+const RESERVED_FILES: u64 = 250;
 
-/// The places for clients.
+/// Limits the number of client connections. Clones share the limit.
 #[derive(Debug, Clone)]
 pub struct Clients {
     free: Arc<Semaphore>,
 }
 
 impl Clients {
-    /// Makes as many places as the process can open files for, but at least 16.
+    /// Derives the limit from the process's limit on open files. At least 16 clients are allowed.
     #[must_use]
     pub fn new() -> Self {
         #[cfg(unix)]
         let files = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
         #[cfg(not(unix))]
         let files: Option<u64> = None;
-        let places = files.unwrap_or(10_000).saturating_sub(OTHER_FILES);
-        let places = usize::try_from(places.max(16)).unwrap_or(usize::MAX);
-        let places = places.min(Semaphore::MAX_PERMITS);
-        let free = Arc::new(Semaphore::new(places));
+        let limit = files.unwrap_or(10_000).saturating_sub(RESERVED_FILES);
+        let limit = usize::try_from(limit.max(16)).unwrap_or(usize::MAX);
+        let limit = limit.min(Semaphore::MAX_PERMITS);
+        let free = Arc::new(Semaphore::new(limit));
         Self { free }
     }
 
-    /// Returns the place for a client, if there is one.
+    /// Returns a permit for one more client, or `None` at the limit.
     #[must_use]
     pub fn take(&self) -> Option<ConnectionPermit> {
         let permit = self.free.clone().try_acquire_owned().ok()?;
@@ -54,19 +54,19 @@ impl Default for Clients {
     }
 }
 
-/// Lets this process open as many files as the system allows. Often, the limit is much lower at first.
+/// Raises the soft limit on open files to the hard limit, which is often much higher.
 pub fn raise_file_limit() {
     #[cfg(unix)]
     {
         use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
         let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
         let current = maximum;
-        // Without that, there are places for fewer clients.
+        // A failure only lowers the number of clients.
         let _ = setrlimit(Resource::Nofile, Rlimit { current, maximum });
     }
 }
 
-/// Serves each connection in a task of its own. `serve` must drop the place as soon as it knows who is there.
+/// Serves each connection in its own task. `serve` must drop the permit as soon as the handshake is complete.
 pub fn accept<F>(
     listener: TcpListener,
     serve: impl Fn(TcpStream, ConnectionPermit) -> F + Send + Sync + 'static,
@@ -74,20 +74,20 @@ pub fn accept<F>(
 where
     F: Future<Output = io::Result<()>> + Send + 'static,
 {
-    let serve = move |stream, place| task(serve(stream, place));
+    let serve = move |stream, permit| task(serve(stream, permit));
     accept_all(listener, Arc::new(serve))
 }
 
 fn accept_all(listener: TcpListener, serve: Serve) -> Task {
     task(async move {
-        let mut greetings = Greetings::new();
+        let mut handshakes = PendingHandshakes::new();
         loop {
             match listener.accept().await {
-                Ok((stream, _)) => greetings.begin(stream, serve.clone()).await,
-                Err(error) if concerns_one_connection(&error) => {}
+                Ok((stream, _)) => handshakes.spawn(stream, serve.clone()).await,
+                Err(error) if is_connection_error(&error) => {}
                 Err(error) => {
-                    // Too many open files, for example: some will be closed.
-                    warn!(%error, "a connection cannot be taken");
+                    // For example, too many open files. Wait for some to be closed.
+                    warn!(%error, "cannot accept a connection");
                     sleep(PATIENCE).await;
                 }
             }
@@ -95,8 +95,8 @@ fn accept_all(listener: TcpListener, serve: Serve) -> Task {
     })
 }
 
-/// Whether the new connection has failed, and not the listener.
-fn concerns_one_connection(error: &io::Error) -> bool {
+/// Returns whether the error concerns only the new connection, and not the listener.
+fn is_connection_error(error: &io::Error) -> bool {
     use io::ErrorKind::{
         ConnectionAborted, ConnectionRefused, ConnectionReset, HostUnreachable, NetworkUnreachable,
         TimedOut,
@@ -121,16 +121,16 @@ mod tests {
 
     use super::*;
 
-    /// Waits forever for a greeting of two bytes, then echoes.
-    async fn echo(mut stream: TcpStream, greeting: ConnectionPermit) -> io::Result<()> {
+    /// Waits without a timeout for a handshake of two bytes, then echoes.
+    async fn echo(mut stream: TcpStream, permit: ConnectionPermit) -> io::Result<()> {
         stream.read_u16().await?;
-        drop(greeting);
+        drop(permit);
         let (mut from, mut to) = stream.split();
         tokio::io::copy(&mut from, &mut to).await.map(drop)
     }
 
     #[tokio::test]
-    async fn stalled_greetings_give_way_and_finished_ones_stay() {
+    async fn stalled_handshakes_are_evicted_and_finished_ones_stay() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         tokio::spawn(accept(listener, echo));
@@ -155,8 +155,8 @@ mod tests {
     #[test]
     fn a_client_that_has_hung_up_causes_no_pause() {
         use rustix::io::Errno;
-        assert!(concerns_one_connection(&Errno::CONNABORTED.into()));
-        assert!(!concerns_one_connection(&Errno::MFILE.into()));
+        assert!(is_connection_error(&Errno::CONNABORTED.into()));
+        assert!(!is_connection_error(&Errno::MFILE.into()));
     }
 
     #[tokio::test]

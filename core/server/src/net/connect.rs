@@ -1,4 +1,4 @@
-//! [`connect`]: opens a connection to a node, and greets it.
+//! [`connect`]: opens a connection to a node and exchanges the handshake frames.
 
 use std::io;
 use std::net::SocketAddr;
@@ -14,17 +14,17 @@ use super::resolve::resolve;
 use super::stream::{PATIENCE, Stream};
 use super::tls::Tls;
 
-/// The longest first frame, in both directions.
+/// The maximum length of a handshake frame, in both directions.
 pub const MAX_GREETING: usize = 1 << 16;
-/// Time after which the next IP address of a host is tried, too.
-const HEAD_START: Duration = Duration::from_millis(250);
+/// The delay before the next IP address of a host is tried in parallel, as in Happy Eyeballs.
+const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 /// A connection that does not acknowledge bytes for this time counts as broken.
 #[cfg(target_os = "linux")]
-const SILENCE: Duration = Duration::from_secs(5);
+const TCP_USER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Connects, sends a first frame, and returns the one that comes back.
+/// Connects, sends the frame `hello`, and returns the stream with the response frame.
 ///
-/// The name, the TCP connection and the greeting each have a timeout of their own.
+/// Name resolution, the TCP connection and the handshake each have their own timeout.
 pub async fn connect(
     address: &str,
     hello: &[u8],
@@ -33,22 +33,22 @@ pub async fn connect(
     let stream = race(resolve(address).await?, TcpStream::connect).await?;
     let attempt = async {
         stream.set_nodelay(true)?;
-        notice_silence(&stream)?;
+        set_user_timeout(&stream)?;
         let Some(tls) = tls else {
-            return greet(Box::new(stream), hello).await;
+            return handshake(Box::new(stream), hello).await;
         };
-        let greeted = greet(tls.connect(stream, address).await?, hello).await;
-        // The other end checks the certificate of this one after the handshake.
-        greeted.map_err(|error| tls.explain(error))
+        let result = handshake(tls.connect(stream, address).await?, hello).await;
+        // In TLS 1.3, the server rejects a client certificate only after the client has finished the TLS handshake.
+        result.map_err(|error| tls.explain(error))
     };
-    timeout(PATIENCE, attempt).await.map_err(late)?
+    timeout(PATIENCE, attempt).await.map_err(timed_out)?
 }
 
-fn late(_: Elapsed) -> io::Error {
+fn timed_out(_: Elapsed) -> io::Error {
     io::Error::new(io::ErrorKind::TimedOut, "no answer in time")
 }
 
-/// Returns the first connection to one of these addresses. A silent address does not hold up the next one.
+/// Returns the first connection that succeeds. An unresponsive address does not delay the others.
 async fn race<T, F>(addresses: Vec<SocketAddr>, dial: impl Fn(SocketAddr) -> F) -> io::Result<T>
 where
     T: Send + 'static,
@@ -62,33 +62,33 @@ where
         }
         let ended = tokio::select! {
             ended = attempts.join_next() => ended,
-            () = sleep(HEAD_START), if addresses.len() > 0 => continue,
+            () = sleep(ATTEMPT_DELAY), if addresses.len() > 0 => continue,
         };
         let Some(ended) = ended else {
             return Err(
                 first_error.unwrap_or_else(|| io::Error::other("the host has no IP address"))
             );
         };
-        match ended?.map_err(late).flatten() {
+        match ended?.map_err(timed_out).flatten() {
             Ok(stream) => return Ok(stream),
             Err(error) => first_error = first_error.or(Some(error)),
         }
     }
 }
 
-async fn greet(mut stream: Stream, hello: &[u8]) -> io::Result<(Stream, Vec<u8>)> {
+async fn handshake(mut stream: Stream, hello: &[u8]) -> io::Result<(Stream, Vec<u8>)> {
     write_frame(&mut stream, hello, MAX_GREETING).await?;
-    let answer = read_frame(&mut stream, MAX_GREETING).await?;
-    Ok((stream, answer))
+    let response = read_frame(&mut stream, MAX_GREETING).await?;
+    Ok((stream, response))
 }
 
 /// Limits the time that a broken connection looks alive.
 ///
-/// A machine without power closes no connection. The system would try again for a quarter of an hour, with longer and
-/// longer pauses, and notice late that the machine is back.
-fn notice_silence(stream: &TcpStream) -> io::Result<()> {
+/// A machine that loses power does not close its connections. TCP would retransmit with exponential backoff for a quarter of
+/// an hour, and notice late that the machine is back.
+fn set_user_timeout(stream: &TcpStream) -> io::Result<()> {
     #[cfg(target_os = "linux")]
-    socket2::SockRef::from(stream).set_tcp_user_timeout(Some(SILENCE))?;
+    socket2::SockRef::from(stream).set_tcp_user_timeout(Some(TCP_USER_TIMEOUT))?;
     let _ = stream;
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Frames: the length and the CRC-32 of some bytes, both little-endian, and then the bytes.
+//! Framing. A frame is the length and the CRC-32 of its content, both as little-endian `u32`, followed by the content.
 
 use std::io;
 
@@ -9,21 +9,21 @@ use tokio::task::yield_now;
 
 use crate::util::checksum::{Hasher, checksum};
 
-/// The length and the checksum.
+/// The size of the header: the length and the checksum.
 const HEADER: usize = 8;
-/// Most frames are shorter than this, and need not grow.
-const USUAL: usize = 256;
-/// Number of bytes that are allocated for a frame before any of them has arrived.
-const ADVANCE: usize = 1 << 16;
+/// Most frames fit into this capacity without reallocation.
+const INITIAL_CAPACITY: usize = 256;
+/// The most memory that is allocated for a frame before any of its content has arrived.
+const MAX_PREALLOCATION: usize = 1 << 16;
 
 /// A frame to send. Its header is computed last.
 #[derive(Debug)]
 pub struct Frame(Vec<u8>);
 
 impl Frame {
-    /// Makes a frame of the bytes that `write` appends.
+    /// Builds a frame from the bytes that `write` appends.
     pub fn new(write: impl FnOnce(&mut Vec<u8>)) -> Self {
-        let mut bytes = Vec::with_capacity(USUAL);
+        let mut bytes = Vec::with_capacity(INITIAL_CAPACITY);
         bytes.resize(HEADER, 0);
         write(&mut bytes);
         Self(bytes)
@@ -36,11 +36,11 @@ impl Frame {
     /// Writes the frame, if its content has at most `max` bytes.
     pub async fn write(self, to: &mut (impl AsyncWrite + Unpin), max: usize) -> io::Result<()> {
         if self.content().len() > max {
-            let message = format!("more than {max} bytes cannot be sent");
+            let message = format!("cannot send a frame of more than {max} bytes");
             return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
         }
         to.write_all(&self.finish()).await?;
-        // With TLS, a part may still be in memory.
+        // TLS may have buffered a part of the frame.
         to.flush().await
     }
 
@@ -64,17 +64,17 @@ pub async fn write_frame(
     frame.write(to, max).await
 }
 
-/// Writes a frame of these parts without copying them. Other tasks run in between.
+/// Writes the concatenation of `parts` as one frame, without copying. Yields to other tasks between chunks.
 pub(crate) async fn write_long(
     to: &mut (impl AsyncWrite + Unpin),
     parts: [&[u8]; 3],
 ) -> io::Result<()> {
     let len =
         u32::try_from(parts.map(<[u8]>::len).iter().sum::<usize>()).map_err(io::Error::other)?;
-    let steps: Vec<_> = parts.iter().flat_map(|part| part.chunks(1 << 18)).collect();
+    let chunks: Vec<_> = parts.iter().flat_map(|part| part.chunks(1 << 18)).collect();
     let mut hasher = Hasher::new();
-    for step in &steps {
-        hasher.update(step);
+    for chunk in &chunks {
+        hasher.update(chunk);
         yield_now().await;
     }
     to.write_all(
@@ -83,8 +83,8 @@ pub(crate) async fn write_long(
             .as_flattened(),
     )
     .await?;
-    for step in steps {
-        to.write_all(step).await?;
+    for chunk in chunks {
+        to.write_all(chunk).await?;
         yield_now().await;
     }
     to.flush().await
@@ -92,11 +92,12 @@ pub(crate) async fn write_long(
 
 /// Reads a frame with at most `max` bytes.
 ///
-/// After an error you must close the connection, because nobody knows where the next frame begins.
+/// After an error you must close the connection, because the start of the next frame is unknown.
 pub async fn read_frame(from: &mut (impl AsyncRead + Unpin), max: usize) -> io::Result<Vec<u8>> {
     let len = usize::try_from(from.read_u32_le().await?).unwrap_or(usize::MAX);
     if len > max {
-        // The first bytes of each alert and handshake. As the length of a greeting, they are too long.
+        // Every TLS alert or handshake record starts with these bytes. Read as a length, they exceed the limit of our
+        // handshake.
         return Err(invalid(match len.to_le_bytes() {
             [0x15 | 0x16, 3, ..] => "the other end uses TLS: switch it on here, too, or off there",
             _ => "a frame is too long",
@@ -120,7 +121,7 @@ async fn read_growing(
     while bytes.len() < len {
         let missing = len - bytes.len();
         if bytes.len() == bytes.capacity() {
-            bytes.try_reserve_exact(missing.min(bytes.len().max(ADVANCE)))?;
+            bytes.try_reserve_exact(missing.min(bytes.len().max(MAX_PREALLOCATION)))?;
         }
         if from.take(missing as u64).read_buf(bytes).await? == 0 {
             return Err(io::ErrorKind::UnexpectedEof.into());
@@ -129,7 +130,7 @@ async fn read_growing(
     Ok(())
 }
 
-/// Writes a value in postcard's form, as a frame.
+/// Encodes a value with postcard and writes it as a frame.
 pub async fn write_value(
     to: &mut (impl AsyncWrite + Unpin),
     value: &impl Serialize,
@@ -139,7 +140,7 @@ pub async fn write_value(
     Frame(frame).write(to, max).await
 }
 
-/// Reads small frames with one call of the system, and the rest of a long one without another copy.
+/// Adds a small buffer: a short frame takes one system call, and most of a long frame bypasses the buffer.
 pub fn buffered<T: AsyncRead>(stream: T) -> BufReader<T> {
     BufReader::with_capacity(1 << 10, stream)
 }
@@ -150,7 +151,7 @@ pub async fn read_value<T: DeserializeOwned>(
     max: usize,
 ) -> io::Result<T> {
     let bytes = read_frame(from, max).await?;
-    postcard::from_bytes(&bytes).map_err(|_| invalid("a frame holds something else"))
+    postcard::from_bytes(&bytes).map_err(|_| invalid("a frame has unexpected content"))
 }
 
 fn invalid(what: &str) -> io::Error {
@@ -214,7 +215,7 @@ mod tests {
             let read = block_on(read_growing(&mut &sent[..], &mut bytes, 60 << 20));
             assert_eq!(read.unwrap_err().kind(), io::ErrorKind::UnexpectedEof);
             assert_eq!(bytes, sent);
-            assert!(bytes.capacity() <= ADVANCE.max(2 * sent.len()));
+            assert!(bytes.capacity() <= MAX_PREALLOCATION.max(2 * sent.len()));
         }
     }
 }

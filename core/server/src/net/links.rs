@@ -1,7 +1,7 @@
-//! [`Links`]: connections to the other nodes.
+//! [`Links`]: the outgoing connections to peers.
 //!
-//! A link is one TCP connection in one direction. It is made when there is something to send, and made again when it
-//! breaks. Frames that cannot be sent are dropped, because Raft makes up for lost messages.
+//! A link is a one-way TCP connection. It connects on the first frame, and reconnects after a failure. Frames that cannot be
+//! sent are dropped, because Raft tolerates lost messages.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -20,24 +20,24 @@ use super::stream::Stream;
 use super::tls::Tls;
 use crate::util::lock::lock;
 
-/// The first frames of a connection, in both directions.
+/// The connecting side of a link's handshake.
 pub trait Greeter: Debug + Send + Sync {
-    /// Returns the first frame for this node.
+    /// Returns the handshake frame for node `to`.
     fn hello(&self, to: u64) -> Vec<u8>;
 
-    /// Checks the frame that comes back. An error closes the connection.
-    fn check(&self, to: u64, answer: &[u8]) -> Result<(), String>;
+    /// Validates the peer's response. An error closes the connection.
+    fn check(&self, to: u64, response: &[u8]) -> Result<(), String>;
 }
 
-/// The properties of links that a program chooses.
+/// The configuration of all links of a node.
 #[derive(Debug, Clone)]
 pub struct LinkOptions {
-    /// The longest frame.
+    /// The maximum length of a frame's content. Longer frames are dropped.
     pub max_frame: usize,
     pub tls: Option<Tls>,
 }
 
-/// The links of a node, and the addresses of the other nodes. A clone stands for the same links.
+/// The links of a node, and the addresses of its peers. Clones share both.
 #[derive(Debug, Clone)]
 pub struct Links(Arc<Inner>);
 
@@ -47,6 +47,7 @@ struct Inner {
     options: LinkOptions,
     greeter: Arc<dyn Greeter>,
     addresses: Mutex<BTreeMap<u64, String>>,
+    /// The send queue of each peer. Each entry has one task in [`Links::run`], and is never removed.
     outboxes: Mutex<BTreeMap<u64, Arc<Outbox>>>,
 }
 
@@ -76,11 +77,11 @@ impl Links {
         lock(&self.0.addresses).get(&id).cloned()
     }
 
-    /// Sends a frame, or drops it.
+    /// Sends a frame without blocking. Drops the frame if the link is down or its queue is full.
     pub fn send(&self, to: u64, frame: Frame) {
         let len = frame.content().len();
         if len > self.0.options.max_frame {
-            return warn!(to, len, "a message is too long, and is not sent");
+            return warn!(to, len, "dropping a message that is too long");
         }
         let new = || {
             let outbox = Arc::new(Outbox::default());
@@ -91,25 +92,25 @@ impl Links {
         outbox.send(frame);
     }
 
-    /// Serves one link forever.
+    /// Drives the link to node `to` until the runtime shuts down.
     async fn run(self, to: u64, outbox: Arc<Outbox>) {
-        // Each problem is logged once, and not at each attempt.
-        let mut problems = BTreeSet::new();
+        // Each distinct error is logged once per outage, not at every attempt.
+        let mut logged_errors = BTreeSet::new();
         loop {
-            outbox.filled().await;
+            outbox.wait_for_frame().await;
             let address = self.address(to).unwrap_or_default();
             let error = match self.connect(to, &address).await {
                 Ok(stream) => {
-                    match problems.is_empty() {
+                    match logged_errors.is_empty() {
                         true => debug!(to, address, "the link is up"),
                         false => info!(to, address, "the link is up again"),
                     }
-                    problems.clear();
-                    outbox.empty_into(stream).await
+                    logged_errors.clear();
+                    outbox.drain_into(stream).await
                 }
                 Err(error) => error,
             };
-            if problems.insert(error.to_string()) {
+            if logged_errors.insert(error.to_string()) {
                 warn!(to, address, %error, "the link is down");
             }
             outbox.clear();
@@ -124,8 +125,8 @@ impl Links {
         if address.is_empty() {
             return Err(io::Error::other("the address is not known yet"));
         }
-        let (stream, answer) = connect(address, &greeter.hello(to), options.tls.as_ref()).await?;
-        greeter.check(to, &answer).map_err(io::Error::other)?;
+        let (stream, response) = connect(address, &greeter.hello(to), options.tls.as_ref()).await?;
+        greeter.check(to, &response).map_err(io::Error::other)?;
         Ok(stream)
     }
 }

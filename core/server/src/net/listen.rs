@@ -1,8 +1,8 @@
 //! [`listen`]: opens the port of a node.
 //!
-//! Other machines reach a node by the address that they know. This need not be an address of its machine: behind NAT and
-//! in most clouds it is not, and Debian maps the name of the machine itself to 127.0.1.1. In these cases the node listens
-//! on all interfaces. A cluster on loopback addresses stays out of reach for others, because it has no passwords.
+//! A node's advertised address need not belong to its machine: behind NAT and in most clouds it does not, and Debian maps
+//! the machine's own host name to 127.0.1.1. In these cases the node listens on all interfaces. A cluster on loopback
+//! addresses stays unreachable for other machines, because it has no authentication.
 
 use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
@@ -12,69 +12,73 @@ use if_addrs::{Interface, get_if_addrs};
 use tokio::net::{TcpListener, TcpSocket, lookup_host};
 use tracing::{info, warn};
 
-use super::resolve::{LOOPBACK, without_look_up};
+use super::resolve::{LOOPBACK, resolve_literal};
 use crate::Stop;
 
-const ALL: [IpAddr; 2] = [
+const UNSPECIFIED: [IpAddr; 2] = [
     IpAddr::V4(Ipv4Addr::UNSPECIFIED),
     IpAddr::V6(Ipv6Addr::UNSPECIFIED),
 ];
-/// Debian maps the name of the machine itself to this address.
-const OWN_NAME: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 0, 1, 1));
+/// Debian maps the machine's own host name to this address.
+const DEBIAN_HOSTNAME: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 0, 1, 1));
 
-/// The names of a program's settings, for its messages.
+/// How the application names its settings, for use in log and error messages.
 #[derive(Debug, Clone, Copy)]
 pub struct Settings {
-    /// The setting for the number of the node.
+    /// The name of the setting for the node ID.
     pub id: &'static str,
-    /// The setting for another address to listen at.
+    /// The name of the setting that overrides the listen address.
     pub listen: &'static str,
-    /// Whether only programs with a certificate can connect.
+    /// Whether connections need a certificate.
     pub has_tls: bool,
 }
 
-/// Opens the sockets of the node that others reach at `address`, or those at `chosen`, if it is given.
+/// Opens the listeners of a node that advertises `address`. If `explicit` is given, listens there instead.
 pub async fn listen(
     address: &str,
-    chosen: Option<&str>,
+    explicit: Option<&str>,
     settings: Settings,
 ) -> Result<Vec<TcpListener>, Stop> {
-    let Some(chosen) = chosen else {
-        // No timeout: a late answer can still say that the name is a loopback address.
+    let Some(explicit) = explicit else {
+        // No timeout: a late result can still show that the name is a loopback address.
         let resolved = look_up(address).await.unwrap_or_default();
-        if !resolved.iter().any(is_here) {
+        if !resolved.iter().any(is_local) {
             warn!(
                 address,
                 "no interface of this machine has this address: is {} right, and does the address lead here?",
                 settings.id
             );
         }
-        return open(address, &places(address, &resolved, is_here)?, settings);
+        return open(
+            address,
+            &bind_addresses(address, &resolved, is_local)?,
+            settings,
+        );
     };
-    match look_up(chosen).await {
-        Ok(resolved) => open(chosen, &resolved, settings),
-        Err(error) => Err(cannot_listen(chosen, &error, settings)),
+    match look_up(explicit).await {
+        Ok(resolved) => open(explicit, &resolved, settings),
+        Err(error) => Err(cannot_listen(explicit, &error, settings)),
     }
 }
 
 async fn look_up(address: &str) -> io::Result<Vec<SocketAddr>> {
-    match without_look_up(address) {
+    match resolve_literal(address) {
         Some(found) => Ok(found),
         None => lookup_host(address).await.map(Iterator::collect),
     }
 }
 
-/// Returns the sockets of a node that others reach at `address`, if this machine resolves it to `resolved`.
+/// Returns the addresses to bind for the advertised `address`, which this machine resolves to `resolved`.
 ///
 /// | `address` | listens at |
 /// |---|---|
 /// | an IP address of this machine | this address |
 /// | `localhost`, or another name for a loopback address | loopback, with both IP versions |
 /// | any other name or IP address | all interfaces |
-fn places(
+fn bind_addresses(
     address: &str,
     resolved: &[SocketAddr],
-    is_here: impl Fn(&SocketAddr) -> bool,
+    is_local: impl Fn(&SocketAddr) -> bool,
 ) -> Result<Vec<SocketAddr>, Stop> {
     let port = address
         .rsplit_once(':')
@@ -82,14 +86,14 @@ fn places(
     let port = port.ok_or_else(|| Stop::usage(format!("`{address}` is not HOST:PORT")))?;
     let at = |ips: [IpAddr; 2]| ips.map(|ip| SocketAddr::new(ip, port)).to_vec();
     if address.parse::<SocketAddr>().is_ok() {
-        return Ok(match resolved.iter().all(is_here) {
+        return Ok(match resolved.iter().all(is_local) {
             true => resolved.to_vec(),
-            false => at(ALL),
+            false => at(UNSPECIFIED),
         });
     }
-    let is_private = |at: &SocketAddr| at.ip().is_loopback() && at.ip() != OWN_NAME;
+    let is_private = |at: &SocketAddr| at.ip().is_loopback() && at.ip() != DEBIAN_HOSTNAME;
     if resolved.is_empty() || !resolved.iter().all(is_private) {
-        return Ok(at(ALL));
+        return Ok(at(UNSPECIFIED));
     }
     Ok(
         match resolved.iter().any(|at| LOOPBACK.contains(&at.ip())) {
@@ -99,11 +103,11 @@ fn places(
     )
 }
 
-/// Whether an interface of this machine has this address.
-fn is_here(address: &SocketAddr) -> bool {
+/// Returns whether an interface of this machine has this address.
+fn is_local(address: &SocketAddr) -> bool {
     let mut any_port = *address;
     any_port.set_port(0);
-    // With `ip_nonlocal_bind`, Linux binds any address. In a sandbox, the list of interfaces can be out of reach.
+    // With `ip_nonlocal_bind`, Linux binds any address. In a sandbox, the list of interfaces can be unavailable.
     let interfaces = get_if_addrs().ok();
     UdpSocket::bind(any_port).is_ok()
         && interfaces.is_none_or(|it| is_among(address.ip(), it.iter().map(Interface::ip)))
@@ -115,21 +119,21 @@ fn is_among(ip: IpAddr, interfaces: impl IntoIterator<Item = IpAddr>) -> bool {
     ip.is_loopback() || ip.is_unspecified() || interfaces.into_iter().any(|it| it == ip)
 }
 
-/// Listens at all of these places that the machine has: it may lack one of the IP versions.
+/// Binds as many of the addresses as possible, because the machine may lack IPv4 or IPv6.
 fn open(
     address: &str,
-    places: &[SocketAddr],
+    bind_addresses: &[SocketAddr],
     settings: Settings,
 ) -> Result<Vec<TcpListener>, Stop> {
     // A hosts file can name an address twice.
-    let places: BTreeSet<_> = places.iter().collect();
+    let bind_addresses: BTreeSet<_> = bind_addresses.iter().collect();
     let mut listeners = Vec::new();
     let mut last_error = None;
-    for &place in &places {
-        match bind(*place, places.len() == 1) {
+    for &local in &bind_addresses {
+        match bind(*local, bind_addresses.len() == 1) {
             Ok(listener) => listeners.push(listener),
             Err(error) if error.kind() == ErrorKind::AddrInUse => {
-                return Err(cannot_listen(&place.to_string(), &error, settings));
+                return Err(cannot_listen(&local.to_string(), &error, settings));
             }
             Err(error) => last_error = Some(error),
         }
@@ -137,25 +141,25 @@ fn open(
     if let Some(error) = last_error.filter(|_| listeners.is_empty()) {
         return Err(cannot_listen(address, &error, settings));
     }
-    if !settings.has_tls && places.iter().any(|place| !place.ip().is_loopback()) {
-        info!("other machines can reach this node, and it has no password: protect its port");
+    if !settings.has_tls && bind_addresses.iter().any(|local| !local.ip().is_loopback()) {
+        info!("other machines can reach this node, and it has no authentication: protect its port");
     }
     Ok(listeners)
 }
 
-/// `is_alone`: if the place is `[::]`, it stands for both IP versions.
-fn bind(place: SocketAddr, is_alone: bool) -> io::Result<TcpListener> {
-    let socket = match place {
+/// With `is_dual_stack`, a listener on `[::]` also accepts IPv4.
+fn bind(local: SocketAddr, is_dual_stack: bool) -> io::Result<TcpListener> {
+    let socket = match local {
         SocketAddr::V4(_) => TcpSocket::new_v4()?,
         SocketAddr::V6(_) => TcpSocket::new_v6()?,
     };
-    if place.is_ipv6() {
-        socket2::SockRef::from(&socket).set_only_v6(!is_alone)?;
+    if local.is_ipv6() {
+        socket2::SockRef::from(&socket).set_only_v6(!is_dual_stack)?;
     }
-    // On Unix, this allows a restart while old connections are still closing; on Windows, it would allow to steal ports.
+    // On Unix, this allows a restart while old connections are still closing. On Windows, it would allow port hijacking.
     #[cfg(unix)]
     socket.set_reuseaddr(true)?;
-    socket.bind(place)?;
+    socket.bind(local)?;
     // Thousands of clients can come at once when the leader changes.
     socket.listen(4_096)
 }
@@ -181,13 +185,13 @@ fn cannot_listen(address: &str, error: &io::Error, settings: Settings) -> Stop {
 mod tests {
     use super::*;
 
-    /// The places of a machine that has the addresses 10.0.0.1 and 127.0.0.0/8.
-    fn places_of(address: &str, resolved: &[&str]) -> Vec<String> {
+    /// Returns the bind addresses on a machine that has 10.0.0.1 and 127.0.0.0/8.
+    fn bind_addresses_of(address: &str, resolved: &[&str]) -> Vec<String> {
         let resolved: Vec<SocketAddr> = resolved.iter().map(|it| it.parse().unwrap()).collect();
-        let is_here =
+        let is_local =
             |at: &SocketAddr| at.ip().is_loopback() || at.ip() == IpAddr::from([10, 0, 0, 1]);
-        let places = places(address, &resolved, is_here).unwrap();
-        places.iter().map(SocketAddr::to_string).collect()
+        let bind_addresses = bind_addresses(address, &resolved, is_local).unwrap();
+        bind_addresses.iter().map(SocketAddr::to_string).collect()
     }
 
     #[test]
@@ -198,7 +202,7 @@ mod tests {
             "127.0.1.1:7001",
             "10.0.0.1:7001",
         ] {
-            assert_eq!(places_of(address, &[address]), [address]);
+            assert_eq!(bind_addresses_of(address, &[address]), [address]);
         }
     }
 
@@ -206,21 +210,24 @@ mod tests {
     fn localhost_is_both_loopback_addresses_and_no_other() {
         let both = ["127.0.0.1:7001", "[::1]:7001"];
         for resolved in [&both[..], &both[..1], &both[1..]] {
-            assert_eq!(places_of("localhost:7001", resolved), both);
+            assert_eq!(bind_addresses_of("localhost:7001", resolved), both);
         }
         let second = ["127.0.0.2:7001"];
-        assert_eq!(places_of("second.test:7001", &second), second);
+        assert_eq!(bind_addresses_of("second.test:7001", &second), second);
     }
 
     #[test]
     fn other_machines_reach_a_node_by_its_name_or_a_forwarded_address() {
         let all = ["0.0.0.0:7001", "[::]:7001"];
-        assert_eq!(places_of("alpha:7001", &["127.0.1.1:7001"]), all);
-        assert_eq!(places_of("alpha:7001", &["10.0.0.1:7001"]), all);
+        assert_eq!(bind_addresses_of("alpha:7001", &["127.0.1.1:7001"]), all);
+        assert_eq!(bind_addresses_of("alpha:7001", &["10.0.0.1:7001"]), all);
         let mixed = ["127.0.0.1:7001", "10.0.0.1:7001"];
-        assert_eq!(places_of("alpha:7001", &mixed), all);
-        assert_eq!(places_of("not-resolved.test:7001", &[]), all);
-        assert_eq!(places_of("192.0.2.1:7001", &["192.0.2.1:7001"]), all);
+        assert_eq!(bind_addresses_of("alpha:7001", &mixed), all);
+        assert_eq!(bind_addresses_of("not-resolved.test:7001", &[]), all);
+        assert_eq!(
+            bind_addresses_of("192.0.2.1:7001", &["192.0.2.1:7001"]),
+            all
+        );
     }
 
     #[test]
@@ -232,7 +239,7 @@ mod tests {
         runtime.block_on(async {
             let port = raftbare_kit::ports::port();
             let settings = Settings {
-                id: "the number",
+                id: "the node ID",
                 listen: "`listen`",
                 has_tls: false,
             };
@@ -241,7 +248,7 @@ mod tests {
             assert!(!listeners.is_empty());
             for ip in LOOPBACK
                 .into_iter()
-                .filter(|&ip| is_here(&SocketAddr::new(ip, 0)))
+                .filter(|&ip| is_local(&SocketAddr::new(ip, 0)))
             {
                 let stream = std::net::TcpStream::connect((ip, port));
                 assert!(stream.is_ok(), "{ip}: {stream:?}");
@@ -251,12 +258,12 @@ mod tests {
 
     #[test]
     fn only_loopback_and_the_addresses_of_interfaces_are_here() {
-        let is_here = |ip: &str| is_among(ip.parse().unwrap(), [IpAddr::from([10, 0, 0, 1])]);
+        let is_local = |ip: &str| is_among(ip.parse().unwrap(), [IpAddr::from([10, 0, 0, 1])]);
         assert!(
             ["10.0.0.1", "::ffff:10.0.0.1", "127.0.1.1"]
                 .into_iter()
-                .all(is_here)
+                .all(is_local)
         );
-        assert!(!is_here("10.0.0.2"));
+        assert!(!is_local("10.0.0.2"));
     }
 }

@@ -1,4 +1,4 @@
-//! Stands in for `tls.rs` when the feature `tls` is off. There is no value of this [`Tls`].
+//! Replaces `tls.rs` when the feature `tls` is off. This [`Tls`] is uninhabited, so an `Option<Tls>` is always `None`.
 
 use std::io;
 

@@ -1,4 +1,4 @@
-//! [`Outbox`]: the frames that wait for one link.
+//! [`Outbox`]: the send queue of one link.
 
 use std::any::Any;
 use std::collections::VecDeque;
@@ -14,72 +14,75 @@ use super::frames::Frame;
 use super::stream::Stream;
 use crate::util::lock::lock;
 
-/// Number of frames that wait. Later ones are dropped: the link is slow or broken.
-const QUEUE: usize = 256;
-/// The longest frame that the sender writes itself.
-const SHORT: usize = 1 << 14;
+/// The most frames in the queue. Further frames are dropped, because the link is slow or broken.
+const MAX_QUEUED: usize = 256;
+/// The longest frame that the caller of `send` writes to the socket itself.
+const MAX_DIRECT_WRITE: usize = 1 << 14;
 
-/// To wake the thread of the network takes longer than to write a short frame. So while a link without TLS is idle, the
-/// sender writes to its socket, which never blocks.
+/// The send queue of a link, with a fast path.
+///
+/// Waking the network thread takes longer than writing a short frame. So while a link without TLS is idle, the caller of
+/// `send` writes directly to the non-blocking socket.
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
-    waiting: Mutex<Waiting>,
-    filled: Notify,
+    queue: Mutex<Queue>,
+    has_frames: Notify,
 }
 
 #[derive(Debug, Default)]
-struct Waiting {
+struct Queue {
+    /// A duplicate of the link's socket for the fast path. `None` with TLS, and while the link is down.
     socket: Option<TcpStream>,
-    /// Whether the socket has taken all earlier bytes.
+    /// Whether the socket has accepted all earlier bytes. Only then does a direct write keep the frames in order.
     is_idle: bool,
-    /// The end of a frame for which the socket had no room. It comes before the frames.
-    rest: Option<Vec<u8>>,
+    /// The unsent tail of a direct write. It must be sent before `frames`.
+    partial: Option<Vec<u8>>,
     frames: VecDeque<Frame>,
 }
 
 impl Outbox {
     pub(super) fn send(&self, frame: Frame) {
-        let mut waiting = lock(&self.waiting);
-        if let Some(mut socket) = waiting.socket.as_ref()
-            && waiting.is_idle
-            && frame.content().len() <= SHORT
+        let mut queue = lock(&self.queue);
+        if let Some(mut socket) = queue.socket.as_ref()
+            && queue.is_idle
+            && frame.content().len() <= MAX_DIRECT_WRITE
         {
             let mut bytes = frame.finish();
-            // After an error, the link tries the same, and reports it.
+            // After an error, the link's task retries the write and reports the error.
             let written = socket.write(&bytes).unwrap_or(0);
             if written == bytes.len() {
                 return;
             }
-            waiting.rest = Some(bytes.split_off(written));
-        } else if waiting.frames.len() < QUEUE {
-            waiting.frames.push_back(frame);
+            queue.partial = Some(bytes.split_off(written));
+        } else if queue.frames.len() < MAX_QUEUED {
+            queue.frames.push_back(frame);
         }
-        waiting.is_idle = false;
-        drop(waiting);
-        self.filled.notify_one();
+        queue.is_idle = false;
+        drop(queue);
+        self.has_frames.notify_one();
     }
 
-    /// Waits for a frame.
-    pub(super) async fn filled(&self) {
-        while lock(&self.waiting).frames.is_empty() {
-            self.filled.notified().await;
+    /// Waits until a frame is queued.
+    pub(super) async fn wait_for_frame(&self) {
+        while lock(&self.queue).frames.is_empty() {
+            self.has_frames.notified().await;
         }
     }
 
     /// Drops the frames and the socket.
     pub(super) fn clear(&self) {
-        *lock(&self.waiting) = Waiting::default();
+        *lock(&self.queue) = Queue::default();
     }
 
     /// Sends frames until the connection breaks.
-    pub(super) async fn empty_into(&self, stream: Stream) -> io::Error {
-        lock(&self.waiting).socket = socket_of(&stream);
-        // Also when the node stops, because the copy of the socket would keep the connection open.
-        let _end = Clear(self);
+    pub(super) async fn drain_into(&self, stream: Stream) -> io::Error {
+        lock(&self.queue).socket = socket_of(&stream);
+        // Clean up on cancellation too, because the duplicate socket would keep the connection open.
+        let _guard = ClearOnDrop(self);
         let (mut reader, writer) = split(stream);
         let result = tokio::select! {
             result = self.write_to(writer) => result,
-            // The other end sends nothing. When it closes the connection, this read ends.
+            // The peer never sends on a link, so this read ends only when the connection closes.
             result = reader.read_u8() => result.map(drop),
         };
         match result {
@@ -95,35 +98,35 @@ impl Outbox {
         loop {
             while let Some(bytes) = self.next() {
                 writer.write_all(&bytes).await?;
-                // With TLS, a part may still be in memory.
+                // TLS may have buffered a part of the frame.
                 writer.flush().await?;
             }
-            self.filled.notified().await;
+            self.has_frames.notified().await;
         }
     }
 
-    /// Returns the next bytes to write. After `None`, the link is idle from now on.
+    /// Returns the next bytes to write. If there are none, marks the link as idle.
     fn next(&self) -> Option<Vec<u8>> {
-        let mut waiting = lock(&self.waiting);
-        if let Some(rest) = waiting.rest.take() {
-            return Some(rest);
+        let mut queue = lock(&self.queue);
+        if let Some(partial) = queue.partial.take() {
+            return Some(partial);
         }
-        let frame = waiting.frames.pop_front();
-        waiting.is_idle = frame.is_none();
-        drop(waiting);
+        let frame = queue.frames.pop_front();
+        queue.is_idle = frame.is_none();
+        drop(queue);
         frame.map(Frame::finish)
     }
 }
 
-struct Clear<'a>(&'a Outbox);
+struct ClearOnDrop<'a>(&'a Outbox);
 
-impl Drop for Clear<'_> {
+impl Drop for ClearOnDrop<'_> {
     fn drop(&mut self) {
         self.0.clear();
     }
 }
 
-/// Returns a copy of the socket of a connection without TLS.
+/// Duplicates the socket of a connection without TLS.
 fn socket_of(stream: &Stream) -> Option<TcpStream> {
     let plain: &tokio::net::TcpStream = (&**stream as &dyn Any).downcast_ref()?;
     let socket = SockRef::from(plain).try_clone().ok()?;
@@ -147,25 +150,28 @@ mod tests {
         let content = |number: u32| number.to_le_bytes().repeat(3_001);
         let check = async {
             for _ in 0..2 {
-                while !lock(&outbox.waiting).is_idle {
+                while !lock(&outbox.queue).is_idle {
                     tokio::task::yield_now().await;
                 }
                 let mut sent = 0;
-                while lock(&outbox.waiting).frames.len() < 3 {
+                while lock(&outbox.queue).frames.len() < 3 {
                     outbox.send(Frame::new(|it| it.extend(content(sent))));
                     sent += 1;
                 }
                 assert!(
-                    lock(&outbox.waiting).rest.is_some(),
+                    lock(&outbox.queue).partial.is_some(),
                     "the sender has not written itself"
                 );
                 for number in 0..sent {
-                    assert_eq!(read_frame(&mut far, SHORT).await.unwrap(), content(number));
+                    assert_eq!(
+                        read_frame(&mut far, MAX_DIRECT_WRITE).await.unwrap(),
+                        content(number)
+                    );
                 }
             }
         };
         tokio::select! {
-            error = outbox.empty_into(Box::new(near)) => panic!("{error}"),
+            error = outbox.drain_into(Box::new(near)) => panic!("{error}"),
             () = check => {}
         }
         assert_eq!(far.read(&mut [0]).await.unwrap(), 0);

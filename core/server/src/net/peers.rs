@@ -1,4 +1,4 @@
-//! [`Peers`]: the addresses at which this node looks for the others.
+//! [`Peers`]: the current address of each peer.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -12,17 +12,17 @@ use crate::net::links::{Greeter as _, Links, connect};
 use crate::net::tls::Tls;
 use crate::util::lock::lock;
 
-/// The other nodes. An address that a node has confirmed counts more than one from the log or from a third node.
+/// The peers of a node. An address that a peer has confirmed takes precedence over one from the log or from a third node.
 #[derive(Debug)]
 pub(crate) struct Peers {
     pub(crate) identity: Arc<Identity>,
     pub(crate) links: Links,
-    /// Wakes the scout.
+    /// Wakes peer discovery when an address changes.
     pub(crate) changed: Notify,
     tls: Option<Tls>,
-    /// The addresses that nothing replaces.
+    /// Static addresses from the configuration, which are never overridden.
     pub(crate) routes: BTreeMap<u64, String>,
-    /// Whether each node has confirmed its address since this one has started.
+    /// For each known node, whether it has confirmed its address since this node started.
     confirmed: Mutex<BTreeMap<u64, bool>>,
 }
 
@@ -49,12 +49,12 @@ impl Peers {
         this
     }
 
-    /// Uses the address that a node has named itself, or at which it has answered.
+    /// Sets an address that the peer has advertised itself, or at which it has responded.
     pub(crate) fn confirm(&self, id: u64, address: String) {
         self.set(id, address, true);
     }
 
-    /// Uses an address that can be old, unless the node has confirmed one.
+    /// Sets an address that may be stale, unless the peer has confirmed an address.
     pub(crate) fn suggest(&self, id: u64, address: String) {
         self.set(id, address, false);
     }
@@ -73,7 +73,7 @@ impl Peers {
         }
     }
 
-    /// Returns the addresses of all other nodes that this one has heard of.
+    /// Returns the addresses of all known peers.
     pub(crate) fn others(&self) -> Vec<String> {
         let ids = self
             .known_ids()
@@ -82,7 +82,7 @@ impl Peers {
         self.addresses(ids).into_values().collect()
     }
 
-    /// Returns the numbers of all nodes that this one has heard of, without those that were removed.
+    /// Returns the IDs of all known nodes, including this node but not removed nodes.
     pub(crate) fn known_ids(&self) -> Vec<u64> {
         let ids: Vec<_> = lock(&self.confirmed).keys().copied().collect();
         ids.into_iter()
@@ -96,17 +96,17 @@ impl Peers {
             .collect()
     }
 
-    /// Greets a node as a link does, and returns its answer.
+    /// Performs the handshake of a link with node `to`, and returns the response. The connection is then closed.
     pub(crate) async fn probe(
         &self,
         to: u64,
         address: &str,
     ) -> io::Result<(Welcome, Option<Details>)> {
-        let (_, answer) = connect(address, &self.identity.hello(to), self.tls.as_ref()).await?;
-        self.identity.read_welcome(to, &answer)
+        let (_, response) = connect(address, &self.identity.hello(to), self.tls.as_ref()).await?;
+        self.identity.read_welcome(to, &response)
     }
 
-    /// Connects to an address, and returns the answer to a greeting.
+    /// Connects to an address and performs the handshake.
     pub(crate) async fn dial(&self, address: &str, hello: &Hello) -> io::Result<Dialed> {
         dial(address, hello, &self.identity.details(), self.tls.as_ref()).await
     }

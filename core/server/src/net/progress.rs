@@ -10,7 +10,7 @@ use tokio::io::{AsyncRead, ReadBuf};
 /// The shortest time between two reports: one heartbeat.
 const INTERVAL: Duration = Duration::from_millis(50);
 
-/// A reader for one frame. It calls `report` as long as further bytes arrive, but not for a frame that arrives at once.
+/// A reader for one frame that calls `report` while bytes keep arriving. A frame that arrives at once causes no report.
 pub(crate) struct ProgressReader<'a, R, F> {
     reader: &'a mut R,
     report: F,

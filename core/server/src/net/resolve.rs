@@ -1,7 +1,7 @@
-//! [`resolve`]: finds the IP addresses of a node, even if name servers are slow or down.
+//! [`resolve`]: DNS resolution that tolerates slow or unreachable name servers.
 //!
-//! A look-up takes 5 s if the first name server is down, which is longer than an attempt to connect. So a look-up has a
-//! thread of its own, and later attempts use its result.
+//! A lookup takes 5 s if the first name server is down, which is longer than a connection attempt. So each lookup runs on
+//! its own thread, and later attempts use the cached result.
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
@@ -19,22 +19,22 @@ pub(super) const LOOPBACK: [IpAddr; 2] = [
     IpAddr::V4(Ipv4Addr::LOCALHOST),
     IpAddr::V6(Ipv6Addr::LOCALHOST),
 ];
-/// Time to wait for a look-up before the addresses of an earlier one are used.
-const FRESH: Duration = Duration::from_millis(200);
-/// Number of names at which finished look-ups are forgotten.
+/// How long to wait for a lookup before falling back to the cached addresses.
+const REFRESH_TIMEOUT: Duration = Duration::from_millis(200);
+/// The cache size at which all finished lookups are evicted.
 const MAX_NAMES: usize = 1_024;
 
-type Found = io::Result<Vec<SocketAddr>>;
+type Resolved = io::Result<Vec<SocketAddr>>;
 
-/// Returns the addresses for `HOST:PORT`. After a timeout, the look-up continues for the next call.
-pub(super) async fn resolve(address: &str) -> Found {
-    static NAMES: Names = Names::new();
+/// Resolves `HOST:PORT`. After a timeout, the lookup continues in the background for the next call.
+pub(super) async fn resolve(address: &str) -> Resolved {
+    static CACHE: Cache = Cache::new();
     let look_up = |address: &str| address.to_socket_addrs().map(Iterator::collect);
-    NAMES.resolve(address, look_up).await
+    CACHE.resolve(address, look_up).await
 }
 
-/// Returns the addresses for an IP address or `localhost`, with a port.
-pub(super) fn without_look_up(address: &str) -> Option<Vec<SocketAddr>> {
+/// Resolves an IP address or `localhost`, with a port, without asking a name server.
+pub(super) fn resolve_literal(address: &str) -> Option<Vec<SocketAddr>> {
     if let Ok(address) = address.parse() {
         return Some(vec![address]);
     }
@@ -44,21 +44,23 @@ pub(super) fn without_look_up(address: &str) -> Option<Vec<SocketAddr>> {
     is_local.then(|| LOOPBACK.map(|ip| SocketAddr::new(ip, port)).to_vec())
 }
 
-struct Names(Mutex<BTreeMap<String, watch::Sender<Name>>>);
+/// The latest lookup for each `HOST:PORT`.
+struct Cache(Mutex<BTreeMap<String, watch::Sender<Entry>>>);
 
 #[derive(Default)]
-struct Name {
+struct Entry {
+    /// Whether a lookup is running. There is at most one for each name.
     is_pending: bool,
-    /// The last addresses that were found, or else the last error.
-    found: Option<Found>,
+    /// The result of the last successful lookup, or else the last error.
+    found: Option<Resolved>,
 }
 
-impl Name {
+impl Entry {
     fn has_addresses(&self) -> bool {
         matches!(self.found, Some(Ok(_)))
     }
 
-    fn finish(&mut self, found: Found) {
+    fn finish(&mut self, found: Resolved) {
         self.is_pending = false;
         if found.is_ok() || !self.has_addresses() {
             self.found = Some(found);
@@ -66,7 +68,7 @@ impl Name {
     }
 }
 
-impl Names {
+impl Cache {
     const fn new() -> Self {
         Self(Mutex::new(BTreeMap::new()))
     }
@@ -74,9 +76,9 @@ impl Names {
     async fn resolve(
         &self,
         address: &str,
-        look_up: impl FnOnce(&str) -> Found + Send + 'static,
-    ) -> Found {
-        if let Some(found) = without_look_up(address) {
+        look_up: impl FnOnce(&str) -> Resolved + Send + 'static,
+    ) -> Resolved {
+        if let Some(found) = resolve_literal(address) {
             return Ok(found);
         }
         let name = self.entry(address);
@@ -91,8 +93,8 @@ impl Names {
             }
         }
         let is_known = name.borrow().has_addresses();
-        let patience = if is_known { FRESH } else { PATIENCE };
-        let _ = timeout(patience, name.subscribe().wait_for(|it| !it.is_pending)).await;
+        let limit = if is_known { REFRESH_TIMEOUT } else { PATIENCE };
+        let _ = timeout(limit, name.subscribe().wait_for(|it| !it.is_pending)).await;
         match &name.borrow().found {
             Some(Ok(found)) => Ok(found.clone()),
             Some(Err(error)) => Err(io::Error::new(error.kind(), error.to_string())),
@@ -103,13 +105,13 @@ impl Names {
         }
     }
 
-    fn entry(&self, address: &str) -> watch::Sender<Name> {
-        // The map is whole at every moment, even if a thread has panicked.
-        let mut names = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if names.len() >= MAX_NAMES {
-            names.retain(|_, it| it.borrow().is_pending);
+    fn entry(&self, address: &str) -> watch::Sender<Entry> {
+        // A panic cannot leave the map inconsistent.
+        let mut cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if cache.len() >= MAX_NAMES {
+            cache.retain(|_, it| it.borrow().is_pending);
         }
-        names.entry(address.to_owned()).or_default().clone()
+        cache.entry(address.to_owned()).or_default().clone()
     }
 }
 
@@ -119,39 +121,39 @@ mod tests {
 
     use super::*;
 
-    /// Only the look-ups of these tests see it.
+    /// A name that only the fake lookups of these tests see.
     const NAME: &str = "HOST:PORT";
 
     fn at(port: u16) -> Vec<SocketAddr> {
         vec![(Ipv4Addr::LOCALHOST, port).into()]
     }
 
-    /// Returns the result of a call whose look-up ends only after it, with `late`.
-    async fn slowly(names: &Names, late: Found) -> Found {
+    /// Resolves the name with a lookup that returns `late` only after the call has ended.
+    async fn slowly(cache: &Cache, late: Resolved) -> Resolved {
         let (answer, answered) = channel();
-        let found = names.resolve(NAME, move |_| answered.recv().unwrap()).await;
+        let found = cache.resolve(NAME, move |_| answered.recv().unwrap()).await;
         answer.send(late).unwrap();
-        let mut name = names.entry(NAME).subscribe();
+        let mut name = cache.entry(NAME).subscribe();
         name.wait_for(|it| !it.is_pending).await.unwrap();
         found
     }
 
     #[tokio::test]
     async fn late_answers_are_used_and_outlive_failures() {
-        let names = Names::new();
-        let error = slowly(&names, Ok(at(1))).await.unwrap_err();
+        let cache = Cache::new();
+        let error = slowly(&cache, Ok(at(1))).await.unwrap_err();
         assert!(error.to_string().contains("check the name servers"));
         let down = Err(ErrorKind::Other.into());
-        assert_eq!(slowly(&names, down).await.unwrap(), at(1));
-        assert_eq!(slowly(&names, Ok(at(2))).await.unwrap(), at(1));
-        assert_eq!(slowly(&names, Ok(at(2))).await.unwrap(), at(2));
+        assert_eq!(slowly(&cache, down).await.unwrap(), at(1));
+        assert_eq!(slowly(&cache, Ok(at(2))).await.unwrap(), at(1));
+        assert_eq!(slowly(&cache, Ok(at(2))).await.unwrap(), at(2));
     }
 
     #[tokio::test]
     async fn localhost_and_ip_addresses_need_no_name_server() {
         for address in ["localhost:1", "LocalHost.:1", "127.0.0.1:1"] {
             let down = |_: &str| Err(ErrorKind::Other.into());
-            let found = Names::new().resolve(address, down).await;
+            let found = Cache::new().resolve(address, down).await;
             assert_eq!(found.unwrap()[..1], at(1));
         }
     }

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite};
 
-/// Time to connect and to be welcomed.
+/// The timeout for each step of opening a connection, such as the TCP connect or the handshake.
 pub const PATIENCE: Duration = Duration::from_secs(1);
 
 /// A connection, with or without TLS.
 pub type Stream = Box<dyn Connection>;
 
-/// The properties of every [`Stream`].
+/// The traits that every [`Stream`] implements.
 pub trait Connection: AsyncRead + AsyncWrite + Debug + Send + Sync + Unpin + Any {}
 
 impl<T: AsyncRead + AsyncWrite + Debug + Send + Sync + Unpin + Any> Connection for T {}

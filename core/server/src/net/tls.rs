@@ -1,4 +1,4 @@
-//! [`Tls`]: encrypted connections between programs that have certificates of one authority.
+//! [`Tls`]: mutual TLS between nodes and clients whose certificates come from one certificate authority.
 
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -23,24 +23,25 @@ use super::stream::{PATIENCE, Stream};
 /// A TLS record with the fatal alert `internal_error`. Without usable files, rustls has no connection that could send it.
 const INTERNAL_ERROR: [u8; 7] = [21, 3, 3, 0, 2, 2, 80];
 
-/// The files with which a node or a client proves who it is and checks the others. All of them are in PEM form.
+/// The PEM files with which a node or a client authenticates itself and verifies the other end.
 ///
-/// They are read again for each connection, so you can renew certificates while the programs run.
+/// The files are read again for each connection, so you can renew certificates without a restart.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Tls {
-    /// The certificate of the authority that has signed the certificates of all nodes and clients. Can contain several.
+    /// The certificate of the CA that has signed the certificates of all nodes and clients. The file can contain several
+    /// CAs.
     pub ca: PathBuf,
-    /// The certificate of this program, followed by intermediate certificates if there are any.
+    /// The certificate of this node or client, followed by any intermediate certificates.
     ///
-    /// For a node, it must contain the host of the node's address: a name or an IP address.
+    /// A node's certificate must contain the host of the node's address: a name or an IP address.
     pub certificate: PathBuf,
     /// The private key of this certificate, without a passphrase.
     pub key: PathBuf,
 }
 
-/// The contents of the files.
+/// The parsed contents of the files.
 struct Files {
-    authorities: Arc<RootCertStore>,
+    roots: Arc<RootCertStore>,
     chain: Vec<CertificateDer<'static>>,
     key: PrivateKeyDer<'static>,
 }
@@ -51,7 +52,7 @@ impl Tls {
         self.server().map(drop)
     }
 
-    /// Protects a connection to the node at `address`.
+    /// Performs the client side of the TLS handshake with the node at `address`.
     pub(crate) async fn connect(&self, stream: TcpStream, address: &str) -> io::Result<Stream> {
         let host = address.rsplit_once(':').map_or(address, |it| it.0);
         let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned());
@@ -72,7 +73,7 @@ impl Tls {
         Ok(Box::new(stream?))
     }
 
-    /// Protects a connection that has come in, and checks who is there.
+    /// Performs the server side of the TLS handshake, and verifies the client's certificate.
     pub(crate) async fn accept(&self, stream: TcpStream) -> io::Result<Stream> {
         let acceptor = match self.read(Self::server).await {
             Ok(config) => TlsAcceptor::from(config),
@@ -90,7 +91,7 @@ impl Tls {
         }
     }
 
-    /// Says why a connection was refused, and what to do.
+    /// Replaces a rustls error by a message with the cause and the remedy. Other errors pass through.
     pub(crate) fn explain(&self, error: io::Error) -> io::Error {
         let reason = error.get_ref().and_then(|it| it.downcast_ref::<Error>());
         let Some(reason) = reason else {
@@ -112,7 +113,7 @@ impl Tls {
                     "the certificate of the other end does not contain {}: make one with the host of its address",
                     expected.to_str()
                 ),
-                // The second one is for an authority of the same name.
+                // `BadSignature` results from a different CA with the same name.
                 CertificateError::UnknownIssuer | CertificateError::BadSignature => format!(
                     "the certificate of the other end is not from the authority in {ca}: make one with this authority"
                 ),
@@ -152,34 +153,34 @@ impl Tls {
         let config = ClientConfig::builder_with_provider(provider())
             .with_protocol_versions(&[&TLS13])
             .map_err(|error| error.to_string())?
-            .with_root_certificates(files.authorities)
+            .with_root_certificates(files.roots)
             .with_client_auth_cert(files.chain, files.key);
         config.map(Arc::new).map_err(|error| self.mismatch(&error))
     }
 
     fn server(&self) -> Result<Arc<ServerConfig>, String> {
         let files = self.files()?;
-        let clients = WebPkiClientVerifier::builder_with_provider(files.authorities, provider());
+        let clients = WebPkiClientVerifier::builder_with_provider(files.roots, provider());
         let config = ServerConfig::builder_with_provider(provider())
             .with_protocol_versions(&[&TLS13])
             .map_err(|error| error.to_string())?
             .with_client_cert_verifier(clients.build().map_err(|error| error.to_string())?)
             .with_single_cert(files.chain, files.key);
         let mut config = config.map_err(|error| self.mismatch(&error))?;
-        // Each connection checks the certificates anew.
+        // No session resumption, so that every connection verifies the certificates.
         config.send_tls13_tickets = 0;
         Ok(Arc::new(config))
     }
 
     fn files(&self) -> Result<Files, String> {
-        let mut authorities = RootCertStore::empty();
+        let mut roots = RootCertStore::empty();
         for authority in certificates(&self.ca)? {
-            let added = authorities.add(authority);
+            let added = roots.add(authority);
             added.map_err(|_| unusable(&self.ca, "certificate"))?;
         }
         let key = PrivateKeyDer::from_pem_file(&self.key);
         Ok(Files {
-            authorities: Arc::new(authorities),
+            roots: Arc::new(roots),
             chain: certificates(&self.certificate)?,
             key: key.map_err(|error| unreadable(&self.key, "private key", &error))?,
         })
@@ -197,7 +198,7 @@ impl Tls {
     }
 }
 
-/// Closes a connection that is refused, after these bytes.
+/// Sends `last`, then closes a refused connection.
 async fn close(mut stream: TcpStream, last: &[u8]) {
     let _ = stream.write_all(last).await;
     // Closing a connection with unread bytes resets it, and the other end could miss the reason.
@@ -205,7 +206,7 @@ async fn close(mut stream: TcpStream, last: &[u8]) {
     let _ = timeout(PATIENCE, copy(&mut stream, &mut sink())).await;
 }
 
-/// The cryptography, whatever else the program uses.
+/// Returns the crypto provider, independent of the process-wide default.
 #[allow(
     deprecated,
     reason = "the provider with post-quantum algorithms needs more tools to build"
@@ -238,7 +239,7 @@ fn unusable(path: &Path, content: &str) -> String {
     format!("{path} contains no {content} in PEM form, or is damaged: replace the file")
 }
 
-/// An error that no waiting can cure.
+/// Returns a permanent error, which clients do not retry.
 fn refused(text: String) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, text)
 }

@@ -1,4 +1,4 @@
-//! Writes and reads values piece by piece, so that their bytes need not be in memory.
+//! Streaming encoding and decoding, so that a large state's bytes need not be in memory all at once.
 
 use std::io::{self, BufWriter, Write};
 
@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use crate::storage::spool::Spool;
 
-/// Passes all bytes to a function.
+/// A writer that passes all bytes to a function.
 pub(crate) struct Sink<F>(pub(crate) F);
 
 impl<F: FnMut(&[u8]) -> io::Result<()>> Write for Sink<F> {
@@ -23,7 +23,7 @@ impl<F: FnMut(&[u8]) -> io::Result<()>> Write for Sink<F> {
     }
 }
 
-/// Writes a value in postcard's form. If the value is to blame, the error is of the kind `InvalidData`.
+/// Encodes a value with postcard. If the value cannot be serialized, the error has the kind `InvalidData`.
 pub(crate) fn write(value: &impl Serialize, to: &mut dyn Write) -> io::Result<()> {
     let output = Output {
         to: BufWriter::new(to),
@@ -35,15 +35,15 @@ pub(crate) fn write(value: &impl Serialize, to: &mut dyn Write) -> io::Result<()
         Err(_) => Err(serializer
             .output
             .error
-            .unwrap_or_else(|| unwritable(FormatError))),
+            .unwrap_or_else(|| invalid_data(FormatError))),
     }
 }
 
-fn unwritable(error: FormatError) -> io::Error {
+fn invalid_data(error: FormatError) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, error)
 }
 
-/// Keeps the error, which postcard's own writer drops.
+/// A postcard output that keeps the I/O error, which postcard's own writer discards.
 struct Output<'a> {
     to: BufWriter<&'a mut dyn Write>,
     error: Option<io::Error>,
@@ -78,17 +78,17 @@ pub(crate) fn write_snapshot<M: StateMachine>(
 ) -> io::Result<()> {
     let mut bytes = Vec::new();
     if state.is_inherited() {
-        state.save(&mut bytes).map_err(unwritable)?;
+        state.save(&mut bytes).map_err(invalid_data)?;
         return to.write_all(&bytes);
     }
     state
         .save_head(is_for_new_cluster, &mut bytes)
-        .map_err(unwritable)?;
+        .map_err(invalid_data)?;
     to.write_all(&bytes)?;
     write(state.machine(), to)
 }
 
-/// Reads a snapshot. One of an older version, or with types that borrow their bytes, is taken into memory for that.
+/// Decodes a snapshot. Falls back to reading it into memory if it has an older format, or types that borrow from the input.
 pub(crate) fn read_snapshot<M: StateMachine>(
     spool: &Spool,
 ) -> io::Result<Result<Replicated<M>, Fault>> {
@@ -107,11 +107,13 @@ pub(crate) fn read_snapshot<M: StateMachine>(
     Ok(state.load(&bytes).map(|()| state))
 }
 
+/// A postcard input that reads a spool through a sliding window.
 struct Input<'a> {
     spool: &'a Spool,
-    /// The end of the window in the spool.
+    /// The offset in the spool at which the window ends.
     offset: u64,
     window: Vec<u8>,
+    /// The number of bytes in the window that are consumed. At most `window.len()`.
     used: usize,
 }
 
@@ -163,7 +165,7 @@ impl<'de> de_flavors::Flavor<'de> for Input<'de> {
     }
 
     fn finalize(self) -> postcard::Result<()> {
-        let is_whole = self.used == self.window.len() && self.offset == self.spool.len();
-        is_whole.then_some(()).ok_or(END)
+        let is_at_end = self.used == self.window.len() && self.offset == self.spool.len();
+        is_at_end.then_some(()).ok_or(END)
     }
 }

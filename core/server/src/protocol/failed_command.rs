@@ -1,8 +1,8 @@
-//! The answer to a command that has failed in a database. The ledger keeps it like any other answer.
+//! Encodes the failure of a database command as an answer, which the session table stores like any other answer.
 
 use raftbare_service::StateMachine;
 
-/// The reason follows. A command whose own answer begins with these bytes fails, too.
+/// The prefix of a failure, followed by the reason. A command whose own answer begins with these bytes also fails.
 pub(crate) const MARK: &[u8] = b"\xff\xff\xff\xff\xff\xff\xff\xffraftbare failure";
 
 /// Returns the answer to a command, or the reason why the command has failed.

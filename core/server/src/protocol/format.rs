@@ -1,4 +1,4 @@
-//! [`Format`]: states, queries and their answers, as clients send and get them.
+//! [`Format`]: the encoding of states, queries and query results for clients.
 
 use std::io::{self, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -20,14 +20,14 @@ pub(crate) enum Format {
     Json,
 }
 
-/// Answers a query, or says why that is impossible.
+/// Decodes and evaluates a query, and returns the encoded result or an error message.
 pub(crate) type Find<M> = fn(&M, Format, &[u8]) -> Result<Vec<u8>, String>;
 
 impl Format {
-    /// Longer values are measured before they get memory.
-    const SHORT: usize = 1 << 20;
+    /// Longer values are encoded twice: first to measure them, then into a buffer of the exact size.
+    const MAX_SINGLE_PASS: usize = 1 << 20;
 
-    /// Returns the bytes of a value. An error says `what` it is, and has the `remedy` for a long one.
+    /// Encodes a value. Error messages call the value `what`, and suggest `remedy` if it is too long.
     pub(crate) fn encode(
         self,
         value: &impl Serialize,
@@ -38,13 +38,13 @@ impl Format {
         let measure = |part: &[u8]| {
             len += part.len();
             match len {
-                ..=Self::SHORT => bytes.write_all(part),
+                ..=Self::MAX_SINGLE_PASS => bytes.write_all(part),
                 _ if len <= MAX_CONTENT => Ok(()),
                 _ => Err(io::ErrorKind::FileTooLarge.into()),
             }
         };
         let mut result = self.write(value, &mut Sink(measure));
-        if result.is_ok() && len > Self::SHORT {
+        if result.is_ok() && len > Self::MAX_SINGLE_PASS {
             bytes = Vec::with_capacity(len);
             result = self.write(value, &mut bytes);
         }
@@ -71,6 +71,7 @@ impl Format {
     }
 }
 
+/// The [`Find`] of a node that serves queries.
 pub(crate) fn find<M: Queries>(state: &M, format: Format, query: &[u8]) -> Result<Vec<u8>, String> {
     let query = match format {
         Format::Postcard => read_query::<M>(query).map_err(|_| String::new()),
@@ -80,7 +81,7 @@ pub(crate) fn find<M: Queries>(state: &M, format: Format, query: &[u8]) -> Resul
     let query = query.map_err(|details| {
         format!("the node cannot read the query{details}: upgrade all nodes before clients send new queries")
     })?;
-    // After two seconds, a client would ask another node.
+    // After two seconds, a client would retry at another node.
     let (time, remedy) = (Duration::from_millis(1_500), "run it through `Service`");
     let find = || deadline::within(time, remedy, || state.find_or_explain(query));
     let found = catch_unwind(AssertUnwindSafe(find));
@@ -93,6 +94,7 @@ pub(crate) fn find<M: Queries>(state: &M, format: Format, query: &[u8]) -> Resul
     format.encode(&found, "the answer", "ask for one page at a time")
 }
 
+/// The [`Find`] of a node that serves no queries.
 pub(crate) fn find_nothing<M>(_: &M, _: Format, _: &[u8]) -> Result<Vec<u8>, String> {
     Err("the node answers no queries: add `.queries()` to its builder".to_owned())
 }

@@ -9,25 +9,26 @@ use std::{fs, thread};
 use super::data_dir;
 
 const EXTENSION: &str = "raftbare-tmp";
-/// A temporary file that has not changed for this time was left by a crash.
+/// The age after which a temporary file counts as left over from a crash.
 const ABANDONED: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// Writes a private file with these parts, durably. Of calls that overlap, the last to finish wins.
+/// Replaces a file with the concatenation of `parts`, durably and with private permissions. Of concurrent calls, the last to
+/// finish wins.
 pub(crate) fn replace(path: &Path, parts: &[&[u8]]) -> io::Result<()> {
     replace_with(path, |file| {
         parts.iter().try_for_each(|part| file.write_all(part))
     })
 }
 
-/// Returns a new name for a temporary file in this folder.
-pub(crate) fn temporary(folder: &Path) -> PathBuf {
-    folder.join(format!(
+/// Returns a random path for a temporary file in this directory.
+pub(crate) fn temporary(dir: &Path) -> PathBuf {
+    dir.join(format!(
         ".{:016x}.{EXTENSION}",
         RandomState::new().hash_one(())
     ))
 }
 
-/// As [`replace`], with the bytes that `write` writes.
+/// Like [`replace`], with the content that `write` produces.
 pub(crate) fn replace_with(
     path: &Path,
     write: impl FnOnce(&mut fs::File) -> io::Result<()>,
@@ -46,7 +47,7 @@ pub(crate) fn replace_with(
     data_dir::sync(parent)
 }
 
-/// Windows can refuse to replace a file while another program reads it. This waits up to two seconds for that to end.
+/// Renames a file. Windows can refuse to replace a file that another process has open, so this retries for two seconds.
 fn rename(from: &Path, to: &Path) -> io::Result<()> {
     for _ in 0..200 {
         match fs::rename(from, to) {
@@ -59,9 +60,9 @@ fn rename(from: &Path, to: &Path) -> io::Result<()> {
     fs::rename(from, to)
 }
 
-/// Ignores errors: such files only take space.
-fn remove_abandoned(folder: &Path) {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+/// Removes old temporary files. Errors are ignored, because such files only waste space.
+fn remove_abandoned(dir: &Path) {
+    let entries = fs::read_dir(dir).into_iter().flatten().flatten();
     let paths = entries.map(|it| it.path());
     for path in paths.filter(|it| it.extension().is_some_and(|it| it == EXTENSION)) {
         let changed = path.metadata().and_then(|it| it.modified());
@@ -79,8 +80,8 @@ mod tests {
 
     #[test]
     fn overlapping_writers_leave_a_whole_private_file() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("backup");
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("backup");
         let contents = [vec![1; 30_000], vec![2; 20_000], vec![3; 10_000]];
         thread::scope(|scope| {
             for content in &contents {
@@ -92,7 +93,7 @@ mod tests {
                 });
             }
         });
-        assert_eq!(fs::read_dir(&folder).unwrap().count(), 1);
+        assert_eq!(fs::read_dir(&dir).unwrap().count(), 1);
         #[cfg(unix)]
         {
             use std::os::unix::fs::MetadataExt as _;
@@ -102,16 +103,16 @@ mod tests {
 
     #[test]
     fn only_old_temporary_files_are_removed() {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let files = [(".1.raftbare-tmp", 2), (".2.raftbare-tmp", 0), ("older", 2)];
         let paths = files.map(|(name, days)| {
-            let path = folder.path().join(name);
+            let path = dir.path().join(name);
             let file = fs::File::create(&path).unwrap();
             file.set_modified(SystemTime::now() - ABANDONED * days)
                 .unwrap();
             path
         });
-        replace(&folder.path().join("backup"), &[]).unwrap();
+        replace(&dir.path().join("backup"), &[]).unwrap();
         assert_eq!(paths.map(|it| it.exists()), [false, true, true]);
     }
 }

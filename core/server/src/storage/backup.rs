@@ -1,4 +1,4 @@
-//! A backup: a file with the state.
+//! The file format of a backup of an in-memory state.
 //!
 //! | Bytes | Content |
 //! |---|---|
@@ -6,7 +6,7 @@
 //! | 3 × 8 | index and term of the last entry in the state, and the length of the state, little-endian |
 //! | … | the state, in the form of a snapshot |
 //! | … | in format 2, the name of the service |
-//! | 4 | the CRC-32 of all before it, little-endian |
+//! | 4 | the CRC-32 of all preceding bytes, little-endian |
 
 use std::io::{self, Write as _};
 use std::path::Path;
@@ -24,7 +24,7 @@ const NAMED: u8 = 2;
 const HEADER: usize = 40;
 const CHECKSUM: usize = 4;
 
-/// Writes a backup. `end` is the position of the last entry in the state.
+/// Writes a backup atomically. `end` is the position of the last entry in the state.
 pub(crate) fn write(path: &Path, end: LogPosition, state: &Spool, service: &str) -> io::Result<()> {
     let mut header = Vec::with_capacity(HEADER);
     header.extend_from_slice(MAGIC);
@@ -43,11 +43,11 @@ pub(crate) fn write(path: &Path, end: LogPosition, state: &Spool, service: &str)
         state.copy_to(file)?;
         file.write_all(&[service.as_bytes(), &checksum].concat())
     })?;
-    info!(file = %path.display(), position = %end, "has written a backup");
+    info!(file = %path.display(), position = %end, "wrote a backup");
     Ok(())
 }
 
-/// Checks a backup, and returns the position of the last entry in the state, the state, and the name of its service.
+/// Verifies a backup. Returns the position of the last entry in the state, the encoded state, and the service's name.
 pub(crate) fn read(bytes: &[u8]) -> Result<(LogPosition, &[u8], &str), &'static str> {
     const DAMAGED: &str = "it is damaged or not complete: take another backup";
     let format = bytes.strip_prefix(MAGIC).ok_or("it is not a backup")?;

@@ -1,4 +1,4 @@
-//! Folders that outlive a power failure, and those that do not.
+//! File system helpers for the data directory: private permissions, directory fsyncs, and detection of tmpfs.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, ErrorKind};
@@ -6,27 +6,27 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
-/// Closes a file that was removed. To free a large one takes long, so another thread does that.
+/// Closes an unlinked file. Freeing the blocks of a large file is slow, so another thread closes it.
 pub(crate) fn close_later(file: File) {
     if file.metadata().is_ok_and(|it| it.len() > 16 << 20) {
-        // Without a thread, the closure drops it here.
+        // If the thread cannot be spawned, the closure and the file are dropped here.
         let _ = std::thread::Builder::new().spawn(move || drop(file));
     }
 }
 
-/// Makes a private folder, with those above it, so that it is there after a power failure.
+/// Creates a private directory and its missing ancestors, durably.
 pub fn make(path: &Path) -> io::Result<()> {
-    let changed = changed_by_making(path, Path::is_dir);
+    let changed = parents_to_sync(path, Path::is_dir);
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
     make_private(path)?;
     for older in path.ancestors().skip(1 + changed.len()) {
-        // An earlier process can have been killed before its syncs. Errors are usual here, as on read-only volumes.
+        // An earlier process may have been killed before its fsyncs. Errors are common here, as on read-only volumes.
         let _ = sync(older);
     }
     changed.iter().try_for_each(|it| sync_if_readable(it))
 }
 
-/// Makes a folder that other users cannot open, on Unix. An existing folder keeps its permissions.
+/// Creates a directory that other users cannot open, on Unix. An existing directory keeps its permissions.
 pub fn make_private(path: &Path) -> io::Result<()> {
     let mut builder = DirBuilder::new();
     #[cfg(unix)]
@@ -34,7 +34,7 @@ pub fn make_private(path: &Path) -> io::Result<()> {
     builder.recursive(true).create(path)
 }
 
-/// Returns the options to write a file. If the file is new, other users cannot read it, on Unix.
+/// Returns options for writing a file. On Unix, other users cannot read a file that is created with them.
 #[must_use]
 pub fn private_file() -> OpenOptions {
     let mut options = File::options();
@@ -44,16 +44,16 @@ pub fn private_file() -> OpenOptions {
     options
 }
 
-/// The folders that get a new entry when this path is made, if `exists` says which ones there are.
-fn changed_by_making(path: &Path, exists: impl Fn(&Path) -> bool) -> Vec<PathBuf> {
+/// Returns the directories that gain an entry when `path` is created. `exists` says which directories exist.
+fn parents_to_sync(path: &Path, exists: impl Fn(&Path) -> bool) -> Vec<PathBuf> {
     let is_new = |path: &&Path| !path.as_os_str().is_empty() && !exists(path);
     let new = path.ancestors().take_while(is_new);
     new.filter_map(Path::parent).map(Path::to_owned).collect()
 }
 
-/// Syncs the entries of a folder: a new file or folder is durable only after this.
+/// Fsyncs a directory. A new file or subdirectory is durable only after this.
 pub fn sync(path: &Path) -> io::Result<()> {
-    // Windows syncs no folders.
+    // Windows cannot fsync a directory.
     #[cfg(unix)]
     {
         let is_here = path.as_os_str().is_empty();
@@ -70,29 +70,29 @@ pub fn sync(path: &Path) -> io::Result<()> {
 fn after_failed_sync(error: &io::Error) -> io::Result<()> {
     use rustix::io::Errno;
     match Errno::from_io_error(error) {
-        // The file system has no fsync for folders, like the shared folders of VirtualBox.
+        // The file system cannot fsync directories, like the shared folders of VirtualBox.
         Some(Errno::INVAL | Errno::BADF) => Ok(()),
-        // Not reported as a full disk: free space does not bring back the entries that this fsync has dropped.
+        // Never reported as a full disk: freeing space does not bring back the entries that this fsync has dropped.
         _ => Err(io::Error::other(format!(
-            "the fsync of a folder has failed: {error}"
+            "the fsync of a directory has failed: {error}"
         ))),
     }
 }
 
-/// Syncs the entry that a file or folder has in the folder above it.
+/// Makes the directory entry of `path` durable, by fsyncing its parent.
 pub fn sync_name(path: &Path) -> io::Result<()> {
     path.parent().map_or(Ok(()), sync_if_readable)
 }
 
 fn sync_if_readable(path: &Path) -> io::Result<()> {
     match sync(path) {
-        // Making a folder takes no right to read the one above it; syncing does.
+        // Creating a directory needs no read permission on the parent, but an fsync of the parent does.
         Err(error) if error.kind() == ErrorKind::PermissionDenied => Ok(()),
         result => result,
     }
 }
 
-/// Whether this folder is in memory (a tmpfs): syncs do nothing there, and a restart of the machine empties it.
+/// Returns whether this directory is on a tmpfs, where fsync does nothing and a reboot loses all data.
 #[must_use]
 pub fn is_in_memory(path: &Path) -> bool {
     #[cfg(target_os = "linux")]
@@ -112,10 +112,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_parents_of_new_folders_are_synced() {
+    fn the_parents_of_new_directories_are_synced() {
         let changed = |path: &str| {
             let exists = |path: &Path| [Path::new("/"), Path::new("/srv")].contains(&path);
-            changed_by_making(Path::new(path), exists)
+            parents_to_sync(Path::new(path), exists)
         };
         assert!(changed("/srv").is_empty());
         assert_eq!(changed("/srv/kv"), [Path::new("/srv")]);
@@ -129,7 +129,7 @@ mod tests {
     /// On every Linux `/dev` is in memory; `/proc` is no tmpfs.
     #[cfg(target_os = "linux")]
     #[test]
-    fn a_folder_in_memory_is_recognised() {
+    fn a_tmpfs_is_recognised() {
         assert!(is_in_memory(Path::new("/dev")));
         assert!(!is_in_memory(Path::new("/proc")));
         assert!(!is_in_memory(Path::new("/nowhere")));
@@ -137,7 +137,7 @@ mod tests {
 
     #[cfg(unix)]
     #[test]
-    fn only_a_missing_fsync_for_folders_is_ignored() {
+    fn only_a_missing_fsync_for_directories_is_ignored() {
         use rustix::io::Errno;
         assert!(after_failed_sync(&Errno::INVAL.into()).is_ok());
         for error in [Errno::IO, Errno::NOSPC] {

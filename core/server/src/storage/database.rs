@@ -1,8 +1,9 @@
-//! The files of a SQLite database: how they are opened, synced, copied and replaced. [`sqlite`](crate::sqlite) applies
-//! commands to them.
+//! The files of a SQLite database: how they are opened, fsynced, copied and replaced. The [`sqlite`](crate::sqlite) backend
+//! applies commands to the database.
 //!
-//! The log makes a write durable, so the database is not synced for each one. After a power failure it is whole, and some
-//! commands behind. The snapshot in the store only says that the database is on the disk up to its index.
+//! The Raft log makes a write durable, so the database is not fsynced for each write. After a power failure, the database is
+//! consistent but may lag behind the log. The store's snapshot is only a marker that the database is durable up to its
+//! index.
 
 pub(crate) mod error;
 pub(crate) mod files;

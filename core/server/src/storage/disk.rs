@@ -1,4 +1,4 @@
-//! `Disk`: the thread that owns the store. So nobody else waits for an fsync.
+//! [`Disk`]: the thread that owns the store, so that no other thread waits for an fsync of the log.
 
 use std::collections::VecDeque;
 use std::io;
@@ -15,7 +15,6 @@ use tracing::info;
 pub use super::log::Payload;
 use super::log::{Store, StoreError};
 use super::spool::Spool;
-use crate::net::frames::Frame;
 use crate::net::links::Links;
 use crate::util::tasks::job;
 
@@ -28,38 +27,42 @@ mod tests;
 pub use latency::StoreTimes;
 
 use background::Background;
-use send_snapshot::Sent;
+use send_snapshot::SnapshotSender;
 
-/// The text in the log when a node has loaded a snapshot.
+/// The message that is logged when a node loads a snapshot.
 pub const SNAPSHOT_LOADED: &str = "continues from a snapshot";
 
-/// The end of a task, or of the store.
+/// The result of a task. An error is final: the thread exits.
 pub(crate) type Report<S> = Result<Done<S, Payload>, StoreError>;
 
-/// Something to do for the thread.
+/// A task for the disk thread.
 #[expect(
     clippy::large_enum_variant,
     reason = "nearly every task is a batch, and a box for each would cost more than the copy"
 )]
 pub(crate) enum Task {
+    /// Appends a batch to the log.
     Store(Batch<Payload>),
+    /// Sends a chunk of the stored snapshot to a peer.
     SendChunk(NodeId, ChunkToSend),
+    /// Writes a new snapshot from the spool, in the background.
     Save(NewSnapshot, Spool),
-    /// Fill the spool with the stored snapshot, and pass it on.
+    /// Reads the stored snapshot into the spool in the background, then sends the spool through the channel.
     Load(Snapshot, Spool, Sender<Spool>),
 }
 
-/// Does jobs in their order. When this is dropped, the thread ends the jobs that it has, and closes the store.
+/// The handle of the disk thread, which runs tasks in order. Dropping the handle waits for the queued tasks and closes the
+/// store.
 #[derive(Debug)]
 pub(crate) struct Disk {
-    /// `None` at the end.
+    /// The task queue. `None` only while the handle is dropped.
     tasks: Option<Sender<Task>>,
     thread: Option<JoinHandle<()>>,
     times: Arc<StoreTimes>,
 }
 
 impl Disk {
-    /// Starts the thread. It reports the ends of jobs, until the store fails.
+    /// Starts the thread, which calls `report` for each finished job until the store fails.
     pub(crate) fn start<S>(
         id: u64,
         store: Box<dyn Store>,
@@ -78,14 +81,15 @@ impl Disk {
         })
     }
 
-    /// Returns how long the batches took.
+    /// Returns the latency histogram of the batches.
     pub(crate) fn times(&self) -> &StoreTimes {
         &self.times
     }
 
+    /// Queues a task.
     pub(crate) fn begin(&self, task: Task) {
         if let Some(tasks) = &self.tasks {
-            // If the store has failed, the report of that is on its way.
+            // If the store has failed, the thread has already reported the error.
             let _ = tasks.send(task);
         }
     }
@@ -98,16 +102,17 @@ impl Drop for Disk {
     }
 }
 
-/// The thread's own data.
+/// The state of the disk thread.
 struct Worker {
     store: Box<dyn Store>,
     links: Links,
     times: Arc<StoreTimes>,
-    sent: Sent,
-    /// The store may have something to remove.
-    must_clean: bool,
-    /// Number of bytes of the commands in the last batch.
+    sender: SnapshotSender,
+    /// Whether the store may have obsolete files.
+    needs_cleanup: bool,
+    /// The total length of the commands in the last batch. It paces the background work.
     logged: usize,
+    /// The unfinished snapshot reads and writes. Only the first one makes progress.
     background: VecDeque<Background>,
 }
 
@@ -117,21 +122,21 @@ impl Worker {
             store,
             links,
             times,
-            sent: Sent::default(),
-            must_clean: true,
+            sender: SnapshotSender::default(),
+            needs_cleanup: true,
             logged: 0,
             background: VecDeque::new(),
         }
     }
 
-    /// Does jobs, and small steps of other work between them.
+    /// Runs tasks, and small steps of background work between them.
     fn run<S>(mut self, tasks: &Receiver<Task>, report: impl Fn(Report<S>)) {
         let mut has_stored = false;
         loop {
-            let is_idle = !self.must_clean && self.background.is_empty();
+            let is_idle = !self.needs_cleanup && self.background.is_empty();
             let task = match is_idle {
                 true => tasks.recv().map_err(TryRecvError::from),
-                // Under load, the next batch can always be waiting. So a step follows each batch.
+                // Under load, a batch may always be waiting. One step after each batch keeps background work from starving.
                 false if has_stored => Err(TryRecvError::Empty),
                 false => tasks.try_recv(),
             };
@@ -154,25 +159,19 @@ impl Worker {
             Task::Store(batch) => {
                 let start = Instant::now();
                 self.store.save(&batch)?;
-                self.times.note(start.elapsed());
+                self.times.record(start.elapsed());
                 self.logged = batch
                     .records()
                     .filter_map(|it| it.payload().map(<[u8]>::len))
                     .sum();
                 if let Some(snapshot) = batch.snapshot() {
-                    self.must_clean = true;
-                    self.sent.replace(snapshot);
+                    self.needs_cleanup = true;
+                    self.sender.on_new_snapshot(snapshot);
                 }
                 Some(Done::Stored(batch))
             }
             Task::SendChunk(to, chunk) => {
-                let mut snapshot = self.store.snapshot()?;
-                let part = snapshot.read(chunk.offset(), chunk.len())?;
-                self.sent.check(to, &chunk, &part)?;
-                let frame = Frame::new(|bytes| {
-                    chunk.encode(&part, bytes).expect("a Vec has room");
-                });
-                self.links.send(to.get(), frame);
+                self.sender.send(&*self.store, &self.links, to, &chunk)?;
                 None
             }
             Task::Save(new, spool) => {
@@ -189,9 +188,9 @@ impl Worker {
     }
 
     fn continue_background<S>(&mut self) -> Result<Option<Done<S, Payload>>, StoreError> {
-        // This makes room for the next snapshot.
-        if self.must_clean {
-            self.must_clean = self.store.clean()?;
+        // Clean up first, to free disk space for the next snapshot.
+        if self.needs_cleanup {
+            self.needs_cleanup = self.store.clean()?;
             return Ok(None);
         }
         let Some(background) = self.background.pop_front() else {

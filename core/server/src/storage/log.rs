@@ -1,4 +1,6 @@
-//! [`Store`]: where a node keeps its log and its snapshots.
+//! The durable Raft log and its snapshots: the [`Store`] trait, and [`LogStore`], which implements it with segment files.
+//!
+//! Each batch becomes one record, which [`segments`] appends with one write and one fsync.
 
 use std::fmt;
 use std::hash::{BuildHasher as _, RandomState};
@@ -19,10 +21,10 @@ pub use files::{DiskFolder, Folder, StoreFile};
 pub use log_store::LogStore;
 pub use segments::Sizes;
 
-/// The form in which commands are kept in the log. The threads share them.
+/// An encoded command in the log. It is reference-counted, because several threads hold it.
 pub type Payload = Arc<[u8]>;
 
-/// The owner of a store, and the format of its commands.
+/// The node that owns a store, and the format of the store's commands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Owner {
     pub id: NodeId,
@@ -30,7 +32,7 @@ pub struct Owner {
 }
 
 impl Owner {
-    /// Returns an error if a store has another owner.
+    /// Returns an error unless `found`, the owner that a store names, equals this owner.
     pub fn check(self, found: Self) -> Result<(), StoreError> {
         if found.id != self.id {
             let text = format!(
@@ -42,14 +44,14 @@ impl Owner {
         match found.format == self.format {
             true => Ok(()),
             false => Err(StoreError::other(format!(
-                "another program has written it, or another version: it has format {}, not {}",
+                "another application or version has written it: it has format {}, not {}",
                 found.format, self.format
             ))),
         }
     }
 }
 
-/// Draws the identity of a new store, which is never 0.
+/// Returns a random ID for a new store. The ID is never 0.
 #[must_use]
 pub fn new_identity() -> u64 {
     RandomState::new().hash_one(()) | 1
@@ -57,24 +59,25 @@ pub fn new_identity() -> u64 {
 
 /// The log and the snapshots of a node.
 pub trait Store: fmt::Debug + Send {
-    /// Returns the identity of the store: no other store has it.
+    /// Returns the store's unique ID.
     fn identity(&self) -> u64;
 
-    /// Stores a batch. When this returns `Ok`, it is on the disk.
+    /// Stores a batch. The batch is durable when this returns `Ok`.
     fn save(&mut self, batch: &Batch<Payload>) -> Result<(), StoreError>;
 
-    /// Stores a part of a snapshot that this node makes. The part at 0 begins a new one. A later batch brings it into use.
+    /// Stores a chunk of a snapshot that this node takes. Offset 0 starts a new snapshot. A later batch installs the
+    /// snapshot.
     fn save_own_snapshot(&mut self, offset: u64, bytes: &[u8]) -> Result<(), StoreError>;
 
-    /// Opens the snapshot that is in use.
+    /// Opens the current snapshot.
     fn snapshot(&self) -> Result<Box<dyn ReadSnapshot>, StoreError>;
 
-    /// Removes something that is no longer needed. Returns whether there can be more.
+    /// Does one step of garbage collection. Returns whether more steps may be needed.
     fn clean(&mut self) -> Result<bool, StoreError>;
 }
 
-/// A stored snapshot. It can be read even after another one has taken its place.
+/// An open snapshot, which stays readable after a newer snapshot has replaced it.
 pub trait ReadSnapshot: Send {
-    /// Reads `len` bytes.
+    /// Reads exactly `len` bytes at `offset`.
     fn read(&mut self, offset: u64, len: usize) -> Result<Vec<u8>, StoreError>;
 }

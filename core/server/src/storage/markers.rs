@@ -1,7 +1,7 @@
-//! The file `service` in a store, with the [name](crate::StateMachine::SERVICE_NAME) of the service that owns the data.
+//! Marker files that keep a node from opening the store of another service.
 //!
-//! The store of a service without a name has no such file. That of a service with a database also has the file
-//! `database`.
+//! The file `service` holds the service's [name](crate::StateMachine::SERVICE_NAME), and is absent if the service has no
+//! name. The file `database` exists if the state is in a database.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -10,7 +10,7 @@ use std::path::Path;
 use crate::Stop;
 use crate::storage::atomic_file::replace;
 
-const FILE: &str = "service";
+const SERVICE: &str = "service";
 const DATABASE: &str = "database";
 
 /// Returns whether the state of this store is in a database.
@@ -23,7 +23,7 @@ pub(crate) fn mark_database(store: &Path) -> io::Result<()> {
     replace(&store.join(DATABASE), &[b"sqlite"])
 }
 
-/// Refuses a store whose state is in memory to a program with a database, and the other way round.
+/// Refuses a store whose state is in memory if the application needs a database, and vice versa.
 pub(crate) fn check_kind(store: &Path, needs_database: bool, is_empty: bool) -> Result<(), Stop> {
     let (found, own) = match (has_database(store), needs_database) {
         (true, false) => ("a database", "memory"),
@@ -32,20 +32,20 @@ pub(crate) fn check_kind(store: &Path, needs_database: bool, is_empty: bool) -> 
     };
     Err(Stop::store(format!(
         "the store {} belongs to a service with its state in {found}, but this program has it in {own}: choose another \
-         folder. To move the data, send it to a new cluster as commands",
+         data directory. To move the data, send it to a new cluster as commands",
         store.display()
     )))
 }
 
-/// Refuses the store of another service. A store without a name gets this one.
+/// Refuses the store of another service. A store without a name is given `name`.
 pub(crate) fn claim(store: &Path, name: &str) -> Result<(), Stop> {
-    let path = store.join(FILE);
+    let path = store.join(SERVICE);
     let cannot = |error| Stop::store(format!("cannot use the file {}: {error}", path.display()));
     match fs::read_to_string(&path) {
         Ok(found) if found == name => Ok(()),
         Ok(found) => Err(Stop::store(format!(
-            "the store {} has the data of the service {found:?}, but the `SERVICE_NAME` of this program is {name:?}: \
-             choose the folder or the backup of this service. If the name in the store is wrong, delete its file `{FILE}`",
+            "the store {} has the data of the service {found:?}, but the `SERVICE_NAME` of this binary is {name:?}: \
+             choose the data directory or the backup of this service. If the name in the store is wrong, delete its file `{SERVICE}`",
             store.display()
         ))),
         Err(error) if error.kind() == ErrorKind::NotFound => write(store, name).map_err(cannot),
@@ -53,10 +53,10 @@ pub(crate) fn claim(store: &Path, name: &str) -> Result<(), Stop> {
     }
 }
 
-/// Gives a store its name. The caller must have the lock of the store.
+/// Writes the service's name into a store. The caller must hold the store's lock.
 pub(crate) fn write(store: &Path, name: &str) -> io::Result<()> {
     if name.is_empty() {
         return Ok(());
     }
-    replace(&store.join(FILE), &[name.as_bytes()])
+    replace(&store.join(SERVICE), &[name.as_bytes()])
 }

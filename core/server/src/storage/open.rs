@@ -1,4 +1,4 @@
-//! [`open`]: opens the store of a node.
+//! [`open`]: opens a node's store, and explains its failures to the operator.
 
 use std::path::Path;
 
@@ -11,34 +11,35 @@ use crate::storage::data_dir;
 use crate::storage::log::Payload;
 use crate::storage::log::{Cause, LogStore, Owner, Store, StoreError};
 
-/// Opens the store of a node.
+/// A function that opens the store when the node starts.
 pub(crate) type Open = Box<dyn FnOnce() -> Result<(Box<dyn Store>, Stored<Payload>), Stop> + Send>;
+/// An open store with its content.
 pub(crate) type Opened = Result<(LogStore, Stored<Payload>), Stop>;
 
-/// The name of the folder with the store.
+/// The name of the store's directory within the data directory.
 pub(crate) const STORE: &str = "store";
-/// The format of the log entries: 0 is that of the key-value server.
+/// The format of the log entries. Format 0 is that of older key-value servers.
 const FORMAT: u64 = 1;
-/// The roster is at the beginning of a snapshot, and has at most this number of bytes.
+/// The maximum length of the membership, which is encoded at the start of a snapshot.
 pub(crate) const MAX_ROSTER: usize = 1 << 20;
 
 /// Advice for a store that is damaged.
 pub(crate) const DAMAGED: &str = "Leave this node off, and keep its data directory: it can be the last copy. Do not start \
-     it with an empty one: it has forgotten its votes, and the cluster could lose data. If the other nodes have a leader, \
+     it with an empty directory: it has forgotten its votes, and the cluster could lose data. If the other nodes have a leader, \
      remove this node, and let a new one join with a node ID that was never used. If no other node is left, restore a backup \
      into a new directory";
 
-/// Opens the store in this folder, or makes one.
-pub(crate) fn open(id: u64, folder: &Path) -> Opened {
-    data_dir::make(folder).map_err(|error| {
-        let folder = folder.display();
-        Stop::store(format!("cannot create the folder {folder}: {error}"))
+/// Opens the store in this data directory. Creates both if necessary.
+pub(crate) fn open(id: u64, dir: &Path) -> Opened {
+    data_dir::make(dir).map_err(|error| {
+        let dir = dir.display();
+        Stop::store(format!("cannot create the data directory {dir}: {error}"))
     })?;
-    if data_dir::is_in_memory(folder) {
-        let folder = folder.display();
-        warn!(%folder, "the store is in memory (tmpfs): a restart of the machine empties it");
+    if data_dir::is_in_memory(dir) {
+        let dir = dir.display();
+        warn!(folder = %dir, "the store is in memory (tmpfs): a restart of the machine empties it");
     }
-    let path = folder.join(STORE);
+    let path = dir.join(STORE);
     let opened = LogStore::exists(&path).and_then(|exists| {
         if !exists {
             LogStore::make(&path, owner(id), |_| Ok(()))?;
@@ -52,7 +53,7 @@ pub(crate) fn open(id: u64, folder: &Path) -> Opened {
     })
 }
 
-/// Returns a function that opens a log when the node starts.
+/// Wraps a function that opens a [`LogStore`] as an [`Open`].
 pub(crate) fn deferred(open: impl FnOnce() -> Opened + Send + 'static) -> Open {
     Box::new(|| open().map(|(store, stored)| (Box::new(store) as _, stored)))
 }
@@ -64,10 +65,10 @@ pub(crate) fn owner(id: u64) -> Owner {
     }
 }
 
-/// Says what an operator must do when a running node could not use its store.
+/// Describes the failure of a running node's store, and what the operator must do.
 pub(crate) fn failure(error: &StoreError) -> String {
-    // After a failed fsync the system may drop data from its cache at any time. Until then it reads them from there,
-    // so the next start would trust data that are not on the disk.
+    // After a failed fsync, the kernel may evict the data from the page cache at any time. Until then, reads still return
+    // the data, so a restarted process would trust data that is not on disk.
     let advice = remedy(error.cause()).unwrap_or(
         "Recent data may be missing on the disk although they can still be read: restart the machine before you \
          start this node again",
@@ -78,13 +79,13 @@ pub(crate) fn failure(error: &StoreError) -> String {
 fn remedy(cause: Cause) -> Option<&'static str> {
     Some(match cause {
         Cause::Damaged => DAMAGED,
-        // Also if an fsync has reported it: the next start writes the last record again.
+        // A plain restart is enough even if an fsync reported the error, because the next start rewrites the last record.
         Cause::Full => "Free some space, then start this node again",
         Cause::FileLimit => {
             "Raise the limit on open files (`ulimit -n`, or `LimitNOFILE` of systemd), then start this node again"
         }
         Cause::Denied => {
-            "Let the user of this process read and write the folder and its files, then start this node again"
+            "Let the user of this process read and write the data directory and its files, then start this node again"
         }
         Cause::Other => return None,
     })
@@ -100,7 +101,7 @@ mod tests {
         use rustix::io::Errno;
         for (error, advice) in [
             (Errno::MFILE, "`ulimit -n`"),
-            (Errno::ACCESS, "read and write the folder"),
+            (Errno::ACCESS, "read and write the data directory"),
             (Errno::IO, "restart the machine"),
         ] {
             let text = failure(&std::io::Error::from(error).into());
@@ -122,13 +123,13 @@ mod tests {
 
     #[test]
     fn a_second_start_leaves_a_store_alone_that_is_being_made() {
-        let folder = tempfile::tempdir().unwrap();
-        let made = LogStore::make(&folder.path().join(STORE), owner(1), |_| {
-            let text = open(1, folder.path()).unwrap_err().to_string();
+        let dir = tempfile::tempdir().unwrap();
+        let made = LogStore::make(&dir.path().join(STORE), owner(1), |_| {
+            let text = open(1, dir.path()).unwrap_err().to_string();
             assert!(text.contains("another process has it open"), "{text}");
             Ok(())
         });
         made.unwrap();
-        open(1, folder.path()).unwrap();
+        open(1, dir.path()).unwrap();
     }
 }

@@ -1,4 +1,4 @@
-//! [`Spool`]: the bytes of a state on their way between threads, without a third copy in memory.
+//! [`Spool`]: passes an encoded state between threads without a third copy of the state in memory.
 
 use std::fs::{self, File};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write};
@@ -9,54 +9,58 @@ use super::atomic_file::temporary;
 use super::data_dir;
 use crate::util::checksum::Hasher;
 
-/// Bytes that are first written, then read. Most of them are in a file without a name, which is never synced.
+/// A buffer that is written once and then read. All but its tail spills to an unlinked temporary file, which is never
+/// fsynced.
 #[derive(Debug)]
 pub(crate) struct Spool {
-    folder: Arc<Path>,
+    /// The directory for the temporary file.
+    dir: Arc<Path>,
+    /// The temporary file, which is created on the first spill.
     file: Option<File>,
-    /// Number of bytes in the file, and their checksum.
-    filed: u64,
+    /// The number of bytes in the file.
+    spilled: u64,
+    /// The checksum of the bytes in the file.
     hasher: Hasher,
-    /// The bytes after those.
-    rest: Vec<u8>,
+    /// The bytes that follow the file's content. At most [`Self::PART`] bytes.
+    tail: Vec<u8>,
 }
 
 impl Spool {
-    /// Number of bytes that are moved at once.
+    /// The number of bytes that are spilled or read in one step.
     pub(crate) const PART: usize = 1 << 18;
 
-    pub(crate) fn new(folder: Arc<Path>) -> Self {
+    pub(crate) fn new(dir: Arc<Path>) -> Self {
         Self {
-            folder,
+            dir,
             file: None,
-            filed: 0,
+            spilled: 0,
             hasher: Hasher::new(),
-            rest: Vec::new(),
+            tail: Vec::new(),
         }
     }
 
     pub(crate) fn len(&self) -> u64 {
-        self.filed + self.rest.len() as u64
+        self.spilled + self.tail.len() as u64
     }
 
     pub(crate) fn checksum(&self) -> u32 {
         let mut hasher = self.hasher.clone();
-        hasher.update(&self.rest);
+        hasher.update(&self.tail);
         hasher.finalize()
     }
 
-    /// Returns the next bytes from this offset on. At the end, the result is empty.
+    /// Returns up to [`Self::PART`] bytes from `offset`. The result is empty at the end.
     pub(crate) fn part(&self, offset: u64) -> io::Result<Vec<u8>> {
         self.read(offset, Self::PART)
     }
 
-    /// As [`part`](Self::part), with a higher limit.
+    /// Like [`part`](Self::part), but reads up to `max` bytes from the file.
     pub(crate) fn read(&self, offset: u64, max: usize) -> io::Result<Vec<u8>> {
-        let Some(mut file) = self.file.as_ref().filter(|_| offset < self.filed) else {
-            let start = usize::try_from(offset - self.filed).unwrap_or(usize::MAX);
-            return Ok(self.rest.get(start..).unwrap_or_default().to_vec());
+        let Some(mut file) = self.file.as_ref().filter(|_| offset < self.spilled) else {
+            let start = usize::try_from(offset - self.spilled).unwrap_or(usize::MAX);
+            return Ok(self.tail.get(start..).unwrap_or_default().to_vec());
         };
-        let mut part = vec![0; (self.filed - offset).min(max as u64) as usize];
+        let mut part = vec![0; (self.spilled - offset).min(max as u64) as usize];
         file.seek(SeekFrom::Start(offset))?;
         file.read_exact(&mut part).map(|()| part)
     }
@@ -75,7 +79,7 @@ impl Spool {
         let file = match &mut self.file {
             Some(file) => file,
             none => {
-                let path = temporary(&self.folder);
+                let path = temporary(&self.dir);
                 let file = data_dir::private_file()
                     .read(true)
                     .create_new(true)
@@ -84,21 +88,21 @@ impl Spool {
                 none.insert(file)
             }
         };
-        file.write_all(&self.rest)?;
-        self.hasher.update(&self.rest);
-        self.filed += self.rest.len() as u64;
-        self.rest.clear();
+        file.write_all(&self.tail)?;
+        self.hasher.update(&self.tail);
+        self.spilled += self.tail.len() as u64;
+        self.tail.clear();
         Ok(())
     }
 }
 
 impl Write for Spool {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if self.rest.len() == Self::PART {
+        if self.tail.len() == Self::PART {
             self.spill()?;
         }
-        let len = bytes.len().min(Self::PART - self.rest.len());
-        self.rest.extend_from_slice(&bytes[..len]);
+        let len = bytes.len().min(Self::PART - self.tail.len());
+        self.tail.extend_from_slice(&bytes[..len]);
         Ok(len)
     }
 
@@ -120,15 +124,15 @@ mod tests {
 
     #[test]
     fn bytes_come_back_and_leave_no_file() {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         for len in [0, 1, Spool::PART, Spool::PART + 1, 3 * Spool::PART] {
             let bytes: Vec<u8> = (0..251).cycle().take(len).collect();
-            let (mut spool, mut back) = (Spool::new(folder.path().into()), Vec::new());
+            let (mut spool, mut back) = (Spool::new(dir.path().into()), Vec::new());
             spool.write_all(&bytes).unwrap();
             spool.copy_to(&mut back).unwrap();
             assert!(back == bytes && spool.checksum() == checksum(&bytes));
-            assert!(spool.rest.len() <= Spool::PART);
-            assert!(cfg!(windows) || fs::read_dir(&folder).unwrap().next().is_none());
+            assert!(spool.tail.len() <= Spool::PART);
+            assert!(cfg!(windows) || fs::read_dir(&dir).unwrap().next().is_none());
         }
     }
 }

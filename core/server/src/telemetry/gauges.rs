@@ -1,4 +1,4 @@
-//! [`Gauges`]: the measurements that tell a paused process from a full machine and from a busy thread.
+//! [`Gauges`]: measurements that distinguish a paused process, an overloaded machine and a busy thread.
 
 use std::fs::File;
 use std::io::{Read as _, Seek as _};
@@ -13,16 +13,18 @@ use tokio::time::sleep;
 const TICK_MS: u64 = 50;
 
 pub(crate) struct Gauges {
-    /// The scheduler's statistics of the node's thread. Only Linux has them.
+    /// The scheduler's statistics for the node thread. Only Linux has them.
     statistics: Option<File>,
-    /// The ticks that the thread of the network has counted. It counts none while the process stands still.
+    /// The ticks that the network thread has counted. No ticks are counted while the process is paused.
     ticks: Arc<AtomicU64>,
+    /// The latest sample.
     times: Times,
+    /// When the next sample is due.
     next_ms: u64,
 }
 
 impl Gauges {
-    /// Call this on the thread of the node.
+    /// Starts measuring. Call this on the node thread.
     pub(crate) fn start(network: &Handle) -> Self {
         let ticks = Arc::new(AtomicU64::new(0));
         let counter = ticks.clone();
@@ -40,7 +42,7 @@ impl Gauges {
         }
     }
 
-    /// Returns the totals. They are measured once in a tick, because a busy node takes many turns.
+    /// Returns the totals. They are sampled at most once per tick, because a busy node calls this often.
     pub(crate) fn read(&mut self, now_ms: u64) -> Times {
         if now_ms >= self.next_ms {
             self.next_ms = now_ms + TICK_MS;
@@ -52,7 +54,7 @@ impl Gauges {
         self.times
     }
 
-    /// The second number in the file is the time in the run queue, in nanoseconds.
+    /// Returns the time that the thread has spent in the run queue. That is the second number in the file, in nanoseconds.
     fn queued_ms(&mut self) -> Option<u64> {
         let (file, mut bytes) = (self.statistics.as_mut()?, [0; 64]);
         file.rewind().ok()?;

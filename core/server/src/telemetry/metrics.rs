@@ -1,10 +1,10 @@
-//! [`render`]: numbers for Prometheus.
+//! [`render`]: a node's metrics in Prometheus's text format.
 
 use std::fmt::{Display, Write as _};
 use std::time::Duration;
 
-use raftbare::Role;
 use raftbare::replica::{Problem, Snapshot};
+use raftbare::{Node, Role};
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{Cause, Engine, History};
 
@@ -29,10 +29,21 @@ pub(crate) fn render<M: StateMachine>(
     problems: &[Problem],
     history: &History,
 ) -> String {
-    let replica = engine.replica();
-    let (raft, snapshot) = (replica.node(), replica.snapshot());
     let mut text = Text::default();
     text.gauge("running", RUNNING, 1);
+    write_raft(engine, &mut text);
+    write_health(engine, problems, &mut text);
+    write_work(work, &mut text);
+    write_member_lag(engine.replica().node(), &mut text);
+    write_requests(requests, &mut text);
+    write_store_times(times, &mut text);
+    write_leader_changes(history, &mut text);
+    text.0
+}
+
+fn write_raft<M: StateMachine>(engine: &Engine<M, Payload>, text: &mut Text) {
+    let replica = engine.replica();
+    let (raft, snapshot) = (replica.node(), replica.snapshot());
     let roles = [Role::Follower, Role::Candidate, Role::Leader];
     let roles = roles.map(|it| (format!("role=\"{it}\""), u8::from(raft.role() == it)));
     text.family("role", "gauge", "1 for the role of the node.", &roles);
@@ -49,7 +60,13 @@ pub(crate) fn render<M: StateMachine>(
     text.gauge("snapshot_index", help, index);
     let len = snapshot.map_or(0, Snapshot::len);
     text.gauge("snapshot_bytes", "Length of the snapshot.", len);
+}
 
+fn write_health<M: StateMachine>(
+    engine: &Engine<M, Payload>,
+    problems: &[Problem],
+    text: &mut Text,
+) {
     let help = "Number of problems that an operator should look at.";
     text.gauge("problems", help, problems.len());
     let differing = problems
@@ -70,6 +87,9 @@ pub(crate) fn render<M: StateMachine>(
         "Version on which the cluster has agreed.",
         engine.replicated().version(),
     );
+}
+
+fn write_work(work: &Work, text: &mut Text) {
     let help = "Longest time for which the thread of the node was busy at once.";
     text.gauge(
         "longest_turn_seconds",
@@ -83,7 +103,9 @@ pub(crate) fn render<M: StateMachine>(
         "Time for checksums of the state.",
         &checksums,
     );
+}
 
+fn write_member_lag(raft: &Node, text: &mut Text) {
     let last = raft.log().last_position().index;
     let lag = |id| Some((id, last.get().saturating_sub(raft.match_index(id)?.get())));
     let lags = raft.peers().filter_map(lag);
@@ -92,7 +114,9 @@ pub(crate) fn render<M: StateMachine>(
         .collect();
     let help = "Number of log entries that a member lacks, as far as the leader knows.";
     text.family("member_lag_entries", "gauge", help, &lags);
+}
 
+fn write_requests(requests: &RequestCounts, text: &mut Text) {
     let requests = requests.0.iter().zip(Kind::NAMES);
     let requests = requests.flat_map(|([failed, answered], kind)| {
         [("answered", answered), ("failed", failed)]
@@ -101,20 +125,20 @@ pub(crate) fn render<M: StateMachine>(
     let requests: Vec<_> = requests.collect();
     let help = "Number of requests at this node that have ended.";
     text.family("requests_total", "counter", help, &requests);
-    write_store_times(times, &mut text);
-    write_leader_changes(history, &mut text);
-    text.0
 }
 
-/// The time that the threads with the state have worked.
+/// The time that the node thread and the checksums have taken.
 #[derive(Debug, Default)]
 pub(crate) struct Work {
+    /// The total time for which the node thread was busy.
     pub(crate) turns: Duration,
+    /// The longest time for which the node thread was busy without a break.
     pub(crate) longest_turn: Duration,
+    /// The total time for checksums of the state.
     pub(crate) checksums: Duration,
 }
 
-/// The kinds of requests.
+/// The `kind` label of a request.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Kind {
     Write,
@@ -124,6 +148,7 @@ pub(crate) enum Kind {
 }
 
 impl Kind {
+    /// The label values, in the order of the variants.
     const NAMES: [&str; 4] = ["write", "read", "change", "query"];
 
     pub(crate) fn of(call: &Call) -> Self {
@@ -136,25 +161,25 @@ impl Kind {
     }
 }
 
-/// Numbers of requests that have failed, and that were answered, by kind.
+/// The numbers of failed and successful requests, indexed by [`Kind`].
 #[derive(Debug, Default)]
 pub(crate) struct RequestCounts([[u64; 2]; 4]);
 
 impl RequestCounts {
-    pub(crate) fn record(&mut self, kind: Kind, is_answered: bool) {
-        self.0[kind as usize][usize::from(is_answered)] += 1;
+    pub(crate) fn record(&mut self, kind: Kind, is_success: bool) {
+        self.0[kind as usize][usize::from(is_success)] += 1;
     }
 }
 
-/// A counter must never fall, so a change is counted only when its cause is final.
+/// A counter must never decrease, so a leader change is counted only once its cause is final.
 fn write_leader_changes(history: &History, text: &mut Text) {
     let count = |&(cause, label)| (format!("cause=\"{label}\""), history.count(cause));
     let counts: Vec<_> = Cause::LABELS.iter().map(count).collect();
     let help = "Number of changes of the leader, by cause.";
     text.family("leader_changes_total", "counter", help, &counts);
     let help = "Number of recent changes of the leader whose cause is unknown so far.";
-    let open = history.changes().filter(|it| it.cause.is_none());
-    text.gauge("unexplained_leader_changes", help, open.count());
+    let unexplained = history.changes().filter(|it| it.cause.is_none());
+    text.gauge("unexplained_leader_changes", help, unexplained.count());
 }
 
 fn write_store_times(times: &StoreTimes, text: &mut Text) {

@@ -1,4 +1,4 @@
-//! A recording of what a node does: JSON lines, which the visualizer shows (`wasm/visualizer/README.md`, "Recordings").
+//! [`Recorder`]: records a node's events as JSON lines for the visualizer (`wasm/visualizer/README.md`, "Recordings").
 
 use std::fmt;
 use std::fs::File;
@@ -13,9 +13,9 @@ use tracing::warn;
 
 use crate::net::frames::Frame;
 
-/// The visualizer opens recordings up to this length, and with this number of events, of all nodes together.
-const MOST_BYTES: usize = 64_000_000;
-const MOST_EVENTS: usize = 300_000;
+/// The visualizer's limits on bytes and events, for the recordings of all nodes together.
+const MAX_BYTES: usize = 64_000_000;
+const MAX_EVENTS: usize = 300_000;
 
 /// The kind of an event.
 #[derive(Debug, Clone, Copy, Serialize)]
@@ -30,10 +30,10 @@ pub enum Did {
     Note,
 }
 
-/// A line.
+/// One line of a recording. The field names are the JSON keys that the visualizer reads.
 #[derive(Debug, Serialize)]
 struct Event<'a> {
-    /// Microseconds since 1970: nodes on one machine have one clock.
+    /// The time in microseconds since the Unix epoch, so that nodes on one machine share a clock.
     at: u128,
     node: u64,
     did: Did,
@@ -43,42 +43,44 @@ struct Event<'a> {
     message: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     text: Option<&'a str>,
+    /// The node's state after the event, if the state has changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     now: Option<&'a str>,
-    /// The index of the last entry on the disk.
+    /// The index of the last durable entry, if that index has changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     durable: Option<u64>,
-    /// Set beside each `now` of a witness, because a page that opens late misses the start.
+    /// Whether the node is a witness. Repeated with each `now`, because a page that opens late misses the start event.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     witness: bool,
-    /// Beside each `now` of a witness: the leader that it lets go on alone.
+    /// The leader that the witness allows to commit without the other server. Repeated with each `now`.
     #[serde(skip_serializing_if = "Option::is_none")]
     alone: Option<u64>,
 }
 
-/// Writes a recording. If that fails it says so once, and the node goes on without.
+/// Writes a recording. After an error it logs one warning, and the node continues unrecorded.
 pub struct Recorder {
+    /// The output. `None` once the recording has ended.
     file: Option<BufWriter<Box<dyn Write + Send>>>,
-    /// The bytes and events that still have room.
-    left: (usize, usize),
-    /// The node as it was last written.
-    shown: String,
-    /// The end of its log at that time.
+    /// The numbers of bytes and events that may still be written.
+    remaining: (usize, usize),
+    /// The node's state as last recorded. Cleared to force the next event to include the state.
+    last_state: String,
+    /// The last log position in that state.
     last: LogPosition,
-    /// The last entry on its disk, as it was last written.
+    /// The durable index as last recorded.
     durable: Option<u64>,
     is_witness: bool,
-    /// The leader that this witness lets go on alone.
+    /// See [`Event::alone`].
     alone: Option<u64>,
 }
 
 impl Recorder {
-    /// Begins a recording, or continues the one in this file. It ends early enough for the visualizer to open those of
-    /// this number of nodes together.
+    /// Starts a recording, or appends to the one in this file. The recording ends early enough that the visualizer can open
+    /// the recordings of `nodes` nodes together.
     pub fn open(path: &Path, nodes: usize) -> std::io::Result<Self> {
         let file = File::options().create(true).append(true).open(path)?;
         let (mut bytes, mut events) = (0, 0);
-        // It may also be a pipe to another program.
+        // The path can also be a pipe to another process.
         if file.metadata()?.is_file() {
             let mut lines = BufReader::new(File::open(path)?);
             let mut line = Vec::new();
@@ -87,25 +89,25 @@ impl Recorder {
                 line.clear();
             }
         }
-        let left = |most: usize, used: usize| (most / nodes.max(1)).saturating_sub(used);
+        let remaining = |max: usize, used: usize| (max / nodes.max(1)).saturating_sub(used);
         Ok(Self {
-            left: (left(MOST_BYTES, bytes), left(MOST_EVENTS, events)),
+            remaining: (remaining(MAX_BYTES, bytes), remaining(MAX_EVENTS, events)),
             ..Self::to(file)
         })
     }
 
-    /// Begins a recording on standard output, for a program that reads it as long as the node runs.
+    /// Starts a recording on standard output, for a process that reads it while the node runs.
     #[must_use]
     pub fn to_stdout() -> Self {
         Self::to(std::io::stdout())
     }
 
-    /// Begins a recording without a limit.
+    /// Starts a recording without a size limit.
     pub(crate) fn to(output: impl Write + Send + 'static) -> Self {
         Self {
-            left: (usize::MAX, usize::MAX),
+            remaining: (usize::MAX, usize::MAX),
             file: Some(BufWriter::new(Box::new(output))),
-            shown: String::new(),
+            last_state: String::new(),
             last: LogPosition::ZERO,
             durable: None,
             is_witness: false,
@@ -113,24 +115,24 @@ impl Recorder {
         }
     }
 
-    /// A witness has started, or has got its number. The page draws this node as a witness.
+    /// Records that a witness has started or received its node ID. The visualizer then draws this node as a witness.
     pub(crate) fn record_witness_start(&mut self, node: &Node) {
         self.is_witness = true;
-        self.shown.clear();
+        self.last_state.clear();
         self.note(node, Did::Start, None);
     }
 
-    /// Sets the leader that this witness lets go on alone. The next event of the witness shows a change.
+    /// Sets the leader that this witness allows to commit alone. A change appears with the witness's next event.
     pub(crate) fn set_alone(&mut self, leader: Option<u64>) {
         if std::mem::replace(&mut self.alone, leader) != leader {
-            self.shown.clear();
+            self.last_state.clear();
         }
     }
 
-    /// The node has done something, and is as it is after it.
+    /// Records an event. `node` is the state after the event.
     pub fn note(&mut self, node: &Node, did: Did, text: Option<&str>) {
         let now = node.to_string();
-        let is_new = now != self.shown;
+        let is_new = now != self.last_state;
         self.write(&Event {
             text,
             now: is_new.then_some(&now),
@@ -138,16 +140,16 @@ impl Recorder {
             alone: self.alone.filter(|_| is_new),
             ..event(node.id(), did)
         });
-        (self.shown, self.last) = (now, node.log().last_position());
+        (self.last_state, self.last) = (now, node.log().last_position());
     }
 
-    /// Writes the change of the node in a turn, if there is one, then the envelopes that leave, and the disk.
+    /// Records one turn: the node's change of state if any, then the sent envelopes, then the durable index.
     pub(crate) fn record_turn(&mut self, node: &Node, is_timeout: bool, sent: &[(NodeId, Frame)]) {
         if is_timeout {
             self.note(node, Did::Timeout, None);
         } else if node.log().last_position() != self.last {
             self.note(node, Did::Propose, Some("a request"));
-        } else if node.to_string() != self.shown {
+        } else if node.to_string() != self.last_state {
             self.note(node, Did::Note, None);
         }
         for (to, envelope) in sent {
@@ -161,13 +163,13 @@ impl Recorder {
         self.file.is_none()
     }
 
-    /// Writes that an envelope has come in, with the node after it. Parts of snapshots are left out.
+    /// Records a received envelope, with the node's state after processing it. Snapshot chunks are omitted.
     pub fn note_receive(&mut self, node: &Node, envelope: &[u8]) {
         let Some(message) = message_of(envelope) else {
             return;
         };
         let now = node.to_string();
-        let is_new = now != self.shown;
+        let is_new = now != self.last_state;
         self.write(&Event {
             message: Some(message.to_string()),
             now: is_new.then_some(&now),
@@ -175,10 +177,10 @@ impl Recorder {
             alone: self.alone.filter(|_| is_new),
             ..event(node.id(), Did::Receive)
         });
-        (self.shown, self.last) = (now, node.log().last_position());
+        (self.last_state, self.last) = (now, node.log().last_position());
     }
 
-    /// An envelope leaves.
+    /// Records a sent envelope.
     pub fn note_send(&mut self, to: NodeId, envelope: &[u8]) {
         if let Some(message) = message_of(envelope) {
             self.write(&Event {
@@ -189,7 +191,7 @@ impl Recorder {
         }
     }
 
-    /// Takes note of the entries on the disk, if there are others than before.
+    /// Records the durable index if it has changed.
     pub fn note_disk(&mut self, node: &Node) {
         let durable = Some(node.durable_index().get());
         if durable != self.durable {
@@ -201,30 +203,30 @@ impl Recorder {
         }
     }
 
-    /// Lets the file have what was written.
+    /// Flushes the buffered events to the output.
     pub fn flush(&mut self) {
         let flushed = self.file.as_mut().map(BufWriter::flush);
-        self.give_up_after(flushed.unwrap_or(Ok(())));
+        self.stop_on_error(flushed.unwrap_or(Ok(())));
     }
 
     fn write(&mut self, event: &Event<'_>) {
         let Some(file) = &mut self.file else { return };
         let line = line(event) + "\n";
-        let (bytes, events) = self.left;
-        let Some(left) = bytes.checked_sub(line.len()).zip(events.checked_sub(1)) else {
-            warn!("the recording ends here: the visualizer opens no longer ones");
+        let (bytes, events) = self.remaining;
+        let Some(remaining) = bytes.checked_sub(line.len()).zip(events.checked_sub(1)) else {
+            warn!("the recording ends here: the visualizer cannot open a longer recording");
             self.flush();
             self.file = None;
             return;
         };
-        self.left = left;
+        self.remaining = remaining;
         let written = file.write_all(line.as_bytes());
-        self.give_up_after(written);
+        self.stop_on_error(written);
     }
 
-    fn give_up_after(&mut self, result: std::io::Result<()>) {
+    fn stop_on_error(&mut self, result: std::io::Result<()>) {
         if let Err(error) = result {
-            warn!(%error, "the recording cannot be written, and ends");
+            warn!(%error, "cannot write the recording, so it ends here");
             self.file = None;
         }
     }
@@ -233,12 +235,12 @@ impl Recorder {
 impl fmt::Debug for Recorder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Recorder")
-            .field("left", &self.left)
+            .field("left", &self.remaining)
             .finish_non_exhaustive()
     }
 }
 
-/// Returns the line of an event that others have seen of a node.
+/// Returns the line for an event that was observed from outside the node, such as a crash.
 #[must_use]
 pub fn line_about(node: u64, did: Did, text: Option<&str>) -> String {
     line(&Event {
@@ -351,7 +353,7 @@ mod tests {
         }
         recorder.flush();
         let text = std::fs::read_to_string(&path).unwrap();
-        let shown = Vec::from_iter(text.lines().map(|line| {
+        let last_state = Vec::from_iter(text.lines().map(|line| {
             let event: serde_json::Value = serde_json::from_str(line).unwrap();
             (event["now"].is_string(), event["alone"].as_u64())
         }));
@@ -361,7 +363,7 @@ mod tests {
             (true, None),
             (true, Some(1)),
         ];
-        assert_eq!(shown, expected, "{text}");
+        assert_eq!(last_state, expected, "{text}");
     }
 
     #[test]
@@ -370,7 +372,7 @@ mod tests {
         let path = dir.path().join("node-1.jsonl");
         let nodes = 3;
         // It was almost full when the node stopped.
-        let earlier = "{}\n".repeat(MOST_EVENTS / nodes - 2);
+        let earlier = "{}\n".repeat(MAX_EVENTS / nodes - 2);
         std::fs::write(&path, earlier).unwrap();
         let mut recorder = Recorder::open(&path, nodes).unwrap();
         for _ in 0..5 {
@@ -378,10 +380,10 @@ mod tests {
         }
         recorder.flush();
         let lines = || std::fs::read_to_string(&path).unwrap().lines().count();
-        assert_eq!(lines() * nodes, MOST_EVENTS);
-        assert_eq!(Recorder::open(&path, nodes).unwrap().left.1, 0);
+        assert_eq!(lines() * nodes, MAX_EVENTS);
+        assert_eq!(Recorder::open(&path, nodes).unwrap().remaining.1, 0);
         // One long line takes up the bytes.
-        std::fs::write(&path, "x".repeat(MOST_BYTES / nodes)).unwrap();
-        assert_eq!(Recorder::open(&path, nodes).unwrap().left.0, 0);
+        std::fs::write(&path, "x".repeat(MAX_BYTES / nodes)).unwrap();
+        assert_eq!(Recorder::open(&path, nodes).unwrap().remaining.0, 0);
     }
 }

@@ -1,4 +1,4 @@
-//! [`Recorders`]: the recordings of a node, and its connection to `raftbare-kv watch`.
+//! [`Recorders`]: a node's active recordings, including the live feed to `raftbare-kv watch`.
 
 use std::io::{self, Read as _};
 use std::net::{Ipv4Addr, Shutdown, TcpStream};
@@ -10,20 +10,23 @@ use std::{env, thread};
 use crate::Stop;
 use crate::telemetry::recorder::Recorder;
 
-/// The environment variable with the port on 127.0.0.1 at which a program watches this node.
+/// The environment variable with the port on 127.0.0.1 at which a watcher process listens.
 ///
-/// The node sends its recording there. Each byte that comes back cuts the node off (1), or connects it again (0).
+/// The node streams its recording to that port. Each byte that comes back partitions the node (1) or heals the partition
+/// (0).
 pub const WATCH_PORT: &str = "RAFTBARE_WATCH_PORT";
 
 #[derive(Debug, Default)]
 pub(crate) struct Recorders {
     pub(crate) recorders: Vec<Recorder>,
+    /// Whether the watcher has asked for a simulated network partition.
     is_partitioned: Arc<AtomicBool>,
+    /// The connection to the watcher, kept so that it can be shut down.
     watcher: Option<TcpStream>,
 }
 
 impl Recorders {
-    /// Connects to the program that has started this process to watch it, if there is one.
+    /// Connects to the watcher that has started this process, if [`WATCH_PORT`] is set.
     pub(crate) fn find_watcher(&mut self) -> Result<(), Stop> {
         let Ok(port) = env::var(WATCH_PORT) else {
             return Ok(());
@@ -71,7 +74,7 @@ impl Recorders {
 impl Drop for Recorders {
     fn drop(&mut self) {
         if let Some(watcher) = &self.watcher {
-            // This also ends the thread that reads.
+            // This also ends the reader thread.
             let _ = watcher.shutdown(Shutdown::Both);
         }
     }

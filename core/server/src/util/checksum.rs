@@ -1,3 +1,3 @@
-//! The checksum of everything that is stored or sent: the CRC-32 of Ethernet.
+//! The checksum of everything that is stored or sent: CRC-32 (IEEE).
 
 pub use crc32fast::{Hasher, hash as checksum};

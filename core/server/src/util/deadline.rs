@@ -1,26 +1,26 @@
-//! [`within`]: a time limit for the reads of a database on this thread.
+//! [`within`]: a thread-local deadline for database reads.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 thread_local! {
-    static END: Cell<Option<Instant>> = const { Cell::new(None) };
-    static IS_CUT: Cell<bool> = const { Cell::new(false) };
+    static DEADLINE: Cell<Option<Instant>> = const { Cell::new(None) };
+    static IS_INTERRUPTED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Runs a read. If a database has interrupted it after this time, the error says so, and has this remedy.
+/// Runs `read` with a time limit. If the database interrupts the read, returns an error that suggests `remedy`.
 pub(crate) fn within<T>(
-    time: Duration,
+    limit: Duration,
     remedy: &str,
     read: impl FnOnce() -> T,
 ) -> Result<T, String> {
-    END.set(Instant::now().checked_add(time));
-    IS_CUT.set(false);
+    DEADLINE.set(Instant::now().checked_add(limit));
+    IS_INTERRUPTED.set(false);
     let result = read();
-    END.set(None);
-    match IS_CUT.get() {
+    DEADLINE.set(None);
+    match IS_INTERRUPTED.get() {
         true => Err(format!(
-            "the query was interrupted after {time:.1?}: add an index, or {remedy}"
+            "the query was interrupted after {limit:.1?}: add an index, or {remedy}"
         )),
         false => Ok(result),
     }
@@ -29,6 +29,7 @@ pub(crate) fn within<T>(
 /// Returns whether the read on this thread must be interrupted.
 #[cfg(feature = "sqlite")]
 pub(crate) fn should_interrupt() -> bool {
-    IS_CUT.set(IS_CUT.get() || END.get().is_some_and(|it| Instant::now() >= it));
-    IS_CUT.get()
+    IS_INTERRUPTED
+        .set(IS_INTERRUPTED.get() || DEADLINE.get().is_some_and(|it| Instant::now() >= it));
+    IS_INTERRUPTED.get()
 }

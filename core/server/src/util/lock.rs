@@ -1,8 +1,8 @@
-//! [`lock`]: takes a lock, also after a panic.
+//! [`lock`]: locks a mutex and ignores poisoning.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// Locks a value that is whole at every moment, even if a thread has panicked.
+/// Locks a mutex and ignores poisoning. Use this only for values that a panic cannot leave inconsistent.
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

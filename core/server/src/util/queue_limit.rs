@@ -1,14 +1,14 @@
-//! [`QueueLimit`]: limits the calls or frames that wait for a node, and their bytes.
+//! [`QueueLimit`]: backpressure for the requests and frames that wait for the node thread.
 
 use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// QueueLimit for a number of things in a queue. A long one takes several places.
+/// Bounds a queue by both item count and bytes: a large item takes several permits. Clones share the limit.
 #[derive(Debug, Clone)]
 pub(crate) struct QueueLimit(Arc<Semaphore>);
 
-/// The place of something in a queue. It is free again when this is dropped.
+/// An item's share of a [`QueueLimit`]. Dropping the permit releases the share.
 pub(crate) type Permit = OwnedSemaphorePermit;
 
 impl QueueLimit {
@@ -20,12 +20,12 @@ impl QueueLimit {
         Self(Arc::new(Semaphore::new(Self::PERMITS)))
     }
 
-    /// Waits for room for something of this length.
+    /// Waits until the queue can take an item of `len` bytes.
     pub(crate) async fn take(&self, len: usize) -> Permit {
-        let places = (len / Self::BYTES_PER_PERMIT + 1).min(Self::PERMITS);
-        let places = u32::try_from(places).unwrap_or(u32::MAX);
-        let place = self.0.clone().acquire_many_owned(places).await;
-        place.expect("the semaphore is never closed")
+        let permits = (len / Self::BYTES_PER_PERMIT + 1).min(Self::PERMITS);
+        let permits = u32::try_from(permits).unwrap_or(u32::MAX);
+        let permit = self.0.clone().acquire_many_owned(permits).await;
+        permit.expect("the semaphore is never closed")
     }
 }
 

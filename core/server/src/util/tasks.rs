@@ -1,19 +1,19 @@
-//! Tasks and threads without their types.
+//! Type erasure for spawned tasks and threads.
 //!
-//! The code that starts one takes 5 to 40 kB for each type, and each state machine would bring twenty new types. Boxes save
-//! that in every program, and the time to compile it.
+//! Spawning is monomorphized into 5 to 40 kB of code for each future or closure type, and each state machine would add
+//! twenty such types. Boxing saves that binary size and compile time.
 
 use std::pin::Pin;
 use std::thread;
 
-/// A future for a runtime.
+/// A boxed future that is ready to be spawned.
 pub(crate) type Task<T = ()> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 pub(crate) fn task<T>(future: impl Future<Output = T> + Send + 'static) -> Task<T> {
     Box::pin(future)
 }
 
-/// Returns the work for a thread.
+/// Boxes the closure that a thread will run.
 pub(crate) fn job<T>(work: impl FnOnce() -> T + Send + 'static) -> Box<dyn FnOnce() -> T + Send> {
     Box::new(work)
 }

@@ -1,7 +1,7 @@
-//! [`Greetings`]: the connections that have not said yet who is there.
+//! [`PendingHandshakes`]: limits the connections whose handshake is not complete.
 //!
-//! Before its greeting, a member looks like a stranger. So when all places are taken, stalled connections give way to new
-//! ones. Once one has stalled, the others get little time for a while, so that the listen queue drains quickly.
+//! Before the handshake, a member cannot be told from a stranger. So at the limit, a stalled connection is evicted in favor
+//! of a new one. An eviction starts an overload period with short timeouts, so that the listen backlog drains quickly.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,19 +17,19 @@ use tracing::{debug, warn};
 use crate::net::stream::PATIENCE;
 use crate::util::tasks::Task;
 
-const PERMITS: usize = 64;
-/// Time after which a greeting counts as stalled.
-const STALLED: Duration = Duration::from_millis(500);
-/// Duration of the hurry after a stalled greeting. The hurry does not renew itself, so distant clients get their turn.
-const HURRY: Duration = Duration::from_secs(1);
-/// Time for the first byte, in a hurry.
-const FIRST_BYTE: Duration = Duration::from_millis(5);
-/// Time for the whole greeting, in a hurry.
-const GREETING: Duration = Duration::from_millis(100);
-/// Time between two warnings.
-const QUIET: Duration = Duration::from_secs(60);
+const MAX_PENDING: usize = 64;
+/// The time after which a handshake counts as stalled.
+const STALL_TIMEOUT: Duration = Duration::from_millis(500);
+/// The length of an overload period. Evictions do not extend the period, so clients with high latency get their turn.
+const OVERLOAD_PERIOD: Duration = Duration::from_secs(1);
+/// The timeout for the first byte during overload.
+const OVERLOAD_FIRST_BYTE_TIMEOUT: Duration = Duration::from_millis(5);
+/// The timeout for the whole handshake during overload.
+const OVERLOAD_HANDSHAKE_TIMEOUT: Duration = Duration::from_millis(100);
+/// The shortest time between two warnings.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The place of a connection. It is free again when this is dropped.
+/// Counts a connection against a limit until the permit is dropped.
 #[derive(Debug)]
 pub struct ConnectionPermit(pub(super) Arc<OwnedSemaphorePermit>);
 
@@ -37,90 +37,102 @@ pub struct ConnectionPermit(pub(super) Arc<OwnedSemaphorePermit>);
 pub(super) type Serve =
     Arc<dyn Fn(TcpStream, ConnectionPermit) -> Task<io::Result<()>> + Send + Sync>;
 
-pub(super) struct Greetings {
+/// The connections of one listener that are still in their handshake.
+pub(super) struct PendingHandshakes {
     free: Arc<Semaphore>,
     pending: Vec<Pending>,
-    hurry_until: Instant,
+    overloaded_until: Instant,
+    /// No warning is logged before this time.
     quiet_until: Instant,
 }
 
 struct Pending {
     since: Instant,
-    has_spoken: Arc<AtomicBool>,
-    place: Weak<OwnedSemaphorePermit>,
+    has_first_byte: Arc<AtomicBool>,
+    /// Dangles once the handshake is complete or the connection is closed.
+    permit: Weak<OwnedSemaphorePermit>,
     task: JoinHandle<()>,
 }
 
-impl Greetings {
+impl PendingHandshakes {
     pub(super) fn new() -> Self {
         Self {
-            free: Arc::new(Semaphore::new(PERMITS)),
+            free: Arc::new(Semaphore::new(MAX_PENDING)),
             pending: Vec::new(),
-            hurry_until: Instant::now(),
+            overloaded_until: Instant::now(),
             quiet_until: Instant::now(),
         }
     }
 
-    /// Finds a place for a connection, and starts its task.
-    pub(super) async fn begin(&mut self, stream: TcpStream, serve: Serve) {
-        let taken = ConnectionPermit(Arc::new(self.take().await));
-        let place = Arc::downgrade(&taken.0);
-        let has_spoken = Arc::new(AtomicBool::new(false));
-        let speaks = has_spoken.clone();
+    /// Waits for a permit, then spawns the task that serves the connection.
+    pub(super) async fn spawn(&mut self, stream: TcpStream, serve: Serve) {
+        let acquired = ConnectionPermit(Arc::new(self.acquire().await));
+        let permit = Arc::downgrade(&acquired.0);
+        let has_first_byte = Arc::new(AtomicBool::new(false));
+        let first_byte_flag = has_first_byte.clone();
         let connection = async move {
             timeout(PATIENCE, stream.peek(&mut [0])).await??;
-            speaks.store(true, Ordering::Relaxed);
-            serve(stream, taken).await
+            first_byte_flag.store(true, Ordering::Relaxed);
+            serve(stream, acquired).await
         };
         let task = tokio::spawn(async move {
             if let Err(error) = connection.await {
                 debug!(%error, "a connection has ended");
             }
         });
-        self.pending.retain(|it| it.place.strong_count() > 0);
+        self.pending.retain(|it| it.permit.strong_count() > 0);
         self.pending.push(Pending {
             since: Instant::now(),
-            has_spoken,
-            place,
+            has_first_byte,
+            permit,
             task,
         });
     }
 
-    async fn take(&mut self) -> OwnedSemaphorePermit {
+    async fn acquire(&mut self) -> OwnedSemaphorePermit {
         loop {
             if self.free.available_permits() == 0 {
-                // If this thread was held up, the connections must first see the bytes that have arrived meanwhile.
+                // If this thread was delayed, the connections must first see the bytes that have arrived meanwhile.
                 let now = Instant::now();
                 yield_now().await;
-                self.close_stalled(now);
+                self.evict_stalled(now);
             }
-            if let Ok(permit) = timeout(FIRST_BYTE, self.free.clone().acquire_owned()).await {
+            if let Ok(permit) = timeout(
+                OVERLOAD_FIRST_BYTE_TIMEOUT,
+                self.free.clone().acquire_owned(),
+            )
+            .await
+            {
                 return permit.expect("the semaphore is never closed");
             }
         }
     }
 
-    /// Closes the connection that is most overdue, if there is one.
-    fn close_stalled(&mut self, now: Instant) {
-        let is_hurry = now < self.hurry_until;
-        let deadline = |it: &Pending| match (is_hurry, it.has_spoken.load(Ordering::Relaxed)) {
-            (false, _) => it.since + STALLED,
-            (true, false) => it.since + FIRST_BYTE,
-            (true, true) => it.since + GREETING,
-        };
-        let pending = self.pending.iter().filter(|it| it.place.strong_count() > 0);
+    /// Closes the connection that is furthest past its deadline, if any is.
+    fn evict_stalled(&mut self, now: Instant) {
+        let is_overloaded = now < self.overloaded_until;
+        let deadline =
+            |it: &Pending| match (is_overloaded, it.has_first_byte.load(Ordering::Relaxed)) {
+                (false, _) => it.since + STALL_TIMEOUT,
+                (true, false) => it.since + OVERLOAD_FIRST_BYTE_TIMEOUT,
+                (true, true) => it.since + OVERLOAD_HANDSHAKE_TIMEOUT,
+            };
+        let pending = self
+            .pending
+            .iter()
+            .filter(|it| it.permit.strong_count() > 0);
         let overdue = pending.filter(|it| deadline(it) <= now);
         let Some(stalled) = overdue.min_by_key(|it| deadline(it)) else {
             return;
         };
         stalled.task.abort();
-        if !is_hurry {
-            self.hurry_until = now + HURRY;
+        if !is_overloaded {
+            self.overloaded_until = now + OVERLOAD_PERIOD;
         }
         if now >= self.quiet_until {
-            self.quiet_until = now + QUIET;
+            self.quiet_until = now + WARNING_INTERVAL;
             warn!(
-                "many connections send no greeting, and are closed: let a firewall keep strangers from this port"
+                "closing many connections that do not complete the handshake: restrict this port with a firewall"
             );
         }
     }

@@ -1,4 +1,4 @@
-//! [`RefusalLog`]: logs why connections are refused.
+//! [`RefusalLog`]: rate-limited logging of refused connections.
 
 use std::collections::HashMap;
 use std::fmt::Display;
@@ -8,25 +8,28 @@ use std::time::{Duration, Instant};
 
 use tracing::warn;
 
-/// The refusals that were logged in the last minute. A clone stands for the same ones.
+/// The refusals that were logged in the last minute. Clones share the history.
 ///
-/// A program that is refused tries again many times a second, so each reason is logged once a minute for its machine.
+/// A refused peer or client retries many times a second, so each reason is logged once a minute for each IP address.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RefusalLog(Arc<Mutex<HashMap<(IpAddr, String), Instant>>>);
 
 impl RefusalLog {
-    const PAUSE: Duration = Duration::from_secs(60);
-    /// Most lines in a minute.
-    const LINES: usize = 30;
-    /// Most characters of a reason, which can quote the other end.
-    const CHARS: usize = 400;
+    const WINDOW: Duration = Duration::from_secs(60);
+    /// The most log lines in one window.
+    const MAX_LINES: usize = 30;
+    /// The length at which a reason is truncated, because it can quote the other end.
+    const MAX_CHARS: usize = 400;
 
     pub(crate) fn log(&self, from: IpAddr, reason: &impl Display) {
-        // The values are whole at every moment, even if a thread has panicked.
+        // A panic cannot leave the map inconsistent.
         let mut logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        logged.retain(|_, at| at.elapsed() < Self::PAUSE);
-        let line = (from, reason.to_string().chars().take(Self::CHARS).collect());
-        if logged.len() < Self::LINES && !logged.contains_key(&line) {
+        logged.retain(|_, at| at.elapsed() < Self::WINDOW);
+        let line = (
+            from,
+            reason.to_string().chars().take(Self::MAX_CHARS).collect(),
+        );
+        if logged.len() < Self::MAX_LINES && !logged.contains_key(&line) {
             warn!(%from, reason = %line.1, "a connection is refused");
             logged.insert(line, Instant::now());
         }
@@ -44,7 +47,7 @@ mod tests {
             refusals.log([127, 0, 0, 1].into(), &format!("{number:<5000}"));
         }
         let logged = refusals.0.lock().unwrap();
-        assert_eq!(logged.len(), RefusalLog::LINES);
-        assert!(logged.keys().all(|it| it.1.len() == RefusalLog::CHARS));
+        assert_eq!(logged.len(), RefusalLog::MAX_LINES);
+        assert!(logged.keys().all(|it| it.1.len() == RefusalLog::MAX_CHARS));
     }
 }

@@ -1,7 +1,7 @@
-//! [`Identity`]: who this node is, and whom it takes for whom.
+//! [`Identity`]: what this node presents in a handshake, and the checks that accept or refuse a peer.
 //!
-//! Two nodes exchange their cards when they connect. So clusters do not mix, even if an address is wrong, and a node that
-//! has lost its data cannot vote a second time.
+//! Two nodes exchange their [`PeerInfo`] when they connect. So clusters do not mix even if an address is wrong, and a node
+//! that has lost its data cannot vote a second time.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, RandomState};
@@ -10,57 +10,62 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::{fmt, io};
 
 use raftbare::replica::Problem;
-use raftbare_service::engine::{Roster, Standing};
+use raftbare_service::engine::{MemberState, Membership};
 
 use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, Welcome, decode, encode};
 use crate::net::links::Greeter;
 use crate::util::lock::lock;
 
-/// The greetings of a service whose nodes must also understand an earlier program.
+/// Adapts the handshake for a service whose nodes must also talk to versions that predate the handshake.
 pub trait Dialect: fmt::Debug + Send + Sync {
-    /// Returns the bytes in front of the greeting for this node.
+    /// Returns the bytes to send before the handshake to node `to`.
     fn prefix(&self, to: u64) -> Vec<u8>;
 
-    /// Checks an answer that has no card.
-    fn check(&self, answer: &[u8]) -> Result<(), String>;
+    /// Validates a response in the older format, which has no peer information.
+    fn check(&self, response: &[u8]) -> Result<(), String>;
 
-    /// Returns the text of a problem, with the remedy that this program has.
+    /// Describes a problem, with the remedy that this application offers.
     fn explain(&self, problem: Problem) -> String;
 }
 
-/// This node, and what it knows of the others.
+/// This node's identity, and its view of the membership.
 pub(crate) struct Identity {
     id: u64,
+    /// The advertised address. Empty if the node has none.
     address: String,
+    /// The ID of this node's store.
     store: u64,
     service: &'static str,
+    /// See [`Details::incarnation`].
     incarnation: u64,
     pub(crate) dialect: Option<Arc<dyn Dialect>>,
-    known: Mutex<Known>,
-    /// Rises when the roster changes.
+    view: Mutex<View>,
+    /// Incremented on every membership change.
     version: AtomicU64,
-    /// Stops this node.
+    /// Stops this node after a final refusal.
     stop: Box<dyn Fn(Refusal) + Send + Sync>,
 }
 
+/// The part of an [`Identity`] that changes while the node runs.
 #[derive(Debug)]
-struct Known {
-    roster: Roster,
-    /// The cluster that this node has asked to join.
-    expected: Option<u64>,
+struct View {
+    membership: Membership,
+    /// The ID of the cluster that this node has asked to join. The membership's cluster ID takes precedence.
+    expected_cluster: Option<u64>,
     /// See [`PeerInfo::first_nodes`].
     first_nodes: Option<BTreeMap<u64, String>>,
 }
 
 impl Identity {
+    /// `own` is the node ID, the advertised address and the store ID.
     pub(crate) fn new(
-        card: (u64, String, u64),
+        own: (u64, String, u64),
         service: &'static str,
-        roster: Roster,
+        membership: Membership,
         first_nodes: Option<BTreeMap<u64, String>>,
         stop: impl Fn(Refusal) + Send + Sync + 'static,
     ) -> Self {
-        let (id, address, store) = card;
+        let (id, address, store) = own;
         Self {
             id,
             address,
@@ -68,9 +73,9 @@ impl Identity {
             service,
             incarnation: RandomState::new().hash_one(()),
             dialect: None,
-            known: Mutex::new(Known {
-                expected: None,
-                roster,
+            view: Mutex::new(View {
+                expected_cluster: None,
+                membership,
                 first_nodes,
             }),
             version: AtomicU64::new(0),
@@ -83,19 +88,19 @@ impl Identity {
     }
 
     pub(crate) fn info(&self) -> PeerInfo {
-        let known = self.known();
+        let view = self.view();
         PeerInfo {
             id: self.id,
             address: self.address.clone(),
             store: self.store,
-            cluster: known.roster.cluster().or(known.expected),
-            first_nodes: known.first_nodes.clone(),
+            cluster: view.membership.cluster().or(view.expected_cluster),
+            first_nodes: view.first_nodes.clone(),
         }
     }
 
     pub(crate) fn waits_to_bootstrap_alone(&self) -> bool {
-        let known = self.known();
-        known.first_nodes.as_ref().is_some_and(|it| it.len() == 1)
+        let view = self.view();
+        view.first_nodes.as_ref().is_some_and(|it| it.len() == 1)
     }
 
     pub(crate) fn details(&self) -> Details {
@@ -106,67 +111,67 @@ impl Identity {
         }
     }
 
-    /// Returns the addresses in the roster, without witnesses and the nodes that were removed.
+    /// Returns the addresses of the members, except witnesses and removed nodes.
     pub(crate) fn listed(&self) -> BTreeMap<u64, String> {
-        let known = self.known();
-        let present = known
-            .roster
+        let view = self.view();
+        let active = view
+            .membership
             .members()
             .iter()
-            .filter(|it| it.standing != Standing::Removed && it.witness_address().is_none());
-        present.map(|it| (it.id, it.address.clone())).collect()
+            .filter(|it| it.standing != MemberState::Removed && it.witness_address().is_none());
+        active.map(|it| (it.id, it.address.clone())).collect()
     }
 
-    pub(crate) fn with_roster<T>(&self, read: impl FnOnce(&Roster) -> T) -> T {
-        read(&self.known().roster)
+    pub(crate) fn with_roster<T>(&self, read: impl FnOnce(&Membership) -> T) -> T {
+        read(&self.view().membership)
     }
 
     pub(crate) fn is_removed(&self, id: u64) -> bool {
-        self.known()
-            .roster
+        self.view()
+            .membership
             .get(id)
-            .is_some_and(|it| it.standing == Standing::Removed)
+            .is_some_and(|it| it.standing == MemberState::Removed)
     }
 
-    /// Returns whether the log of this node lists its store, which the log of a node with lost data never does.
+    /// Returns whether this node's membership lists this node's store. That is never so after a loss of data.
     fn is_listed(&self) -> bool {
         self.with_roster(|it| it.get(self.id).is_some_and(|it| it.store == self.store))
     }
 
-    /// Refuses other clusters from now on, although this node has no roster yet.
+    /// Refuses other clusters from now on, although this node has no membership yet.
     pub(crate) fn expect_cluster(&self, cluster: Option<u64>) {
-        let mut known = self.known();
-        known.expected = known.expected.or(cluster);
+        let mut view = self.view();
+        view.expected_cluster = view.expected_cluster.or(cluster);
     }
 
-    /// Takes note that this node belongs to a cluster now.
+    /// Stops offering to bootstrap, because this node now belongs to a cluster.
     pub(crate) fn clear_first_nodes(&self) {
-        self.known().first_nodes = None;
+        self.view().first_nodes = None;
     }
 
-    /// Takes over a newer roster, and returns the old one.
-    pub(crate) fn set_roster(&self, roster: Roster) -> Roster {
-        let old = std::mem::replace(&mut self.known().roster, roster);
+    /// Replaces the membership, and returns the old one.
+    pub(crate) fn set_roster(&self, membership: Membership) -> Membership {
+        let old = std::mem::replace(&mut self.view().membership, membership);
         self.version.fetch_add(1, Ordering::Release);
         old
     }
 
-    /// Returns a number that changes with the roster.
+    /// Returns a counter that changes with the membership.
     pub(crate) fn version(&self) -> u64 {
         self.version.load(Ordering::Acquire)
     }
 
-    /// Returns an error if this node must not work with another one.
+    /// Decides whether a peer is accepted.
     pub(crate) fn check(&self, other: &PeerInfo) -> Result<(), Refusal> {
-        let known = self.known();
-        let cluster = known.roster.cluster().or(known.expected);
+        let view = self.view();
+        let cluster = view.membership.cluster().or(view.expected_cluster);
         if cluster.is_some() && other.cluster.is_some() && cluster != other.cluster {
             return Err(Refusal::OtherCluster(other.id));
         }
-        match known.roster.get(other.id) {
-            Some(it) if it.standing == Standing::Removed => Err(Refusal::Removed(other.id)),
+        match view.membership.get(other.id) {
+            Some(it) if it.standing == MemberState::Removed => Err(Refusal::Removed(other.id)),
             Some(it) if it.store != other.store => Err(Refusal::IdUsed(other.id)),
-            _ => match (&known.first_nodes, &other.first_nodes) {
+            _ => match (&view.first_nodes, &other.first_nodes) {
                 (Some(own), Some(others)) if own != others => {
                     Err(Refusal::OtherList(self.id, other.id))
                 }
@@ -175,7 +180,7 @@ impl Identity {
         }
     }
 
-    /// Refuses another service. A program without a name fits all, so that a running cluster can get one.
+    /// Refuses another service. An empty name matches every name, so that a running cluster can be given a name.
     pub(crate) fn check_service(&self, other: &str) -> Result<(), Refusal> {
         match other == self.service || other.is_empty() || self.service.is_empty() {
             true => Ok(()),
@@ -186,7 +191,7 @@ impl Identity {
         }
     }
 
-    /// Stops this node if a member refuses it for good.
+    /// Stops this node if the response is a final refusal.
     pub(crate) fn stop_if_refused(&self, welcome: &Welcome) {
         if let Err(refusal) = welcome
             && refusal.is_final()
@@ -195,19 +200,19 @@ impl Identity {
         }
     }
 
-    /// Reads the answer of a node to this one's greeting.
+    /// Decodes the handshake response of node `to`.
     pub(crate) fn read_welcome(
         &self,
         to: u64,
-        answer: &[u8],
+        response: &[u8],
     ) -> io::Result<(Welcome, Option<Details>)> {
-        match (decode(answer), &self.dialect) {
-            // A node knows the identity of its cluster only after the first commit since its start. Until then, members of
-            // two clusters take each other for nodes that have lost their data.
+        match (decode(response), &self.dialect) {
+            // A node knows its cluster ID only after the first commit since its start. Until then, members of two clusters
+            // mistake each other for nodes that have lost their data.
             (Ok((Err(Refusal::IdUsed(_)), details)), _) if self.is_listed() => {
                 Ok((Err(Refusal::OtherCluster(to)), details))
             }
-            (Err(error), Some(dialect)) => match dialect.check(answer) {
+            (Err(error), Some(dialect)) => match dialect.check(response) {
                 Ok(()) => Ok((Ok(PeerInfo::legacy(to)), None)),
                 Err(reason) => Err(io::Error::new(error.kind(), reason)),
             },
@@ -215,40 +220,40 @@ impl Identity {
         }
     }
 
-    /// Checks the answer of another node, and returns its card.
+    /// Verifies that the response comes from node `to`, and that this peer is accepted.
     pub(crate) fn check_welcome(&self, to: u64, welcome: Welcome) -> Result<PeerInfo, Refusal> {
-        let card = welcome?;
-        if card.id != to {
-            let found = card.id;
+        let peer = welcome?;
+        if peer.id != to {
+            let found = peer.id;
             let expected = to;
             return Err(Refusal::OtherNode { expected, found });
         }
-        self.check(&card).map(|()| card)
+        self.check(&peer).map(|()| peer)
     }
 
-    fn known(&self) -> MutexGuard<'_, Known> {
-        lock(&self.known)
+    fn view(&self) -> MutexGuard<'_, View> {
+        lock(&self.view)
     }
 }
 
 impl Greeter for Identity {
     fn hello(&self, to: u64) -> Vec<u8> {
-        let card = self.info();
+        let info = self.info();
         let mut hello = self
             .dialect
             .as_ref()
             .map_or_else(Vec::new, |it| it.prefix(to));
-        hello.extend(encode(&(Hello::Node { to, card }, self.details())));
+        hello.extend(encode(&(Hello::Node { to, card: info }, self.details())));
         hello
     }
 
-    fn check(&self, to: u64, answer: &[u8]) -> Result<(), String> {
+    fn check(&self, to: u64, response: &[u8]) -> Result<(), String> {
         let (welcome, _) = self
-            .read_welcome(to, answer)
+            .read_welcome(to, response)
             .map_err(|error| error.to_string())?;
         self.stop_if_refused(&welcome);
-        let card = self.check_welcome(to, welcome);
-        card.map(drop).map_err(|refusal| refusal.to_string())
+        let peer = self.check_welcome(to, welcome);
+        peer.map(drop).map_err(|refusal| refusal.to_string())
     }
 }
 

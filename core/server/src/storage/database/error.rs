@@ -1,4 +1,4 @@
-//! [`DatabaseError`]: the database of this node has failed, whatever the command was.
+//! [`DatabaseError`]: a local failure of the database, as opposed to the deterministic failure of a command.
 
 use std::fmt;
 use std::io::{self, ErrorKind};
@@ -8,18 +8,18 @@ use rusqlite::{ErrorCode, ffi};
 
 use crate::storage::open::failure;
 
-const REPLACE: &str = "If `status()` of another member shows that it applies commands, move the files `state.sqlite*` of this \
+const DAMAGED_ADVICE: &str = "If `status()` of another member shows that it applies commands, move the files `state.sqlite*` of this \
      node aside, and start the node again: it copies that member's database. Otherwise these files may be the last copy: \
      keep them, and restore a backup into a new data directory. A failing disk can look the same: check it first";
 
 pub(crate) type Result<T, E = DatabaseError> = std::result::Result<T, E>;
 
-/// Its text has the remedy.
+/// A failure of this node's database. The message includes the remedy.
 #[derive(Debug, Clone)]
 pub(crate) enum DatabaseError {
-    /// The content of the file is wrong, in this way.
+    /// The file is corrupt in this way.
     Damaged(String),
-    /// A copy has not arrived, for this reason.
+    /// The transfer of a copy has failed for this reason.
     Interrupted(String),
     Other(String),
 }
@@ -34,10 +34,10 @@ impl DatabaseError {
     }
 }
 
-/// Returns whether another node could run the same statement without this error.
+/// Returns whether the error is local to this node: another node could run the same statement successfully.
 pub(crate) fn is_local(error: &rusqlite::Error, can_spill: bool) -> bool {
     use ErrorCode::*;
-    // These follow from the data: no rowid is left, or a full-text index does not match its table.
+    // These errors are deterministic: no rowid is left, or a full-text index does not match its table.
     match error.sqlite_extended_error_code() {
         Some(ffi::SQLITE_FULL) if !can_spill => return false,
         Some(ffi::SQLITE_CORRUPT_VTAB) => return false,
@@ -71,12 +71,12 @@ impl From<rusqlite::Error> for DatabaseError {
             }
             Some(ErrorCode::DatabaseBusy) => {
                 return Self::new(
-                    "another program has locked the database: close it, then start this node again",
+                    "another process has locked the database: close it, then start this node again",
                 );
             }
             Some(ErrorCode::OutOfMemory) => {
                 return Self::new(
-                    "the database has run out of memory: give this node more, then start it again",
+                    "the database has run out of memory: give this node more memory, then start it again",
                 );
             }
             Some(ErrorCode::SystemIoFailure) => ErrorKind::Other,
@@ -97,14 +97,16 @@ impl From<io::Error> for DatabaseError {
 
 impl From<FormatError> for DatabaseError {
     fn from(_: FormatError) -> Self {
-        Self::damaged("the tables of the runtime are damaged")
+        Self::damaged("the metadata tables are damaged")
     }
 }
 
 impl fmt::Display for DatabaseError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Damaged(what) => write!(f, "the database cannot be used: {what}. {REPLACE}"),
+            Self::Damaged(what) => {
+                write!(f, "the database cannot be used: {what}. {DAMAGED_ADVICE}")
+            }
             Self::Interrupted(text) | Self::Other(text) => f.write_str(text),
         }
     }

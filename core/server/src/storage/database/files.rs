@@ -1,10 +1,10 @@
-//! [`Files`]: the names of a database in the folder of a node, and the changes of the whole file.
+//! [`Files`]: the database's files in the data directory, and operations on the database file as a whole.
 //!
 //! | File | Content |
 //! |---|---|
 //! | `state.sqlite` | the database; while the node runs and after a crash, also in `state.sqlite-wal` |
-//! | `state.new` | a copy from another node or a backup, as far as it has arrived |
-//! | `state.ready` | a whole copy, which takes the place of the database |
+//! | `state.new` | an incomplete copy from a peer or a backup |
+//! | `state.ready` | a complete copy that is about to replace the database |
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read as _, Seek as _, SeekFrom, Write as _};
@@ -18,7 +18,7 @@ use crate::storage::data_dir;
 
 /// The first bytes of every SQLite file.
 pub(super) const MAGIC: &[u8; 16] = b"SQLite format 3\0";
-/// The place of the "write version" in the header. With a value above 2, SQLite only reads the file.
+/// The offset of the "write version" in SQLite's header. With a value above 2, SQLite treats the file as read-only.
 const WRITE_VERSION: u64 = 18;
 const WRITABLE: u8 = 1;
 const WITH_WAL: u8 = 2;
@@ -26,30 +26,30 @@ const SEALED: u8 = 3;
 /// How `quick_check` reports a full-text index that does not match its table.
 const STALE_INDEX: [&str; 2] = ["malformed inverted index", "fts5: checksum mismatch"];
 /// The suffixes of a database and its journals.
-const ENDINGS: [&str; 4] = ["", "-wal", "-shm", "-journal"];
+const SUFFIXES: [&str; 4] = ["", "-wal", "-shm", "-journal"];
 
 #[derive(Debug, Clone)]
 pub(crate) struct Files {
-    folder: PathBuf,
+    dir: PathBuf,
 }
 
 impl Files {
-    pub(crate) fn of(folder: &Path) -> Self {
-        // SQLite would take a path that begins with `file:` for an address.
-        let folder = Path::new(".").join(folder);
-        Self { folder }
+    pub(crate) fn of(dir: &Path) -> Self {
+        // SQLite would take a path that begins with `file:` for a URI.
+        let dir = Path::new(".").join(dir);
+        Self { dir }
     }
 
     pub(crate) fn database(&self) -> PathBuf {
-        self.folder.join("state.sqlite")
+        self.dir.join("state.sqlite")
     }
 
     pub(crate) fn staged(&self) -> PathBuf {
-        self.folder.join("state.new")
+        self.dir.join("state.new")
     }
 
     fn ready(&self) -> PathBuf {
-        self.folder.join("state.ready")
+        self.dir.join("state.ready")
     }
 
     /// Returns whether a path names the database, a staged copy, or one of their journals. Opens no file, because closing
@@ -57,11 +57,11 @@ impl Files {
     pub(super) fn contains(&self, path: &Path) -> bool {
         let own = [self.database(), self.staged(), self.ready()];
         let own = own.iter().filter_map(|it| resolve(it));
-        let mut all = own.flat_map(|own| ENDINGS.map(|it| with_ending(&own, it)));
+        let mut all = own.flat_map(|own| SUFFIXES.map(|it| with_suffix(&own, it)));
         resolve(path).is_some_and(|path| all.any(|it| it == path))
     }
 
-    /// Opens or makes the database, and switches its WAL on.
+    /// Opens or creates the database, in WAL mode.
     pub(crate) fn open(&self) -> Result<Connection> {
         self.finish_replacing()?;
         remove(&self.staged())?;
@@ -73,39 +73,40 @@ impl Files {
         unseal(&path)?;
         let connection = connect(&path)?;
         set_journal(&connection, "wal")?;
-        // This makes the file of the WAL.
+        // This creates the WAL file.
         connection.query_one("PRAGMA schema_version", [], |_| Ok(()))?;
-        data_dir::sync(&self.folder)?;
+        data_dir::sync(&self.dir)?;
         Ok(connection)
     }
 
-    /// Puts the staged copy in the place of the database, which must be closed. A crash leaves one of them whole.
+    /// Replaces the database, which must be closed, with the staged copy. A crash leaves one of the two intact.
     pub(crate) fn replace(&self) -> io::Result<()> {
         fs::rename(self.staged(), self.ready())?;
         self.finish_replacing()
     }
 
+    /// Completes a replacement, including one that a crash has interrupted.
     pub(super) fn finish_replacing(&self) -> io::Result<()> {
         if self.ready().try_exists()? {
-            data_dir::sync(&self.folder)?;
+            data_dir::sync(&self.dir)?;
             // The old WAL would damage the new file.
             remove(&self.database())?;
-            data_dir::sync(&self.folder)?;
+            data_dir::sync(&self.dir)?;
             fs::rename(self.ready(), self.database())?;
         }
-        data_dir::sync(&self.folder)
+        data_dir::sync(&self.dir)
     }
 
-    /// Closes the last connection, and leaves one file that other programs can read, but not change.
+    /// Closes the last connection, and leaves a single file that other processes can read but not change.
     pub(crate) fn seal(&self, connection: Connection) -> Result<()> {
         set_journal(&connection, "delete")?;
         drop(connection);
-        data_dir::sync(&self.folder)?;
+        data_dir::sync(&self.dir)?;
         Ok(set_write_version(&self.database(), SEALED)?)
     }
 }
 
-/// Opens a file that exists. The connection makes no checkpoints on its own.
+/// Opens an existing database, with automatic checkpoints disabled.
 pub(crate) fn connect(path: &Path) -> rusqlite::Result<Connection> {
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     let connection = Connection::open_with_flags(Path::new(".").join(path), flags)?;
@@ -129,12 +130,12 @@ fn set_journal(connection: &Connection, mode: &str) -> Result<()> {
     match found == mode {
         true => Ok(()),
         false => Err(DatabaseError::new(format!(
-            "SQLite cannot use the journal mode `{mode}`: put the folder on a local disk"
+            "SQLite cannot use the journal mode `{mode}`: put the data directory on a local disk"
         ))),
     }
 }
 
-/// Moves the WAL of a copy into its file, durably. Returns the open copy.
+/// Checkpoints the WAL of a copy into its main file, durably. Returns a connection to the copy.
 pub(super) fn settle(path: &Path) -> Result<Connection> {
     unseal(path)?;
     File::options().write(true).open(path)?.sync_all()?;
@@ -143,29 +144,29 @@ pub(super) fn settle(path: &Path) -> Result<Connection> {
     Ok(connection)
 }
 
-/// Reads all pages of a copy, and returns an error if their structure is damaged, or as soon as `is_cancelled`.
+/// Runs `quick_check` on a copy. Fails if the copy is corrupt, or as soon as `is_cancelled` returns true.
 pub(crate) fn verify(
     path: &Path,
     is_cancelled: impl FnMut() -> bool + Send + 'static,
 ) -> Result<()> {
     let mut connection = connect(path)?;
     connection.progress_handler(1_000, Some(is_cancelled))?;
-    let verdict: String = connection.query_row("PRAGMA quick_check(1)", [], |row| row.get(0))?;
-    match verdict.trim_start_matches("*** in database main ***\n") {
+    let result: String = connection.query_row("PRAGMA quick_check(1)", [], |row| row.get(0))?;
+    match result.trim_start_matches("*** in database main ***\n") {
         "ok" => Ok(()),
-        // Commands can leave a full-text index behind its table, on all nodes alike. SQLite checks that after all pages.
+        // Commands can leave a full-text index stale, on all nodes alike. SQLite checks such indexes after all pages.
         what if STALE_INDEX.iter().any(|it| what.starts_with(it)) => Ok(()),
         what => Err(DatabaseError::damaged(what)),
     }
 }
 
 pub(super) fn wal_of(path: &Path) -> PathBuf {
-    with_ending(path, "-wal")
+    with_suffix(path, "-wal")
 }
 
-fn with_ending(path: &Path, ending: &str) -> PathBuf {
+fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
-    name.push(ending);
+    name.push(suffix);
     name.into()
 }
 
@@ -176,10 +177,10 @@ fn resolve(path: &Path) -> Option<PathBuf> {
     path.canonicalize().ok().or_else(in_parent)
 }
 
-/// Removes a database with its journals, as far as they exist.
+/// Removes a database and its journals. Missing files are no error.
 pub(crate) fn remove(path: &Path) -> io::Result<()> {
-    for path in ENDINGS.map(|it| with_ending(path, it)) {
-        // The space is freed when the file is closed.
+    for path in SUFFIXES.map(|it| with_suffix(path, it)) {
+        // The blocks are freed on the last close, which can be slow. Keep the file open to close it on another thread.
         let open = File::open(&path).ok().filter(|_| cfg!(unix));
         match fs::remove_file(path) {
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
@@ -223,8 +224,8 @@ mod tests {
 
     #[test]
     fn checkpoints_flush_the_cache_of_the_drive() -> Result<()> {
-        let folder = tempfile::tempdir()?;
-        let connection = Files::of(folder.path()).open()?;
+        let dir = tempfile::tempdir()?;
+        let connection = Files::of(dir.path()).open()?;
         assert!(connection.pragma_query_value(None, "checkpoint_fullfsync", |it| it.get(0))?);
         Ok(())
     }

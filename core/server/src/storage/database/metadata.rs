@@ -1,14 +1,14 @@
-//! The tables of the runtime. They change in the same transactions as those of the user.
+//! The metadata tables. They change in the same transactions as the application's tables.
 //!
 //! | Table | Content |
 //! |---|---|
-//! | `raftbare` | one row: the format, the service, the index of the last entry, the members, and the rest of the ledger |
-//! | `raftbare_sessions` | the answers to the writes of each sender, so that none is applied twice |
+//! | `raftbare` | one row: the format, the service, the applied index, the membership (`roster`), the cluster time, version and skipped writes (`decisions`), and the scrub's progress (`sweep`) |
+//! | `raftbare_sessions` | the session table, which deduplicates writes |
 //! | `raftbare_schema` | the steps of the schema that have run |
 //! | `raftbare_zero` | a row that resets `last_insert_rowid()` before each command |
 
 use raftbare_service::FormatError;
-use raftbare_service::engine::{LedgerRows, Replicated, Roster, SessionRow};
+use raftbare_service::engine::{Membership, MetadataRows, Replicated, SessionRow};
 use raftbare_service::{RawMachine, decode};
 use rusqlite::{Connection, Row};
 use serde::Serialize;
@@ -23,15 +23,18 @@ pub(crate) const TABLES: &str = "
     CREATE TABLE raftbare_schema (version INTEGER PRIMARY KEY, step TEXT);
     CREATE TABLE raftbare_zero (id INTEGER PRIMARY KEY);";
 
-/// The place of a database in the log, and the parts of the ledger that it has.
+/// How far the metadata tables are up to date, so that a write stores only the changes.
 #[derive(Debug, Default, Clone, Copy)]
 pub(crate) struct Bookmark {
+    /// The index of the last applied entry.
     pub(crate) applied: u64,
+    /// The cluster time of the last write. Only sessions that were used since then need an update.
     time_ms: u64,
+    /// The expiry cutoff of the last write. Sessions that were last used before it are deleted.
     oldest_ms: u64,
 }
 
-/// Makes the tables in an empty database.
+/// Creates the metadata tables if the database is empty.
 pub(crate) fn begin(
     connection: &Connection,
     service: &str,
@@ -56,7 +59,7 @@ pub(crate) fn begin(
 pub(crate) fn service(connection: &Connection) -> Result<String> {
     if !connection.table_exists(None, "raftbare")? {
         return Err(DatabaseError::new(
-            "the SQLite file was not made by a node: choose another file or folder",
+            "the SQLite file was not made by a node: choose another file or data directory",
         ));
     }
     let read = |row: &Row<'_>| Ok((row.get(0)?, row.get(1)?));
@@ -72,15 +75,15 @@ pub(crate) fn set_service(connection: &Connection, name: &str) -> rusqlite::Resu
     connection.execute("UPDATE raftbare SET service = ?", [name])
 }
 
-/// Returns the index up to which a database has all entries.
+/// Returns the index of the last entry that was applied to the database.
 pub(crate) fn applied(connection: &Connection) -> rusqlite::Result<u64> {
     let mut statement = connection.prepare_cached("SELECT applied FROM raftbare")?;
     statement.query_one([], |row| row.get(0))
 }
 
-/// Returns the ledger, and the bytes of the sweep.
-pub(crate) fn read(connection: &Connection) -> Result<(LedgerRows, Vec<u8>)> {
-    let (roster, decisions, sweep): (Vec<u8>, _, _) =
+/// Returns the replicated metadata, and the encoded progress of the scrub.
+pub(crate) fn read(connection: &Connection) -> Result<(MetadataRows, Vec<u8>)> {
+    let (membership, decisions, scrub): (Vec<u8>, _, _) =
         connection.query_one("SELECT roster, decisions, sweep FROM raftbare", [], |row| {
             row.try_into()
         })?;
@@ -92,26 +95,26 @@ pub(crate) fn read(connection: &Connection) -> Result<(LedgerRows, Vec<u8>)> {
         })
     };
     let mut sessions = connection.prepare("SELECT id, used_ms, answers FROM raftbare_sessions")?;
-    let rows = LedgerRows {
-        roster: decode(&roster).ok_or(FormatError)?,
+    let rows = MetadataRows {
+        roster: decode(&membership).ok_or(FormatError)?,
         decisions,
         sessions: sessions.query_map([], session)?.collect::<Result<_, _>>()?,
         oldest_ms: 0,
     };
-    Ok((rows, sweep))
+    Ok((rows, scrub))
 }
 
-/// Removes the members, for a new cluster.
+/// Clears the membership, so that the database can start a new cluster.
 pub(super) fn forget_members(connection: &Connection) -> Result<()> {
     connection.execute(
         "UPDATE raftbare SET roster = ?",
-        [encode(&Roster::default())?],
+        [encode(&Membership::default())?],
     )?;
     Ok(())
 }
 
 impl Bookmark {
-    /// The bookmark of a database that was just read.
+    /// Returns the position of a database that was just read.
     pub(crate) fn new(applied: u64, time_ms: u64) -> Self {
         Self {
             applied,
@@ -120,13 +123,13 @@ impl Bookmark {
         }
     }
 
-    /// Writes the changes since the last call, in a transaction that is open.
+    /// Writes the changes since the last call, within the caller's open transaction.
     pub(crate) fn write(
         &mut self,
         connection: &Connection,
         applied: u64,
         state: &Replicated<impl RawMachine>,
-        sweep: &impl Serialize,
+        scrub: &impl Serialize,
     ) -> Result<()> {
         let rows = state.rows(self.time_ms)?;
         connection
@@ -137,13 +140,13 @@ impl Bookmark {
                 applied,
                 encode(&rows.roster)?,
                 rows.decisions,
-                encode(sweep)?,
+                encode(scrub)?,
             ))?;
-        let mut put = connection.prepare_cached(
+        let mut upsert = connection.prepare_cached(
             "INSERT INTO raftbare_sessions VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET used_ms = ?2, answers = ?3",
         )?;
         for row in rows.sessions {
-            put.execute((row.id.cast_signed(), row.used_ms, row.answers))?;
+            upsert.execute((row.id.cast_signed(), row.used_ms, row.answers))?;
         }
         if rows.oldest_ms != self.oldest_ms {
             let mut expire =

@@ -1,4 +1,4 @@
-//! The work on the database of a node that is not running.
+//! Restore and recovery checks for the database of a node that is not running.
 
 use std::fs::File;
 use std::io::{self, Read as _};
@@ -6,7 +6,7 @@ use std::path::Path;
 
 use raftbare::replica::Stored;
 use raftbare::{LogIndex, LogPosition, Term};
-use raftbare_service::engine::{Roster, marker};
+use raftbare_service::engine::{Membership, marker};
 
 use super::error::{DatabaseError, Result};
 use super::files::{self, Files, MAGIC};
@@ -14,12 +14,13 @@ use super::metadata;
 use crate::storage::data_dir;
 use crate::storage::log::{Payload, StoreError};
 
-/// The beginning of the store for a database from a backup.
+/// What a new store needs to know about a restored database.
 #[derive(Debug)]
 pub(crate) struct Restored {
     pub(crate) service: String,
+    /// The position of the last entry in the database.
     pub(crate) position: LogPosition,
-    /// The bytes of the snapshot.
+    /// The snapshot for the store, which is only a marker.
     pub(crate) marker: Vec<u8>,
 }
 
@@ -29,15 +30,16 @@ pub(crate) fn is_one(path: &Path) -> bool {
     File::open(path).is_ok_and(|mut it| it.read_exact(&mut header).is_ok() && header == *MAGIC)
 }
 
-/// Makes the database of a new cluster from a backup, or from the database of a node that is not running.
-pub(crate) fn restore(from: &Path, folder: &Path) -> Result<Restored, StoreError> {
-    let files = Files::of(folder);
+/// Creates the database of a new cluster from a backup, or from the database of a node that is not running.
+pub(crate) fn restore(from: &Path, dir: &Path) -> Result<Restored, StoreError> {
+    let files = Files::of(dir);
     let restored =
         stage(from, &files.staged()).inspect_err(|_| drop(files::remove(&files.staged())));
     let restored = restored.map_err(|it| StoreError::other(it.to_string()))?;
     Ok(files.replace().map(|()| restored)?)
 }
 
+/// Copies and verifies a database, and clears its membership.
 fn stage(from: &Path, to: &Path) -> Result<Restored> {
     files::remove(to)?;
     for (from, to) in [
@@ -78,20 +80,20 @@ fn stage(from: &Path, to: &Path) -> Result<Restored> {
             term: Term::new(1),
             index,
         },
-        marker: marker(&Roster::default())?,
+        marker: marker(&Membership::default())?,
     })
 }
 
-/// Returns an error unless the log continues the database. Otherwise a node that goes on alone would reuse indexes.
-pub(crate) fn check_recovery(folder: &Path, stored: &Stored<Payload>) -> Result<()> {
-    let files = Files::of(folder);
+/// Returns an error unless the log continues where the database ends. Otherwise the recovered node would reuse indexes.
+pub(crate) fn check_recovery(dir: &Path, stored: &Stored<Payload>) -> Result<()> {
+    let files = Files::of(dir);
     files.finish_replacing()?;
     let path = files.database();
     let applied = match is_one(&path) {
         true => {
             let connection = files::connect(&path)?;
-            let has_books = connection.table_exists(None, "raftbare")?;
-            has_books
+            let has_metadata = connection.table_exists(None, "raftbare")?;
+            has_metadata
                 .then(|| metadata::applied(&connection))
                 .transpose()?
         }

@@ -1,4 +1,4 @@
-//! A copy of a database as it arrives: first the bytes of the file, then those of its WAL.
+//! Receives a copy of a database: first the bytes of the database file, then the bytes of its WAL.
 
 use std::fs::File;
 use std::io::{self, Write as _};
@@ -18,34 +18,34 @@ use super::metadata;
 use crate::net::frames::{read_frame, read_value};
 use crate::storage::data_dir;
 
-/// Most bytes in a frame.
-pub(super) const PART: usize = 1 << 20;
-/// Stands in the first frame where a snapshot has its index.
-pub(super) const DATABASE: u64 = u64::MAX;
-/// For each frame.
-const PATIENCE: Duration = Duration::from_secs(30);
-/// A sync begins after this number of bytes. That of the log can wait behind it.
-const UNSYNCED: u64 = 16 << 20;
-const PROGRESS: Duration = Duration::from_secs(5);
+/// The maximum length of a frame's content.
+pub(super) const MAX_CHUNK: usize = 1 << 20;
+/// Marks a transfer as a database. It takes the position that a snapshot's index has in the first frame.
+pub(super) const DATABASE_TAG: u64 = u64::MAX;
+/// The timeout for each frame.
+const FRAME_TIMEOUT: Duration = Duration::from_secs(30);
+/// An fsync starts after this many bytes. The limit is low, because the Raft log's fsync can queue behind this fsync.
+const MAX_UNSYNCED: u64 = 16 << 20;
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 
-/// A step of a transfer, from the network to the disk.
+/// A message from the network task to the thread that writes the copy.
 #[derive(Debug)]
 pub(crate) enum Part {
-    /// The length of the file.
+    /// The transfer begins, with the length of the database file.
     Begin(u64),
-    /// The last bytes are empty.
+    /// The next chunk. An empty chunk ends the transfer.
     Bytes(Vec<u8>),
     Failed(io::Error),
 }
 
-/// Passes on the frames of another node.
+/// Reads a transfer from a peer, and forwards its parts to `to`.
 pub(crate) async fn receive(
     from: &mut (impl AsyncRead + Unpin),
     to: &Sender<Part>,
 ) -> io::Result<()> {
-    let (DATABASE, len) = timeout(PATIENCE, read_value(from, PART)).await?? else {
+    let (DATABASE_TAG, len) = timeout(FRAME_TIMEOUT, read_value(from, MAX_CHUNK)).await?? else {
         return Err(io::Error::other(
-            "that node has no database: run the same program on all nodes",
+            "that node has no database: run the same application on all nodes",
         ));
     };
     let mut part = Part::Begin(len);
@@ -54,40 +54,43 @@ pub(crate) async fn receive(
         if to.send(part).await.is_err() || is_last {
             return Ok(());
         }
-        part = Part::Bytes(timeout(PATIENCE, read_frame(from, PART)).await??);
+        part = Part::Bytes(timeout(FRAME_TIMEOUT, read_frame(from, MAX_CHUNK)).await??);
     }
 }
 
-/// Writes the parts as a database, and returns its index.
+/// Writes the parts to `path` as a database, and returns its applied index.
 pub(crate) fn store(mut parts: Receiver<Part>, path: &Path) -> Result<u64> {
     files::remove(path)?;
-    let mut arrival = Arrival::create(path)?;
+    let mut staged = StagedCopy::create(path)?;
     loop {
         match parts.blocking_recv() {
-            Some(Part::Begin(len)) => arrival.expect(len),
-            Some(Part::Bytes(bytes)) if arrival.write(&bytes)? => {}
-            Some(Part::Bytes(_)) => return arrival.finish(),
+            Some(Part::Begin(len)) => staged.set_database_len(len),
+            Some(Part::Bytes(bytes)) if staged.write(&bytes)? => {}
+            Some(Part::Bytes(_)) => return staged.finish(),
             Some(Part::Failed(error)) => return Err(Interrupted(error.to_string())),
-            None => return Err(Interrupted("this node stops".into())),
+            None => return Err(Interrupted("this node is stopping".into())),
         }
     }
 }
 
-/// The files of a copy that is not whole yet.
+/// The files of an incomplete copy.
 #[derive(Debug)]
-pub(super) struct Arrival {
+pub(super) struct StagedCopy {
     path: PathBuf,
+    /// The file that is being written: first the database, then its WAL.
     file: File,
-    /// Numbers of bytes: in the database without its WAL, and in both files so far.
+    /// The length of the database file without its WAL.
     len: u64,
+    /// The number of bytes that were written to both files.
     written: u64,
+    /// The value of `written` when the last fsync started.
     synced: u64,
-    /// The disk writes some bytes while the next ones arrive.
+    /// The running fsync, which overlaps with receiving the next bytes.
     sync: Option<JoinHandle<io::Result<()>>>,
-    shown: Instant,
+    last_report: Instant,
 }
 
-impl Arrival {
+impl StagedCopy {
     pub(super) fn create(path: &Path) -> io::Result<Self> {
         Ok(Self {
             path: path.to_owned(),
@@ -96,53 +99,54 @@ impl Arrival {
             written: 0,
             synced: 0,
             sync: None,
-            shown: Instant::now(),
+            last_report: Instant::now(),
         })
     }
 
-    pub(super) fn expect(&mut self, len: u64) {
+    pub(super) fn set_database_len(&mut self, len: u64) {
         self.len = len;
     }
 
-    /// Takes the next bytes of one of the files. Returns whether more follow.
+    /// Writes the next chunk, which must not span both files. Returns whether more chunks follow.
     pub(super) fn write(&mut self, bytes: &[u8]) -> io::Result<bool> {
         if self.written == self.len && !bytes.is_empty() {
             self.file = create(&files::wal_of(&self.path))?;
         }
         self.file.write_all(bytes)?;
         self.written += bytes.len() as u64;
-        if self.written - self.synced >= UNSYNCED {
-            self.end_sync()?;
+        if self.written - self.synced >= MAX_UNSYNCED {
+            self.wait_for_sync()?;
             let (file, len) = (self.file.try_clone()?, self.written);
             let sync = move || file.sync_data().map(|()| uncache(&file, len));
             self.sync = Some(thread::Builder::new().spawn(sync)?);
             self.synced = self.written;
         }
-        if self.shown.elapsed() >= PROGRESS {
-            self.shown = Instant::now();
+        if self.last_report.elapsed() >= PROGRESS_INTERVAL {
+            self.last_report = Instant::now();
             info!(
                 megabytes = self.written / 1_000_000,
                 of = self.len / 1_000_000,
-                "copies a database"
+                "copying a database"
             );
         }
         Ok(!bytes.is_empty())
     }
 
-    /// Leaves one durable file, and returns its index.
+    /// Merges the copy into one durable file, and returns its applied index.
     pub(super) fn finish(mut self) -> Result<u64> {
-        self.end_sync()?;
+        self.wait_for_sync()?;
         drop(self.file);
         Ok(metadata::applied(&files::settle(&self.path)?)?)
     }
 
-    fn end_sync(&mut self) -> io::Result<()> {
+    fn wait_for_sync(&mut self) -> io::Result<()> {
         let result = self.sync.take().map_or(Ok(Ok(())), JoinHandle::join);
         result.unwrap_or_else(|panic| resume_unwind(panic))
     }
 }
 
-/// Drops the first bytes of a file from the page cache. The next ones reuse that memory, which is faster, and evict nothing.
+/// Drops the first `len` bytes of a file from the page cache. Later writes reuse that memory, which is faster and evicts
+/// nothing.
 fn uncache(file: &File, len: u64) {
     #[cfg(target_os = "linux")]
     let _ = rustix::fs::fadvise(file, 0, len.try_into().ok(), rustix::fs::Advice::DontNeed);

@@ -1,7 +1,7 @@
-//! [`SnapshotSender`]: a copy of a running database, for another node or a backup.
+//! [`SnapshotSender`]: streams a copy of a live database to a peer or into a backup.
 //!
-//! Without checkpoints, the file stays as it is, and the WAL only grows. So both are copied as bytes, at the speed of the
-//! disk. The WAL comes last, and brings the copy close to the present.
+//! While checkpoints are suspended, the database file does not change and the WAL only grows. So both are copied as raw
+//! bytes, at the speed of the disk. The WAL comes last, so the copy is nearly current when it ends.
 
 use std::fs;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
@@ -17,36 +17,39 @@ use tracing::info;
 
 use super::error::{DatabaseError, Result};
 use super::files::{self, Files};
-use super::receive_snapshot::{Arrival, DATABASE, PART};
+use super::receive_snapshot::{DATABASE_TAG, MAX_CHUNK, StagedCopy};
 use super::wal::{HEADER, Wal};
 use crate::net::frames::{write_long, write_value};
 use crate::storage::atomic_file::temporary;
 use crate::storage::data_dir;
 use crate::util::lock::lock;
 
-/// For each frame. Checkpoints wait for a receiver that is stuck.
-const PATIENCE: Duration = Duration::from_secs(30);
-/// How often the copy goes on to the new end of the WAL.
-const ROUNDS: usize = 8;
+/// The timeout for each frame. It bounds how long a stuck receiver can block checkpoints.
+const FRAME_TIMEOUT: Duration = Duration::from_secs(30);
+/// How many times the copy catches up with the growing WAL.
+const MAX_ROUNDS: usize = 8;
 
+/// A copy in progress. Checkpoints are suspended until it is dropped.
 #[derive(Debug)]
 pub(crate) struct SnapshotSender {
-    journal: Arc<Wal>,
-    /// The header of the WAL, once the copy has reached it.
+    wal: Arc<Wal>,
+    /// The header of the WAL. `None` while the database file is being copied.
     header: Option<Vec<u8>>,
-    /// The next byte in the present file, and the end of this round.
+    /// The offset of the next byte in the current file. At most `end`.
     offset: u64,
+    /// The offset at which the current round ends.
     end: u64,
+    /// The number of rounds over the WAL that have begun.
     rounds: usize,
 }
 
 impl SnapshotSender {
-    /// The copy has at least the transactions that are committed now.
-    pub(crate) fn new(journal: Arc<Wal>) -> Self {
-        journal.copies.fetch_add(1, SeqCst);
-        journal.bulk_copies.fetch_add(1, SeqCst);
+    /// Starts a copy, which will contain at least the transactions that are committed now.
+    pub(crate) fn new(wal: Arc<Wal>) -> Self {
+        wal.copies.fetch_add(1, SeqCst);
+        wal.bulk_copies.fetch_add(1, SeqCst);
         Self {
-            journal,
+            wal,
             header: None,
             offset: 0,
             end: 0,
@@ -54,15 +57,15 @@ impl SnapshotSender {
         }
     }
 
-    /// Sends a frame with the length of the file, frames with the file and the WAL, and an empty one.
+    /// Sends a frame with the length of the database file, then frames with that file and the WAL, then an empty frame.
     pub(crate) async fn send(self, to: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
         let (mut copy, len) = self.blocking(Self::begin).await?;
-        info!(len, "sends its database");
-        write_value(to, &(DATABASE, len), PART).await?;
+        info!(len, "sending the database");
+        write_value(to, &(DATABASE_TAG, len), MAX_CHUNK).await?;
         loop {
             let part;
             (copy, part) = copy.blocking(Self::next).await?;
-            timeout(PATIENCE, write_long(to, [&[], &part, &[]])).await??;
+            timeout(FRAME_TIMEOUT, write_long(to, [&[], &part, &[]])).await??;
             if part.is_empty() {
                 return Ok(());
             }
@@ -77,9 +80,9 @@ impl SnapshotSender {
         result.await?.map_err(io::Error::other)
     }
 
-    /// Writes the copy as one file, which replaces an older one only when it is whole and intact.
+    /// Writes the copy as a single file, which replaces an existing file only once the copy is complete and verified.
     pub(crate) fn back_up(self, path: &Path) -> io::Result<()> {
-        if Files::of(self.journal.path.parent().unwrap_or(Path::new(""))).contains(path) {
+        if Files::of(self.wal.path.parent().unwrap_or(Path::new(""))).contains(path) {
             return Err(io::Error::new(
                 io::ErrorKind::InvalidInput,
                 format!(
@@ -90,9 +93,9 @@ impl SnapshotSender {
         }
         let parent = path.parent().unwrap_or(Path::new(""));
         let new = temporary(parent);
-        let arrival = Arrival::create(&new)?;
+        let staged = StagedCopy::create(&new)?;
         let written = self
-            .write(arrival)
+            .write(staged)
             .and_then(|()| files::verify(&new, || false));
         let written = written.map_err(|error| match error {
             DatabaseError::Damaged(what) => io::Error::other(format!(
@@ -106,21 +109,21 @@ impl SnapshotSender {
             let _ = files::remove(&new);
             return Err(error);
         }
-        info!(file = %path.display(), "has written a backup");
+        info!(file = %path.display(), "wrote a backup");
         data_dir::sync(parent)
     }
 
-    fn write(mut self, mut arrival: Arrival) -> Result<()> {
-        arrival.expect(self.begin()?);
-        while arrival.write(&self.next()?)? {}
+    fn write(mut self, mut staged: StagedCopy) -> Result<()> {
+        staged.set_database_len(self.begin()?);
+        while staged.write(&self.next()?)? {}
         drop(self);
-        arrival.finish().map(drop)
+        staged.finish().map(drop)
     }
 
-    /// Returns the length of the file.
+    /// Waits for any running checkpoint, and returns the length of the database file.
     fn begin(&mut self) -> Result<u64> {
-        self.journal.fill()?;
-        self.end = self.journal.database_len();
+        self.wal.fill()?;
+        self.end = self.wal.database_len();
         Ok(self.end)
     }
 
@@ -129,12 +132,12 @@ impl SnapshotSender {
         if self.offset == self.end {
             self.begin_round()?;
         }
-        let len = (self.end - self.offset).min(PART as u64);
+        let len = (self.end - self.offset).min(MAX_CHUNK as u64);
         let part = self.read(usize::from(self.header.is_some()), self.offset, len)?;
         self.offset += len;
-        // A WAL whose pages are all in the file can begin anew, once.
+        // A fully checkpointed WAL can restart once, even during a copy. Its header changes then.
         let is_mixed = len == 0 && self.offset > 0 && self.header != Some(self.read(1, 0, HEADER)?);
-        match is_mixed || self.journal.is_closed.load(SeqCst) {
+        match is_mixed || self.wal.is_closed.load(SeqCst) {
             true => Err(DatabaseError::new(
                 "the database has changed during the copy: try again",
             )),
@@ -143,27 +146,27 @@ impl SnapshotSender {
     }
 
     fn begin_round(&mut self) -> Result<()> {
-        let fill = self.journal.fill()?;
-        // If the file has all pages, the WAL is not needed, and the next commit would overwrite it.
+        let fill = self.wal.fill()?;
+        // A fully checkpointed WAL is not needed, and the next commit would overwrite it.
         let is_needed = fill.pending > 0 || self.header.is_some();
         let len = if is_needed { fill.len } else { 0 };
         if self.header.is_none() {
             self.header = Some(self.read(1, 0, len.min(HEADER))?);
-            self.journal.bulk_copies.fetch_sub(1, SeqCst);
+            self.wal.bulk_copies.fetch_sub(1, SeqCst);
             (self.offset, self.end) = (0, 0);
         }
         self.rounds += 1;
-        if len > 0 && self.rounds <= ROUNDS {
-            // After a short round, the log is the faster way.
-            let is_short = (HEADER + len).saturating_sub(self.end) < PART as u64;
-            self.rounds = if is_short { ROUNDS } else { self.rounds };
+        if len > 0 && self.rounds <= MAX_ROUNDS {
+            // After a short round, the receiver catches up faster from the Raft log.
+            let is_short = (HEADER + len).saturating_sub(self.end) < MAX_CHUNK as u64;
+            self.rounds = if is_short { MAX_ROUNDS } else { self.rounds };
             self.end = self.end.max(HEADER + len);
         }
         Ok(())
     }
 
     fn read(&self, file: usize, offset: u64, len: u64) -> io::Result<Vec<u8>> {
-        let (mut file, mut bytes) = (lock(&self.journal.readable[file]), vec![0; len as usize]);
+        let (mut file, mut bytes) = (lock(&self.wal.readable[file]), vec![0; len as usize]);
         file.seek(SeekFrom::Start(offset))?;
         file.read_exact(&mut bytes).map(|()| bytes)
     }
@@ -171,9 +174,9 @@ impl SnapshotSender {
 
 impl Drop for SnapshotSender {
     fn drop(&mut self) {
-        self.journal.copies.fetch_sub(1, SeqCst);
+        self.wal.copies.fetch_sub(1, SeqCst);
         if self.header.is_none() {
-            self.journal.bulk_copies.fetch_sub(1, SeqCst);
+            self.wal.bulk_copies.fetch_sub(1, SeqCst);
         }
     }
 }
@@ -184,28 +187,28 @@ mod tests {
 
     #[test]
     fn a_checkpoint_does_not_change_the_file_under_a_copy() -> Result<()> {
-        let folder = tempfile::tempdir()?;
-        let files = Files::of(folder.path());
+        let dir = tempfile::tempdir()?;
+        let files = Files::of(dir.path());
         let tables = files.open()?;
         tables.execute_batch("CREATE TABLE raftbare AS SELECT 0 AS applied, NULL AS bytes")?;
-        let journal = Arc::new(Wal::open(&files.database())?);
+        let wal = Arc::new(Wal::open(&files.database())?);
         let write = |index: u8| {
             let sql = "UPDATE raftbare SET applied = ?, bytes = ?";
-            tables.execute(sql, (index, vec![index; 2 * PART]))?;
-            journal.checkpoint()
+            tables.execute(sql, (index, vec![index; 2 * MAX_CHUNK]))?;
+            wal.checkpoint()
         };
         write(1)?;
 
-        let mut copy = SnapshotSender::new(journal.clone());
-        let mut arrival = Arrival::create(&files.staged())?;
-        arrival.expect(copy.begin()?);
-        arrival.write(&copy.next()?)?;
+        let mut copy = SnapshotSender::new(wal.clone());
+        let mut staged = StagedCopy::create(&files.staged())?;
+        staged.set_database_len(copy.begin()?);
+        staged.write(&copy.next()?)?;
         write(2)?;
-        while arrival.write(&copy.next()?)? {}
-        assert_eq!(arrival.finish()?, 2);
+        while staged.write(&copy.next()?)? {}
+        assert_eq!(staged.finish()?, 2);
         let copied = files::connect(&files.staged())?;
         let bytes: Vec<u8> = copied.query_one("SELECT bytes FROM raftbare", [], |it| it.get(0))?;
-        assert!(bytes == vec![2; 2 * PART], "the copy mixes two states");
+        assert!(bytes == vec![2; 2 * MAX_CHUNK], "the copy mixes two states");
         Ok(())
     }
 }

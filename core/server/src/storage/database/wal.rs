@@ -1,4 +1,4 @@
-//! [`Wal`]: the WAL of an open database, for the threads that sync it, empty it and copy it.
+//! [`Wal`]: the write-ahead log of an open database, shared by the threads that fsync, checkpoint and copy it.
 
 use std::fs::File;
 use std::io;
@@ -14,8 +14,9 @@ use super::error::{DatabaseError, Result};
 use super::files::{connect, wal_of};
 use crate::util::lock::lock;
 
-/// Numbers of bytes at the beginning of a WAL, and before each page in it.
+/// The length of the WAL's header.
 pub(super) const HEADER: u64 = 32;
+/// The length of the header before each page in the WAL.
 const FRAME_HEADER: u64 = 24;
 
 /// Returns an error unless this version of SQLite knows `wal_checkpoint(NOOP)`. Older versions take an unknown mode for
@@ -36,46 +37,52 @@ pub(crate) fn check_library(version: i32) -> Result<()> {
     )))
 }
 
-/// Drop this after all other connections: on Unix, closing any handle of a file ends all locks that the process has on it.
+/// The WAL of an open database.
+///
+/// Drop this after all other connections: on Unix, closing any handle of a file releases all of the process's locks on that
+/// file.
 #[derive(Debug)]
 pub(crate) struct Wal {
     /// The path of the database.
     pub(super) path: PathBuf,
-    /// Locked during a checkpoint.
+    /// The connection for checkpoints. Its mutex is held during each checkpoint.
     connection: Mutex<Connection>,
-    /// The database and its WAL, for syncs.
+    /// Handles of the database and of its WAL, in this order, for fsyncs.
     files: [File; 2],
-    /// The same, for copies.
+    /// Separate handles of the same two files, for reading copies.
     pub(super) readable: [Mutex<File>; 2],
+    /// The length of a page in the WAL, including its header.
     frame_len: u64,
-    /// Number of copies that are under way. No checkpoint changes the file meanwhile.
+    /// The number of copies in progress. No checkpoint changes the database file while this is not 0.
     pub(super) copies: AtomicUsize,
-    /// Number of those that have not reached the WAL yet.
+    /// The number of copies that are still reading the database file. At most `copies`.
     pub(super) bulk_copies: AtomicUsize,
+    /// Whether the database was closed, which aborts all copies.
     pub(super) is_closed: AtomicBool,
 }
 
-/// The numbers of bytes in a WAL.
+/// The size of a WAL.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Fill {
+    /// The total length of the frames, in bytes.
     pub(crate) len: u64,
-    /// Those that the database lacks.
+    /// The length of the frames that are not checkpointed yet. At most `len`.
     pub(crate) pending: u64,
 }
 
 impl Wal {
-    /// How long commands wait for the readers of the old WAL.
-    const PATIENCE: Duration = Duration::from_millis(50);
-    const ATTEMPTS: usize = 10_000;
+    /// How long a restart of the WAL, and with it every command, waits for readers.
+    const BUSY_TIMEOUT: Duration = Duration::from_millis(50);
+    const MAX_ATTEMPTS: usize = 10_000;
 
-    /// Also syncs the database: the last process can have left commits in the page cache only.
+    /// Opens the WAL and fsyncs both files, because the previous process may have left commits only in the page cache.
     pub(crate) fn open(path: &Path) -> Result<Self> {
         let connection = connect(path)?;
-        connection.busy_timeout(Self::PATIENCE)?;
+        connection.busy_timeout(Self::BUSY_TIMEOUT)?;
         let page_len: u64 = connection.pragma_query_value(None, "page_size", |it| it.get(0))?;
         let open = |path: &Path| File::options().read(true).write(true).open(path);
         let both = || io::Result::Ok([open(path)?, open(&wal_of(path))?]);
-        let journal = Self {
+        let wal = Self {
             path: path.to_owned(),
             connection: Mutex::new(connection),
             files: both()?,
@@ -85,8 +92,8 @@ impl Wal {
             bulk_copies: AtomicUsize::new(0),
             is_closed: AtomicBool::new(false),
         };
-        journal.files.iter().try_for_each(File::sync_data)?;
-        Ok(journal)
+        wal.files.iter().try_for_each(File::sync_data)?;
+        Ok(wal)
     }
 
     /// Makes all commits durable. SQLite syncs the database itself before it reuses the WAL.
@@ -117,58 +124,63 @@ impl Wal {
         self.copies.load(SeqCst) > 0
     }
 
-    /// Returns whether a copy is under way whose end is not in sight.
+    /// Returns whether a copy is still reading the database file, and so can take long.
     pub(crate) fn has_bulk_copy(&self) -> bool {
         self.bulk_copies.load(SeqCst) > 0
     }
 
-    /// Also waits for the end of a checkpoint.
+    /// Returns the size of the WAL, after waiting for any running checkpoint.
     pub(crate) fn fill(&self) -> Result<Fill> {
-        Ok(self.run(&lock(&self.connection), "NOOP")?)
+        Ok(self.run_checkpoint(&lock(&self.connection), "NOOP")?)
     }
 
-    /// Copies pages into the database, as far as readers allow it. `None`: a copy is under way.
+    /// Runs a passive checkpoint, as far as readers allow. Returns `None` if a copy is in progress.
     pub(crate) fn checkpoint(&self) -> Result<Option<Fill>> {
-        let fill = self.unless_copied("PASSIVE")?;
-        // SQLite would leave that to the last checkpoint, for which commands wait.
+        let fill = self.checkpoint_unless_copying("PASSIVE")?;
+        // SQLite would leave this fsync to the final checkpoint, which blocks commands.
         self.files[0].sync_data()?;
         Ok(fill)
     }
 
-    /// Lets the next transaction begin the WAL anew, if the readers end in time. No transaction must write meanwhile.
+    /// Makes the next transaction restart the WAL, if the readers finish in time. No transaction may write meanwhile.
     pub(crate) fn restart(&self) -> Result<()> {
-        self.unless_copied("RESTART").map(drop)
+        self.checkpoint_unless_copying("RESTART").map(drop)
     }
 
-    /// Moves the commits of an unlinked WAL into the database. Call this after [`close`](Self::close), when no other
-    /// connection is left: copies fail anyway then.
+    /// Checkpoints the commits of an unlinked WAL into the database. Call this after [`close`](Self::close), when no other
+    /// connection is left. Copies are aborted by then, so the checkpoint does not wait for them.
     pub(crate) fn rescue_unlinked(&self) -> Result<()> {
         if self.check_linked().is_ok() {
             return Ok(());
         }
-        match self.run(&lock(&self.connection), "FULL")?.pending {
+        match self
+            .run_checkpoint(&lock(&self.connection), "FULL")?
+            .pending
+        {
             0 => Ok(self.files[0].sync_data()?),
             _ => Err(DatabaseError::new("another process is reading it")),
         }
     }
 
-    /// Lets the copies that are under way fail.
+    /// Aborts the copies in progress.
     pub(crate) fn close(&self) {
         self.is_closed.store(true, SeqCst);
     }
 
-    fn unless_copied(&self, mode: &str) -> Result<Option<Fill>> {
+    fn checkpoint_unless_copying(&self, mode: &str) -> Result<Option<Fill>> {
         let connection = lock(&self.connection);
         let is_free = !self.has_copy();
-        Ok(is_free.then(|| self.run(&connection, mode)).transpose()?)
+        Ok(is_free
+            .then(|| self.run_checkpoint(&connection, mode))
+            .transpose()?)
     }
 
-    fn run(&self, connection: &Connection, mode: &str) -> rusqlite::Result<Fill> {
+    fn run_checkpoint(&self, connection: &Connection, mode: &str) -> rusqlite::Result<Fill> {
         let sql = format!("PRAGMA wal_checkpoint({mode})");
-        for _ in 0..Self::ATTEMPTS {
+        for _ in 0..Self::MAX_ATTEMPTS {
             let (_, all, copied): (bool, i64, i64) =
                 connection.query_one(&sql, [], |row| row.try_into())?;
-            // The numbers are negative if SQLite has looked just during a commit.
+            // The counts are negative if the checkpoint has raced with a commit.
             if let (Ok(all), Ok(copied)) = (u64::try_from(all), u64::try_from(copied)) {
                 let [len, pending] =
                     [all, all.saturating_sub(copied)].map(|it| it * self.frame_len);

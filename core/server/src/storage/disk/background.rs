@@ -1,4 +1,4 @@
-//! [`Background`]: snapshots are read and written in parts, between the other jobs of the disk.
+//! [`Background`]: reads and writes snapshots in steps, between the other tasks of the disk thread.
 
 use std::io::Write as _;
 use std::sync::mpsc::Sender;
@@ -9,28 +9,30 @@ use tracing::info;
 use crate::storage::log::{ReadSnapshot, Store, StoreError};
 use crate::storage::spool::Spool;
 
-/// Something that takes the disk long. A batch waits for one step at most.
+/// A long-running disk operation. A batch waits for at most one of its steps.
 pub(super) enum Background {
-    /// The stored snapshot is read, and passed on when it is complete.
+    /// Reads the stored snapshot into the spool, and sends the spool when it is complete.
     Reading(Snapshot, Box<dyn ReadSnapshot>, Spool, Sender<Spool>),
-    /// The next snapshot is written. The number says how many of its bytes are.
+    /// Writes a new snapshot. The number counts the bytes that are already written.
     Saving(NewSnapshot, Spool, u64),
 }
 
 impl Background {
-    /// The log stays in memory until a snapshot is saved or loaded. So a snapshot moves this many times faster than the log.
-    const LEAD: usize = 4;
+    /// How many times faster than the log a snapshot must progress, because the log stays in memory until the snapshot is
+    /// done.
+    const SPEED_FACTOR: usize = 4;
     const MIN_STEP: usize = 1 << 20;
     const MAX_STEP: usize = 8 << 20;
 
-    /// Does the next step, after the log has grown by these bytes. Returns what is left, and the snapshot once it is saved.
+    /// Does one step, sized by the `logged` bytes that the log has grown. Returns the remaining work, and the snapshot once
+    /// it is saved.
     pub(super) fn step(
         self,
         store: &mut dyn Store,
         logged: usize,
     ) -> Result<(Option<Self>, Option<NewSnapshot>), StoreError> {
         let step = logged
-            .saturating_mul(Self::LEAD)
+            .saturating_mul(Self::SPEED_FACTOR)
             .clamp(Self::MIN_STEP, Self::MAX_STEP);
         match self {
             Self::Reading(snapshot, mut file, mut spool, to) => {
@@ -53,7 +55,7 @@ impl Background {
                     return Ok((Some(Self::Saving(new, spool, saved)), None));
                 }
                 new.set_checksum(saved, spool.checksum());
-                info!(position = %new.position(), len = saved, "has a new snapshot");
+                info!(position = %new.position(), len = saved, "saved a snapshot");
                 Ok((None, Some(new)))
             }
         }

@@ -1,35 +1,50 @@
-//! [`Sent`]: checks the stored snapshot while its chunks go to other nodes, without reading it a second time.
+//! [`SnapshotSender`]: sends chunks of the stored snapshot to peers, and verifies the snapshot's checksum on the way.
 
 use std::collections::BTreeMap;
 
 use raftbare::NodeId;
 use raftbare::replica::{ChunkToSend, Snapshot};
 
-use crate::storage::log::StoreError;
+use crate::net::frames::Frame;
+use crate::net::links::Links;
+use crate::storage::log::{Store, StoreError};
 use crate::util::checksum::Hasher;
 
 #[derive(Debug, Default)]
-pub(super) struct Sent {
-    /// The snapshot in the store, if it has changed since the start.
+pub(super) struct SnapshotSender {
+    /// The snapshot in the store, if it has changed since the node started.
     stored: Option<Snapshot>,
-    /// For each receiver, the number of bytes that were read without a gap, and their checksum.
+    /// For each receiver, the length and the checksum of the prefix that was read without a gap.
     transfers: BTreeMap<NodeId, (u64, Hasher)>,
 }
 
-impl Sent {
+impl SnapshotSender {
     /// Call this when the store has a new snapshot.
-    pub(super) fn replace(&mut self, stored: &Snapshot) {
+    pub(super) fn on_new_snapshot(&mut self, stored: &Snapshot) {
         self.stored = Some(stored.clone());
         self.transfers.clear();
     }
 
-    /// Returns an error if these bytes complete a snapshot with the wrong checksum.
-    pub(super) fn check(
+    /// Reads a chunk from the store, and sends it to node `to`.
+    pub(super) fn send(
         &mut self,
+        store: &dyn Store,
+        links: &Links,
         to: NodeId,
         chunk: &ChunkToSend,
-        bytes: &[u8],
     ) -> Result<(), StoreError> {
+        let mut snapshot = store.snapshot()?;
+        let part = snapshot.read(chunk.offset(), chunk.len())?;
+        self.verify(to, chunk, &part)?;
+        let frame = Frame::new(|bytes| {
+            chunk.encode(&part, bytes).expect("a Vec has room");
+        });
+        links.send(to.get(), frame);
+        Ok(())
+    }
+
+    /// Returns an error if these bytes complete a snapshot with the wrong checksum.
+    fn verify(&mut self, to: NodeId, chunk: &ChunkToSend, bytes: &[u8]) -> Result<(), StoreError> {
         let snapshot = chunk.snapshot();
         if self.stored.as_ref().is_some_and(|it| it != snapshot) {
             return Ok(());
@@ -38,7 +53,8 @@ impl Sent {
             self.transfers.remove(&to);
         }
         let (read, hasher) = self.transfers.entry(to).or_default();
-        // Chunks can be sent again. After a gap, the check waits for the receiver to reject the snapshot and start over.
+        // Chunks can be retransmitted. After a gap, verification resumes when the receiver rejects the snapshot and starts
+        // over.
         let repeated = read.checked_sub(chunk.offset());
         let new = repeated.and_then(|it| bytes.get(usize::try_from(it).ok()?..));
         let new = new.unwrap_or_default();

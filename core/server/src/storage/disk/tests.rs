@@ -50,7 +50,7 @@ impl Greeter for Blank {
 
 #[tokio::test]
 async fn a_snapshot_is_loaded_although_a_batch_is_always_waiting() {
-    let (id, folder) = (NodeId::new(1), tempfile::tempdir().unwrap());
+    let (id, dir) = (NodeId::new(1), tempfile::tempdir().unwrap());
     let batch = || {
         let mut replica = Replica::start(id, ReplicaOptions::default());
         replica.create_cluster(&[id]);
@@ -59,7 +59,7 @@ async fn a_snapshot_is_loaded_although_a_batch_is_always_waiting() {
     let position = raftbare::LogPosition::ZERO;
     let snapshot = Snapshot::for_new_cluster(position, id, &vec![0; 3 << 20]);
     let ((tasks, inbox), (sender, loaded)) = (channel(), channel());
-    let load = Task::Load(snapshot, Spool::new(folder.path().into()), sender);
+    let load = Task::Load(snapshot, Spool::new(dir.path().into()), sender);
     for task in [load, batch(), batch(), batch(), batch(), batch(), batch()] {
         tasks.send(task).unwrap();
     }

@@ -1,19 +1,21 @@
-//! [`StoreError`]: a store has failed.
+//! [`StoreError`]: a failure of the store, classified by its cause.
 
 use std::fmt;
 use std::io;
 
-/// The error of a store. A node must not promise anything after it.
+/// A failure of the store. After such an error, the node must not acknowledge anything.
 #[derive(Debug)]
 pub struct StoreError {
     cause: Cause,
     text: String,
 }
 
-/// The kinds of errors that need different advice.
+/// The causes of failure, as far as they need different remedies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
+    /// The store's content is corrupt.
     Damaged,
+    /// The disk is full, or a quota is exceeded.
     Full,
     /// The process or the system has too many open files.
     FileLimit,
@@ -34,7 +36,7 @@ impl StoreError {
         Self { cause, text }
     }
 
-    /// The error if another process has the store open.
+    /// Returns the error for a store that another process has locked.
     pub fn in_use() -> Self {
         Self::other("another process has it open: stop that one first")
     }

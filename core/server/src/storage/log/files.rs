@@ -1,4 +1,4 @@
-//! [`Folder`]: the files of a store. Tests have folders of their own, whose disks fail.
+//! [`Folder`]: the file system operations of a store. Tests implement the traits to inject disk faults.
 
 use std::fmt;
 use std::fs::{self, File, TryLockError};
@@ -8,54 +8,57 @@ use std::path::{Path, PathBuf};
 use super::StoreError;
 use crate::storage::data_dir;
 
-/// A folder with files. One thread uses it.
+/// A flat directory of files, used by one thread.
 pub trait Folder: fmt::Debug + Send {
     /// Returns the names of all files.
     fn names(&self) -> io::Result<Vec<String>>;
 
-    /// Opens a file to read and write it.
+    /// Opens an existing file for reading and writing.
     fn open(&self, name: &str) -> io::Result<Box<dyn StoreFile>>;
 
-    /// Makes an empty file. It takes the place of an older one with this name.
+    /// Creates an empty file, replacing any file of that name.
     fn create(&self, name: &str) -> io::Result<Box<dyn StoreFile>>;
 
-    /// Gives a file another name. It takes the place of an older one with that name.
+    /// Renames a file, replacing any file named `to`.
     fn rename(&self, from: &str, to: &str) -> io::Result<()>;
 
     fn remove(&self, name: &str) -> io::Result<()>;
 
-    /// Makes durable which files there are.
+    /// Fsyncs the directory, which makes created, renamed and removed files durable.
     fn sync(&self) -> io::Result<()>;
 }
 
-/// An open file. It can be read even after it was removed.
+/// An open file, which stays readable after it is removed.
 pub trait StoreFile: fmt::Debug + Send {
     fn size(&mut self) -> io::Result<u64>;
 
-    /// Fills all of `bytes` from this place.
+    /// Fills all of `bytes` from `offset`.
     fn read(&mut self, offset: u64, bytes: &mut [u8]) -> io::Result<()>;
 
-    /// Writes all of `bytes` at this place. The file becomes longer if it must.
+    /// Writes all of `bytes` at `offset`, extending the file if necessary.
     fn write(&mut self, offset: u64, bytes: &[u8]) -> io::Result<()>;
 
-    /// Makes durable what was written.
+    /// Fsyncs the file's data.
     fn sync(&mut self) -> io::Result<()>;
 }
 
-/// A folder on a disk.
+/// A directory of the real file system.
 #[derive(Debug)]
 pub struct DiskFolder {
     path: PathBuf,
+    /// Whether fsync is enabled.
     syncs: bool,
-    /// Locked as long as this is open.
+    /// The lock file, which stays locked until this value is dropped.
     _lock: File,
 }
 
-/// The file that keeps a second process from the store.
+/// The name of the lock file, which keeps a second process out of the store.
 const LOCK: &str = "lock";
 
 impl DiskFolder {
-    /// Opens a folder, unless another process has it open. Without `syncs`, a power failure can take everything.
+    /// Opens and locks a directory. Fails if another process holds the lock.
+    ///
+    /// Without `syncs`, nothing is fsynced, and a power failure can lose all data.
     pub fn open(path: &Path, syncs: bool) -> Result<Self, StoreError> {
         let lock = data_dir::private_file()
             .create(true)
@@ -106,7 +109,7 @@ impl Folder for DiskFolder {
 
     fn remove(&self, name: &str) -> io::Result<()> {
         let path = self.path.join(name);
-        // The space is freed when the file is closed.
+        // The blocks are freed on the last close, which can be slow. Keep the file open to close it on another thread.
         let open = File::open(&path).ok().filter(|_| cfg!(unix));
         fs::remove_file(path)?;
         open.into_iter().for_each(data_dir::close_later);

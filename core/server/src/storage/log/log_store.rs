@@ -1,13 +1,13 @@
-//! [`LogStore`]: a folder with the log and the snapshots of a node.
+//! [`LogStore`]: the directory with a node's log and snapshots.
 //!
 //! | File | Content |
 //! |---|---|
 //! | `log-*` | the log: one [record](super::record) for each batch, with its [rows](super::rows) |
 //! | `snapshot-INDEX-CHECKSUM` | the snapshot up to this index |
-//! | `own.new`, `received.new` | the next snapshot, as far as it was written or has arrived |
-//! | `service`, `database`, `joined` | notes of a service: its name, that it has a database, and that this node has begun to join |
-//! | `panicked-INDEX` | a note that this command has ended the process |
-//! | `lock` | nothing: it keeps a second process out |
+//! | `own.new`, `received.new` | an incomplete snapshot that this node is writing or receiving |
+//! | `service`, `database`, `joined` | markers: the service's name, that the state is a database, and that this node has begun to join |
+//! | `panicked-INDEX` | a marker that this command has crashed the process |
+//! | `lock` | empty; its lock keeps a second process out |
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -24,43 +24,44 @@ use super::segments::{Keys, Segments, Sizes};
 use super::{Owner, Payload, ReadSnapshot, Store, StoreError, new_identity};
 use crate::storage::data_dir;
 
-const OWN: &str = "own.new";
-const RECEIVED: &str = "received.new";
-const SNAPSHOT: &str = "snapshot-";
-/// Rows that are copied from another store go into records of about this number of bytes.
-const COPIED: usize = 1 << 20;
-/// Memory that is kept for the next record.
-const MAX_ROOM: usize = 2 << 20;
+const OWN_SNAPSHOT: &str = "own.new";
+const RECEIVED_SNAPSHOT: &str = "received.new";
+const SNAPSHOT_PREFIX: &str = "snapshot-";
+/// The approximate length of the records into which rows from another store are copied.
+const COPY_RECORD_LEN: usize = 1 << 20;
+/// The most capacity that the record buffer keeps between batches.
+const MAX_BUFFER: usize = 2 << 20;
 
-/// A store with one write and one sync for each batch.
+/// A store that needs one write and one fsync for each batch.
 #[derive(Debug)]
 pub struct LogStore {
-    folder: Box<dyn Folder>,
+    dir: Box<dyn Folder>,
     segments: Segments,
     identity: u64,
-    /// The beginning of a new segment: the owner, and the row with the term, the vote and the snapshot.
+    /// The rows that start every segment: the owner, then the state row with the term, the vote and the snapshot.
     head: Vec<u8>,
-    /// The number of bytes in `head` that say who the owner is.
+    /// The length of the owner row in `head`.
     owner_len: usize,
+    /// The current snapshot, whose file is durable under its final name.
     snapshot: Option<Snapshot>,
-    /// The next record, with room for its header.
+    /// The buffer for the next record. It always starts with space for the header.
     record: Vec<u8>,
-    /// Files of older snapshots.
-    old: Vec<String>,
+    /// The files of replaced snapshots, which `clean` removes.
+    obsolete: Vec<String>,
 }
 
 impl LogStore {
-    /// Returns whether there is a store at this path. Only then, open it.
+    /// Returns whether anything exists at this path. Call [`open`](Self::open) only if so.
     pub fn exists(path: &Path) -> Result<bool, StoreError> {
         match fs::symlink_metadata(path) {
             Ok(_) => Ok(true),
-            // After any other error, there may be one that is out of reach.
+            // After any other error, a store may exist but be inaccessible.
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
-            Err(error) => Err(out_of_reach(&error)),
+            Err(error) => Err(cannot_open(&error)),
         }
     }
 
-    /// Opens the store in this folder. Without `syncs`, a power failure can take everything.
+    /// Opens the store at `path`. Without `syncs`, nothing is fsynced, and a power failure can lose all data.
     pub fn open(
         path: &Path,
         owner: Owner,
@@ -69,21 +70,21 @@ impl LogStore {
         if let Err(error) = fs::read_dir(path) {
             return Err(match error.kind() {
                 ErrorKind::NotFound => StoreError::other(
-                    "its folder is not there, or is a link to one that is not there: is the volume mounted?",
+                    "its directory is missing, or is a dangling link: is the volume mounted?",
                 ),
-                _ => out_of_reach(&error),
+                _ => cannot_open(&error),
             });
         }
-        let folder = Box::new(DiskFolder::open(path, syncs)?);
+        let dir = Box::new(DiskFolder::open(path, syncs)?);
         if syncs {
-            // The process that made the store can have been killed before it synced the name.
+            // The process that created the store may have been killed before it fsynced the parent directory.
             data_dir::sync_name(path)?;
         }
-        Self::open_in(folder, owner, Sizes::default())
+        Self::open_in(dir, owner, Sizes::default())
     }
 
-    /// Makes a store in this folder, once `fill` has written its content: if the power fails before, there is no store. Do
-    /// not call this if there is one already.
+    /// Creates a store at `path` atomically, with the content that `fill` writes: after an earlier power failure, there is
+    /// no store. Do not call this if a store exists.
     pub fn make(
         path: &Path,
         owner: Owner,
@@ -92,7 +93,7 @@ impl LogStore {
         Self::make_with(path, owner, new_identity(), fill)
     }
 
-    /// As [`make`](Self::make), for a store that takes the place of the one with this identity.
+    /// Like [`make`](Self::make), for a store that replaces the store with the ID `identity`.
     pub fn make_with(
         path: &Path,
         owner: Owner,
@@ -102,7 +103,7 @@ impl LogStore {
         info!(path = %path.display(), "makes a store");
         let new = &Self::unfinished(path);
         data_dir::make_private(new)?;
-        // The lock comes first: another process can be making this store, too.
+        // Lock before cleaning up, because another process may be creating this store too.
         let files = DiskFolder::open(new, true)?;
         for left_over in files.names()? {
             files.remove(&left_over)?;
@@ -115,43 +116,39 @@ impl LogStore {
         );
         store.append(0)?;
         fill(&mut store)?;
-        // Windows renames no folder with open files. Elsewhere, the lock is held until the store has its name.
+        // Windows cannot rename a directory with open files. Elsewhere, the lock is held until after the rename.
         #[cfg(windows)]
         drop(store);
         fs::rename(new, path)?;
         Ok(data_dir::sync(path.parent().unwrap_or(Path::new("")))?)
     }
 
-    /// Returns the folder in which [`make`](Self::make) fills a store.
+    /// Returns the staging directory in which [`make`](Self::make) fills a store.
     pub fn unfinished(path: &Path) -> PathBuf {
         let mut new = path.as_os_str().to_owned();
         new.push(".new");
         new.into()
     }
 
-    /// Makes a store in an empty folder.
-    pub fn make_in(
-        folder: Box<dyn Folder>,
-        owner: Owner,
-        sizes: Sizes,
-    ) -> Result<Self, StoreError> {
-        let mut store = Self::new(folder, Segments::new(sizes), owner, new_identity());
+    /// Creates a store in an empty directory.
+    pub fn make_in(dir: Box<dyn Folder>, owner: Owner, sizes: Sizes) -> Result<Self, StoreError> {
+        let mut store = Self::new(dir, Segments::new(sizes), owner, new_identity());
         store.append(0)?;
         Ok(store)
     }
 
-    /// Opens the store in this folder.
+    /// Opens the store in this directory, replays its log, and removes unused snapshot files.
     pub fn open_in(
-        folder: Box<dyn Folder>,
+        dir: Box<dyn Folder>,
         owner: Owner,
         sizes: Sizes,
     ) -> Result<(Self, Stored<Payload>), StoreError> {
-        let (segments, table) = read(&*folder, sizes)?;
+        let (segments, table) = read(&*dir, sizes)?;
         let (found, identity) = table
             .owner
             .ok_or_else(|| StoreError::damaged("the store has no owner"))?;
         owner.check(found)?;
-        let mut store = Self::new(folder, segments, owner, identity);
+        let mut store = Self::new(dir, segments, owner, identity);
         if let Some(state) = table.rows.get(&STATE_KEY) {
             store.set_state(state)?;
         }
@@ -161,46 +158,49 @@ impl LogStore {
         }
         store.snapshot.clone_from(&stored.snapshot);
         store.check_snapshot()?;
-        // Before old snapshots are removed: the log on the disk can still need one of them.
-        store.segments.make_durable(&*store.folder)?;
-        let in_use = store.snapshot.as_ref().map(name_of);
-        for name in store.folder.names()? {
-            let is_snapshot = name.starts_with(SNAPSHOT) || name == OWN || name == RECEIVED;
+        // This must precede the removal of old snapshots, because the durable part of the log may still refer to one of
+        // them.
+        store.segments.make_durable(&*store.dir)?;
+        let in_use = store.snapshot.as_ref().map(file_name);
+        for name in store.dir.names()? {
+            let is_snapshot = name.starts_with(SNAPSHOT_PREFIX)
+                || name == OWN_SNAPSHOT
+                || name == RECEIVED_SNAPSHOT;
             if is_snapshot && Some(&name) != in_use.as_ref() {
-                store.folder.remove(&name)?;
+                store.dir.remove(&name)?;
             }
         }
         Ok((store, stored))
     }
 
-    fn new(folder: Box<dyn Folder>, segments: Segments, owner: Owner, identity: u64) -> Self {
+    fn new(dir: Box<dyn Folder>, segments: Segments, owner: Owner, identity: u64) -> Self {
         let mut head = Vec::new();
         rows::write_owner(owner, identity, &mut head);
         Self {
-            folder,
+            dir,
             segments,
             identity,
             owner_len: head.len(),
             head,
             snapshot: None,
             record: vec![0; HEADER],
-            old: Vec::new(),
+            obsolete: Vec::new(),
         }
     }
 
     /// Reads all rows, to copy them into another store.
     pub fn rows(&self) -> Result<BTreeMap<u64, Vec<u8>>, StoreError> {
-        Ok(read(&*self.folder, Sizes::default())?.1.rows)
+        Ok(read(&*self.dir, Sizes::default())?.1.rows)
     }
 
-    /// Takes over the rows and the snapshot of another store. The snapshot was written as an own one before.
+    /// Imports the rows and the snapshot of another store. Write the snapshot's bytes with `save_own_snapshot` first.
     pub fn copy(
         &mut self,
         rows: impl IntoIterator<Item = (u64, Vec<u8>)>,
         snapshot: Option<&Snapshot>,
     ) -> Result<(), StoreError> {
         if let Some(snapshot) = snapshot {
-            self.use_snapshot(OWN, snapshot)?;
+            self.install_snapshot(OWN_SNAPSHOT, snapshot)?;
         }
         let mut highest = 0;
         for (key, value) in rows {
@@ -212,26 +212,26 @@ impl LogStore {
                 record.extend_from_slice(&value);
                 Ok(())
             })?;
-            if self.record.len() >= COPIED {
+            if self.record.len() >= COPY_RECORD_LEN {
                 self.append(highest)?;
             }
         }
         self.append(highest)
     }
 
-    /// Appends the record that was prepared, with keys up to this one.
+    /// Appends the buffered record, whose highest key is `highest`.
     fn append(&mut self, highest: u64) -> Result<(), StoreError> {
         let snapshot = self.snapshot.as_ref();
         let dropped = snapshot.map_or(0, |it| it.position().index.get());
         let keys = Keys { highest, dropped };
         let (head, record) = (&self.head, &mut self.record);
-        self.segments.append(&*self.folder, head, record, keys)?;
+        self.segments.append(&*self.dir, head, record, keys)?;
         record::begin(record);
-        record.shrink_to(MAX_ROOM);
+        record.shrink_to(MAX_BUFFER);
         Ok(())
     }
 
-    /// Takes note of the row with the term, the vote and the snapshot.
+    /// Updates the state row (term, vote and snapshot) in `head`.
     fn set_state(&mut self, state: &[u8]) -> Result<(), StoreError> {
         self.head.truncate(self.owner_len);
         rows::write_row(STATE_KEY, &mut self.head, |head| {
@@ -240,13 +240,14 @@ impl LogStore {
         })
     }
 
-    /// Gives the file of a new snapshot its name. The next record brings it into use.
-    fn use_snapshot(&mut self, file: &str, snapshot: &Snapshot) -> Result<(), StoreError> {
-        self.folder.rename(file, &name_of(snapshot))?;
-        self.folder.sync()?;
-        let old = self.snapshot.replace(snapshot.clone());
-        let old = old.as_ref().map(name_of);
-        self.old.extend(old.filter(|it| *it != name_of(snapshot)));
+    /// Renames a complete snapshot file to its final name. The snapshot takes effect with the next record.
+    fn install_snapshot(&mut self, file: &str, snapshot: &Snapshot) -> Result<(), StoreError> {
+        self.dir.rename(file, &file_name(snapshot))?;
+        self.dir.sync()?;
+        let previous = self.snapshot.replace(snapshot.clone());
+        let previous = previous.as_ref().map(file_name);
+        self.obsolete
+            .extend(previous.filter(|it| *it != file_name(snapshot)));
         Ok(())
     }
 
@@ -254,12 +255,12 @@ impl LogStore {
         let Some(snapshot) = &self.snapshot else {
             return Ok(());
         };
-        let file = self.folder.open(&name_of(snapshot));
+        let file = self.dir.open(&file_name(snapshot));
         let len = file.and_then(|mut file| file.size());
         match len {
             Ok(len) if len == snapshot.len() => Ok(()),
             Err(error) if error.kind() != ErrorKind::NotFound => Err(error.into()),
-            _ => Err(StoreError::damaged("the snapshot is not whole")),
+            _ => Err(StoreError::damaged("the snapshot is missing or incomplete")),
         }
     }
 }
@@ -272,15 +273,22 @@ impl Store for LogStore {
     fn save(&mut self, batch: &Batch<Payload>) -> Result<(), StoreError> {
         if let Some(chunk) = batch.chunk() {
             let mut file = match chunk.offset() {
-                0 => self.folder.create(RECEIVED)?,
-                _ => self.folder.open(RECEIVED)?,
+                0 => self.dir.create(RECEIVED_SNAPSHOT)?,
+                _ => self.dir.open(RECEIVED_SNAPSHOT)?,
             };
             file.write(chunk.offset(), chunk.bytes())?;
             file.sync()?;
         }
         if let Some(snapshot) = batch.snapshot() {
             let is_received = batch.chunk().is_some_and(|it| it.snapshot() == snapshot);
-            self.use_snapshot(if is_received { RECEIVED } else { OWN }, snapshot)?;
+            self.install_snapshot(
+                if is_received {
+                    RECEIVED_SNAPSHOT
+                } else {
+                    OWN_SNAPSHOT
+                },
+                snapshot,
+            )?;
         }
         let written = rows::write_batch(batch, &mut self.record)?;
         if let Some(state) = written.state {
@@ -295,43 +303,43 @@ impl Store for LogStore {
 
     fn save_own_snapshot(&mut self, offset: u64, bytes: &[u8]) -> Result<(), StoreError> {
         let mut file = match offset {
-            0 => self.folder.create(OWN)?,
-            _ => self.folder.open(OWN)?,
+            0 => self.dir.create(OWN_SNAPSHOT)?,
+            _ => self.dir.open(OWN_SNAPSHOT)?,
         };
         file.write(offset, bytes)?;
         Ok(file.sync()?)
     }
 
     fn snapshot(&self) -> Result<Box<dyn ReadSnapshot>, StoreError> {
-        let snapshot = self.snapshot.as_ref().map(name_of);
-        let file = snapshot.map(|name| self.folder.open(&name));
+        let snapshot = self.snapshot.as_ref().map(file_name);
+        let file = snapshot.map(|name| self.dir.open(&name));
         Ok(Box::new(OpenSnapshot(file.transpose()?)))
     }
 
     fn clean(&mut self) -> Result<bool, StoreError> {
-        match self.old.pop() {
-            Some(name) => Ok(self.folder.remove(&name).map(|()| true)?),
-            None => self.segments.clean(&*self.folder),
+        match self.obsolete.pop() {
+            Some(name) => Ok(self.dir.remove(&name).map(|()| true)?),
+            None => self.segments.clean(&*self.dir),
         }
     }
 }
 
-fn read(folder: &dyn Folder, sizes: Sizes) -> Result<(Segments, Table), StoreError> {
+fn read(dir: &dyn Folder, sizes: Sizes) -> Result<(Segments, Table), StoreError> {
     let mut table = Table::default();
-    let segments = Segments::open(folder, sizes, |record| table.apply(record))?;
+    let segments = Segments::open(dir, sizes, |record| table.apply(record))?;
     Ok((segments, table))
 }
 
-fn name_of(snapshot: &Snapshot) -> String {
+fn file_name(snapshot: &Snapshot) -> String {
     let (index, checksum) = (snapshot.position().index, snapshot.checksum());
-    format!("{SNAPSHOT}{index}-{checksum:08x}")
+    format!("{SNAPSHOT_PREFIX}{index}-{checksum:08x}")
 }
 
-fn out_of_reach(error: &std::io::Error) -> StoreError {
+fn cannot_open(error: &std::io::Error) -> StoreError {
     StoreError::other(format!("cannot open it: {error}"))
 }
 
-/// The file of a snapshot. Without one, there is nothing to read.
+/// An open snapshot file, or `None` if the store has no snapshot.
 struct OpenSnapshot(Option<Box<dyn StoreFile>>);
 
 impl ReadSnapshot for OpenSnapshot {

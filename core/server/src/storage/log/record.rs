@@ -1,64 +1,67 @@
-//! [`Record`]: the form of a record in a file of the log.
+//! [`Record`]: the on-disk format of a log record.
 //!
 //! | Bytes | Content, little-endian |
 //! |---|---|
-//! | 4 | the checksum (CRC-32) of the record's place in the file and of everything that follows here |
+//! | 4 | the CRC-32 of the record's file offset and of the rest of the record |
 //! | 4 | the length of the content |
 //! | 4 | the number of the segment |
 //! | 4 | the number of the first segment that is still needed |
-//! | 4 | the checksum of the record before it |
+//! | 4 | the checksum of the previous record |
 //! | | the content |
 //!
-//! A file is used again for later segments. Its old records are behind the new ones then, but they have another number, and
-//! none has the checksum of the last new one.
+//! Segment files are recycled, so stale records can follow the valid records. A stale record has another segment number, and
+//! does not carry the checksum of the last valid record.
 
 use crate::util::checksum::Hasher;
 
-/// The length of the part before the content.
+/// The length of a record's header.
 pub(super) const HEADER: usize = 20;
 /// Records begin at multiples of this.
 const ALIGNMENT: usize = 8;
 
-/// A whole record, which has the right checksum.
+/// A complete record with a valid checksum.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Record<'a> {
-    pub(super) links: Links,
+    pub(super) chain: Chain,
     pub(super) content: &'a [u8],
     pub(super) checksum: u32,
-    /// The place of the next record in the file.
+    /// The file offset of the next record.
     pub(super) end: usize,
 }
 
-/// The place of a record in the log.
+/// The header fields that chain a record into the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Links {
+pub(super) struct Chain {
+    /// The number of the record's segment. Never 0.
     pub(super) segment: u32,
+    /// The oldest segment that is still needed once this record is durable.
     pub(super) first_segment: u32,
-    pub(super) before: u32,
+    /// The checksum of the previous record.
+    pub(super) previous: u32,
 }
 
-/// Returns where a record of this length ends that begins here.
+/// Returns the aligned end of a record of `len` bytes at offset `start`.
 pub(super) fn end_of(start: usize, len: usize) -> usize {
     (start + len).next_multiple_of(ALIGNMENT)
 }
 
-/// Leaves room for a header. The content comes after it.
+/// Resets the buffer to a blank header. The caller appends the content.
 pub(super) fn begin(record: &mut Vec<u8>) {
     record.clear();
     record.resize(HEADER, 0);
 }
 
-/// Writes the header of a record, which has its place at `start` in the file. Returns its checksum.
-pub(super) fn finish(start: usize, links: Links, record: &mut [u8]) -> u32 {
+/// Fills in the header of a record that will be written at offset `start`. Returns the record's checksum.
+pub(super) fn finish(start: usize, chain: Chain, record: &mut [u8]) -> u32 {
     let len = record.len() - HEADER;
-    let Links {
+    let Chain {
         segment,
         first_segment,
-        before,
-    } = links;
-    let numbers = [len as u32, segment, first_segment, before];
-    for (place, number) in record[4..HEADER].chunks_mut(4).zip(numbers) {
-        place.copy_from_slice(&number.to_le_bytes());
+        previous,
+    } = chain;
+    let numbers = [len as u32, segment, first_segment, previous];
+    for (field, number) in record[4..HEADER].chunks_mut(4).zip(numbers) {
+        field.copy_from_slice(&number.to_le_bytes());
     }
     let checksum = checksum(start, &record[4..]);
     record[..4].copy_from_slice(&checksum.to_le_bytes());
@@ -66,40 +69,40 @@ pub(super) fn finish(start: usize, links: Links, record: &mut [u8]) -> u32 {
 }
 
 /// Returns the length of the record that begins with this header.
-pub(super) fn len_of_first(header: &[u8]) -> Option<usize> {
+pub(super) fn len_from_header(header: &[u8]) -> Option<usize> {
     let len = header.get(4..)?.first_chunk()?;
     HEADER.checked_add(usize::try_from(u32::from_le_bytes(*len)).ok()?)
 }
 
 impl<'a> Record<'a> {
-    /// Reads the record at this place of a file.
+    /// Parses the record at offset `start`. Returns `None` if the record is incomplete or corrupt.
     pub(super) fn read(file: &'a [u8], start: usize) -> Option<Self> {
         let record = file.get(start..)?;
         let (header, rest) = record.split_first_chunk::<HEADER>()?;
         let number = |at: usize| u32::from_le_bytes([0, 1, 2, 3].map(|byte| header[at + byte]));
         let len = usize::try_from(number(4)).ok()?;
         let content = rest.get(..len)?;
-        let links = Links {
+        let chain = Chain {
             segment: number(8),
             first_segment: number(12),
-            before: number(16),
+            previous: number(16),
         };
-        let is_whole = links.segment != 0 && checksum(start, &record[4..HEADER + len]) == number(0);
-        is_whole.then_some(Self {
-            links,
+        let is_valid = chain.segment != 0 && checksum(start, &record[4..HEADER + len]) == number(0);
+        is_valid.then_some(Self {
+            chain,
             content,
             checksum: number(0),
             end: end_of(start, HEADER + len),
         })
     }
 
-    /// Returns whether a whole record of this segment begins here or later.
+    /// Returns whether a valid record of this segment begins at `start` or later.
     ///
-    /// One batch is written at a time. So a record behind a broken one says that the broken one was whole before.
-    pub(super) fn is_after(file: &[u8], start: usize, segment: u32) -> bool {
+    /// Records are written one at a time. So a valid record after a broken record proves corruption, and not a torn write.
+    pub(super) fn exists_from(file: &[u8], start: usize, segment: u32) -> bool {
         let number = segment.to_le_bytes();
         let mut starts = (start..file.len()).step_by(ALIGNMENT);
-        // The checksum of a record takes longer than a look at its number.
+        // Compare the segment number first, which is cheaper than the checksum.
         starts.any(|at| {
             file.get(at + 8..at + 12) == Some(&number) && Record::read(file, at).is_some()
         })

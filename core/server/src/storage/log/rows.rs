@@ -1,10 +1,10 @@
-//! [`Table`]: the rows of `Batch::changes`, as the records of the log tell them.
+//! The content of a record: the row changes of `Batch::changes`. [`Table`] replays them.
 //!
 //! | First byte | Then, little-endian | Meaning |
 //! |---|---|---|
-//! | 0 | two numbers of 8 bytes | the rows from the first to the last of these keys are removed |
-//! | 1 | a key of 8 bytes, a length of 4 bytes, the value | the row has this value |
-//! | 2 | three numbers of 8 bytes | the owner: the number of the node, the format of its commands, the identity of the store |
+//! | 0 | two keys of 8 bytes | removes the rows in this inclusive range |
+//! | 1 | a key of 8 bytes, a length of 4 bytes, the value | puts a row |
+//! | 2 | three numbers of 8 bytes | the owner: the node ID, the format of its commands, the store ID |
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -17,10 +17,10 @@ const REMOVE: u8 = 0;
 const PUT: u8 = 1;
 const OWNER: u8 = 2;
 
-/// The content of a log.
+/// The rows that result from replaying a log.
 #[derive(Debug, Default)]
 pub(super) struct Table {
-    /// The owner, and the identity of the store.
+    /// The owner, and the store ID.
     pub(super) owner: Option<(Owner, u64)>,
     pub(super) rows: BTreeMap<u64, Vec<u8>>,
 }
@@ -49,11 +49,12 @@ pub(super) fn write_row(
     Ok(())
 }
 
-/// The rows of a batch in a record.
+/// What [`write_batch`] has appended to a record.
 #[derive(Debug, Default)]
 pub(super) struct Written {
+    /// The highest key that was put.
     pub(super) highest: u64,
-    /// The place of the first row's value in the record, if it has changed.
+    /// The range of the state row's value in the record, if the batch changes that row.
     pub(super) state: Option<Range<usize>>,
 }
 
@@ -87,7 +88,7 @@ pub(super) fn write_batch<P: Payload>(
 }
 
 impl Table {
-    /// Makes the changes in a record. Returns the highest key.
+    /// Applies the changes in a record. Returns the highest key that was put.
     pub(super) fn apply(&mut self, record: &[u8]) -> Result<u64, StoreError> {
         self.read(record)
             .ok_or_else(|| StoreError::damaged("another version has written the log"))
@@ -99,11 +100,11 @@ impl Table {
             record = rest;
             match kind {
                 REMOVE => {
-                    let (from, to) = (number(&mut record)?, number(&mut record)?);
+                    let (from, to) = (read_u64(&mut record)?, read_u64(&mut record)?);
                     self.remove(from, to);
                 }
                 PUT => {
-                    let key = number(&mut record)?;
+                    let key = read_u64(&mut record)?;
                     let (len, rest) = record.split_first_chunk()?;
                     let len = usize::try_from(u32::from_le_bytes(*len)).ok()?;
                     let (value, rest) = rest.split_at_checked(len)?;
@@ -112,9 +113,9 @@ impl Table {
                     record = rest;
                 }
                 OWNER => {
-                    let (id, format) = (number(&mut record)?, number(&mut record)?);
+                    let (id, format) = (read_u64(&mut record)?, read_u64(&mut record)?);
                     let id = id.into();
-                    self.owner = Some((Owner { id, format }, number(&mut record)?));
+                    self.owner = Some((Owner { id, format }, read_u64(&mut record)?));
                 }
                 _ => return None,
             }
@@ -130,7 +131,7 @@ impl Table {
     }
 }
 
-fn number(bytes: &mut &[u8]) -> Option<u64> {
+fn read_u64(bytes: &mut &[u8]) -> Option<u64> {
     let (number, rest) = bytes.split_first_chunk()?;
     *bytes = rest;
     Some(u64::from_le_bytes(*number))

@@ -1,14 +1,14 @@
-//! [`Segments`]: a log of records in files that are used again and again.
+//! [`Segments`]: an append-only log of records in recycled segment files.
 //!
-//! A write into a part of a file that exists already is durable after one small sync. So a file grows by many zeros at a time,
-//! and when its records are no longer needed, new ones take their place.
+//! Overwriting allocated blocks needs only a cheap fsync, without a metadata update. So a file is preallocated with zeros in
+//! large steps, and is reused once log compaction has made its records obsolete.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
 use super::StoreError;
 use super::files::Folder;
-use super::record::{self, HEADER, Links};
+use super::record::{self, Chain, HEADER};
 
 mod file;
 mod scan;
@@ -18,17 +18,17 @@ mod tests;
 use file::SegmentFile;
 use scan::{expect_end, expect_not_truncated, first_needed, next};
 
-/// The beginning of the names of the files.
-const NAME: &str = "log-";
-/// Most files that wait for their next use.
+/// The prefix of the segment files' names. A recycled file keeps its name, so the suffix need not be its segment number.
+const FILE_PREFIX: &str = "log-";
+/// The most free files that are kept for reuse.
 const MAX_FREE: usize = 4;
 
-/// Numbers of bytes. Tests use small ones.
+/// The sizes of segment files, in bytes. Tests use small sizes.
 #[derive(Debug, Clone, Copy)]
 pub struct Sizes {
-    /// A segment ends before a record that would make it longer than this, unless it is the first.
+    /// The maximum length of a segment. Only a segment's first record can exceed it.
     pub segment: usize,
-    /// A file grows by this.
+    /// The step in which a file is preallocated.
     pub growth: usize,
 }
 
@@ -45,19 +45,20 @@ impl Default for Sizes {
 #[derive(Debug)]
 pub(super) struct Segments {
     sizes: Sizes,
-    /// From the first that is needed to the one that grows.
+    /// The live segments, oldest first, with consecutive numbers. Records are appended to the last segment.
     used: VecDeque<Segment>,
+    /// The files that can be reused.
     free: Vec<SegmentFile>,
-    /// The place of the last record in the last file.
-    newest: Range<usize>,
+    /// The byte range of the last record in the last segment.
+    tail: Range<usize>,
     /// The checksum of the last record.
-    last: u32,
+    last_checksum: u32,
 }
 
 #[derive(Debug)]
 struct Segment {
     number: u32,
-    /// The highest key in it.
+    /// The highest key in the segment. The segment is obsolete once a snapshot covers this key.
     highest: u64,
     file: SegmentFile,
 }
@@ -65,45 +66,46 @@ struct Segment {
 /// The keys that a record adds to the log and drops from it.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Keys {
-    /// The highest one in the record.
+    /// The highest key in the record.
     pub(super) highest: u64,
-    /// The last one that is no longer needed.
+    /// The highest key that the snapshot covers.
     pub(super) dropped: u64,
 }
 
 impl Segments {
-    /// Begins a log in a folder that has none.
+    /// Returns an empty log. The first append creates the first file.
     pub(super) fn new(sizes: Sizes) -> Self {
         Self {
             sizes,
             used: VecDeque::new(),
             free: Vec::new(),
-            newest: 0..0,
-            last: 0,
+            tail: 0..0,
+            last_checksum: 0,
         }
     }
 
-    /// Opens the log in a folder that has one. `read` gets the content of each record, and returns the highest key in it.
+    /// Opens an existing log. `read` gets the content of each record in order, and returns the highest key in that record.
     pub(super) fn open(
-        folder: &dyn Folder,
+        dir: &dyn Folder,
         sizes: Sizes,
         mut read: impl FnMut(&[u8]) -> Result<u64, StoreError>,
     ) -> Result<Self, StoreError> {
         let (mut files, mut free) = (BTreeMap::new(), Vec::new());
-        let names = folder.names()?.into_iter();
-        for name in names.filter(|name| name.starts_with(NAME)) {
-            let mut file = SegmentFile::open(folder, name)?;
+        let names = dir.names()?.into_iter();
+        for name in names.filter(|name| name.starts_with(FILE_PREFIX)) {
+            let mut file = SegmentFile::open(dir, name)?;
             match file.number()? {
                 Some(number) => drop(files.insert(number, file)),
                 None => free.push(file),
             }
         }
         let newest = files.last_entry();
-        let mut newest = newest.ok_or_else(|| StoreError::damaged("the log has no beginning"))?;
+        let mut newest =
+            newest.ok_or_else(|| StoreError::damaged("the log has no valid segment"))?;
         let last = *newest.key();
         let first = first_needed(&newest.get_mut().read()?, last);
         for file in &mut free {
-            // Otherwise a crash has cut short the write with which this segment began.
+            // A file without a valid first record must be a torn start of the next segment, and not corruption.
             expect_end(&file.read()?, 0, last.wrapping_add(1))?;
         }
         let needed = files.split_off(&first);
@@ -111,21 +113,21 @@ impl Segments {
 
         let mut segments = Self::new(sizes);
         segments.free = free;
-        let mut before = None;
+        let mut previous = None;
         for (expected, (number, mut file)) in (first..).zip(needed) {
             let bytes = file.read()?;
             let (mut end, mut highest) = (0, 0);
-            while let Some(record) = next(&bytes, end, number, before) {
+            while let Some(record) = next(&bytes, end, number, previous) {
                 highest = read(record.content)?.max(highest);
-                segments.newest = end..record.end;
-                (end, before) = (record.end, Some(record.checksum));
+                segments.tail = end..record.end;
+                (end, previous) = (record.end, Some(record.checksum));
             }
             if number != expected || end == 0 {
                 return Err(StoreError::damaged("a part of the log is missing"));
             }
             expect_end(&bytes, end, number)?;
             if number == last {
-                expect_not_truncated(&bytes, &segments.newest, number, sizes.growth)?;
+                expect_not_truncated(&bytes, &segments.tail, number, sizes.growth)?;
             }
             segments.used.push_back(Segment {
                 number,
@@ -133,65 +135,67 @@ impl Segments {
                 file,
             });
         }
-        segments.last = before.unwrap_or_default();
+        segments.last_checksum = previous.unwrap_or_default();
         Ok(segments)
     }
 
-    /// Makes all records durable that `open` has read: the last process can have been killed before its fsync.
+    /// Makes all records durable that `open` has read, because the previous process may have been killed before its fsync.
     ///
     /// After a failed fsync, the page cache can still serve the last record, but no longer counts it as dirty. So that record
     /// is written again.
-    pub(super) fn make_durable(&mut self, folder: &dyn Folder) -> Result<(), StoreError> {
+    pub(super) fn make_durable(&mut self, dir: &dyn Folder) -> Result<(), StoreError> {
         if let Some(last) = self.used.back_mut() {
-            last.file.rewrite(self.newest.clone())?;
+            last.file.rewrite(self.tail.clone())?;
         }
         self.used.iter_mut().try_for_each(|it| it.file.sync())?;
-        Ok(folder.sync()?)
+        Ok(dir.sync()?)
     }
 
-    /// Appends a record with this content after its [room for a header](record::begin), durably. If it begins a new segment, its
-    /// content begins with `head`: all that is needed of the segments before.
+    /// Appends a record that was prepared with [`record::begin`], and fsyncs it. If the record starts a new segment, `head`
+    /// is inserted before its content: the rows that must outlive the earlier segments.
     pub(super) fn append(
         &mut self,
-        folder: &dyn Folder,
+        dir: &dyn Folder,
         head: &[u8],
         record: &mut Vec<u8>,
         keys: Keys,
     ) -> Result<(), StoreError> {
-        let is_full = record::end_of(self.newest.end, record.len()) > self.sizes.segment;
-        let begins = is_full || self.used.is_empty();
-        let mut next = match begins {
-            true => Some(self.begin_segment(folder)?),
+        let is_full = record::end_of(self.tail.end, record.len()) > self.sizes.segment;
+        let is_new_segment = is_full || self.used.is_empty();
+        let mut next = match is_new_segment {
+            true => Some(self.begin_segment(dir)?),
             false => None,
         };
-        // The last segment stays in any case.
+        // The segment that gets this record is never dropped.
         let old = self.used.len() - usize::from(next.is_none());
         let old = self.used.iter().take(old);
         let dropped = old.take_while(|it| it.highest <= keys.dropped).count();
 
-        let start = if begins { 0 } else { self.newest.end };
-        if begins {
+        let start = if is_new_segment { 0 } else { self.tail.end };
+        if is_new_segment {
             record.splice(HEADER..HEADER, head.iter().copied());
         }
         let first_needed = self.used.get(dropped).or(next.as_ref());
         let first_segment = first_needed.map_or(0, |it| it.number);
         let segment = next.as_mut().or(self.used.back_mut());
         let segment = segment.ok_or_else(|| StoreError::damaged("the log has no segment"))?;
-        let links = Links {
+        let chain = Chain {
             segment: segment.number,
             first_segment,
-            before: self.last,
+            previous: self.last_checksum,
         };
         let end = record::end_of(start, record.len());
-        let checksum = record::finish(start, links, record);
-        segment.file.write(start, record, self.sizes.growth)?;
+        let checksum = record::finish(start, chain, record);
+        segment
+            .file
+            .write_and_sync(start, record, self.sizes.growth)?;
         if next.as_ref().is_some_and(|it| it.file.is_new) {
-            folder.sync()?;
+            dir.sync()?;
         }
 
-        // The record says which segments are needed. Now that it is durable, the others can be used again.
-        self.newest = start..end;
-        self.last = checksum;
+        // The record names the first live segment. Now that the record is durable, older segments can be recycled.
+        self.tail = start..end;
+        self.last_checksum = checksum;
         self.used.extend(next);
         let dropped = self.used.drain(..dropped).map(|it| it.file);
         self.free.extend(dropped);
@@ -201,11 +205,11 @@ impl Segments {
         Ok(())
     }
 
-    fn begin_segment(&mut self, folder: &dyn Folder) -> Result<Segment, StoreError> {
+    fn begin_segment(&mut self, dir: &dyn Folder) -> Result<Segment, StoreError> {
         let number = self.used.back().map_or(1, |it| it.number.wrapping_add(1));
         let file = match self.free.pop() {
             Some(file) => file,
-            None => SegmentFile::create(folder, format!("{NAME}{number}"))?,
+            None => SegmentFile::create(dir, format!("{FILE_PREFIX}{number}"))?,
         };
         Ok(Segment {
             number,
@@ -214,14 +218,14 @@ impl Segments {
         })
     }
 
-    /// Removes a file if too many are free. Returns whether it has.
-    pub(super) fn clean(&mut self, folder: &dyn Folder) -> Result<bool, StoreError> {
+    /// Removes one file if too many are free. Returns whether a file was removed.
+    pub(super) fn clean(&mut self, dir: &dyn Folder) -> Result<bool, StoreError> {
         let file = match self.free.len() > MAX_FREE {
             true => self.free.pop(),
             false => None,
         };
         file.map_or(Ok(false), |file| {
-            Ok(folder.remove(&file.name).map(|()| true)?)
+            Ok(dir.remove(&file.name).map(|()| true)?)
         })
     }
 }

@@ -1,4 +1,4 @@
-//! [`SegmentFile`]: one file of the log.
+//! [`SegmentFile`]: one file of the log. Every append is fsynced here.
 
 use std::ops::Range;
 
@@ -7,19 +7,20 @@ use crate::storage::log::{Folder, StoreError, StoreFile};
 
 const PAGE: usize = 4 << 10;
 
-/// A file for a segment.
+/// A file that holds a segment, or is free for reuse.
 #[derive(Debug)]
 pub(super) struct SegmentFile {
     pub(super) name: String,
     file: Box<dyn StoreFile>,
+    /// The length of the file, including preallocated space.
     len: usize,
-    /// It was made for the segment that begins now.
+    /// Whether this process has created the file, so that its directory entry needs an fsync.
     pub(super) is_new: bool,
 }
 
 impl SegmentFile {
-    pub(super) fn open(folder: &dyn Folder, name: String) -> Result<Self, StoreError> {
-        let mut file = folder.open(&name)?;
+    pub(super) fn open(dir: &dyn Folder, name: String) -> Result<Self, StoreError> {
+        let mut file = dir.open(&name)?;
         Ok(Self {
             len: usize::try_from(file.size()?).map_err(StoreError::damaged)?,
             name,
@@ -28,9 +29,9 @@ impl SegmentFile {
         })
     }
 
-    pub(super) fn create(folder: &dyn Folder, name: String) -> Result<Self, StoreError> {
+    pub(super) fn create(dir: &dyn Folder, name: String) -> Result<Self, StoreError> {
         Ok(Self {
-            file: folder.create(&name)?,
+            file: dir.create(&name)?,
             name,
             len: 0,
             is_new: true,
@@ -43,18 +44,19 @@ impl SegmentFile {
         Ok(bytes)
     }
 
-    /// Returns the number of the segment in this file, if its first record is whole.
+    /// Returns the number of the segment in this file, if the file's first record is valid.
     pub(super) fn number(&mut self) -> Result<Option<u32>, StoreError> {
         let mut bytes = vec![0; HEADER.min(self.len)];
         self.file.read(0, &mut bytes)?;
-        let len = record::len_of_first(&bytes).filter(|&len| len <= self.len);
+        let len = record::len_from_header(&bytes).filter(|&len| len <= self.len);
         bytes.resize(len.unwrap_or_default(), 0);
         self.file.read(0, &mut bytes)?;
-        Ok(Record::read(&bytes, 0).map(|it| it.links.segment))
+        Ok(Record::read(&bytes, 0).map(|it| it.chain.segment))
     }
 
-    /// Writes these bytes, and zeros up to the end of a page: then the system need not read the page first.
-    pub(super) fn write(
+    /// Writes `bytes` at `start`, and fsyncs the file. Pads with zeros to the end of a page, so that the kernel need not
+    /// read the page first, or to a multiple of `growth` if the file must grow.
+    pub(super) fn write_and_sync(
         &mut self,
         start: usize,
         bytes: &mut Vec<u8>,

@@ -1,4 +1,4 @@
-//! Finds the end of a segment, and distinguishes damage from the traces of a crash.
+//! Finds the end of a segment, and distinguishes corruption from a torn write.
 
 use std::ops::Range;
 
@@ -7,31 +7,31 @@ use crate::storage::log::record::{self, Record};
 
 const SECTOR: usize = 512;
 
-/// Returns the record here, if it continues this segment after the record with the checksum `before`.
+/// Returns the record at `start`, if it belongs to this segment and follows the record with the checksum `previous`.
 pub(super) fn next(
     file: &[u8],
     start: usize,
     segment: u32,
-    before: Option<u32>,
+    previous: Option<u32>,
 ) -> Option<Record<'_>> {
     Record::read(file, start).filter(|it| {
-        it.links.segment == segment && before.is_none_or(|before| it.links.before == before)
+        it.chain.segment == segment && previous.is_none_or(|previous| it.chain.previous == previous)
     })
 }
 
-/// Returns the number of the first segment that is needed, according to the last record of the newest one.
+/// Returns the number of the first live segment, according to the last record of the newest segment.
 pub(super) fn first_needed(file: &[u8], newest: u32) -> u32 {
-    let (mut first, mut end, mut before) = (newest, 0, None);
-    while let Some(record) = next(file, end, newest, before) {
-        first = record.links.first_segment;
-        (end, before) = (record.end, Some(record.checksum));
+    let (mut first, mut end, mut previous) = (newest, 0, None);
+    while let Some(record) = next(file, end, newest, previous) {
+        first = record.chain.first_segment;
+        (end, previous) = (record.end, Some(record.checksum));
     }
     first
 }
 
-/// Returns an error if the record at this place is not the one that a crash has cut short, but an older one that is damaged.
+/// Returns an error if valid records follow `end`. Then the record at `end` is corrupt, and was not torn by a crash.
 pub(super) fn expect_end(file: &[u8], end: usize, segment: u32) -> Result<(), StoreError> {
-    match Record::is_after(file, end, segment) {
+    match Record::exists_from(file, end, segment) {
         true => Err(StoreError::damaged(
             "a record of the log has the wrong checksum",
         )),
@@ -41,7 +41,8 @@ pub(super) fn expect_end(file: &[u8], end: usize, segment: u32) -> Result<(), St
 
 /// Returns an error if a file ends inside a record, at a length that no crash or full disk can leave.
 ///
-/// `last` is the last whole record. An interrupted growth can leave any number of sectors, and records can fill them later.
+/// `last` is the last valid record. An interrupted preallocation can leave any number of sectors, which records can fill
+/// later.
 pub(super) fn expect_not_truncated(
     file: &[u8],
     last: &Range<usize>,
@@ -50,7 +51,7 @@ pub(super) fn expect_not_truncated(
 ) -> Result<(), StoreError> {
     let len = file.len();
     let rest = file.get(last.end..).unwrap_or_default();
-    let ends_in_record = record::len_of_first(rest).is_none_or(|it| it > rest.len());
+    let ends_in_record = record::len_from_header(rest).is_none_or(|it| it > rest.len());
     let was_growing = len.is_multiple_of(SECTOR) || last.start <= len - len % growth;
     // A store exists only after its first file has grown once.
     let is_too_short = segment == 1 && len < growth;

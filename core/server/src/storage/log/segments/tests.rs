@@ -7,9 +7,9 @@ const SIZES: Sizes = Sizes {
 };
 
 /// Returns the keys of all records. A record has its key, and any bytes.
-fn keys(folder: &dyn Folder) -> Vec<u64> {
+fn keys(dir: &dyn Folder) -> Vec<u64> {
     let mut keys = Vec::new();
-    let opened = Segments::open(folder, SIZES, |record| {
+    let opened = Segments::open(dir, SIZES, |record| {
         let key = u64::from_le_bytes(*record.first_chunk().unwrap());
         keys.push(key);
         Ok(key)
@@ -18,7 +18,7 @@ fn keys(folder: &dyn Folder) -> Vec<u64> {
     keys
 }
 
-fn append(segments: &mut Segments, folder: &dyn Folder, key: u64, len: usize, dropped: u64) {
+fn append(segments: &mut Segments, dir: &dyn Folder, key: u64, len: usize, dropped: u64) {
     let mut record = Vec::new();
     record::begin(&mut record);
     record.extend_from_slice(&key.to_le_bytes());
@@ -27,20 +27,20 @@ fn append(segments: &mut Segments, folder: &dyn Folder, key: u64, len: usize, dr
         highest: key,
         dropped,
     };
-    segments.append(folder, &[], &mut record, keys).unwrap();
+    segments.append(dir, &[], &mut record, keys).unwrap();
 }
 
 #[test]
-fn files_are_used_again() {
+fn files_are_recycled() {
     let path = tempfile::tempdir().unwrap();
-    let folder = DiskFolder::open(path.path(), false).unwrap();
+    let dir = DiskFolder::open(path.path(), false).unwrap();
     let mut segments = Segments::new(SIZES);
     for key in 1..=1_000 {
-        append(&mut segments, &folder, key, 1_000, key.saturating_sub(30));
+        append(&mut segments, &dir, key, 1_000, key.saturating_sub(30));
     }
     // 30 records fill two files; one grows, and one is free.
-    assert!(folder.names().unwrap().len() <= 5);
-    let keys = keys(&folder);
+    assert!(dir.names().unwrap().len() <= 5);
+    let keys = keys(&dir);
     assert!(keys[0] <= 971, "{}", keys[0]);
     assert_eq!(keys, (keys[0]..=1_000).collect::<Vec<_>>());
 }
@@ -48,41 +48,41 @@ fn files_are_used_again() {
 #[test]
 fn a_record_can_be_longer_than_a_segment() {
     let path = tempfile::tempdir().unwrap();
-    let folder = DiskFolder::open(path.path(), false).unwrap();
+    let dir = DiskFolder::open(path.path(), false).unwrap();
     let mut segments = Segments::new(SIZES);
     for (key, len) in (1..).zip([100, 50_000, 100, 16_364, 16_365, 100]) {
-        append(&mut segments, &folder, key, len, 0);
-        assert_eq!(keys(&folder), (1..=key).collect::<Vec<_>>());
+        append(&mut segments, &dir, key, len, 0);
+        assert_eq!(keys(&dir), (1..=key).collect::<Vec<_>>());
     }
 }
 
 #[test]
 fn only_a_few_free_files_are_kept() {
     let path = tempfile::tempdir().unwrap();
-    let folder = DiskFolder::open(path.path(), false).unwrap();
+    let dir = DiskFolder::open(path.path(), false).unwrap();
     let mut segments = Segments::new(SIZES);
     for key in 1..=200 {
-        append(&mut segments, &folder, key, 1_000, 0);
+        append(&mut segments, &dir, key, 1_000, 0);
     }
-    append(&mut segments, &folder, 201, 1_000, 200);
-    while segments.clean(&folder).unwrap() {}
-    assert_eq!(folder.names().unwrap().len(), 1 + MAX_FREE);
-    assert_eq!(keys(&folder).last(), Some(&201));
+    append(&mut segments, &dir, 201, 1_000, 200);
+    while segments.clean(&dir).unwrap() {}
+    assert_eq!(dir.names().unwrap().len(), 1 + MAX_FREE);
+    assert_eq!(keys(&dir).last(), Some(&201));
 }
 
 /// Opens a log of twelve records of 1,000 bytes, after its file was truncated to this length.
 fn open_truncated(len: u64) -> Result<Segments, StoreError> {
     let path = tempfile::tempdir().unwrap();
-    let folder = DiskFolder::open(path.path(), false).unwrap();
+    let dir = DiskFolder::open(path.path(), false).unwrap();
     let mut segments = Segments::new(SIZES);
     for key in 1..=12 {
-        append(&mut segments, &folder, key, 1_000 - HEADER, 0);
+        append(&mut segments, &dir, key, 1_000 - HEADER, 0);
     }
     let file = std::fs::File::options()
         .write(true)
         .open(path.path().join("log-1"));
     file.unwrap().set_len(len).unwrap();
-    Segments::open(&folder, SIZES, |_| Ok(0))
+    Segments::open(&dir, SIZES, |_| Ok(0))
 }
 
 #[test]
@@ -100,7 +100,7 @@ fn a_truncated_file_is_refused() {
 fn a_file_whose_growth_was_interrupted_is_accepted() {
     for len in [8_192, 8_500, 9_010, 10_240, 12_100] {
         assert_eq!(
-            open_truncated(len).unwrap().newest.end as u64,
+            open_truncated(len).unwrap().tail.end as u64,
             len - len % 1_000
         );
     }
