@@ -15,7 +15,7 @@ use raftbare::LogPosition;
 use raftbare::replica::{NewSnapshot, Snapshot};
 use raftbare_service::engine::Engine;
 
-use crate::inbox::{Export, Input, Then};
+use crate::inbox::{Callback, Export, Input};
 use crate::net::peers::Peers;
 use crate::storage::disk::{Disk, Payload};
 use crate::{Problem, Stop};
@@ -35,7 +35,7 @@ pub(crate) trait Backend<M> {
     fn after_turn(&mut self, engine: &Engine<M, Payload>, now_ms: u64) -> Result<(), Stop>;
 
     /// Completes a read on another thread, against a state that is at least as new as the node's.
-    fn read(&mut self, engine: &Engine<M, Payload>, then: Then<M>);
+    fn read(&mut self, engine: &Engine<M, Payload>, then: Callback<M>);
 
     /// Starts a snapshot of the current state.
     fn save_snapshot(&mut self, engine: &mut Engine<M, Payload>, new: NewSnapshot);
@@ -80,7 +80,7 @@ impl<M, T> EventSender<M, T> {
     /// Sends an event. It is dropped if the node has stopped.
     pub(crate) fn send(&self, event: T) {
         let _ = self.events.send(event);
-        self.send_input(Input::News);
+        self.send_input(Input::WakeBackend);
     }
 
     pub(crate) fn send_input(&self, input: Input<M>) {

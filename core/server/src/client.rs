@@ -177,7 +177,7 @@ impl<M: StateMachine + Send + Sync> Client<M> {
         request: impl FnMut(u64) -> Request,
     ) -> Result<Option<Arc<State<M>>>, Error> {
         match self.nodes.send_request(self.timeout, request).await? {
-            (Response::Known, _) => Ok(None),
+            (Response::NotModified, _) => Ok(None),
             (Response::State { index, bytes }, incarnation) => {
                 let machine =
                     read_state(&bytes).map_err(|error| Error::Invalid(error.to_string()))?;

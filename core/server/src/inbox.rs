@@ -28,19 +28,19 @@ pub(crate) enum Input<M> {
     /// A frame from a peer. The permit applies backpressure until the frame is processed.
     Frame(NodeId, Vec<u8>, Permit),
     /// More bytes of an incomplete frame have arrived from a peer, which is therefore alive.
-    Arriving(NodeId),
+    FrameProgress(NodeId),
     /// A request, with its completion callback.
-    Call(Call, Then<M>),
+    Call(Call, Callback<M>),
     /// A batch of client requests.
-    Calls(Vec<(Call, Then<M>)>),
+    Calls(Vec<(Call, Callback<M>)>),
     /// The disk thread has finished a job, or the store has failed.
-    Done(Box<Report<Replicated<M>>>),
+    DiskDone(Box<Report<Replicated<M>>>),
     /// Peer discovery has finished a round.
-    Scouted(discovery::Report),
+    Discovered(discovery::Report),
     /// The state of the link to this witness has changed.
-    Witnessed(u64, WitnessReport),
+    WitnessReport(u64, WitnessReport),
     /// Cancels a membership change, because the node that requested it has disconnected.
-    Withdraw(Change),
+    CancelChange(Change),
     /// The cluster refuses this node permanently.
     Refused(Refusal),
     /// This member of another cluster has connected, and expects a peer with this node's ID here.
@@ -48,21 +48,21 @@ pub(crate) enum Input<M> {
     /// A backup or a peer needs a copy of the state.
     Export(Export),
     /// The read copy has been serialized as the next snapshot.
-    Spooled(Box<(NewSnapshot, io::Result<Spool>)>),
+    SnapshotEncoded(Box<(NewSnapshot, io::Result<Spool>)>),
     /// The read copy has computed a checksum, which took this long.
-    Checked(Checksum, Duration),
+    Checksum(Checksum, Duration),
     /// The backend has events to process.
-    News,
+    WakeBackend,
     /// Another thread has failed, so the node must stop.
     Failed(Stop),
     /// Asks for the metrics in Prometheus's text format.
-    Measure(oneshot::Sender<String>),
+    Metrics(oneshot::Sender<String>),
     /// Runs a function on the node thread.
     Visit(Visit<M>),
     /// Shuts down gracefully: transfers leadership, completes the pending requests, and stops.
     ShutDown,
     /// Stops immediately.
-    End,
+    Abort,
 }
 
 /// A request for a copy of the state.
@@ -130,7 +130,7 @@ pub(crate) enum Call {
     /// A linearizable read.
     Read,
     /// A stale read.
-    Peek,
+    StaleRead,
     /// A read of the read copy, on that copy's thread. It is linearizable if `is_fresh`.
     Query { is_fresh: bool },
     /// A membership change.
@@ -138,14 +138,15 @@ pub(crate) enum Call {
 }
 
 /// The completion callback of a request. It runs on the node thread, and can defer a last step to the network thread.
-pub(crate) type Then<M> = Box<dyn FnOnce(Result<End<'_, M>, Error>) -> Option<LastStep> + Send>;
+pub(crate) type Callback<M> =
+    Box<dyn FnOnce(Result<Completion<'_, M>, Error>) -> Option<LastStep> + Send>;
 
 /// Passes a response to its connection. Waking the network thread costs more than a response, so these steps are batched.
 pub(crate) type LastStep = Box<dyn FnOnce() + Send>;
 
 /// The result of a successful request.
 #[derive(Debug)]
-pub(crate) struct End<'a, M> {
+pub(crate) struct Completion<'a, M> {
     pub(crate) state: &'a M,
     /// The index of the last entry that was applied to `state`.
     pub(crate) applied: u64,

@@ -27,7 +27,7 @@ use crate::cluster::address_book::AddressBook;
 use crate::cluster::bootstrap::Bootstrap;
 use crate::cluster::problems;
 use crate::cluster::witness_links::WitnessLinks;
-use crate::inbox::{Export, Input, Inside, LastStep, Then};
+use crate::inbox::{Callback, Export, Input, Inside, LastStep};
 use crate::net::frames::Frame;
 use crate::net::handshake::PeerInfo;
 use crate::node::maintenance::LoggedMaintenance;
@@ -36,7 +36,7 @@ use crate::storage::disk::{Disk, Payload};
 use crate::storage::open::failure;
 use crate::telemetry::gauges::Gauges;
 use crate::telemetry::metrics::{Kind, RequestCounts, Work, render};
-use crate::telemetry::recorder::Did;
+use crate::telemetry::recorder::EventKind;
 use crate::telemetry::watch_feed::Recorders;
 use crate::util::tasks::discard;
 use crate::{Problem, Status, Stop};
@@ -53,9 +53,9 @@ const ELECTION_MS: u64 = 1_000;
 /// The event loop of a node. Each iteration handles a batch of inputs and then runs one *turn* of the engine.
 struct Node<M> {
     /// Calls that were submitted to the engine and have no result yet.
-    pending_calls: HashMap<RequestId, (Kind, Then<M>)>,
+    pending_calls: HashMap<RequestId, (Kind, Callback<M>)>,
     /// Stale reads. They complete after the next turn, unless the state is being rebuilt.
-    stale_reads: Vec<(Kind, Then<M>)>,
+    stale_reads: Vec<(Kind, Callback<M>)>,
     /// Responses of completed calls, batched for the network thread. The batch is empty between turns.
     last_steps: Vec<LastStep>,
     /// Counters of completed calls, for the metrics.
@@ -149,12 +149,12 @@ impl<M: StateMachine + Send> Node<M> {
     fn handle_input(&mut self, input: Input<M>) -> Result<(), Stop> {
         let now_ms = self.now_ms();
         match input {
-            Input::Frame(..) | Input::Arriving(_) if self.watching.is_partitioned() => {}
+            Input::Frame(..) | Input::FrameProgress(_) if self.watching.is_partitioned() => {}
             Input::Frame(from, bytes, permit) => {
                 self.on_frame(from, &bytes, now_ms);
                 drop(permit);
             }
-            Input::Arriving(from) => {
+            Input::FrameProgress(from) => {
                 self.diagnostics.on_packet(from, &[]);
                 self.engine.replica_mut().handle_partial_envelope(from);
             }
@@ -167,36 +167,36 @@ impl<M: StateMachine + Send> Node<M> {
             }
             // The node is shutting down. Callers get the reason once it has stopped.
             Input::Call(..) | Input::Calls(_) => {}
-            Input::Done(done) => {
+            Input::DiskDone(done) => {
                 let done = (*done).map_err(|error| Stop::store(failure(&error)))?;
                 discard(self.engine.finish(done));
             }
-            Input::Scouted(report) => {
+            Input::Discovered(report) => {
                 if let Some(initial_cluster) = report.initial_cluster {
                     self.bootstrap_cluster(initial_cluster, now_ms);
                 }
                 self.discovery_problems = report.problems;
                 self.publish(true);
             }
-            Input::Witnessed(id, report) => self.witness_links.set_report(id, report),
-            Input::Withdraw(change) => self.engine.cancel_change(&change),
+            Input::WitnessReport(id, report) => self.witness_links.set_report(id, report),
+            Input::CancelChange(change) => self.engine.cancel_change(&change),
             Input::Refused(refusal) => return Err(Stop::store(refusal.to_string())),
             Input::Claimed(member) => {
                 let node = self.engine.replica().node();
                 self.bootstrap.on_claim(node, member)?;
             }
             Input::Export(export) => self.exports.push(export),
-            Input::Spooled(spooled) => self.save(spooled.0, spooled.1)?,
-            Input::Checked(checksum, time) => {
+            Input::SnapshotEncoded(spooled) => self.save(spooled.0, spooled.1)?,
+            Input::Checksum(checksum, time) => {
                 self.work.checksums += time;
                 self.maintenance
                     .steps
                     .consistency_check_mut()
                     .record(&mut self.engine, checksum);
             }
-            Input::News => {}
+            Input::WakeBackend => {}
             Input::Failed(stop) => return Err(stop),
-            Input::Measure(sender) => drop(sender.send(self.render_metrics())),
+            Input::Metrics(sender) => drop(sender.send(self.render_metrics())),
             Input::Visit(visit) => visit(Inside {
                 engine: &mut self.engine,
                 now_ms,
@@ -208,7 +208,7 @@ impl<M: StateMachine + Send> Node<M> {
                 self.shutdown
                     .get_or_insert_with(|| GracefulShutdown::new(now_ms, ELECTION_MS));
             }
-            Input::End => return Err(Stop::shut_down()),
+            Input::Abort => return Err(Stop::shut_down()),
         }
         Ok(())
     }
@@ -220,7 +220,7 @@ impl<M: StateMachine + Send> Node<M> {
         if is_accepted {
             self.engine.receive(from, bytes, now_ms);
             let node = self.engine.replica().node();
-            self.watching.record(|it| it.note_receive(node, bytes));
+            self.watching.record(|it| it.record_receive(node, bytes));
         }
     }
 
@@ -288,7 +288,7 @@ impl<M: StateMachine + Send> Node<M> {
         if let Some(sentence) = leader_change.map(|it| it.to_string()) {
             info!("{sentence}");
             self.watching
-                .record(|it| it.note(node, Did::Note, Some(&sentence)));
+                .record(|it| it.record(node, EventKind::Note, Some(&sentence)));
         }
         if !self.watching.is_partitioned() {
             held.into_iter().for_each(|(to, frame)| send(to, frame));

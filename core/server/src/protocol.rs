@@ -16,7 +16,7 @@ use raftbare_service::engine;
 use serde::{Deserialize, Serialize};
 
 /// The long-poll timeout: how long a node holds a watch before the client must renew it.
-pub(crate) const WATCH: Duration = Duration::from_secs(20);
+pub(crate) const WATCH_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A watched query runs at most this often.
 pub(crate) const WATCH_PAUSE: Duration = Duration::from_millis(10);
@@ -33,9 +33,9 @@ pub(crate) enum Request {
     Write {
         session: u64,
         /// The sequence number within the session.
-        number: u64,
+        seq: u64,
         /// The first unacknowledged sequence number: the client has the answers to all earlier commands.
-        open_from: u64,
+        first_unacked: u64,
         #[serde(with = "as_bytes")]
         command: Vec<u8>,
     },
@@ -50,7 +50,7 @@ pub(crate) enum Request {
         query: Arc<Vec<u8>>,
     },
     /// The client is closing, and acknowledges all commands below this sequence number.
-    End { session: u64, open_from: u64 },
+    End { session: u64, first_unacked: u64 },
     /// A peer asks for a copy of the state. See [`state_transfer`](crate::backend::state_transfer).
     Transfer,
 }
@@ -86,8 +86,8 @@ impl Request {
 pub(crate) enum Response {
     /// The answer of the applied command.
     Written(#[serde(with = "as_bytes")] Vec<u8>),
-    /// Not modified: the client already has the state or the query's result.
-    Known,
+    /// The client already has the state or the query's result.
+    NotModified,
     /// The encoded state as of this log index.
     State {
         index: u64,

@@ -15,7 +15,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::time::timeout;
 
 use crate::cluster::problems::exclusion;
-use crate::inbox::{Call, End, Input};
+use crate::inbox::{Call, Completion, Input};
 use crate::protocol::failed_command;
 use crate::util::deadline;
 use crate::util::queue_limit::QueueLimit;
@@ -129,7 +129,7 @@ impl<M: StateMachine + Send> Service<M> {
         &self,
         read: impl FnOnce(&M) -> T + Send + 'static,
     ) -> Result<T, Error> {
-        self.call_read(Call::Peek, |end| read(end.state)).await
+        self.call_read(Call::StaleRead, |end| read(end.state)).await
     }
 
     /// Returns the role of this node, its leader, and the members of the cluster.
@@ -173,10 +173,10 @@ impl<M: StateMachine + Send> Service<M> {
     async fn call_read<T: Send + 'static>(
         &self,
         call: Call,
-        read: impl FnOnce(End<'_, M>) -> T + Send + 'static,
+        read: impl FnOnce(Completion<'_, M>) -> T + Send + 'static,
     ) -> Result<T, Error> {
         let (time, remedy) = (self.timeout / 10 * 9, "raise `Builder::timeout`");
-        let read = move |end: End<'_, M>| deadline::within(time, remedy, || read(end));
+        let read = move |end: Completion<'_, M>| deadline::within(time, remedy, || read(end));
         self.call(call, 0, read).await?.map_err(Error::Invalid)
     }
 
@@ -185,18 +185,18 @@ impl<M: StateMachine + Send> Service<M> {
         &self,
         call: Call,
         len: usize,
-        then: impl FnOnce(End<'_, M>) -> T + Send + 'static,
+        then: impl FnOnce(Completion<'_, M>) -> T + Send + 'static,
     ) -> Result<T, Error> {
         let (sender, answer) = oneshot::channel();
         let mut is_sent = false;
         let answer = async {
             let limit = match call {
                 Call::Query { .. } => &self.query_limit,
-                Call::Read | Call::Peek if M::EXTERNAL.is_some() => &self.query_limit,
+                Call::Read | Call::StaleRead if M::EXTERNAL.is_some() => &self.query_limit,
                 _ => &self.call_limit,
             };
             let permit = limit.take(len).await;
-            let then = move |result: Result<End<'_, M>, engine::Error>| {
+            let then = move |result: Result<Completion<'_, M>, engine::Error>| {
                 // A panic in `then` must unwind the caller's task, not the node's thread.
                 let run = |end| catch_unwind(AssertUnwindSafe(|| then(end)));
                 let _ = sender.send(result.map(run));
@@ -221,7 +221,7 @@ impl<M: StateMachine + Send> Service<M> {
 
 impl<M: StateMachine + Send> Drop for Service<M> {
     fn drop(&mut self) {
-        let _ = self.inbox.send(Input::End);
+        let _ = self.inbox.send(Input::Abort);
     }
 }
 

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use crate::inbox::Input;
 use crate::node::INPUT_TIME;
 use crate::node::start::start;
-use crate::storage::log::{DiskFolder, Folder, LogStore, Sizes, StoreFile};
+use crate::storage::log::{Directory, DiskDirectory, LogStore, Sizes, StoreFile};
 use crate::storage::open::deferred;
 use crate::storage::open::{open, owner};
 use crate::{Context, Error, Service, StateMachine, Stop};
@@ -57,7 +57,7 @@ impl<T: ?Sized> Failing<T> {
     }
 }
 
-impl Folder for Failing<dyn Folder> {
+impl Directory for Failing<dyn Directory> {
     fn names(&self) -> io::Result<Vec<String>> {
         self.inner.names()
     }
@@ -107,10 +107,10 @@ impl StoreFile for Failing<dyn StoreFile> {
 async fn stop_after(error: io::ErrorKind) -> Stop {
     let is_broken = Arc::new(AtomicBool::new(false));
     let folder = tempfile::tempdir().unwrap();
-    let disk: Failing<dyn Folder> = Failing {
+    let disk: Failing<dyn Directory> = Failing {
         is_broken: is_broken.clone(),
         error,
-        inner: Box::new(DiskFolder::open(folder.path(), true).unwrap()),
+        inner: Box::new(DiskDirectory::open(folder.path(), true).unwrap()),
     };
     let open = move || {
         let store = LogStore::make_in(Box::new(disk), owner(1), Sizes::default()).unwrap();

@@ -14,7 +14,7 @@ use crate::net::handshake::{Details, Hello, dial};
 use crate::net::tls::Tls;
 use crate::storage::log::Payload;
 use crate::storage::log::{LogStore, Store, StoreError};
-use crate::storage::open::{MAX_ROSTER, STORE, open};
+use crate::storage::open::{MAX_MEMBERSHIP, STORE, open};
 
 /// Makes node `id` the only member of its cluster, after a majority of the nodes is permanently lost.
 ///
@@ -102,7 +102,9 @@ impl Recovery {
         others: &[u64],
     ) -> Result<Self, Stop> {
         let len = stored.snapshot.as_ref().map_or(0, Snapshot::len);
-        let len = usize::try_from(len).unwrap_or(usize::MAX).min(MAX_ROSTER);
+        let len = usize::try_from(len)
+            .unwrap_or(usize::MAX)
+            .min(MAX_MEMBERSHIP);
         let snapshot = store.snapshot().and_then(|mut it| it.read(0, len));
         let snapshot = snapshot.map_err(|it| cannot(id, &it))?;
         let other_ids: Vec<_> = others.iter().copied().map(NodeId::new).collect();

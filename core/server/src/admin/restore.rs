@@ -89,8 +89,8 @@ fn restore_any(file: &Path, id: u64, data_dir: &Path) -> Result<(), Stop> {
     }
     let unfinished = LogStore::unfinished(&path);
     #[cfg(feature = "sqlite")]
-    if database::is_one(file) {
-        data_dir::make(data_dir).map_err(|error| cannot(&error))?;
+    if database::is_sqlite_file(file) {
+        data_dir::create(data_dir).map_err(|error| cannot(&error))?;
         let made = LogStore::make(&path, owner(id), |store| {
             let restored = database::restore(file, data_dir)?;
             markers::mark_database(&unfinished)?;
@@ -101,7 +101,7 @@ fn restore_any(file: &Path, id: u64, data_dir: &Path) -> Result<(), Stop> {
     }
     let bytes = fs::read(file).map_err(|error| cannot(&error))?;
     let (position, state, service) = read(&bytes).map_err(|reason| cannot(&reason))?;
-    data_dir::make(data_dir).map_err(|error| cannot(&error))?;
+    data_dir::create(data_dir).map_err(|error| cannot(&error))?;
     let made = LogStore::make(&path, owner(id), |store| {
         markers::write(&unfinished, service)?;
         fill(store, id, position, state)

@@ -15,7 +15,7 @@ use crate::Stop;
 use crate::backend::memory::read_copy::ReadCopy;
 use crate::backend::state_transfer;
 use crate::backend::{Backend, BackendContext, EventSender};
-use crate::inbox::{Export, Exported, Input, Then};
+use crate::inbox::{Callback, Export, Exported, Input};
 use crate::net::peers::Peers;
 use crate::storage::disk::{Disk, Payload, Task};
 use crate::storage::spool::Spool;
@@ -100,7 +100,7 @@ impl<M: StateMachine + Send> MemoryBackend<M> {
         let then = move |state: Result<_, _>| {
             let state = state.map_err(|_| "this binary cannot deserialize it".to_owned());
             event_sender.send(state.map(|it| Transfer::Decoded(index, it)));
-            Input::News
+            Input::WakeBackend
         };
         self.copy.load(index, || Some(spool), then);
     }
@@ -132,19 +132,19 @@ impl<M: StateMachine + Send> Backend<M> for MemoryBackend<M> {
         Ok(())
     }
 
-    fn read(&mut self, engine: &Engine<M, Payload>, then: Then<M>) {
+    fn read(&mut self, engine: &Engine<M, Payload>, then: Callback<M>) {
         self.copy.read(engine, then);
     }
 
     fn save_snapshot(&mut self, engine: &mut Engine<M, Payload>, new: NewSnapshot) {
-        let then = |spool| Some(Input::Spooled(Box::new((new, spool))));
+        let then = |spool| Some(Input::SnapshotEncoded(Box::new((new, spool))));
         self.copy.save(engine, false, then);
     }
 
     fn load_snapshot(&mut self, _: &Engine<M, Payload>, snapshot: Snapshot, disk: &Disk) {
         let ((sender, spool), index) = (channel(), snapshot.position().index.get());
         disk.begin(Task::Load(snapshot.clone(), self.copy.new_spool(), sender));
-        let then = |state| Input::Done(Box::new(Ok(Done::Decoded(snapshot, state))));
+        let then = |state| Input::DiskDone(Box::new(Ok(Done::Decoded(snapshot, state))));
         self.copy.load(index, move || spool.recv().ok(), then);
     }
 

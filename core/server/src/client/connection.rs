@@ -12,7 +12,7 @@ use tokio::time::{Instant, Sleep, sleep, timeout};
 
 use crate::net::frames::{buffered, read_frame, write_value};
 use crate::net::handshake::{Details, Hello, Refusal, decode, dial};
-use crate::net::links::MAX_GREETING;
+use crate::net::links::MAX_HANDSHAKE;
 use crate::net::stream::Stream;
 use crate::net::tls::Tls;
 use crate::protocol::{MAX_FRAME, Members, Request, Response};
@@ -100,7 +100,7 @@ impl Connection {
             deadline,
             idle_timeout,
         };
-        decode(&read_frame(&mut reader, MAX_FRAME + MAX_GREETING).await?)
+        decode(&read_frame(&mut reader, MAX_FRAME + MAX_HANDSHAKE).await?)
     }
 }
 

@@ -11,7 +11,7 @@ use tracing::warn;
 use super::connection::Connection;
 use crate::Error;
 use crate::net::tls::Tls;
-use crate::protocol::{Members, Request, Response, WATCH};
+use crate::protocol::{Members, Request, Response, WATCH_TIMEOUT};
 use crate::util::lock::lock;
 
 /// How long a node may be silent before the client fails over. Each timeout of that node within a call adds this much again.
@@ -98,7 +98,7 @@ impl Nodes {
                     // A long poll is no failure, so its time does not count against the limit, unless an attempt has failed.
                     let sent = Instant::now();
                     let result = connection
-                        .send_request(&request, WATCH + idle_timeout)
+                        .send_request(&request, WATCH_TIMEOUT + idle_timeout)
                         .await;
                     if failures.0.is_empty() {
                         started += sent.elapsed();

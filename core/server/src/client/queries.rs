@@ -46,7 +46,7 @@ impl<M: Queries> Client<M> {
         };
         loop {
             return match self.nodes.send_request(self.timeout, request).await?.0 {
-                Response::Known => continue,
+                Response::NotModified => continue,
                 Response::Found { digest, bytes } => {
                     decode(&bytes).map(|it| (digest, it)).ok_or_else(|| {
                         Error::Invalid(

@@ -70,7 +70,7 @@ impl Sessions {
         let session = lock(&current);
         session.has_long_answers.then(|| Request::End {
             session: session.id,
-            open_from: session.next_seq,
+            first_unacked: session.next_seq,
         })
     }
 
@@ -108,17 +108,17 @@ impl Write {
     pub(super) fn request(&mut self, command: &[u8]) -> Request {
         let mut session = lock(&self.session);
         // Until a write has completed, the cluster may not know the session.
-        let open_from = session
+        let first_unacked = session
             .pending
             .first()
             .filter(|_| session.is_registered)
             .map_or(1, |it| *it);
-        self.is_opening = open_from == 1;
+        self.is_opening = first_unacked == 1;
         session.openings += usize::from(self.is_opening);
         Request::Write {
             session: session.id,
-            number: self.seq,
-            open_from,
+            seq: self.seq,
+            first_unacked,
             command: command.to_vec(),
         }
     }

@@ -54,7 +54,7 @@ impl AddressBook {
             }
         }
         self.membership.clone_from(membership);
-        peers.identity.set_roster(membership.clone());
+        peers.identity.set_membership(membership.clone());
         true
     }
 }

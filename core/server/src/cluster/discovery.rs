@@ -165,7 +165,7 @@ impl Discovery {
     /// Returns all candidate addresses of a peer.
     fn hints(&self, id: u64) -> BTreeSet<String> {
         let gossip = self.gossip.iter().filter(|it| it.0 == id).map(|it| &it.1);
-        let listed = self.peers.identity.listed().remove(&id);
+        let listed = self.peers.identity.member_addresses().remove(&id);
         gossip
             .chain(self.configured.get(&id))
             .cloned()

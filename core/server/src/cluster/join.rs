@@ -14,7 +14,7 @@ use tracing::info;
 
 use crate::net::frames::{read_frame, write_frame};
 use crate::net::handshake::Hello;
-use crate::net::links::MAX_GREETING;
+use crate::net::links::MAX_HANDSHAKE;
 use crate::net::peers::Peers;
 use crate::storage::atomic_file::replace;
 use crate::{Status, Stop};
@@ -129,7 +129,7 @@ pub(crate) async fn read_result(
     mut on_wait: impl FnMut(bool),
 ) -> io::Result<JoinResult> {
     loop {
-        let frame = timeout(silence, read_frame(stream, MAX_GREETING)).await;
+        let frame = timeout(silence, read_frame(stream, MAX_HANDSHAKE)).await;
         on_wait(matches!(frame, Ok(Ok(_))));
         let frame = frame.map_err(|_| io::Error::other("the member has gone silent"))??;
         if !frame.is_empty() {

@@ -1,4 +1,4 @@
-//! A service behind a protocol that is older than this crate: that of the key-value server. This can change in every version.
+//! Runs a service behind a protocol that predates this crate, for the key-value server. This is not a stable API.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -14,7 +14,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
 use crate::admin::recover::Recovery;
-use crate::cluster::witness_links;
+use crate::cluster::witness_links::WitnessEndpoint;
 use crate::inbox::{self, Call};
 use crate::net::accept::{ConnectionPermit, accept};
 use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, Welcome, decode};
@@ -30,20 +30,22 @@ pub use crate::inbox::Inside;
 pub use crate::net::handshake::verify_peer::Dialect;
 pub use crate::telemetry::watch_feed::WATCH_PORT;
 
-/// The settings of a node whose cluster an operator creates and changes. The node announces no address, and waits to be added.
+/// The configuration of a node whose cluster is bootstrapped and changed by an operator. The node advertises no address, and
+/// waits to be added.
 #[derive(Debug)]
 pub struct Custom {
+    /// The open store, with its content.
     pub store: (Box<dyn Store>, Stored<Payload>),
-    /// The addresses of nodes, whatever the roster says.
+    /// Static addresses of nodes, which take precedence over the membership.
     pub routes: BTreeMap<u64, String>,
     pub dialect: Arc<dyn Dialect>,
     pub recorder: Option<Recorder>,
-    /// The most commands between two snapshots.
+    /// The maximum number of commands between two snapshots.
     pub snapshot_after: u64,
 }
 
 impl Custom {
-    /// Starts the node. Nobody can connect before [`Access::accept`].
+    /// Starts the node. It accepts no connections until you call [`Access::accept`].
     pub async fn start<M: StateMachine + Send>(
         self,
         builder: Builder<M>,
@@ -59,15 +61,16 @@ impl Custom {
     }
 }
 
-/// The fate of the witnesses in a [`recover`].
+/// What [`recover`] does about the cluster's witnesses.
 #[derive(Debug)]
 pub enum Witnesses {
-    /// They must leave first. One is at this place, whatever the roster says.
+    /// The witnesses must be dismissed first. The optional node ID and endpoint override the membership for one witness.
     Dismiss(Option<(u64, String)>),
+    /// The witnesses are lost, and are not contacted.
     Lost,
 }
 
-/// As [`Builder::recover`], for a store that is open.
+/// Like [`Builder::recover`], for a store that is already open.
 pub async fn recover(
     id: u64,
     store: (Box<dyn Store>, Stored<Payload>),
@@ -81,51 +84,51 @@ pub async fn recover(
         )));
     }
     recovery.check_membership(None).await?;
-    if let Witnesses::Dismiss(given) = witnesses {
-        let parse =
-            |(id, text): (u64, String)| Ok((id, witness_links::WitnessEndpoint::parse(&text)?));
-        let places: Result<_, String> = given.into_iter().map(parse).collect();
-        let (places, remedy) = (places.map_err(Stop::usage)?, "add --without-witness");
-        recovery.dismiss_witnesses(&places, None, remedy).await?;
+    if let Witnesses::Dismiss(configured) = witnesses {
+        let parse = |(id, text): (u64, String)| Ok((id, WitnessEndpoint::parse(&text)?));
+        let endpoints: Result<_, String> = configured.into_iter().map(parse).collect();
+        let (endpoints, remedy) = (endpoints.map_err(Stop::usage)?, "add --without-witness");
+        recovery.dismiss_witnesses(&endpoints, None, remedy).await?;
     }
     recovery.finish()
 }
 
-/// Checks the place of a witness, as [`Builder::witness`] takes it.
+/// Validates a witness endpoint in the form that [`Builder::witness`] takes.
 pub fn check_place(text: &str) -> Result<(), String> {
-    witness_links::WitnessEndpoint::parse(text).map(drop)
+    WitnessEndpoint::parse(text).map(drop)
 }
 
-/// Returns whether this answer to a greeting comes from a witness.
+/// Returns whether this handshake response comes from a witness.
 #[must_use]
-pub fn is_from_witness(answer: &[u8]) -> bool {
+pub fn is_from_witness(response: &[u8]) -> bool {
     matches!(
-        decode::<Welcome, Details>(answer),
+        decode::<Welcome, Details>(response),
         Ok((Err(Refusal::Witness), _))
     )
 }
 
-/// Returns the record of the witness at this address, if it has one. You must set a timeout.
+/// Returns the record of the witness at this address, if it has one. The caller must apply a timeout.
 pub async fn record_of_witness(address: &str) -> io::Result<Option<Record>> {
-    let mut wire = witness_links::WitnessEndpoint::Address(address.to_owned())
+    let mut stream = WitnessEndpoint::Address(address.to_owned())
         .open(None)
         .await?;
-    // No cluster has the store 0, so the witness does not count this as a server.
+    // No store has the ID 0, so the witness does not count this connection as a server.
     let (server, store) = (0, 0);
-    wire.send(&Frame::Ping { server, store }.encode(store, server))
+    stream
+        .send(&Frame::Ping { server, store }.encode(store, server))
         .await?;
     loop {
-        if let Some(Frame::Card(card)) = wire.receive().await?.open(store, server) {
+        if let Some(Frame::Card(card)) = stream.receive().await?.open(store, server) {
             return Ok(card.record);
         }
     }
 }
 
-/// A node, for the tasks on its network thread. If it has stopped, calls return `None`.
+/// A handle to a node, for tasks on its network thread. Requests return `None` once the node has stopped.
 #[derive(Debug)]
 pub struct Access<M>(Connections<M>);
 
-/// A connection that has come in, after its first frame.
+/// An incoming connection whose handshake frame has been read.
 #[derive(Debug)]
 pub struct Incoming {
     pub stream: BufReader<Stream>,
@@ -138,7 +141,7 @@ impl<M: StateMachine + Send> Access<M> {
         self.0.peers.links.runtime().spawn(task(future));
     }
 
-    /// Lets `serve` take each connection, with its first frame.
+    /// Accepts connections, and passes each to `serve` with its handshake frame.
     pub fn accept<F>(
         &self,
         listener: TcpListener,
@@ -149,41 +152,41 @@ impl<M: StateMachine + Send> Access<M> {
     {
         let (listener, connections) = (listener.into_std()?, self.0.clone());
         let _network = self.0.peers.links.runtime().enter();
-        let greet = move |stream: TcpStream, place| {
+        let handshake = move |stream: TcpStream, permit| {
             let (connections, serve) = (connections.clone(), serve.clone());
             async move {
                 let from = stream.peer_addr()?.ip();
                 let (stream, hello) = connections.read_hello(stream).await?;
-                drop(place);
+                drop(permit);
                 serve(Incoming { stream, from }, hello).await
             }
         };
-        self.spawn(accept(TcpListener::from_std(listener)?, greet));
+        self.spawn(accept(TcpListener::from_std(listener)?, handshake));
         Ok(())
     }
 
-    /// Returns whether this greeting is that of a [`Client`](crate::Client) of this service.
+    /// Returns whether this handshake frame comes from a [`Client`](crate::Client) of this service.
     #[must_use]
     pub fn is_client(hello: &[u8]) -> bool {
         matches!(decode::<_, Details>(hello), Ok((Hello::Client, Some(it))) if it.service == M::SERVICE_NAME)
     }
 
-    /// Returns whether this greeting is that of a [`Witness`](crate::Witness) that joins.
+    /// Returns whether this handshake frame comes from a [`Witness`](crate::Witness) that is joining.
     #[must_use]
     pub fn is_witness(hello: &[u8]) -> bool {
         match decode::<_, Details>(hello) {
-            Ok((Hello::Join(card), _)) => card.address.starts_with(Member::WITNESS),
+            Ok((Hello::Join(peer), _)) => peer.address.starts_with(Member::WITNESS),
             other => matches!(other, Ok((Hello::Witness, _))),
         }
     }
 
-    /// Returns whether this greeting asks for a change of the members.
+    /// Returns whether this handshake frame is a request to join the cluster.
     #[must_use]
     pub fn is_joining(hello: &[u8]) -> bool {
         matches!(decode::<_, Details>(hello), Ok((Hello::Join(_), _)))
     }
 
-    /// Serves a connection as every service does.
+    /// Completes the handshake, and serves the connection with this crate's own protocol.
     pub async fn serve(&self, incoming: Incoming, hello: &[u8]) -> io::Result<()> {
         self.0
             .finish_handshake_and_serve(incoming.stream, decode(hello)?, incoming.from)
@@ -197,18 +200,19 @@ impl<M: StateMachine + Send> Access<M> {
         }
     }
 
-    /// Passes on the frames of a node that has shown no card, until the roster lists its number.
+    /// Forwards frames from a peer that predates the handshake, until its node ID is in the membership.
     pub async fn serve_without_card(&self, incoming: Incoming, from: u64) -> io::Result<()> {
         self.0
             .forward_frames(incoming.stream, PeerInfo::legacy(from))
             .await
     }
 
+    /// Logs that a connection was refused, subject to a rate limit.
     pub fn log_refusal(&self, incoming: &Incoming, reason: &str) {
         self.0.refusals.log(incoming.from, &reason);
     }
 
-    /// Returns the place for a client, if there is one.
+    /// Returns a permit for one more client connection, or `None` at the limit.
     #[must_use]
     pub fn place(&self) -> Option<ConnectionPermit> {
         self.0.clients.take()
@@ -219,7 +223,7 @@ impl<M: StateMachine + Send> Access<M> {
         &self.0.status
     }
 
-    /// Returns the identities of the store and of this run.
+    /// Returns the store ID and the incarnation.
     #[must_use]
     pub fn identities(&self) -> (u64, u64) {
         (
@@ -228,19 +232,19 @@ impl<M: StateMachine + Send> Access<M> {
         )
     }
 
-    /// Returns whether the log lists a member, even if that entry is not known to be committed.
+    /// Returns whether the log contains a membership entry, even if that entry is not known to be committed.
     #[must_use]
     pub fn has_roster(&self) -> bool {
-        !self.0.identity.listed().is_empty()
+        !self.0.identity.member_addresses().is_empty()
     }
 
-    /// Returns whether the roster lists this node as a witness.
+    /// Returns whether the membership lists node `id` as a witness.
     #[must_use]
     pub fn has_witness(&self, id: u64) -> bool {
         let is_witness = |it: &Member| it.witness_address().is_some();
         self.0
             .identity
-            .with_roster(|it| it.get(id).is_some_and(is_witness))
+            .with_membership(|it| it.get(id).is_some_and(is_witness))
     }
 
     #[must_use]
@@ -248,12 +252,12 @@ impl<M: StateMachine + Send> Access<M> {
         self.0.peers.links.address(id)
     }
 
-    /// Sets the address of a node that has no route.
+    /// Suggests an address for a node that has no static route.
     pub fn set_address(&self, id: u64, address: String) {
         self.0.peers.suggest(id, address);
     }
 
-    /// Applies the command of a client, and returns the bytes of the answer.
+    /// Applies a client's command, and returns the encoded answer.
     pub async fn write(&self, write: ClientWrite) -> Option<Result<Vec<u8>, Error>> {
         self.0
             .call(Call::ClientWrite(write), |end| end.answer)
@@ -268,12 +272,12 @@ impl<M: StateMachine + Send> Access<M> {
         self.0.call(Call::Read, |end| read(end.state)).await
     }
 
-    /// Changes the members. The request is withdrawn when `end` comes first.
-    pub async fn change(&self, change: Change, end: impl Future) -> Option<Result<(), Error>> {
-        self.0.change(change, end).await
+    /// Changes the membership. The request is cancelled if `cancel` completes first.
+    pub async fn change(&self, change: Change, cancel: impl Future) -> Option<Result<(), Error>> {
+        self.0.change(change, cancel).await
     }
 
-    /// Runs a function on the thread of the node, between two turns.
+    /// Runs a function on the node thread, between two turns of the engine.
     pub async fn visit<T: Send + 'static>(
         &self,
         visit: impl FnOnce(Inside<'_, M>) -> T + Send + 'static,

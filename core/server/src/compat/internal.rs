@@ -1,48 +1,84 @@
-//! Parts that the key-value server of this repository uses, too. They can change in every version.
+//! The paths under which version 0.1.4 exported parts of the transport and the storage. The key-value server of this
+//! repository uses them. They are not a stable API.
+//!
+//! Renamed items are re-exported under their released names. The compiler ignores `deprecated` on a re-export.
 
 pub mod accept {
-    pub use crate::net::accept::*;
-
-    #[deprecated = "renamed to `ConnectionPermit`"]
-    pub type Place = ConnectionPermit;
+    pub use crate::net::accept::{
+        ClientLimit as Clients, ConnectionPermit as Place, ConnectionPermit, accept,
+        raise_file_limit,
+    };
 }
 
 pub mod checksum {
-    pub use crate::util::checksum::*;
+    pub use crate::util::checksum::{Hasher, checksum};
 }
 
 pub mod disk {
-    pub use crate::storage::disk::*;
+    pub use crate::storage::disk::{Payload, SNAPSHOT_LOADED, StoreTimes};
 }
 
 pub mod folder {
-    pub use crate::storage::data_dir::*;
+    pub use crate::storage::data_dir::{
+        create as make, create_private as make_private, is_in_memory, private_file, sync, sync_name,
+    };
 }
 
 pub mod frames {
-    pub use crate::net::frames::*;
+    pub use crate::net::frames::{
+        Frame, buffered, read_frame, read_value, write_frame, write_value,
+    };
 }
 
 pub mod links {
-    pub use crate::net::links::*;
+    pub use crate::net::links::{
+        Handshaker as Greeter, LinkOptions, Links, MAX_HANDSHAKE as MAX_GREETING, connect,
+    };
 }
 
 pub mod listen {
-    pub use crate::net::listen::*;
+    pub use crate::net::listen::{Settings, listen};
 }
 
 pub mod record {
-    pub use crate::telemetry::recorder::*;
+    use raftbare::{Node, NodeId};
+
+    pub use crate::telemetry::recorder::{EventKind as Did, Recorder, line_about};
+
+    impl Recorder {
+        #[deprecated = "renamed to `record`"]
+        pub fn note(&mut self, node: &Node, did: Did, text: Option<&str>) {
+            self.record(node, did, text);
+        }
+
+        #[deprecated = "renamed to `record_receive`"]
+        pub fn note_receive(&mut self, node: &Node, envelope: &[u8]) {
+            self.record_receive(node, envelope);
+        }
+
+        #[deprecated = "renamed to `record_send`"]
+        pub fn note_send(&mut self, to: NodeId, envelope: &[u8]) {
+            self.record_send(to, envelope);
+        }
+
+        #[deprecated = "renamed to `record_durable`"]
+        pub fn note_disk(&mut self, node: &Node) {
+            self.record_durable(node);
+        }
+    }
 }
 
 pub mod store {
-    pub use crate::storage::log::*;
+    pub use crate::storage::log::{
+        Cause, Directory as Folder, DiskDirectory as DiskFolder, LogStore, Owner, Payload,
+        ReadSnapshot, Sizes, Store, StoreError, StoreFile, new_identity,
+    };
 }
 
 pub mod stream {
-    pub use crate::net::stream::*;
+    pub use crate::net::stream::{CONNECT_TIMEOUT as PATIENCE, Connection, Stream};
 }
 
 pub mod tls {
-    pub use crate::net::tls::*;
+    pub use crate::net::tls::Tls;
 }

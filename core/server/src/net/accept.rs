@@ -1,4 +1,4 @@
-//! [`accept`]: the accept loop. [`Clients`] limits client connections, so that peers can always connect.
+//! [`accept`]: the accept loop. [`ClientLimit`] limits client connections, so that peers can always connect.
 
 use std::io;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use tokio::sync::Semaphore;
 use tokio::time::sleep;
 use tracing::warn;
 
-use super::stream::PATIENCE;
+use super::stream::CONNECT_TIMEOUT;
 use crate::util::tasks::{Task, task};
 
 mod pending;
@@ -21,11 +21,11 @@ const RESERVED_FILES: u64 = 250;
 
 /// Limits the number of client connections. Clones share the limit.
 #[derive(Debug, Clone)]
-pub struct Clients {
+pub struct ClientLimit {
     free: Arc<Semaphore>,
 }
 
-impl Clients {
+impl ClientLimit {
     /// Derives the limit from the process's limit on open files. At least 16 clients are allowed.
     #[must_use]
     pub fn new() -> Self {
@@ -48,7 +48,7 @@ impl Clients {
     }
 }
 
-impl Default for Clients {
+impl Default for ClientLimit {
     fn default() -> Self {
         Self::new()
     }
@@ -88,7 +88,7 @@ fn accept_all(listener: TcpListener, serve: Serve) -> Task {
                 Err(error) => {
                     // For example, too many open files. Wait for some to be closed.
                     warn!(%error, "cannot accept a connection");
-                    sleep(PATIENCE).await;
+                    sleep(CONNECT_TIMEOUT).await;
                 }
             }
         }

@@ -11,11 +11,11 @@ use tokio::time::{sleep, timeout};
 
 use super::frames::{read_frame, write_frame};
 use super::resolve::resolve;
-use super::stream::{PATIENCE, Stream};
+use super::stream::{CONNECT_TIMEOUT, Stream};
 use super::tls::Tls;
 
 /// The maximum length of a handshake frame, in both directions.
-pub const MAX_GREETING: usize = 1 << 16;
+pub const MAX_HANDSHAKE: usize = 1 << 16;
 /// The delay before the next IP address of a host is tried in parallel, as in Happy Eyeballs.
 const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 /// A connection that does not acknowledge bytes for this time counts as broken.
@@ -41,7 +41,7 @@ pub async fn connect(
         // In TLS 1.3, the server rejects a client certificate only after the client has finished the TLS handshake.
         result.map_err(|error| tls.explain(error))
     };
-    timeout(PATIENCE, attempt).await.map_err(timed_out)?
+    timeout(CONNECT_TIMEOUT, attempt).await.map_err(timed_out)?
 }
 
 fn timed_out(_: Elapsed) -> io::Error {
@@ -58,7 +58,7 @@ where
     let mut first_error = None;
     loop {
         if let Some(address) = addresses.next() {
-            attempts.spawn(timeout(PATIENCE, dial(address)));
+            attempts.spawn(timeout(CONNECT_TIMEOUT, dial(address)));
         }
         let ended = tokio::select! {
             ended = attempts.join_next() => ended,
@@ -77,8 +77,8 @@ where
 }
 
 async fn handshake(mut stream: Stream, hello: &[u8]) -> io::Result<(Stream, Vec<u8>)> {
-    write_frame(&mut stream, hello, MAX_GREETING).await?;
-    let response = read_frame(&mut stream, MAX_GREETING).await?;
+    write_frame(&mut stream, hello, MAX_HANDSHAKE).await?;
+    let response = read_frame(&mut stream, MAX_HANDSHAKE).await?;
     Ok((stream, response))
 }
 

@@ -18,8 +18,8 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use crate::net::frames::{buffered, read_frame};
-use crate::net::links::{MAX_GREETING, connect};
-use crate::net::stream::{PATIENCE, Stream};
+use crate::net::links::{MAX_HANDSHAKE, connect};
+use crate::net::stream::{CONNECT_TIMEOUT, Stream};
 use crate::net::tls::Tls;
 
 pub(crate) use refusal::Refusal;
@@ -59,7 +59,7 @@ pub(crate) enum Hello {
     /// Unused here: the key-value server's own handshake begins with this discriminant.
     Reserved,
     /// A peer that expects node `to` at the other end. Its Raft frames follow.
-    Node { to: u64, card: PeerInfo },
+    Node { to: u64, peer: PeerInfo },
     /// A node that asks to join the cluster. The result follows once the membership change is complete.
     Join(PeerInfo),
     /// A server that connects to a witness, which responds with [`Refusal::Witness`]. A witness and `recover` also send this
@@ -109,7 +109,7 @@ pub(crate) async fn read_hello(
         None => Box::new(stream),
     };
     let mut stream = buffered(stream);
-    let hello = timeout(PATIENCE, read_frame(&mut stream, MAX_GREETING)).await??;
+    let hello = timeout(CONNECT_TIMEOUT, read_frame(&mut stream, MAX_HANDSHAKE)).await??;
     Ok((stream, hello))
 }
 

@@ -13,7 +13,7 @@ use tokio::runtime::Handle;
 use tokio::time::sleep;
 use tracing::{debug, info, warn};
 
-pub use super::connect::{MAX_GREETING, connect};
+pub use super::connect::{MAX_HANDSHAKE, connect};
 use super::frames::Frame;
 use super::outbox::Outbox;
 use super::stream::Stream;
@@ -21,7 +21,7 @@ use super::tls::Tls;
 use crate::util::lock::lock;
 
 /// The connecting side of a link's handshake.
-pub trait Greeter: Debug + Send + Sync {
+pub trait Handshaker: Debug + Send + Sync {
     /// Returns the handshake frame for node `to`.
     fn hello(&self, to: u64) -> Vec<u8>;
 
@@ -45,18 +45,18 @@ pub struct Links(Arc<Inner>);
 struct Inner {
     runtime: Handle,
     options: LinkOptions,
-    greeter: Arc<dyn Greeter>,
+    handshaker: Arc<dyn Handshaker>,
     addresses: Mutex<BTreeMap<u64, String>>,
     /// The send queue of each peer. Each entry has one task in [`Links::run`], and is never removed.
     outboxes: Mutex<BTreeMap<u64, Arc<Outbox>>>,
 }
 
 impl Links {
-    pub fn new(runtime: Handle, options: LinkOptions, greeter: Arc<dyn Greeter>) -> Self {
+    pub fn new(runtime: Handle, options: LinkOptions, handshaker: Arc<dyn Handshaker>) -> Self {
         Self(Arc::new(Inner {
             runtime,
             options,
-            greeter,
+            handshaker,
             addresses: Mutex::default(),
             outboxes: Mutex::default(),
         }))
@@ -120,13 +120,16 @@ impl Links {
 
     async fn connect(&self, to: u64, address: &str) -> io::Result<Stream> {
         let Inner {
-            greeter, options, ..
+            handshaker,
+            options,
+            ..
         } = &*self.0;
         if address.is_empty() {
             return Err(io::Error::other("the address is not known yet"));
         }
-        let (stream, response) = connect(address, &greeter.hello(to), options.tls.as_ref()).await?;
-        greeter.check(to, &response).map_err(io::Error::other)?;
+        let (stream, response) =
+            connect(address, &handshaker.hello(to), options.tls.as_ref()).await?;
+        handshaker.check(to, &response).map_err(io::Error::other)?;
         Ok(stream)
     }
 }

@@ -8,7 +8,7 @@ use tokio::sync::Notify;
 
 use crate::net::handshake::verify_peer::Identity;
 use crate::net::handshake::{Details, Dialed, Hello, Welcome, dial};
-use crate::net::links::{Greeter as _, Links, connect};
+use crate::net::links::{Handshaker as _, Links, connect};
 use crate::net::tls::Tls;
 use crate::util::lock::lock;
 

@@ -13,7 +13,7 @@ use std::{mem, thread};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::stream::PATIENCE;
+use super::stream::CONNECT_TIMEOUT;
 
 pub(super) const LOOPBACK: [IpAddr; 2] = [
     IpAddr::V4(Ipv4Addr::LOCALHOST),
@@ -93,7 +93,11 @@ impl Cache {
             }
         }
         let is_known = name.borrow().has_addresses();
-        let limit = if is_known { REFRESH_TIMEOUT } else { PATIENCE };
+        let limit = if is_known {
+            REFRESH_TIMEOUT
+        } else {
+            CONNECT_TIMEOUT
+        };
         let _ = timeout(limit, name.subscribe().wait_for(|it| !it.is_pending)).await;
         match &name.borrow().found {
             Some(Ok(found)) => Ok(found.clone()),

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 
 /// The timeout for each step of opening a connection, such as the TCP connect or the handshake.
-pub const PATIENCE: Duration = Duration::from_secs(1);
+pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A connection, with or without TLS.
 pub type Stream = Box<dyn Connection>;

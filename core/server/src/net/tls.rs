@@ -18,7 +18,7 @@ use tokio_rustls::rustls::{
 };
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
-use super::stream::{PATIENCE, Stream};
+use super::stream::{CONNECT_TIMEOUT, Stream};
 
 /// A TLS record with the fatal alert `internal_error`. Without usable files, rustls has no connection that could send it.
 const INTERNAL_ERROR: [u8; 7] = [21, 3, 3, 0, 2, 2, 80];
@@ -82,7 +82,7 @@ impl Tls {
                 return Err(error);
             }
         };
-        match timeout(PATIENCE, acceptor.accept(stream).into_fallible()).await? {
+        match timeout(CONNECT_TIMEOUT, acceptor.accept(stream).into_fallible()).await? {
             Ok(stream) => Ok(Box::new(stream)),
             Err((error, stream)) => {
                 close(stream, &[]).await;
@@ -203,7 +203,7 @@ async fn close(mut stream: TcpStream, last: &[u8]) {
     let _ = stream.write_all(last).await;
     // Closing a connection with unread bytes resets it, and the other end could miss the reason.
     let _ = stream.shutdown().await;
-    let _ = timeout(PATIENCE, copy(&mut stream, &mut sink())).await;
+    let _ = timeout(CONNECT_TIMEOUT, copy(&mut stream, &mut sink())).await;
 }
 
 /// Returns the crypto provider, independent of the process-wide default.

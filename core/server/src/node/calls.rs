@@ -4,20 +4,20 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{Error, RequestId};
 
 use super::Node;
-use crate::inbox::{Call, End, Then};
+use crate::inbox::{Call, Callback, Completion};
 use crate::telemetry::metrics::Kind;
 use crate::util::tasks::task;
 
 impl<M: StateMachine + Send> Node<M> {
     /// Submits a call to the engine. Stale reads bypass the engine, and complete after the next turn.
-    pub(super) fn submit_call(&mut self, call: Call, then: Then<M>, now_ms: u64) {
+    pub(super) fn submit_call(&mut self, call: Call, then: Callback<M>, now_ms: u64) {
         let kind = Kind::of(&call);
         let begun = match call {
             Call::Write(command) => self.engine.write(command, now_ms),
             Call::ClientWrite(write) => self.engine.write_for_client(write, now_ms),
             Call::Read | Call::Query { is_fresh: true } => self.engine.read(now_ms),
             Call::Change(change) => self.engine.change_members(change, now_ms),
-            Call::Peek | Call::Query { is_fresh: false } => {
+            Call::StaleRead | Call::Query { is_fresh: false } => {
                 return self.stale_reads.push((kind, then));
             }
         };
@@ -51,14 +51,14 @@ impl<M: StateMachine + Send> Node<M> {
         }
     }
 
-    fn complete_call(&mut self, kind: Kind, then: Then<M>, answer: Result<Vec<u8>, Error>) {
+    fn complete_call(&mut self, kind: Kind, then: Callback<M>, answer: Result<Vec<u8>, Error>) {
         // Any read of a database can be slow, so it must leave the node's thread, as queries do.
         let is_read = matches!(kind, Kind::Read) && M::EXTERNAL.is_some();
         if (is_read || matches!(kind, Kind::Query)) && answer.is_ok() {
             return self.backend.read(&self.engine, then);
         }
         let (state, applied) = (self.engine.machine(), self.engine.applied());
-        self.last_steps.extend(then(answer.map(|answer| End {
+        self.last_steps.extend(then(answer.map(|answer| Completion {
             state,
             applied,
             answer,

@@ -94,7 +94,7 @@ impl Network {
             .initial_cluster
             .clone()
             .into_iter()
-            .chain(identity.listed());
+            .chain(identity.member_addresses());
         let peers = Arc::new(Peers::new(
             identity,
             links.clone(),
@@ -164,7 +164,7 @@ fn run<M: StateMachine + Send>(
             status.clone(),
             config.initial_cluster.clone(),
         );
-        let report = move |report| drop(inbox.send(Input::Scouted(report)));
+        let report = move |report| drop(inbox.send(Input::Discovered(report)));
         tasks.spawn(task(discovery.run(report)));
         tasks.spawn(task(problems::log(connections.identity.clone(), status)));
         opened(Ok(()));

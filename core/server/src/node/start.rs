@@ -35,10 +35,10 @@ use crate::rpc::connection::Connections;
 use crate::rpc::read_sharing::ReadSharing;
 use crate::storage::disk::Disk;
 use crate::storage::log::{Payload, Store};
-use crate::storage::open::{DAMAGED, MAX_ROSTER, Open, failure};
+use crate::storage::open::{DAMAGED, MAX_MEMBERSHIP, Open, failure};
 use crate::telemetry::gauges::Gauges;
 use crate::telemetry::metrics::{RequestCounts, Work};
-use crate::telemetry::recorder::{Did, Recorder};
+use crate::telemetry::recorder::{EventKind, Recorder};
 use crate::telemetry::watch_feed::Recorders;
 use crate::util::panics::text_of;
 use crate::util::tasks::job;
@@ -124,7 +124,7 @@ pub(crate) async fn start<M: StateMachine + Send>(
     };
     if joined.is_err() {
         // Release the data directory and the port, because the caller may retry at once.
-        let _ = service.inbox.send(Input::End);
+        let _ = service.inbox.send(Input::Abort);
         service.stopped().await;
     }
     joined.map(|()| service)
@@ -265,7 +265,9 @@ fn open_store<M: StateMachine>(
 
     // The membership is at the start of a snapshot.
     let len = engine.replica().snapshot().map_or(0, Snapshot::len);
-    let len = usize::try_from(len).unwrap_or(usize::MAX).min(MAX_ROSTER);
+    let len = usize::try_from(len)
+        .unwrap_or(usize::MAX)
+        .min(MAX_MEMBERSHIP);
     let head = store.snapshot().and_then(|mut it| it.read(0, len));
     let head = head.map_err(|error| Stop::store(failure(&error)))?;
     let membership = membership_in_log(engine.replica(), &head);
@@ -324,7 +326,7 @@ fn start_recording(
             .push(Recorder::open(&file, count).map_err(cannot)?);
     }
     watching.find_watcher()?;
-    watching.record(|it| it.note(node, Did::Start, None));
+    watching.record(|it| it.record(node, EventKind::Start, None));
     Ok(())
 }
 
@@ -403,7 +405,7 @@ fn start_threads<M: StateMachine + Send>(
     };
     let backend = backend_of::<M>()(context, engine)?;
     let inbox = inbox.clone();
-    let report = move |done| drop(inbox.send(Input::Done(Box::new(done))));
+    let report = move |done| drop(inbox.send(Input::DiskDone(Box::new(done))));
     let disk = Disk::start::<Replicated<M>>(id, store, network.links.clone(), report);
     let disk = disk.map_err(|error| Stop::no_thread(&error))?;
     Ok(Threads {

@@ -113,14 +113,14 @@ impl<M: StateMachine + Send> WitnessTask<M> {
     /// Returns the witness's store ID according to the membership, or 0, which no witness has.
     fn store(&self) -> u64 {
         let identity = &self.node.identity;
-        identity.with_roster(|it| it.get(self.id).map_or(0, |it| it.store))
+        identity.with_membership(|it| it.get(self.id).map_or(0, |it| it.store))
     }
 
     /// Handles the witness's answer to a ping: checks its identity, and reports its health to the node.
     async fn on_card(&mut self, card: Card, stream: &mut WitnessStream) -> io::Result<()> {
         self.last_heard = Instant::now();
         let (id, witness) = (self.id, NodeId::new(self.id));
-        let (verdict, state, cluster) = self.node.identity.with_roster(|membership| {
+        let (verdict, state, cluster) = self.node.identity.with_membership(|membership| {
             let state = membership.get(id).map(|it| it.standing);
             (
                 Verdict::of(id, card.record, membership),
@@ -228,7 +228,7 @@ impl<M: StateMachine + Send> WitnessTask<M> {
     }
 
     fn report(&self, report: WitnessReport) {
-        let _ = self.node.inbox.send(Input::Witnessed(self.id, report));
+        let _ = self.node.inbox.send(Input::WitnessReport(self.id, report));
     }
 
     fn log(&mut self, reason: String) {

@@ -18,15 +18,15 @@ use tracing::info;
 use crate::Status;
 use crate::backend::state_transfer;
 use crate::inbox::batcher::Batcher;
-use crate::inbox::{Call, Input, Then, export};
-use crate::net::accept::{Clients, ConnectionPermit};
+use crate::inbox::{Call, Callback, Input, export};
+use crate::net::accept::{ClientLimit, ConnectionPermit};
 use crate::net::frames::{read_frame, read_value, write_long, write_value};
 use crate::net::handshake::refusal_log::RefusalLog;
 use crate::net::handshake::verify_peer::Identity;
 use crate::net::handshake::{
     Details, Hello, PeerInfo, Refusal, Welcome, decode, encode, read_hello,
 };
-use crate::net::links::MAX_GREETING;
+use crate::net::links::MAX_HANDSHAKE;
 use crate::net::peers::Peers;
 use crate::net::progress::ProgressReader;
 use crate::net::stream::Stream;
@@ -51,7 +51,7 @@ pub(crate) struct Connections<M> {
     /// Backpressure for frames from peers.
     frame_limit: QueueLimit,
     /// Batches the calls of clients on their way to the inbox.
-    pub(crate) calls: Batcher<(Call, Then<M>)>,
+    pub(crate) calls: Batcher<(Call, Callback<M>)>,
     /// Backpressure for client requests other than queries.
     pub(crate) request_limit: QueueLimit,
     /// Backpressure for queries.
@@ -61,7 +61,7 @@ pub(crate) struct Connections<M> {
     pub(crate) tls: Option<Tls>,
     pub(crate) refusals: RefusalLog,
     /// The limit on client connections.
-    pub(crate) clients: Clients,
+    pub(crate) clients: ClientLimit,
 }
 
 impl<M> Clone for Connections<M> {
@@ -108,7 +108,7 @@ impl<M: StateMachine + Send> Connections<M> {
             max_frame,
             tls,
             refusals: RefusalLog::default(),
-            clients: Clients::new(),
+            clients: ClientLimit::new(),
         }
     }
 
@@ -158,9 +158,9 @@ impl<M: StateMachine + Send> Connections<M> {
             own.nodes
                 .retain(|id, _| status.members.iter().any(|it| it.id == *id));
         }
-        write_value(&mut stream, &(&welcome, own), MAX_GREETING).await?;
+        write_value(&mut stream, &(&welcome, own), MAX_HANDSHAKE).await?;
         match (welcome, hello) {
-            (Ok(_), Hello::Node { card: peer, .. }) => self.forward_frames(stream, peer).await,
+            (Ok(_), Hello::Node { peer, .. }) => self.forward_frames(stream, peer).await,
             (Ok(_), Hello::Join(peer)) => self.add(stream, peer, is_old).await,
             (Ok(_), Hello::Client) => self.serve_requests(stream, is_old).await,
             (Ok(_), Hello::Reserved | Hello::Witness) => Ok(()),
@@ -174,7 +174,7 @@ impl<M: StateMachine + Send> Connections<M> {
     /// Notifies the node if this handshake shows that another cluster of its service lists it as a member.
     pub(crate) fn report_claim(&self, hello: &Hello, details: Option<&Details>) {
         let service = details.map_or("", |it| &it.service);
-        if let Hello::Node { to, card: peer } = hello
+        if let Hello::Node { to, peer } = hello
             && *to == self.identity.id()
             && peer.cluster.is_some()
             && match self.identity.info().cluster {
@@ -211,14 +211,14 @@ impl<M: StateMachine + Send> Connections<M> {
             {
                 return Err(Refusal::NoAddress(own.id));
             }
-            Hello::Node { card: peer, .. } | Hello::Join(peer) => self.identity.check(peer)?,
+            Hello::Node { peer, .. } | Hello::Join(peer) => self.identity.check(peer)?,
             Hello::Client | Hello::Reserved | Hello::Witness => {}
         }
         Ok(own)
     }
 
     fn members(&self) -> Members {
-        let mut ids: Vec<_> = self.identity.listed().into_keys().collect();
+        let mut ids: Vec<_> = self.identity.member_addresses().into_keys().collect();
         ids.extend(self.status.borrow().members.iter().map(|it| it.id));
         Members {
             cluster: self.identity.info().cluster,
@@ -236,7 +236,7 @@ impl<M: StateMachine + Send> Connections<M> {
         self.peers.confirm(peer.id, peer.address.clone());
         let mut version = self.identity.version();
         loop {
-            let report = || drop(self.inbox.send(Input::Arriving(NodeId::new(peer.id))));
+            let report = || drop(self.inbox.send(Input::FrameProgress(NodeId::new(peer.id))));
             let mut stream = ProgressReader::new(&mut stream, report);
             let frame = timeout(IDLE, read_frame(&mut stream, self.max_frame)).await??;
             let permit = self.frame_limit.take(frame.len()).await;

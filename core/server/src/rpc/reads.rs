@@ -8,9 +8,9 @@ use raftbare_service::StateMachine;
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::problems::exclusion;
-use crate::inbox::{Call, End};
+use crate::inbox::{Call, Completion};
 use crate::protocol::format::Format;
-use crate::protocol::{Response, WATCH, WATCH_PAUSE, When};
+use crate::protocol::{Response, WATCH_PAUSE, WATCH_TIMEOUT, When};
 use crate::rpc::connection::Connections;
 use crate::rpc::read_sharing::Budget;
 
@@ -30,7 +30,7 @@ impl<M: StateMachine + Send> Connections<M> {
             return cached_failure;
         }
         match self.call(Call::Read, |end| end.applied).await {
-            Some(Ok(index)) if index == known => Response::Known,
+            Some(Ok(index)) if index == known => Response::NotModified,
             Some(Ok(index)) => self.state(index, format, MAX_DELAY).await,
             Some(Err(error)) => error.into(),
             None => Response::Failed,
@@ -47,10 +47,10 @@ impl<M: StateMachine + Send> Connections<M> {
             return self.read_state(known, format).await;
         }
         let begun = Instant::now();
-        match timeout(WATCH, self.index_after(known)).await {
+        match timeout(WATCH_TIMEOUT, self.index_after(known)).await {
             Ok(Some(index)) if known == 0 => self.state(index, format, MAX_DELAY).await,
             Ok(Some(index)) => {
-                self.state(index, format, WATCH.saturating_sub(begun.elapsed()))
+                self.state(index, format, WATCH_TIMEOUT.saturating_sub(begun.elapsed()))
                     .await
             }
             Ok(None) => Response::Failed,
@@ -74,7 +74,7 @@ impl<M: StateMachine + Send> Connections<M> {
             self.readers.clone(),
             index.max(self.status.borrow().applied),
         );
-        let encode = move |end: End<'_, M>| {
+        let encode = move |end: Completion<'_, M>| {
             let cached = readers.cached(format, index);
             cached.unwrap_or_else(|| readers.encode(format, end.state, end.applied))
         };
@@ -89,7 +89,7 @@ impl<M: StateMachine + Send> Connections<M> {
     pub(crate) async fn query(&self, query: Arc<Vec<u8>>, when: When, format: Format) -> Response {
         let begun = Instant::now();
         let max_delay = if matches!(when, When::Changed(_)) {
-            WATCH
+            WATCH_TIMEOUT
         } else {
             MAX_DELAY
         };
@@ -101,7 +101,7 @@ impl<M: StateMachine + Send> Connections<M> {
         while matches!(response, Response::Found { digest, .. } if when == When::Changed(digest)) {
             drop(response);
             sleep(WATCH_PAUSE).await;
-            let left = || WATCH.saturating_sub(begun.elapsed());
+            let left = || WATCH_TIMEOUT.saturating_sub(begun.elapsed());
             seen = match timeout(left(), self.index_after(seen)).await {
                 Ok(Some(index)) if !left().is_zero() => index,
                 Ok(None) => return Response::Failed,
@@ -122,7 +122,7 @@ impl<M: StateMachine + Send> Connections<M> {
     ) -> Response {
         self.throttle(&self.readers.queries, max_delay).await;
         let (readers, query) = (self.readers.clone(), query.clone());
-        let find = move |end: End<'_, M>| {
+        let find = move |end: Completion<'_, M>| {
             let begun = Instant::now();
             let response =
                 (readers.find)(end.state, format, &query).map_or_else(Response::Invalid, found);
@@ -149,7 +149,7 @@ impl<M: StateMachine + Send> Connections<M> {
         self.status
             .borrow()
             .leader
-            .map_or(Response::Failed, |_| Response::Known)
+            .map_or(Response::Failed, |_| Response::NotModified)
     }
 
     async fn throttle(&self, budget: &Budget, max: Duration) {

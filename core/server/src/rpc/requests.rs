@@ -5,7 +5,7 @@ use raftbare_service::engine::{ClientWrite, Error};
 use tokio::sync::oneshot;
 
 use crate::cluster::problems::exclusion;
-use crate::inbox::{Call, End, LastStep, visit};
+use crate::inbox::{Call, Completion, LastStep, visit};
 use crate::protocol::failed_command;
 use crate::protocol::format::Format;
 use crate::protocol::{MAX_CONTENT, Request, Response};
@@ -19,19 +19,20 @@ impl<M: StateMachine + Send> Connections<M> {
         match request {
             Request::Write {
                 session,
-                number,
-                open_from,
+                seq,
+                first_unacked,
                 command,
             } => {
                 let write = ClientWrite {
                     session,
-                    number,
-                    open_from,
+                    number: seq,
+                    open_from: first_unacked,
                     command,
                 };
-                let answer = |end: End<'_, M>| failed_command::open::<M>(end.answer);
-                let response =
-                    move |end: End<'_, M>| answer(end).map_or_else(Response::Invalid, written);
+                let answer = |end: Completion<'_, M>| failed_command::open::<M>(end.answer);
+                let response = move |end: Completion<'_, M>| {
+                    answer(end).map_or_else(Response::Invalid, written)
+                };
                 self.respond(Call::ClientWrite(write), response).await
             }
             Request::Read { .. } | Request::Watch { .. } if M::EXTERNAL.is_some() => {
@@ -42,12 +43,15 @@ impl<M: StateMachine + Send> Connections<M> {
             Request::Read { known } => self.read_state(known, format).await,
             Request::Watch { known } => self.watch_state(known, format).await,
             Request::Query { when, query } => self.query(query, when, format).await,
-            Request::End { session, open_from } => {
+            Request::End {
+                session,
+                first_unacked,
+            } => {
                 visit(&self.inbox, move |it| {
-                    it.engine.acknowledge(session, open_from, it.now_ms);
+                    it.engine.acknowledge(session, first_unacked, it.now_ms);
                 })
                 .await;
-                Response::Known
+                Response::NotModified
             }
             // A state transfer takes over the whole connection, so it cannot be handled here.
             Request::Transfer => Response::Failed,
@@ -57,7 +61,7 @@ impl<M: StateMachine + Send> Connections<M> {
     pub(crate) async fn respond(
         &self,
         call: Call,
-        then: impl FnOnce(End<'_, M>) -> Response + Send + 'static,
+        then: impl FnOnce(Completion<'_, M>) -> Response + Send + 'static,
     ) -> Response {
         let end = self.call(call, then).await;
         end.map_or(Response::Failed, |it| it.unwrap_or_else(Response::from))
@@ -67,7 +71,7 @@ impl<M: StateMachine + Send> Connections<M> {
     pub(crate) async fn call<T: Send + 'static>(
         &self,
         call: Call,
-        then: impl FnOnce(End<'_, M>) -> T + Send + 'static,
+        then: impl FnOnce(Completion<'_, M>) -> T + Send + 'static,
     ) -> Option<Result<T, Error>> {
         // Queries that pile up behind a slow query must not use up the permits for writes.
         let limit = if matches!(call, Call::Query { .. }) {
@@ -77,7 +81,7 @@ impl<M: StateMachine + Send> Connections<M> {
         };
         let permit = limit.take(0).await;
         let (sender, answer) = oneshot::channel();
-        let then = move |end: Result<End<'_, M>, Error>| {
+        let then = move |end: Result<Completion<'_, M>, Error>| {
             let end = end.map(then);
             let last_step = move || {
                 // The client may have disconnected.

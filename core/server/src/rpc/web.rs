@@ -16,7 +16,7 @@ use tracing::info;
 
 use crate::Stop;
 use crate::net::accept::ConnectionPermit;
-use crate::net::stream::PATIENCE;
+use crate::net::stream::CONNECT_TIMEOUT;
 use crate::protocol::format::Format;
 use crate::protocol::{Request, Response, When};
 use crate::rpc::connection::{Connections, IDLE};
@@ -97,7 +97,7 @@ impl<M: StateMachine + Send> Connections<M> {
         origins: Origins,
     ) -> io::Result<()> {
         stream.set_nodelay(true)?;
-        if !timeout(PATIENCE, origins.admit(&mut stream)).await?? {
+        if !timeout(CONNECT_TIMEOUT, origins.admit(&mut stream)).await?? {
             return Ok(());
         }
         drop(handshake_permit);
@@ -199,7 +199,7 @@ fn to_json<M: StateMachine>(response: Response) -> (&'static str, String) {
             },
             Err(_) => ("failed", "null".to_owned()),
         },
-        Response::Known => ("known", "null".to_owned()),
+        Response::NotModified => ("known", "null".to_owned()),
         Response::State { index, bytes } => {
             let state = String::from_utf8_lossy(&bytes);
             ("state", format!(r#"{{"index":{index},"value":{state}}}"#))
@@ -236,7 +236,10 @@ fn read<M: StateMachine>(text: &str) -> Result<Envelope<Request>, (u64, String)>
             when,
             query: query.to_string().into_bytes().into(),
         },
-        JsonRequest::End { session, open_from } => Request::End { session, open_from },
+        JsonRequest::End { session, open_from } => Request::End {
+            session,
+            first_unacked: open_from,
+        },
         JsonRequest::Write {
             session,
             number,
@@ -244,8 +247,8 @@ fn read<M: StateMachine>(text: &str) -> Result<Envelope<Request>, (u64, String)>
             command,
         } => Request::Write {
             session,
-            number,
-            open_from,
+            seq: number,
+            first_unacked: open_from,
             command: encode_command::<M>(&command).map_err(|it| (id, it.to_string()))?,
         },
     };

@@ -102,7 +102,7 @@ impl<M: StateMachine + Send> Service<M> {
     #[doc(alias = "prometheus")]
     pub async fn metrics(&self) -> String {
         let (sender, metrics) = oneshot::channel();
-        let _ = self.inbox.send(Input::Measure(sender));
+        let _ = self.inbox.send(Input::Metrics(sender));
         metrics.await.unwrap_or_else(|_| render_stopped())
     }
 

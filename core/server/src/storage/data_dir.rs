@@ -15,10 +15,10 @@ pub(crate) fn close_later(file: File) {
 }
 
 /// Creates a private directory and its missing ancestors, durably.
-pub fn make(path: &Path) -> io::Result<()> {
+pub fn create(path: &Path) -> io::Result<()> {
     let changed = parents_to_sync(path, Path::is_dir);
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
-    make_private(path)?;
+    create_private(path)?;
     for older in path.ancestors().skip(1 + changed.len()) {
         // An earlier process may have been killed before its fsyncs. Errors are common here, as on read-only volumes.
         let _ = sync(older);
@@ -27,7 +27,7 @@ pub fn make(path: &Path) -> io::Result<()> {
 }
 
 /// Creates a directory that other users cannot open, on Unix. An existing directory keeps its permissions.
-pub fn make_private(path: &Path) -> io::Result<()> {
+pub fn create_private(path: &Path) -> io::Result<()> {
     let mut builder = DirBuilder::new();
     #[cfg(unix)]
     builder.mode(0o700);

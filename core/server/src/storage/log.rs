@@ -17,7 +17,7 @@ mod rows;
 mod segments;
 
 pub use error::{Cause, StoreError};
-pub use files::{DiskFolder, Folder, StoreFile};
+pub use files::{Directory, DiskDirectory, StoreFile};
 pub use log_store::LogStore;
 pub use segments::Sizes;
 

@@ -21,7 +21,7 @@ pub(crate) const STORE: &str = "store";
 /// The format of the log entries. Format 0 is that of older key-value servers.
 const FORMAT: u64 = 1;
 /// The maximum length of the membership, which is encoded at the start of a snapshot.
-pub(crate) const MAX_ROSTER: usize = 1 << 20;
+pub(crate) const MAX_MEMBERSHIP: usize = 1 << 20;
 
 /// Advice for a store that is damaged.
 pub(crate) const DAMAGED: &str = "Leave this node off, and keep its data directory: it can be the last copy. Do not start \
@@ -31,7 +31,7 @@ pub(crate) const DAMAGED: &str = "Leave this node off, and keep its data directo
 
 /// Opens the store in this data directory. Creates both if necessary.
 pub(crate) fn open(id: u64, dir: &Path) -> Opened {
-    data_dir::make(dir).map_err(|error| {
+    data_dir::create(dir).map_err(|error| {
         let dir = dir.display();
         Stop::store(format!("cannot create the data directory {dir}: {error}"))
     })?;

@@ -20,7 +20,7 @@ const MAX_EVENTS: usize = 300_000;
 /// The kind of an event.
 #[derive(Debug, Clone, Copy, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Did {
+pub enum EventKind {
     Start,
     Crash,
     Timeout,
@@ -36,7 +36,7 @@ struct Event<'a> {
     /// The time in microseconds since the Unix epoch, so that nodes on one machine share a clock.
     at: u128,
     node: u64,
-    did: Did,
+    did: EventKind,
     #[serde(skip_serializing_if = "Option::is_none")]
     to: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -119,7 +119,7 @@ impl Recorder {
     pub(crate) fn record_witness_start(&mut self, node: &Node) {
         self.is_witness = true;
         self.last_state.clear();
-        self.note(node, Did::Start, None);
+        self.record(node, EventKind::Start, None);
     }
 
     /// Sets the leader that this witness allows to commit alone. A change appears with the witness's next event.
@@ -130,7 +130,7 @@ impl Recorder {
     }
 
     /// Records an event. `node` is the state after the event.
-    pub fn note(&mut self, node: &Node, did: Did, text: Option<&str>) {
+    pub fn record(&mut self, node: &Node, did: EventKind, text: Option<&str>) {
         let now = node.to_string();
         let is_new = now != self.last_state;
         self.write(&Event {
@@ -146,16 +146,16 @@ impl Recorder {
     /// Records one turn: the node's change of state if any, then the sent envelopes, then the durable index.
     pub(crate) fn record_turn(&mut self, node: &Node, is_timeout: bool, sent: &[(NodeId, Frame)]) {
         if is_timeout {
-            self.note(node, Did::Timeout, None);
+            self.record(node, EventKind::Timeout, None);
         } else if node.log().last_position() != self.last {
-            self.note(node, Did::Propose, Some("a request"));
+            self.record(node, EventKind::Propose, Some("a request"));
         } else if node.to_string() != self.last_state {
-            self.note(node, Did::Note, None);
+            self.record(node, EventKind::Note, None);
         }
         for (to, envelope) in sent {
-            self.note_send(*to, envelope.content());
+            self.record_send(*to, envelope.content());
         }
-        self.note_disk(node);
+        self.record_durable(node);
         self.flush();
     }
 
@@ -164,7 +164,7 @@ impl Recorder {
     }
 
     /// Records a received envelope, with the node's state after processing it. Snapshot chunks are omitted.
-    pub fn note_receive(&mut self, node: &Node, envelope: &[u8]) {
+    pub fn record_receive(&mut self, node: &Node, envelope: &[u8]) {
         let Some(message) = message_of(envelope) else {
             return;
         };
@@ -175,30 +175,30 @@ impl Recorder {
             now: is_new.then_some(&now),
             witness: is_new && self.is_witness,
             alone: self.alone.filter(|_| is_new),
-            ..event(node.id(), Did::Receive)
+            ..event(node.id(), EventKind::Receive)
         });
         (self.last_state, self.last) = (now, node.log().last_position());
     }
 
     /// Records a sent envelope.
-    pub fn note_send(&mut self, to: NodeId, envelope: &[u8]) {
+    pub fn record_send(&mut self, to: NodeId, envelope: &[u8]) {
         if let Some(message) = message_of(envelope) {
             self.write(&Event {
                 to: Some(to.get()),
                 message: Some(message.to_string()),
-                ..event(message.from(), Did::Send)
+                ..event(message.from(), EventKind::Send)
             });
         }
     }
 
     /// Records the durable index if it has changed.
-    pub fn note_disk(&mut self, node: &Node) {
+    pub fn record_durable(&mut self, node: &Node) {
         let durable = Some(node.durable_index().get());
         if durable != self.durable {
             self.durable = durable;
             self.write(&Event {
                 durable,
-                ..event(node.id(), Did::Note)
+                ..event(node.id(), EventKind::Note)
             });
         }
     }
@@ -242,7 +242,7 @@ impl fmt::Debug for Recorder {
 
 /// Returns the line for an event that was observed from outside the node, such as a crash.
 #[must_use]
-pub fn line_about(node: u64, did: Did, text: Option<&str>) -> String {
+pub fn line_about(node: u64, did: EventKind, text: Option<&str>) -> String {
     line(&Event {
         text,
         ..event(NodeId::new(node), did)
@@ -254,7 +254,7 @@ fn line(event: &Event<'_>) -> String {
 }
 
 /// An event without details.
-fn event(node: NodeId, did: Did) -> Event<'static> {
+fn event(node: NodeId, did: EventKind) -> Event<'static> {
     let since = SystemTime::now().duration_since(UNIX_EPOCH);
     Event {
         at: since.map_or(0, |it| it.as_micros()),
@@ -294,13 +294,13 @@ mod tests {
         let path = dir.path().join("node-1.jsonl");
         let mut recorder = Recorder::open(&path, 1).unwrap();
         let mut node = Node::start(NodeId::new(1));
-        recorder.note_disk(&node);
-        recorder.note_disk(&node);
+        recorder.record_durable(&node);
+        recorder.record_durable(&node);
         node.create_cluster(&[NodeId::new(1)]);
-        recorder.note_disk(&node);
+        recorder.record_durable(&node);
         // Entries count as stored once they are taken.
         while node.actions_mut().next().is_some() {}
-        recorder.note_disk(&node);
+        recorder.record_durable(&node);
         recorder.flush();
         let text = std::fs::read_to_string(&path).unwrap();
         let last = node.durable_index().get();
@@ -326,7 +326,7 @@ mod tests {
         encode_message(&call, &mut bytes).unwrap();
         for _ in 0..2 {
             let _ = witness.handle_message(call.clone());
-            recorder.note_receive(witness.node(), &bytes);
+            recorder.record_receive(witness.node(), &bytes);
         }
         recorder.flush();
         let text = std::fs::read_to_string(&path).unwrap();
@@ -349,7 +349,7 @@ mod tests {
         recorder.record_witness_start(witness.node());
         for leader in [Some(2), None, Some(1)] {
             recorder.set_alone(leader);
-            recorder.note_receive(witness.node(), &bytes);
+            recorder.record_receive(witness.node(), &bytes);
         }
         recorder.flush();
         let text = std::fs::read_to_string(&path).unwrap();
@@ -376,7 +376,7 @@ mod tests {
         std::fs::write(&path, earlier).unwrap();
         let mut recorder = Recorder::open(&path, nodes).unwrap();
         for _ in 0..5 {
-            recorder.note(&Node::start(NodeId::new(1)), Did::Timeout, None);
+            recorder.record(&Node::start(NodeId::new(1)), EventKind::Timeout, None);
         }
         recorder.flush();
         let lines = || std::fs::read_to_string(&path).unwrap().lines().count();

@@ -22,7 +22,7 @@ pub(super) struct Files([File; 2]);
 impl Files {
     /// Opens or creates the files in this directory. On return, both files durably hold the record, if a record exists.
     pub(super) fn open(path: &Path) -> io::Result<(Self, Option<Record>)> {
-        data_dir::make(path)?;
+        data_dir::create(path)?;
         let open = |name| {
             data_dir::private_file()
                 .read(true)

@@ -15,11 +15,11 @@ use tracing::{info, warn};
 use super::files::Files;
 use crate::Stop;
 use crate::cluster::witness_links::WitnessStream;
-use crate::net::accept::{Clients, ConnectionPermit};
+use crate::net::accept::{ClientLimit, ConnectionPermit};
 use crate::net::frames::write_value;
 use crate::net::handshake::refusal_log::RefusalLog;
 use crate::net::handshake::{Details, Hello, Refusal, Welcome, decode, read_hello};
-use crate::net::links::MAX_GREETING;
+use crate::net::links::MAX_HANDSHAKE;
 use crate::net::tls::Tls;
 use crate::telemetry::watch_feed::Recorders;
 use crate::util::lock::lock;
@@ -34,7 +34,7 @@ pub(super) struct Voter {
     started: Instant,
     tls: Option<Tls>,
     /// The limit on open links.
-    links: Clients,
+    links: ClientLimit,
     refusals: RefusalLog,
 }
 
@@ -64,7 +64,7 @@ impl Voter {
             state: Mutex::new(Ok(state)),
             started: Instant::now(),
             tls,
-            links: Clients::new(),
+            links: ClientLimit::new(),
             refusals: RefusalLog::default(),
         })
     }
@@ -100,7 +100,7 @@ impl Voter {
         })?;
         let permit = self.links.take();
         drop(handshake_permit);
-        write_value(&mut stream, &Welcome::Err(Refusal::Witness), MAX_GREETING).await?;
+        write_value(&mut stream, &Welcome::Err(Refusal::Witness), MAX_HANDSHAKE).await?;
         if !matches!((hello, &permit), (Hello::Witness, Some(_))) {
             self.refusals.log(from, &Refusal::Witness);
             return Ok(());
@@ -213,9 +213,9 @@ impl State {
             .find_map(|&byte| reader.push(byte)?.open(store, server.get()));
         self.watching.record(|it| {
             it.set_alone(record.alone);
-            it.note_receive(node, &call);
+            it.record_receive(node, &call);
             if let Some(Frame::Reply(reply)) = &reply {
-                it.note_send(server, reply);
+                it.record_send(server, reply);
             }
             it.flush();
         });

@@ -12,7 +12,7 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{self, Engine, Fault, Replay, Replicated};
 
 use crate::Stop;
-use crate::inbox::{End, Input, Then};
+use crate::inbox::{Callback, Completion, Input};
 use crate::protocol::encoding::{read_snapshot, write_snapshot};
 use crate::storage::log::Payload;
 use crate::storage::open::failure;
@@ -96,11 +96,11 @@ impl<M: StateMachine + Send> ReadCopy<M> {
     }
 
     /// Completes a read against the copy, once the copy has caught up with the node.
-    pub(crate) fn read(&mut self, engine: &Engine<M, Payload>, then: Then<M>) {
+    pub(crate) fn read(&mut self, engine: &Engine<M, Payload>, then: Callback<M>) {
         self.forward(engine);
         self.run(|worker| {
             let state = worker.state.as_ref().map(Replicated::machine);
-            let end = state.map(|state| End {
+            let end = state.map(|state| Completion {
                 state,
                 applied: worker.index,
                 answer: Vec::new(),
@@ -181,7 +181,7 @@ impl<M: StateMachine> Worker<M> {
         self.index = replay.end();
         let applied = replay.run(state, |state, index| {
             if let Some((checksum, time)) = self.checksums.after_entry(state, index) {
-                let _ = self.inbox.send(Input::Checked(checksum, time));
+                let _ = self.inbox.send(Input::Checksum(checksum, time));
             }
         });
         applied.map_err(|stall| failed(&format!("it cannot apply command {}", stall.index)))

@@ -108,7 +108,7 @@ fn run(journal: &Wal, jobs: &Receiver<Job>, notify: &impl Fn(Event)) -> Result<(
 
 /// Returns whether the WAL is full, and a pause would let it be reused.
 fn copy_most(journal: &Wal) -> Result<bool> {
-    let fill = journal.fill()?;
+    let fill = journal.size()?;
     if fill.len < FULL_WAL || fill.pending == 0 {
         return Ok(false);
     }
@@ -120,7 +120,7 @@ fn copy_most(journal: &Wal) -> Result<bool> {
         {
             return Ok(false);
         }
-        if journal.fill()?.pending <= MAX_PENDING {
+        if journal.size()?.pending <= MAX_PENDING {
             break;
         }
     }

@@ -21,7 +21,7 @@ use super::retention::Retention;
 use super::schema;
 use super::state::Sqlite;
 use crate::backend::{Backend, BackendContext};
-use crate::inbox::{Export, Exported, Input, Then};
+use crate::inbox::{Callback, Export, Exported, Input};
 use crate::storage::database::SnapshotSender;
 use crate::storage::database::error::{DatabaseError, Result};
 use crate::storage::database::files::Files;
@@ -64,7 +64,7 @@ pub(super) struct SqliteBackend<D> {
     /// The last snapshot that was held back until the database reaches its index: its sender, that index, and the frame.
     held_snapshot: Option<(NodeId, u64, Vec<u8>)>,
     /// Reads that wait until the tables exist and the state is not being rebuilt.
-    pending_reads: Vec<Then<Sqlite<D>>>,
+    pending_reads: Vec<Callback<Sqlite<D>>>,
 }
 
 impl<D: Database> SqliteBackend<D> {
@@ -215,12 +215,12 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
         if let Some(checksum) = writer.checksum.take() {
             let _ = self
                 .inbox
-                .send(Input::Checked(checksum, Default::default()));
+                .send(Input::Checksum(checksum, Default::default()));
         }
         writer.failure().cloned().map_or(Ok(()), |it| Err(stop(it)))
     }
 
-    fn read(&mut self, engine: &SqliteEngine<D>, then: Then<Sqlite<D>>) {
+    fn read(&mut self, engine: &SqliteEngine<D>, then: Callback<Sqlite<D>>) {
         let has_tables = engine.replicated().version() > 0 && !engine.is_rebuilding();
         match self.committed(engine).filter(|_| has_tables) {
             Some(open) => open.read_pool.read(then),
@@ -237,7 +237,7 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
         match self.committed(engine).filter(|_| !holds) {
             Some(open) => open
                 .checkpoints
-                .sync(move || drop(inbox.send(Input::Spooled(Box::new((new, spool)))))),
+                .sync(move || drop(inbox.send(Input::SnapshotEncoded(Box::new((new, spool)))))),
             None => drop(engine.finish(Done::NotSaved(new))),
         }
     }

@@ -16,10 +16,10 @@ use super::scrub::Scrub;
 use super::state::Sqlite;
 use super::writer::Writer;
 use crate::backend::EventSender;
-use crate::inbox::{Input, Then};
+use crate::inbox::{Callback, Input};
 use crate::storage::database::error::{DatabaseError, Result};
 use crate::storage::database::files::{self, Files};
-use crate::storage::database::metadata::{self, Bookmark};
+use crate::storage::database::metadata::{self, MetadataCursor};
 use crate::storage::database::wal::Wal;
 use crate::storage::log::Payload;
 
@@ -32,7 +32,7 @@ pub(super) struct OpenDatabase<D> {
     pub(super) journal: Arc<Wal>,
     events: Receiver<Event>,
     /// The bookmark of the last commit.
-    bookmark: Bookmark,
+    cursor: MetadataCursor,
 }
 
 impl<D: Database> OpenDatabase<D> {
@@ -56,14 +56,14 @@ impl<D: Database> OpenDatabase<D> {
             checkpoints: Checkpoints::start(journal.clone(), move |it| event_sender.send(it))?,
             journal,
             events,
-            bookmark: resume(connection, engine)?,
+            cursor: resume(connection, engine)?,
         })
     }
 
     /// Rolls back to the last commit, after a command has failed halfway.
     pub(super) fn roll_back(&mut self, files: &Files, engine: &mut SqliteEngine<D>) -> Result<()> {
         take_writer(engine);
-        self.bookmark = resume(files::connect(&files.database())?, engine)?;
+        self.cursor = resume(files::connect(&files.database())?, engine)?;
         Ok(())
     }
 
@@ -72,12 +72,12 @@ impl<D: Database> OpenDatabase<D> {
     pub(super) fn commit(&mut self, engine: &SqliteEngine<D>) -> Option<()> {
         let (applied, writer) = (engine.applied(), &engine.machine().writer);
         // This also skips a state that a panic has invalidated, because such a state reports the index 0.
-        if applied <= self.bookmark.applied {
+        if applied <= self.cursor.applied {
             return writer.failure().is_none().then_some(());
         }
         writer.begin()?;
         writer.attempt(|it| {
-            self.bookmark
+            self.cursor
                 .write(it, applied, engine.replicated(), &writer.scrub)
         })?;
         writer.commit()
@@ -100,7 +100,7 @@ impl<D: Database> OpenDatabase<D> {
     }
 
     /// Closes all connections except the engine's. Returns the reads that have not started.
-    pub(super) fn close(self) -> impl IntoIterator<Item = Then<Sqlite<D>>> {
+    pub(super) fn close(self) -> impl IntoIterator<Item = Callback<Sqlite<D>>> {
         self.journal.close();
         self.read_pool.close()
     }
@@ -154,7 +154,10 @@ fn check<D: Database>(connection: &Connection) -> Result<()> {
 }
 
 /// Loads the replicated metadata from the database, and makes the engine continue at its applied index.
-fn resume<D: Database>(connection: Connection, engine: &mut SqliteEngine<D>) -> Result<Bookmark> {
+fn resume<D: Database>(
+    connection: Connection,
+    engine: &mut SqliteEngine<D>,
+) -> Result<MetadataCursor> {
     let (applied, (rows, scrub)) = (
         metadata::applied(&connection)?,
         metadata::read(&connection)?,
@@ -168,7 +171,7 @@ fn resume<D: Database>(connection: Connection, engine: &mut SqliteEngine<D>) -> 
     )?);
     machine.update_wake_time();
     let state = Replicated::from_rows(machine, rows)?;
-    let bookmark = Bookmark::new(applied, state.time_ms());
+    let cursor = MetadataCursor::new(applied, state.time_ms());
     engine.continue_at(applied, state);
-    Ok(bookmark)
+    Ok(cursor)
 }

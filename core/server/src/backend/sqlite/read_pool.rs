@@ -13,7 +13,7 @@ use tracing::warn;
 use super::database::Database;
 use super::state::Sqlite;
 use super::writer::Writer;
-use crate::inbox::{End, Then};
+use crate::inbox::{Callback, Completion};
 use crate::storage::database::{files, metadata};
 use crate::util::deadline;
 use crate::util::lock::lock;
@@ -38,7 +38,7 @@ struct Shared<D> {
 }
 
 struct Queue<D> {
-    reads: VecDeque<Then<Sqlite<D>>>,
+    reads: VecDeque<Callback<Sqlite<D>>>,
     /// The number of threads that are waiting for a read, or starting.
     idle: usize,
 }
@@ -61,7 +61,7 @@ impl<D: Database> ReadPool<D> {
     }
 
     /// Queues a read. It sees the last transaction that is committed when a thread picks it up.
-    pub(super) fn read(&mut self, then: Then<Sqlite<D>>) {
+    pub(super) fn read(&mut self, then: Callback<Sqlite<D>>) {
         let mut queue = lock(&self.shared.queue);
         queue.reads.push_back(then);
         if queue.reads.len() > queue.idle && self.threads.len() < MAX_THREADS {
@@ -78,7 +78,7 @@ impl<D: Database> ReadPool<D> {
     }
 
     /// Closes the pool, and returns the reads that have not started.
-    pub(super) fn close(self) -> VecDeque<Then<Sqlite<D>>> {
+    pub(super) fn close(self) -> VecDeque<Callback<Sqlite<D>>> {
         std::mem::take(&mut lock(&self.shared.queue).reads)
     }
 }
@@ -101,7 +101,7 @@ impl<D: Database> Shared<D> {
                 .begin(&mut state)
                 .inspect_err(|error| warn!(%error, "cannot read the database"));
             let end = begun.ok().zip(state.as_ref());
-            let end = end.map(|(applied, state)| End {
+            let end = end.map(|(applied, state)| Completion {
                 state,
                 applied,
                 answer: Vec::new(),
@@ -114,7 +114,7 @@ impl<D: Database> Shared<D> {
         }
     }
 
-    fn next(&self) -> Option<Then<Sqlite<D>>> {
+    fn next(&self) -> Option<Callback<Sqlite<D>>> {
         let waits = |it: &mut Queue<D>| it.reads.is_empty() && !self.is_closed.load(Relaxed);
         let queue = self.wakeup.wait_while(lock(&self.queue), waits);
         let mut queue = queue.unwrap_or_else(PoisonError::into_inner);

@@ -14,7 +14,7 @@ use tokio::task::{JoinHandle, yield_now};
 use tokio::time::{Instant, timeout};
 use tracing::{debug, warn};
 
-use crate::net::stream::PATIENCE;
+use crate::net::stream::CONNECT_TIMEOUT;
 use crate::util::tasks::Task;
 
 const MAX_PENDING: usize = 64;
@@ -71,7 +71,7 @@ impl PendingHandshakes {
         let has_first_byte = Arc::new(AtomicBool::new(false));
         let first_byte_flag = has_first_byte.clone();
         let connection = async move {
-            timeout(PATIENCE, stream.peek(&mut [0])).await??;
+            timeout(CONNECT_TIMEOUT, stream.peek(&mut [0])).await??;
             first_byte_flag.store(true, Ordering::Relaxed);
             serve(stream, acquired).await
         };

@@ -13,7 +13,7 @@ use raftbare::replica::Problem;
 use raftbare_service::engine::{MemberState, Membership};
 
 use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, Welcome, decode, encode};
-use crate::net::links::Greeter;
+use crate::net::links::Handshaker;
 use crate::util::lock::lock;
 
 /// Adapts the handshake for a service whose nodes must also talk to versions that predate the handshake.
@@ -112,7 +112,7 @@ impl Identity {
     }
 
     /// Returns the addresses of the members, except witnesses and removed nodes.
-    pub(crate) fn listed(&self) -> BTreeMap<u64, String> {
+    pub(crate) fn member_addresses(&self) -> BTreeMap<u64, String> {
         let view = self.view();
         let active = view
             .membership
@@ -122,7 +122,7 @@ impl Identity {
         active.map(|it| (it.id, it.address.clone())).collect()
     }
 
-    pub(crate) fn with_roster<T>(&self, read: impl FnOnce(&Membership) -> T) -> T {
+    pub(crate) fn with_membership<T>(&self, read: impl FnOnce(&Membership) -> T) -> T {
         read(&self.view().membership)
     }
 
@@ -135,7 +135,7 @@ impl Identity {
 
     /// Returns whether this node's membership lists this node's store. That is never so after a loss of data.
     fn is_listed(&self) -> bool {
-        self.with_roster(|it| it.get(self.id).is_some_and(|it| it.store == self.store))
+        self.with_membership(|it| it.get(self.id).is_some_and(|it| it.store == self.store))
     }
 
     /// Refuses other clusters from now on, although this node has no membership yet.
@@ -150,7 +150,7 @@ impl Identity {
     }
 
     /// Replaces the membership, and returns the old one.
-    pub(crate) fn set_roster(&self, membership: Membership) -> Membership {
+    pub(crate) fn set_membership(&self, membership: Membership) -> Membership {
         let old = std::mem::replace(&mut self.view().membership, membership);
         self.version.fetch_add(1, Ordering::Release);
         old
@@ -236,14 +236,14 @@ impl Identity {
     }
 }
 
-impl Greeter for Identity {
+impl Handshaker for Identity {
     fn hello(&self, to: u64) -> Vec<u8> {
         let info = self.info();
         let mut hello = self
             .dialect
             .as_ref()
             .map_or_else(Vec::new, |it| it.prefix(to));
-        hello.extend(encode(&(Hello::Node { to, card: info }, self.details())));
+        hello.extend(encode(&(Hello::Node { to, peer: info }, self.details())));
         hello
     }
 

@@ -14,7 +14,7 @@ use crate::cluster::join::{JoinResult, until_gone};
 use crate::inbox::{Call, Input};
 use crate::net::frames::write_value;
 use crate::net::handshake::PeerInfo;
-use crate::net::links::MAX_GREETING;
+use crate::net::links::MAX_HANDSHAKE;
 use crate::net::stream::Stream;
 
 impl<M: StateMachine + Send> Connections<M> {
@@ -30,7 +30,7 @@ impl<M: StateMachine + Send> Connections<M> {
         } = peer;
         info!(id, address, "a node wants to join");
         if let Some(reason) = self.conflict_with_witness(id, &address, is_old).await {
-            return write_value(&mut stream, &JoinResult::Err(reason), MAX_GREETING).await;
+            return write_value(&mut stream, &JoinResult::Err(reason), MAX_HANDSHAKE).await;
         }
         let change = Change::Add { id, address, store };
         let gone = async {
@@ -45,7 +45,7 @@ impl<M: StateMachine + Send> Connections<M> {
             return Ok(());
         };
         let joined: JoinResult = end.map_err(|error| error.to_string());
-        write_value(&mut stream, &joined, MAX_GREETING).await
+        write_value(&mut stream, &joined, MAX_HANDSHAKE).await
     }
 
     /// Fails with the ID of a server that may not support witnesses. A server that supports them sends details in its
@@ -89,7 +89,7 @@ impl<M: StateMachine + Send> Connections<M> {
         tokio::select! {
             result = self.call(Call::Change(change.clone()), |_| ()) => result,
             _ = end => {
-                let _ = self.inbox.send(Input::Withdraw(change));
+                let _ = self.inbox.send(Input::CancelChange(change));
                 None
             }
         }

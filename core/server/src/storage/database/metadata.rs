@@ -25,7 +25,7 @@ pub(crate) const TABLES: &str = "
 
 /// How far the metadata tables are up to date, so that a write stores only the changes.
 #[derive(Debug, Default, Clone, Copy)]
-pub(crate) struct Bookmark {
+pub(crate) struct MetadataCursor {
     /// The index of the last applied entry.
     pub(crate) applied: u64,
     /// The cluster time of the last write. Only sessions that were used since then need an update.
@@ -51,7 +51,7 @@ pub(crate) fn begin(
         "INSERT INTO raftbare (format, service) VALUES (?, ?)",
         (FORMAT, service),
     )?;
-    Bookmark::default().write(&transaction, 0, blank, &None::<()>)?;
+    MetadataCursor::default().write(&transaction, 0, blank, &None::<()>)?;
     Ok(transaction.commit()?)
 }
 
@@ -105,7 +105,7 @@ pub(crate) fn read(connection: &Connection) -> Result<(MetadataRows, Vec<u8>)> {
 }
 
 /// Clears the membership, so that the database can start a new cluster.
-pub(super) fn forget_members(connection: &Connection) -> Result<()> {
+pub(super) fn clear_membership(connection: &Connection) -> Result<()> {
     connection.execute(
         "UPDATE raftbare SET roster = ?",
         [encode(&Membership::default())?],
@@ -113,7 +113,7 @@ pub(super) fn forget_members(connection: &Connection) -> Result<()> {
     Ok(())
 }
 
-impl Bookmark {
+impl MetadataCursor {
     /// Returns the position of a database that was just read.
     pub(crate) fn new(applied: u64, time_ms: u64) -> Self {
         Self {

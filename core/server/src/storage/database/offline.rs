@@ -25,7 +25,7 @@ pub(crate) struct Restored {
 }
 
 /// Returns whether this is a SQLite file.
-pub(crate) fn is_one(path: &Path) -> bool {
+pub(crate) fn is_sqlite_file(path: &Path) -> bool {
     let mut header = [0; MAGIC.len()];
     File::open(path).is_ok_and(|mut it| it.read_exact(&mut header).is_ok() && header == *MAGIC)
 }
@@ -71,7 +71,7 @@ fn stage(from: &Path, to: &Path) -> Result<Restored> {
         )));
     }
     let service = metadata::service(&connection)?;
-    metadata::forget_members(&connection)?;
+    metadata::clear_membership(&connection)?;
     let index = LogIndex::new(metadata::applied(&connection)?);
     Ok(Restored {
         service,
@@ -89,7 +89,7 @@ pub(crate) fn check_recovery(dir: &Path, stored: &Stored<Payload>) -> Result<()>
     let files = Files::of(dir);
     files.finish_replacing()?;
     let path = files.database();
-    let applied = match is_one(&path) {
+    let applied = match is_sqlite_file(&path) {
         true => {
             let connection = files::connect(&path)?;
             let has_metadata = connection.table_exists(None, "raftbare")?;

@@ -122,7 +122,7 @@ impl SnapshotSender {
 
     /// Waits for any running checkpoint, and returns the length of the database file.
     fn begin(&mut self) -> Result<u64> {
-        self.wal.fill()?;
+        self.wal.size()?;
         self.end = self.wal.database_len();
         Ok(self.end)
     }
@@ -146,10 +146,10 @@ impl SnapshotSender {
     }
 
     fn begin_round(&mut self) -> Result<()> {
-        let fill = self.wal.fill()?;
+        let size = self.wal.size()?;
         // A fully checkpointed WAL is not needed, and the next commit would overwrite it.
-        let is_needed = fill.pending > 0 || self.header.is_some();
-        let len = if is_needed { fill.len } else { 0 };
+        let is_needed = size.pending > 0 || self.header.is_some();
+        let len = if is_needed { size.len } else { 0 };
         if self.header.is_none() {
             self.header = Some(self.read(1, 0, len.min(HEADER))?);
             self.wal.bulk_copies.fetch_sub(1, SeqCst);

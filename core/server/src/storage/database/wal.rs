@@ -20,7 +20,7 @@ pub(super) const HEADER: u64 = 32;
 const FRAME_HEADER: u64 = 24;
 
 /// Returns an error unless this version of SQLite knows `wal_checkpoint(NOOP)`. Older versions take an unknown mode for
-/// `PASSIVE`, so [`Wal::fill`] would change the file during a copy.
+/// `PASSIVE`, so [`Wal::size`] would change the file during a copy.
 pub(crate) fn check_library(version: i32) -> Result<()> {
     if version >= 3_051_000 {
         return Ok(());
@@ -63,7 +63,7 @@ pub(crate) struct Wal {
 
 /// The size of a WAL.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Fill {
+pub(crate) struct WalSize {
     /// The total length of the frames, in bytes.
     pub(crate) len: u64,
     /// The length of the frames that are not checkpointed yet. At most `len`.
@@ -130,16 +130,16 @@ impl Wal {
     }
 
     /// Returns the size of the WAL, after waiting for any running checkpoint.
-    pub(crate) fn fill(&self) -> Result<Fill> {
+    pub(crate) fn size(&self) -> Result<WalSize> {
         Ok(self.run_checkpoint(&lock(&self.connection), "NOOP")?)
     }
 
     /// Runs a passive checkpoint, as far as readers allow. Returns `None` if a copy is in progress.
-    pub(crate) fn checkpoint(&self) -> Result<Option<Fill>> {
-        let fill = self.checkpoint_unless_copying("PASSIVE")?;
+    pub(crate) fn checkpoint(&self) -> Result<Option<WalSize>> {
+        let size = self.checkpoint_unless_copying("PASSIVE")?;
         // SQLite would leave this fsync to the final checkpoint, which blocks commands.
         self.files[0].sync_data()?;
-        Ok(fill)
+        Ok(size)
     }
 
     /// Makes the next transaction restart the WAL, if the readers finish in time. No transaction may write meanwhile.
@@ -167,7 +167,7 @@ impl Wal {
         self.is_closed.store(true, SeqCst);
     }
 
-    fn checkpoint_unless_copying(&self, mode: &str) -> Result<Option<Fill>> {
+    fn checkpoint_unless_copying(&self, mode: &str) -> Result<Option<WalSize>> {
         let connection = lock(&self.connection);
         let is_free = !self.has_copy();
         Ok(is_free
@@ -175,7 +175,7 @@ impl Wal {
             .transpose()?)
     }
 
-    fn run_checkpoint(&self, connection: &Connection, mode: &str) -> rusqlite::Result<Fill> {
+    fn run_checkpoint(&self, connection: &Connection, mode: &str) -> rusqlite::Result<WalSize> {
         let sql = format!("PRAGMA wal_checkpoint({mode})");
         for _ in 0..Self::MAX_ATTEMPTS {
             let (_, all, copied): (bool, i64, i64) =
@@ -184,7 +184,7 @@ impl Wal {
             if let (Ok(all), Ok(copied)) = (u64::try_from(all), u64::try_from(copied)) {
                 let [len, pending] =
                     [all, all.saturating_sub(copied)].map(|it| it * self.frame_len);
-                return Ok(Fill { len, pending });
+                return Ok(WalSize { len, pending });
             }
             thread::sleep(Duration::from_millis(1));
         }

@@ -4,7 +4,7 @@ use raftbare::replica::{Replica, ReplicaOptions};
 
 use super::super::log::ReadSnapshot;
 use super::*;
-use crate::net::links::{Greeter, LinkOptions};
+use crate::net::links::{Handshaker, LinkOptions};
 
 /// A store that keeps nothing. Its snapshot consists of zeros.
 #[derive(Debug)]
@@ -38,7 +38,7 @@ impl ReadSnapshot for Blank {
     }
 }
 
-impl Greeter for Blank {
+impl Handshaker for Blank {
     fn hello(&self, _: u64) -> Vec<u8> {
         Vec::new()
     }

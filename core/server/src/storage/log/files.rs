@@ -1,4 +1,4 @@
-//! [`Folder`]: the file system operations of a store. Tests implement the traits to inject disk faults.
+//! [`Directory`]: the file system operations of a store. Tests implement the traits to inject disk faults.
 
 use std::fmt;
 use std::fs::{self, File, TryLockError};
@@ -9,7 +9,7 @@ use super::StoreError;
 use crate::storage::data_dir;
 
 /// A flat directory of files, used by one thread.
-pub trait Folder: fmt::Debug + Send {
+pub trait Directory: fmt::Debug + Send {
     /// Returns the names of all files.
     fn names(&self) -> io::Result<Vec<String>>;
 
@@ -44,7 +44,7 @@ pub trait StoreFile: fmt::Debug + Send {
 
 /// A directory of the real file system.
 #[derive(Debug)]
-pub struct DiskFolder {
+pub struct DiskDirectory {
     path: PathBuf,
     /// Whether fsync is enabled.
     syncs: bool,
@@ -55,7 +55,7 @@ pub struct DiskFolder {
 /// The name of the lock file, which keeps a second process out of the store.
 const LOCK: &str = "lock";
 
-impl DiskFolder {
+impl DiskDirectory {
     /// Opens and locks a directory. Fails if another process holds the lock.
     ///
     /// Without `syncs`, nothing is fsynced, and a power failure can lose all data.
@@ -82,7 +82,7 @@ impl DiskFolder {
     }
 }
 
-impl Folder for DiskFolder {
+impl Directory for DiskDirectory {
     fn names(&self) -> io::Result<Vec<String>> {
         let entries = fs::read_dir(&self.path)?;
         let names = entries.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned()));

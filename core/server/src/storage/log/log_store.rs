@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use raftbare::replica::{Batch, STATE_KEY, Snapshot, Stored};
 use tracing::info;
 
-use super::files::{DiskFolder, Folder, StoreFile};
+use super::files::{Directory, DiskDirectory, StoreFile};
 use super::record::{self, HEADER};
 use super::rows::{self, Table};
 use super::segments::{Keys, Segments, Sizes};
@@ -35,7 +35,7 @@ const MAX_BUFFER: usize = 2 << 20;
 /// A store that needs one write and one fsync for each batch.
 #[derive(Debug)]
 pub struct LogStore {
-    dir: Box<dyn Folder>,
+    dir: Box<dyn Directory>,
     segments: Segments,
     identity: u64,
     /// The rows that start every segment: the owner, then the state row with the term, the vote and the snapshot.
@@ -75,7 +75,7 @@ impl LogStore {
                 _ => cannot_open(&error),
             });
         }
-        let dir = Box::new(DiskFolder::open(path, syncs)?);
+        let dir = Box::new(DiskDirectory::open(path, syncs)?);
         if syncs {
             // The process that created the store may have been killed before it fsynced the parent directory.
             data_dir::sync_name(path)?;
@@ -102,9 +102,9 @@ impl LogStore {
     ) -> Result<(), StoreError> {
         info!(path = %path.display(), "makes a store");
         let new = &Self::unfinished(path);
-        data_dir::make_private(new)?;
+        data_dir::create_private(new)?;
         // Lock before cleaning up, because another process may be creating this store too.
-        let files = DiskFolder::open(new, true)?;
+        let files = DiskDirectory::open(new, true)?;
         for left_over in files.names()? {
             files.remove(&left_over)?;
         }
@@ -131,7 +131,11 @@ impl LogStore {
     }
 
     /// Creates a store in an empty directory.
-    pub fn make_in(dir: Box<dyn Folder>, owner: Owner, sizes: Sizes) -> Result<Self, StoreError> {
+    pub fn make_in(
+        dir: Box<dyn Directory>,
+        owner: Owner,
+        sizes: Sizes,
+    ) -> Result<Self, StoreError> {
         let mut store = Self::new(dir, Segments::new(sizes), owner, new_identity());
         store.append(0)?;
         Ok(store)
@@ -139,7 +143,7 @@ impl LogStore {
 
     /// Opens the store in this directory, replays its log, and removes unused snapshot files.
     pub fn open_in(
-        dir: Box<dyn Folder>,
+        dir: Box<dyn Directory>,
         owner: Owner,
         sizes: Sizes,
     ) -> Result<(Self, Stored<Payload>), StoreError> {
@@ -173,7 +177,7 @@ impl LogStore {
         Ok((store, stored))
     }
 
-    fn new(dir: Box<dyn Folder>, segments: Segments, owner: Owner, identity: u64) -> Self {
+    fn new(dir: Box<dyn Directory>, segments: Segments, owner: Owner, identity: u64) -> Self {
         let mut head = Vec::new();
         rows::write_owner(owner, identity, &mut head);
         Self {
@@ -324,7 +328,7 @@ impl Store for LogStore {
     }
 }
 
-fn read(dir: &dyn Folder, sizes: Sizes) -> Result<(Segments, Table), StoreError> {
+fn read(dir: &dyn Directory, sizes: Sizes) -> Result<(Segments, Table), StoreError> {
     let mut table = Table::default();
     let segments = Segments::open(dir, sizes, |record| table.apply(record))?;
     Ok((segments, table))

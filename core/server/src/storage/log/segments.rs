@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
 use super::StoreError;
-use super::files::Folder;
+use super::files::Directory;
 use super::record::{self, Chain, HEADER};
 
 mod file;
@@ -86,7 +86,7 @@ impl Segments {
 
     /// Opens an existing log. `read` gets the content of each record in order, and returns the highest key in that record.
     pub(super) fn open(
-        dir: &dyn Folder,
+        dir: &dyn Directory,
         sizes: Sizes,
         mut read: impl FnMut(&[u8]) -> Result<u64, StoreError>,
     ) -> Result<Self, StoreError> {
@@ -143,7 +143,7 @@ impl Segments {
     ///
     /// After a failed fsync, the page cache can still serve the last record, but no longer counts it as dirty. So that record
     /// is written again.
-    pub(super) fn make_durable(&mut self, dir: &dyn Folder) -> Result<(), StoreError> {
+    pub(super) fn make_durable(&mut self, dir: &dyn Directory) -> Result<(), StoreError> {
         if let Some(last) = self.used.back_mut() {
             last.file.rewrite(self.tail.clone())?;
         }
@@ -155,7 +155,7 @@ impl Segments {
     /// is inserted before its content: the rows that must outlive the earlier segments.
     pub(super) fn append(
         &mut self,
-        dir: &dyn Folder,
+        dir: &dyn Directory,
         head: &[u8],
         record: &mut Vec<u8>,
         keys: Keys,
@@ -205,7 +205,7 @@ impl Segments {
         Ok(())
     }
 
-    fn begin_segment(&mut self, dir: &dyn Folder) -> Result<Segment, StoreError> {
+    fn begin_segment(&mut self, dir: &dyn Directory) -> Result<Segment, StoreError> {
         let number = self.used.back().map_or(1, |it| it.number.wrapping_add(1));
         let file = match self.free.pop() {
             Some(file) => file,
@@ -219,7 +219,7 @@ impl Segments {
     }
 
     /// Removes one file if too many are free. Returns whether a file was removed.
-    pub(super) fn clean(&mut self, dir: &dyn Folder) -> Result<bool, StoreError> {
+    pub(super) fn clean(&mut self, dir: &dyn Directory) -> Result<bool, StoreError> {
         let file = match self.free.len() > MAX_FREE {
             true => self.free.pop(),
             false => None,

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use crate::storage::log::record::{self, HEADER, Record};
-use crate::storage::log::{Folder, StoreError, StoreFile};
+use crate::storage::log::{Directory, StoreError, StoreFile};
 
 const PAGE: usize = 4 << 10;
 
@@ -19,7 +19,7 @@ pub(super) struct SegmentFile {
 }
 
 impl SegmentFile {
-    pub(super) fn open(dir: &dyn Folder, name: String) -> Result<Self, StoreError> {
+    pub(super) fn open(dir: &dyn Directory, name: String) -> Result<Self, StoreError> {
         let mut file = dir.open(&name)?;
         Ok(Self {
             len: usize::try_from(file.size()?).map_err(StoreError::damaged)?,
@@ -29,7 +29,7 @@ impl SegmentFile {
         })
     }
 
-    pub(super) fn create(dir: &dyn Folder, name: String) -> Result<Self, StoreError> {
+    pub(super) fn create(dir: &dyn Directory, name: String) -> Result<Self, StoreError> {
         Ok(Self {
             file: dir.create(&name)?,
             name,

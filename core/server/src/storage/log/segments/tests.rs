@@ -1,5 +1,5 @@
 use super::*;
-use crate::storage::log::DiskFolder;
+use crate::storage::log::DiskDirectory;
 
 const SIZES: Sizes = Sizes {
     segment: 16 << 10,
@@ -7,7 +7,7 @@ const SIZES: Sizes = Sizes {
 };
 
 /// Returns the keys of all records. A record has its key, and any bytes.
-fn keys(dir: &dyn Folder) -> Vec<u64> {
+fn keys(dir: &dyn Directory) -> Vec<u64> {
     let mut keys = Vec::new();
     let opened = Segments::open(dir, SIZES, |record| {
         let key = u64::from_le_bytes(*record.first_chunk().unwrap());
@@ -18,7 +18,7 @@ fn keys(dir: &dyn Folder) -> Vec<u64> {
     keys
 }
 
-fn append(segments: &mut Segments, dir: &dyn Folder, key: u64, len: usize, dropped: u64) {
+fn append(segments: &mut Segments, dir: &dyn Directory, key: u64, len: usize, dropped: u64) {
     let mut record = Vec::new();
     record::begin(&mut record);
     record.extend_from_slice(&key.to_le_bytes());
@@ -33,7 +33,7 @@ fn append(segments: &mut Segments, dir: &dyn Folder, key: u64, len: usize, dropp
 #[test]
 fn files_are_recycled() {
     let path = tempfile::tempdir().unwrap();
-    let dir = DiskFolder::open(path.path(), false).unwrap();
+    let dir = DiskDirectory::open(path.path(), false).unwrap();
     let mut segments = Segments::new(SIZES);
     for key in 1..=1_000 {
         append(&mut segments, &dir, key, 1_000, key.saturating_sub(30));
@@ -48,7 +48,7 @@ fn files_are_recycled() {
 #[test]
 fn a_record_can_be_longer_than_a_segment() {
     let path = tempfile::tempdir().unwrap();
-    let dir = DiskFolder::open(path.path(), false).unwrap();
+    let dir = DiskDirectory::open(path.path(), false).unwrap();
     let mut segments = Segments::new(SIZES);
     for (key, len) in (1..).zip([100, 50_000, 100, 16_364, 16_365, 100]) {
         append(&mut segments, &dir, key, len, 0);
@@ -59,7 +59,7 @@ fn a_record_can_be_longer_than_a_segment() {
 #[test]
 fn only_a_few_free_files_are_kept() {
     let path = tempfile::tempdir().unwrap();
-    let dir = DiskFolder::open(path.path(), false).unwrap();
+    let dir = DiskDirectory::open(path.path(), false).unwrap();
     let mut segments = Segments::new(SIZES);
     for key in 1..=200 {
         append(&mut segments, &dir, key, 1_000, 0);
@@ -73,7 +73,7 @@ fn only_a_few_free_files_are_kept() {
 /// Opens a log of twelve records of 1,000 bytes, after its file was truncated to this length.
 fn open_truncated(len: u64) -> Result<Segments, StoreError> {
     let path = tempfile::tempdir().unwrap();
-    let dir = DiskFolder::open(path.path(), false).unwrap();
+    let dir = DiskDirectory::open(path.path(), false).unwrap();
     let mut segments = Segments::new(SIZES);
     for key in 1..=12 {
         append(&mut segments, &dir, key, 1_000 - HEADER, 0);
