@@ -80,7 +80,7 @@ struct Node<M> {
     bootstrap: Bootstrap,
     /// Problems found in the last round of peer discovery.
     discovery_problems: Vec<Problem>,
-    watching: Recorders,
+    recording: Recorders,
     work: Work,
 }
 
@@ -149,7 +149,7 @@ impl<M: StateMachine + Send> Node<M> {
     fn handle_input(&mut self, input: Input<M>) -> Result<(), Stop> {
         let now_ms = self.now_ms();
         match input {
-            Input::Frame(..) | Input::FrameProgress(_) if self.watching.is_partitioned() => {}
+            Input::Frame(..) | Input::FrameProgress(_) if self.recording.is_partitioned() => {}
             Input::Frame(from, bytes, permit) => {
                 self.on_frame(from, &bytes, now_ms);
                 drop(permit);
@@ -220,7 +220,7 @@ impl<M: StateMachine + Send> Node<M> {
         if is_accepted {
             self.engine.receive(from, bytes, now_ms);
             let node = self.engine.replica().node();
-            self.watching.record(|it| it.record_receive(node, bytes));
+            self.recording.record(|it| it.record_receive(node, bytes));
         }
     }
 
@@ -274,7 +274,7 @@ impl<M: StateMachine + Send> Node<M> {
                 });
                 // While recording, a message is held back until it is recorded, so that no recording shows it arriving
                 // before it was sent.
-                match self.watching.recorders.is_empty() {
+                match self.recording.recorders.is_empty() {
                     true => send(to, frame),
                     false => held.push((to, frame)),
                 }
@@ -283,14 +283,14 @@ impl<M: StateMachine + Send> Node<M> {
         });
         outputs.map_err(Stop::of_engine)?;
         let node = self.engine.replica().node();
-        self.watching
+        self.recording
             .record(|it| it.record_turn(node, is_timeout, &held));
         if let Some(sentence) = leader_change.map(|it| it.to_string()) {
             info!("{sentence}");
-            self.watching
+            self.recording
                 .record(|it| it.record(node, EventKind::Note, Some(&sentence)));
         }
-        if !self.watching.is_partitioned() {
+        if !self.recording.is_partitioned() {
             held.into_iter().for_each(|(to, frame)| send(to, frame));
         }
         self.start_jobs();

@@ -61,7 +61,7 @@ impl<M: StateMachine + Send> Builder<M> {
             allows_bootstrap: self.allows_bootstrap,
             dialect: None,
             record: self.record,
-            watching: Recorders::default(),
+            recording: Recorders::default(),
             store_dir: self.data_dir.join(STORE),
         })
     }

@@ -55,7 +55,7 @@ impl Custom {
         config.options.retires_numbers = false;
         config.network.routes = self.routes;
         config.dialect = Some(self.dialect);
-        config.watching.recorders.extend(self.recorder);
+        config.recording.recorders.extend(self.recorder);
         let (service, connections) = launch(config).await?;
         Ok((service, Access(connections)))
     }

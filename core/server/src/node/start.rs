@@ -60,7 +60,7 @@ pub(crate) struct NodeConfig<M> {
     pub(crate) dialect: Option<Arc<dyn Dialect>>,
     /// The file to which the node records for the visualizer.
     pub(crate) record: Option<PathBuf>,
-    pub(crate) watching: Recorders,
+    pub(crate) recording: Recorders,
 }
 
 /// Starts a node on its own threads, and returns once it is running.
@@ -159,7 +159,7 @@ fn create_node<M: StateMachine + Send>(
     config: NodeConfig<M>,
     channels: Channels<M>,
 ) -> Result<(Node<M>, Connections<M>), Stop> {
-    let (mut network, mut watching) = (config.network, config.watching);
+    let (mut network, mut recording) = (config.network, config.recording);
     let (id, store_dir, is_custom) = (network.id, config.store_dir, config.dialect.is_some());
     let mut restarted = open_store(id, config.open, config.options, &store_dir)?;
     advertise_address(&mut network, is_custom, &mut restarted)?;
@@ -171,7 +171,7 @@ fn create_node<M: StateMachine + Send>(
         last_index,
     } = restarted;
     let node = engine.replica().node();
-    start_recording(&mut watching, config.record, &network, node)?;
+    start_recording(&mut recording, config.record, &network, node)?;
     // Before the bootstrap, so that the history shows a single node taking the lead.
     let diagnostics = Diagnostics::new(node, 0);
 
@@ -232,7 +232,7 @@ fn create_node<M: StateMachine + Send>(
         exports: Vec::new(),
         bootstrap,
         discovery_problems: Vec::new(),
-        watching,
+        recording,
         work: Work::default(),
     };
     Ok((node, connections))
@@ -308,7 +308,7 @@ fn advertise_address<M: StateMachine>(
 
 /// Opens the recordings for the visualizer, if any, and records the node's start.
 fn start_recording(
-    watching: &mut Recorders,
+    recording: &mut Recorders,
     file: Option<PathBuf>,
     network: &NetworkConfig,
     node: &raftbare::Node,
@@ -321,12 +321,12 @@ fn start_recording(
             .max(node.config().voters.len())
             .max(network.join.as_ref().map_or(1, |_| 5));
         let cannot = |error| Stop::usage(format!("cannot record to {}: {error}", file.display()));
-        watching
+        recording
             .recorders
             .push(Recorder::open(&file, count).map_err(cannot)?);
     }
-    watching.find_watcher()?;
-    watching.record(|it| it.record(node, EventKind::Start, None));
+    recording.find_watcher()?;
+    recording.record(|it| it.record(node, EventKind::Start, None));
     Ok(())
 }
 

@@ -42,7 +42,7 @@ pub(super) struct Voter {
 struct State {
     engine: Engine,
     files: Files,
-    watching: Recorders,
+    recording: Recorders,
 }
 
 impl Voter {
@@ -56,9 +56,9 @@ impl Voter {
         let mut state = State {
             engine: Engine::restart(record),
             files,
-            watching: Recorders::default(),
+            recording: Recorders::default(),
         };
-        state.watching.find_watcher()?;
+        state.recording.find_watcher()?;
         state.record_start();
         Ok(Self {
             state: Mutex::new(Ok(state)),
@@ -171,11 +171,11 @@ impl Voter {
 impl State {
     /// Handles a frame. Returns the encoded response only after the record on which it depends is durable.
     fn handle_frame(&mut self, frame: Sealed, now_ms: u64) -> io::Result<Vec<u8>> {
-        if self.watching.is_partitioned() {
+        if self.recording.is_partitioned() {
             return Ok(Vec::new());
         }
         let had_seat = self.engine.node().is_some();
-        let watched = (!self.watching.recorders.is_empty()).then(|| frame.clone());
+        let watched = (!self.recording.recorders.is_empty()).then(|| frame.clone());
         let step = self.engine.receive(frame, now_ms);
         if let Some(record) = &step.record {
             self.files.save(record)?;
@@ -191,7 +191,7 @@ impl State {
 
     fn record_start(&mut self) {
         if let Some((node, record)) = self.engine.node().zip(self.engine.record()) {
-            self.watching.record(|it| {
+            self.recording.record(|it| {
                 it.set_alone(record.alone);
                 it.record_witness_start(node);
                 it.flush();
@@ -211,7 +211,7 @@ impl State {
         let reply = reply
             .iter()
             .find_map(|&byte| reader.push(byte)?.open(store, server.get()));
-        self.watching.record(|it| {
+        self.recording.record(|it| {
             it.set_alone(record.alone);
             it.record_receive(node, &call);
             if let Some(Frame::Reply(reply)) = &reply {

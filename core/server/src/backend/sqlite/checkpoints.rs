@@ -46,12 +46,12 @@ pub(super) struct Checkpoints {
 
 impl Checkpoints {
     pub(super) fn start(
-        journal: Arc<Wal>,
+        wal: Arc<Wal>,
         notify: impl Fn(Event) + Send + 'static,
     ) -> io::Result<Self> {
         let (jobs, inbox) = channel();
         let run = move || {
-            run(&journal, &inbox, &notify).unwrap_or_else(|error| notify(Event::Failed(error)));
+            run(&wal, &inbox, &notify).unwrap_or_else(|error| notify(Event::Failed(error)));
         };
         let thread = thread::Builder::new()
             .name("raft-checkpoint".into())
@@ -84,22 +84,22 @@ impl Drop for Checkpoints {
     }
 }
 
-fn run(journal: &Wal, jobs: &Receiver<Job>, notify: &impl Fn(Event)) -> Result<()> {
+fn run(wal: &Wal, jobs: &Receiver<Job>, notify: &impl Fn(Event)) -> Result<()> {
     // The earliest time for the next checkpoint, or `None` while a pause is requested.
     let mut next = Some(Instant::now());
     loop {
         match jobs.recv_timeout(POLL_INTERVAL) {
-            Ok(Job::Sync(then)) => journal.sync().map(|()| then())?,
+            Ok(Job::Sync(then)) => wal.sync().map(|()| then())?,
             Ok(Job::Restart) => {
-                journal.restart()?;
+                wal.restart()?;
                 notify(Event::PauseOver);
                 next = Some(Instant::now() + MIN_PAUSE_INTERVAL);
             }
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return Ok(()),
         }
-        journal.check_linked()?;
-        if next.is_some_and(|it| it <= Instant::now()) && copy_most(journal)? {
+        wal.check_linked()?;
+        if next.is_some_and(|it| it <= Instant::now()) && copy_most(wal)? {
             notify(Event::WantsPause);
             next = None;
         }
@@ -107,20 +107,17 @@ fn run(journal: &Wal, jobs: &Receiver<Job>, notify: &impl Fn(Event)) -> Result<(
 }
 
 /// Returns whether the WAL is full, and a pause would let it be reused.
-fn copy_most(journal: &Wal) -> Result<bool> {
-    let fill = journal.size()?;
+fn copy_most(wal: &Wal) -> Result<bool> {
+    let fill = wal.size()?;
     if fill.len < FULL_WAL || fill.pending == 0 {
         return Ok(false);
     }
     for _ in 0..ATTEMPTS {
         // A reader holds back all transactions since it began: a few for a short read, and many for a long read.
-        if journal
-            .checkpoint()?
-            .is_none_or(|it| it.pending > FULL_WAL / 2)
-        {
+        if wal.checkpoint()?.is_none_or(|it| it.pending > FULL_WAL / 2) {
             return Ok(false);
         }
-        if journal.size()?.pending <= MAX_PENDING {
+        if wal.size()?.pending <= MAX_PENDING {
             break;
         }
     }

@@ -105,7 +105,7 @@ impl<D: Database> SqliteBackend<D> {
         }
         open.handle_events(engine)?;
         let recently = self.sent_copy_ms.filter(|it| now_ms < it + SETTLE_MS);
-        self.sent_copy_ms = open.journal.has_copy().then_some(now_ms).or(recently);
+        self.sent_copy_ms = open.wal.has_copy().then_some(now_ms).or(recently);
         let snapshot_index = engine
             .replica()
             .node()
@@ -229,7 +229,7 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
     }
 
     fn save_snapshot(&mut self, engine: &mut SqliteEngine<D>, new: NewSnapshot) {
-        let holds = |it: &OpenDatabase<D>| self.retention.holds(engine.replica(), &it.journal);
+        let holds = |it: &OpenDatabase<D>| self.retention.holds(engine.replica(), &it.wal);
         let (holds, inbox) = (self.open.as_ref().is_none_or(holds), self.inbox.clone());
         let mut spool = Spool::new(self.store.clone());
         let bytes = marker(engine.replicated().membership()).unwrap_or_default();
@@ -250,7 +250,7 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
             let _ = export
                 .sender
                 .send(Ok(Exported::Database(SnapshotSender::new(
-                    open.journal.clone(),
+                    open.wal.clone(),
                 ))));
         }
     }

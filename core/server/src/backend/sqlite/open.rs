@@ -29,7 +29,7 @@ pub(super) type SqliteEngine<D> = Engine<Sqlite<D>, Payload>;
 pub(super) struct OpenDatabase<D> {
     pub(super) read_pool: ReadPool<D>,
     pub(super) checkpoints: Checkpoints,
-    pub(super) journal: Arc<Wal>,
+    pub(super) wal: Arc<Wal>,
     events: Receiver<Event>,
     /// The bookmark of the last commit.
     cursor: MetadataCursor,
@@ -49,12 +49,11 @@ impl<D: Database> OpenDatabase<D> {
             &Replicated::<Sqlite<D>>::default(),
         )?;
         check::<D>(&connection)?;
-        let (journal, (event_sender, events)) =
-            (Arc::new(Wal::open(&path)?), EventSender::new(inbox));
+        let (wal, (event_sender, events)) = (Arc::new(Wal::open(&path)?), EventSender::new(inbox));
         Ok(Self {
             read_pool: ReadPool::new(&path),
-            checkpoints: Checkpoints::start(journal.clone(), move |it| event_sender.send(it))?,
-            journal,
+            checkpoints: Checkpoints::start(wal.clone(), move |it| event_sender.send(it))?,
+            wal,
             events,
             cursor: resume(connection, engine)?,
         })
@@ -101,7 +100,7 @@ impl<D: Database> OpenDatabase<D> {
 
     /// Closes all connections except the engine's. Returns the reads that have not started.
     pub(super) fn close(self) -> impl IntoIterator<Item = Callback<Sqlite<D>>> {
-        self.journal.close();
+        self.wal.close();
         self.read_pool.close()
     }
 }
@@ -117,14 +116,14 @@ pub(super) fn seal<D: Database>(
     files: &Files,
     engine: &mut SqliteEngine<D>,
 ) {
-    let (is_committed, journal) = (open.commit(engine).is_some(), open.journal.clone());
+    let (is_committed, wal) = (open.commit(engine).is_some(), open.wal.clone());
     take_writer(engine);
     drop(open.close());
     // The next connection would not find the commits in an unlinked WAL.
-    if let Err(error) = journal.rescue_unlinked() {
+    if let Err(error) = wal.rescue_unlinked() {
         return warn!(%error, "the database lacks the commits of its deleted WAL");
     }
-    drop(journal);
+    drop(wal);
     let connection = files::connect(&files.database()).map_err(DatabaseError::from);
     if is_committed && let Err(error) = connection.and_then(|it| files.seal(it)) {
         warn!(%error, "the database keeps its WAL, which belongs to it");

@@ -23,13 +23,13 @@ pub(super) struct Retention {
 
 impl Retention {
     /// Returns whether a snapshot that is due must wait.
-    pub(super) fn holds(&mut self, replica: &Replica<Payload>, journal: &Wal) -> bool {
+    pub(super) fn holds(&mut self, replica: &Replica<Payload>, wal: &Wal) -> bool {
         let (node, applied) = (replica.node(), replica.applied().get());
         let start = node.log().snapshot_position().index.get();
         let slack = replica.options().keep_bytes as u64 / 2;
         let is_behind = |index: u64| match index < node.log_start().index.get() {
             // The member is down, or needs a copy. The log must start where that copy ends.
-            true => !journal.has_bulk_copy(),
+            true => !wal.has_bulk_copy(),
             false => index < start || sizes(replica, index..applied).any(exceeds(slack)),
         };
         let stored = |id| node.match_index(id).map(LogIndex::get);
@@ -42,7 +42,7 @@ impl Retention {
         }
         self.bytes += sizes(replica, self.counted.end..applied).sum::<u64>();
         self.counted.end = applied;
-        self.bytes < journal.database_len().clamp(BYTES.0, BYTES.1)
+        self.bytes < wal.database_len().clamp(BYTES.0, BYTES.1)
     }
 }
 
