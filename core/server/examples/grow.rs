@@ -1,7 +1,7 @@
 //! Measures a service with a large state: memory, pauses, queries, and what readers cost the writers.
 //!
 //! `cargo run --release -p raftbare-server --example grow -- [MEGABYTES] [WRITERS] [FOLDER]` starts three processes, and
-//! fills a queue with jobs of 500 bytes. Default: 100 MB, 64 writers, a temporary folder. Memory is shown on Linux only.
+//! fills a queue with jobs of 500 bytes. Default: 100 MB, 64 writers, a temporary directory. Memory is shown on Linux only.
 
 #[path = "jobs/queue.rs"]
 mod queue;
@@ -26,7 +26,7 @@ const LEN: usize = 500;
 
 static LONGEST_WRITE_MS: AtomicU64 = AtomicU64::new(0);
 
-/// A client that asks again as soon as it has an answer.
+/// A client that sends its next request as soon as it has a response.
 #[derive(Debug, Clone, Copy)]
 enum Reader {
     Query,
@@ -130,7 +130,8 @@ fn report(node: &mut Child) -> Outcome<String> {
     Ok(lines.next().ok_or("a node has ended")??)
 }
 
-/// Runs a node until its input ends. It answers each line with its figures: the first at once, the others when it has the state.
+/// Runs a node until stdin closes. Prints its measurements for each input line: at once for the first line, and for later
+/// lines once the node has the state.
 async fn node(id: u64, folder: &str, addresses: &[String]) -> Outcome {
     let (begun, builder) = (
         Instant::now(),
@@ -210,12 +211,12 @@ async fn time_queries(client: &Client<Jobs>, jobs: u64) -> Outcome {
     Ok(())
 }
 
-/// Counts the writes without and with readers, in turns.
+/// Measures the write throughput with and without readers, alternately.
 async fn compare(reader: Reader, count: usize, addresses: &[String], writes: &AtomicU64) {
     const TURNS: u64 = 16;
     let (reads, mut sums) = (Arc::new(AtomicU64::new(0)), [0; 2]);
     for turn in 0..2 * TURNS {
-        // This order has no period, which checksums and snapshots could fall in with.
+        // This order is aperiodic, so that checksums and snapshots cannot synchronize with it.
         let side = turn.count_ones() as usize % 2;
         let _readers: JoinSet<_> = (0..side * count)
             .map(|_| read(reader, addresses.to_vec(), reads.clone()))
@@ -238,7 +239,7 @@ async fn read(reader: Reader, addresses: Vec<String>, reads: Arc<AtomicU64>) -> 
         match reader {
             Reader::Query => drop(client.query((0, 1)).await?),
             Reader::WatchQuery => drop(pages.next().await?),
-            // Above 64 MiB, these are refused.
+            // Reads of the whole state are refused above 64 MiB.
             Reader::Read => drop(client.read(|_| ()).await),
             Reader::Watch => drop(states.next().await),
         }

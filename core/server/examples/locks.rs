@@ -1,5 +1,5 @@
 // Locks on three nodes. Run `cargo run -p raftbare-server --example locks 1`, and the same with 2 and 3 in two other
-// terminals. Then type the names of locks. Stop one of the nodes: the others go on.
+// terminals. Then type the names of locks. Stop one of the nodes: the others stay available.
 
 use raftbare_server::{Context, Service, StateMachine};
 use serde::{Deserialize, Serialize};

@@ -38,7 +38,7 @@ impl Queries for Poll {
 async fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let id: u16 = arguments.first().ok_or("which node: 1, 2 or 3?")?.parse()?;
-    // The port of node 1 for browsers. The next ones are those of the others.
+    // Node 1's port for browsers. The other nodes use the following ports.
     let first: u16 = arguments.get(1).map_or("7181", String::as_str).parse()?;
     let website = arguments
         .get(2)

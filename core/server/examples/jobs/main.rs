@@ -81,7 +81,7 @@ async fn add(texts: &[String]) -> Outcome {
     Ok(())
 }
 
-/// Does jobs until none is free. If this worker dies, another one gets its job after five seconds.
+/// Runs jobs until none is available. If this worker dies, its lease expires after five seconds, and another worker gets the job.
 async fn work() -> Outcome {
     let jobs = Client::<Jobs>::connect(NODES).await?;
     while let Some(id) = jobs.write(Command::Take { lease_ms: 5_000 }).await? {

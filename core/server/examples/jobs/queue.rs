@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Jobs {
-    /// By number: the end of the lease, and the text.
+    /// The lease expiry and the text of each job, by job ID.
     pub(crate) jobs: BTreeMap<u64, (u64, String)>,
-    /// The same ends and numbers, the next job first.
+    /// An index of `jobs` by lease expiry and job ID. The first entry is the next job.
     pub(crate) due: BTreeSet<(u64, u64)>,
 }
 
@@ -22,7 +22,7 @@ pub(crate) enum Command {
 
 impl StateMachine for Jobs {
     type Command = Command;
-    /// The number of the job, if there is one.
+    /// The ID of the job, if there is one.
     type Answer = Option<u64>;
     const SERVICE_NAME: &str = "jobs";
 
@@ -51,7 +51,7 @@ impl Jobs {
 }
 
 impl Queries for Jobs {
-    /// The first number of a page, and its length.
+    /// The first job ID of a page, and the page's length.
     type Query = (u64, usize);
     /// How many jobs there are, and the page.
     type Found = (usize, Vec<(u64, String)>);

@@ -10,10 +10,10 @@ pub(crate) struct JobTables;
 
 impl Database for JobTables {
     type Command = Command;
-    /// The number of the job, if there is one.
+    /// The ID of the job, if there is one.
     type Answer = Option<u64>;
     const SERVICE_NAME: &str = "jobs";
-    // `due` is the end of the lease. `totals` has one row, because `count(*)` would read all jobs.
+    // `due` is the lease expiry. `totals` has one row, because `count(*)` would read all jobs.
     const SCHEMA: &[&str] = &["
         CREATE TABLE jobs (id INTEGER PRIMARY KEY, due INTEGER NOT NULL, text TEXT NOT NULL) STRICT;
         CREATE INDEX jobs_by_due ON jobs (due);
@@ -51,7 +51,7 @@ impl Database for JobTables {
 }
 
 impl DatabaseQueries for JobTables {
-    /// The first number of a page, and its length.
+    /// The first job ID of a page, and the page's length.
     type Query = (u64, usize);
     /// How many jobs there are, and the page.
     type Found = (usize, Vec<(u64, String)>);
@@ -72,7 +72,7 @@ fn count(tables: &Connection, more: i64) -> Result<()> {
     count.execute([more]).map(drop)
 }
 
-/// The integers of SQLite have a sign. No job has a number or a time beyond them.
+/// SQLite's integers are signed. No job ID or time exceeds their range.
 fn signed(number: u64) -> i64 {
     number.try_into().unwrap_or(i64::MAX)
 }

@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Serve `shop.html` at <http://localhost:8000>, beside a `node_modules` with the npm package. Stop a node with Ctrl-C: the
-//! page goes on, and the node prints the command with which `sqlite3` shows its orders.
+//! page keeps working, and the node prints the command with which `sqlite3` shows its orders.
 
 mod tables;
 

@@ -190,7 +190,7 @@ impl Nodes {
             let next = all
                 .iter()
                 .position(|it| **it == address)
-                .map_or(0, |place| place + 1);
+                .map_or(0, |position| position + 1);
             routing.current = all[next % all.len()].clone();
             routing.idle.clear();
         }
