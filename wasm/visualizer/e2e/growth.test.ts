@@ -7,7 +7,7 @@ const MINUTES = IS_LONG ? 10 : 1;
 /** Simulated seconds. */
 const [BEGIN, END] = [60, 60 + 60 * MINUTES];
 /** Limit for the growth of the heap. The lines of the run are in arrays outside of the heap. */
-const MOST_BYTES = IS_LONG ? 4_000_000 : 2_000_000;
+const MAX_BYTES = IS_LONG ? 4_000_000 : 2_000_000;
 
 test(`${60 * MINUTES} simulated seconds leave no nodes, listeners or memory behind`, () =>
   visit(DESKTOP, async (page) => {
@@ -34,6 +34,6 @@ test(`${60 * MINUTES} simulated seconds leave no nodes, listeners or memory behi
     console.log("before", before, "after", after);
     expect(after.nodes).toBeLessThan(before.nodes * 1.2 + 200);
     expect(after.listeners).toBeLessThan(before.listeners * 1.2 + 20);
-    expect(after.bytes - before.bytes).toBeLessThan(MOST_BYTES);
+    expect(after.bytes - before.bytes).toBeLessThan(MAX_BYTES);
     await leader(page);
   }));

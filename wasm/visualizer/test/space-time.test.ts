@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { Grown, Texts } from "../src/engine/columns.js";
+import { GrowableColumn, Texts } from "../src/engine/columns.js";
 import { splitVote } from "../src/engine/demos.js";
 import { messageParts, Trace } from "../src/engine/trace.js";
 import { CROWDED, draw, spaceTimeSvg } from "../src/model/drawing.js";
@@ -43,7 +43,7 @@ const FRAME: Frame = {
 
 describe("columns", () => {
   test("grow, find and fork", () => {
-    const column = new Grown(new Float64Array(2));
+    const column = new GrowableColumn(new Float64Array(2));
     for (let value = 0; value < 100; value += 1) column.push(value * 10);
     expect([column.length, column.get(99), column.countUntil(55), column.countUntil(-1)]).toEqual([100, 990, 6, 0]);
     const fork = column.fork(3);
@@ -148,10 +148,10 @@ describe("a trace", () => {
     const run = started(3, 400_000);
     while (run.moment.flights.size < 2) run.step();
     for (const { text, to, sentAt } of run.moment.flights.values()) {
-      const row = run.trace.underWay(to, text.slice(4), run.moment.lines)!;
+      const row = run.trace.findInFlight(to, text.slice(4), run.moment.lines)!;
       expect([run.trace.at(row), run.trace.to(row)]).toEqual([sentAt, to]);
     }
-    expect(run.trace.underWay(1, "nothing", run.moment.lines)).toBeUndefined();
+    expect(run.trace.findInFlight(1, "nothing", run.moment.lines)).toBeUndefined();
   });
 
   test("has kinds of messages", () => {

@@ -34,7 +34,9 @@ export function propose(cluster: Cluster<unknown>, node: number, commands: reado
   }
 }
 
-/** The commands of a known future that have left the client. Of those that travel together, the first. */
+/**
+ * The commands that the client has sent and that arrive later in the known history. Of a batch, only the first command.
+ */
 export function knownOutgoing({ history, state }: Cluster<unknown>): Outgoing[] {
   const outgoing: Outgoing[] = [];
   const end = history.countUntil(state.now + tripTime(state));
@@ -47,8 +49,8 @@ export function knownOutgoing({ history, state }: Cluster<unknown>): Outgoing[] 
   return outgoing;
 }
 
-/** Notes the commands that a node has now committed. A snapshot no longer says which those were. */
-export function noteDecided(moment: Moment, id: number): void {
+/** Records the commands that a node has committed, because a snapshot no longer shows them. */
+export function recordDecided(moment: Moment, id: number): void {
   const known = moment.decided.at(-1)?.index ?? 0;
   const commit = Number(moment.outline.get(id)?.commitIndex ?? 0n);
   const open = [...moment.commands].flatMap(([position, command]) => {

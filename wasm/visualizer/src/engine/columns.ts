@@ -1,7 +1,7 @@
 type Column = Float64Array | Uint32Array | Int32Array | Uint16Array | Uint8Array;
 
-/** A column that grows: outside of the heap of objects, so that a long run costs little. */
-export class Grown<C extends Column> {
+/** A growable typed array. It lives outside the object heap, so that a long run is cheap. */
+export class GrowableColumn<C extends Column> {
   #values: C;
   #length = 0;
 
@@ -27,14 +27,14 @@ export class Grown<C extends Column> {
     this.#values[index] = value;
   }
 
-  /** The first values, to go on differently. */
-  fork(length: number): Grown<C> {
-    const fork = new Grown(this.#values.slice() as C);
+  /** Returns a copy of the first `length` values. */
+  fork(length: number): GrowableColumn<C> {
+    const fork = new GrowableColumn(this.#values.slice() as C);
     fork.#length = length;
     return fork;
   }
 
-  /** How many values are at most `wanted`, if they never get smaller. */
+  /** Returns how many values are at most `wanted`. The values must be sorted. */
   countUntil(wanted: number): number {
     let [low, high] = [0, this.#length];
     while (low < high) {
@@ -52,18 +52,18 @@ export class Grown<C extends Column> {
   }
 }
 
-/** How many texts are looked for before one is kept anew. */
-const MOST_RECENT = 256;
+/** How many recent texts are remembered for deduplication. */
+const MAX_RECENT = 256;
 
 const [ENCODER, DECODER] = [new TextEncoder(), new TextDecoder()];
 
-/** Texts as bytes, one after the other. */
+/** Texts, stored back to back as bytes. */
 export class Texts {
   #bytes = new Uint8Array(1 << 12);
   #length = 0;
   #recent = new Map<string, number>();
 
-  /** Keeps a text. Returns where it is; one that comes again soon is kept once. */
+  /** Stores a text, and returns its index. A text that recurs soon is stored once. */
   push(text: string): number {
     const known = this.#recent.get(text);
     if (known !== undefined) return known;
@@ -78,7 +78,7 @@ export class Texts {
     this.#bytes.set(bytes, place + 4);
     this.#length += 4 + bytes.length;
     this.#recent.set(text, place);
-    if (this.#recent.size > MOST_RECENT) this.#recent.delete(this.#recent.keys().next().value!);
+    if (this.#recent.size > MAX_RECENT) this.#recent.delete(this.#recent.keys().next().value!);
     return place;
   }
 

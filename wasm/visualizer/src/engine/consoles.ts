@@ -20,8 +20,8 @@ function position(text: string): Position {
 }
 
 /**
- * The console of a board with the table of settings. It prints what happens there, and answers `status`. Its messages to other
- * boards are not known.
+ * Turns the serial console of a board that runs the table of settings into events. The board prints what happens and
+ * responds to `status`, but its messages to other boards are not visible.
  */
 export class BoardConsole {
   #rest = "";
@@ -36,14 +36,14 @@ export class BoardConsole {
   #entries = new Map<number, Entry>();
   #shown = "";
 
-  /** Takes text that has come in at a time, in microseconds. Returns what it says. */
+  /** Handles text that arrived at a time in microseconds. Returns the resulting events. */
   push(text: string, at: number): readonly Event[] {
     const lines = (this.#rest + text).split(/\r?\n/);
     this.#rest = lines.pop()!;
     return lines.flatMap((line) => this.#read(line, at));
   }
 
-  /** The board does not answer any longer. */
+  /** Reports that the board has stopped responding. */
   end(at: number): readonly Event[] {
     this.#rest = "";
     if (this.#id === undefined || !this.#isUp) return [];
@@ -56,7 +56,7 @@ export class BoardConsole {
     if (id !== undefined) this.#id = Number(id);
     if (this.#id === undefined) return [];
     const isNew = !this.#isUp;
-    const text = this.#note(line);
+    const text = this.#handleLine(line);
     if (text === undefined) return [];
     this.#isUp = true;
     const now = this.#state(this.#id);
@@ -66,8 +66,8 @@ export class BoardConsole {
     return [{ at, node: this.#id, did, to: undefined, text, now: isChanged || isNew ? now : undefined }];
   }
 
-  /** Takes note of a line. Returns the text for its event. `undefined`: it says nothing new. */
-  #note(line: string): string | undefined {
+  /** Handles a line. Returns the text of its event, or `undefined` if the line says nothing new. */
+  #handleLine(line: string): string | undefined {
     const status =
       /^ok node \d+ (\w+) term (\d+) commit (\d+) applied \d+ last (\S+) snapshot (\S+) settings/.exec(line) ??
       undefined;
@@ -107,7 +107,7 @@ export class BoardConsole {
     return `${id} ${this.#role} t${this.#term} vote - commit ${this.#commit} ${log}`;
   }
 
-  /** The entries of the log. Boards do not print the one with which a term begins, nor those that are not committed. */
+  /** The entries of the log. Boards print neither the first entry of a term nor uncommitted entries. */
   #log(): string[] {
     let { term } = this.#snapshot;
     const texts: string[] = [];

@@ -1,8 +1,8 @@
 import type { Run } from "./run.js";
 
 /**
- * Splits the vote: the leader stops, two others lose patience in the same moment, and each is heard by another node
- * first. Nobody has a majority then; who tries again first is up to the timers.
+ * Splits the vote: the leader stops, two followers time out at the same moment, and each reaches a different voter
+ * first. No candidate gets a majority, and the timers decide who retries first.
  */
 export function splitVote(run: Run): void {
   const running = [...run.moment.outline].filter(([, node]) => node !== undefined);
@@ -22,14 +22,14 @@ export function splitVote(run: Run): void {
   }
 }
 
-/** Executes all that waits at a node. */
+/** Executes all pending actions of a node. */
 export function finishWork(run: Run, id: number): void {
   while (!run.isOver && run.moment.outline.get(id)?.next !== undefined) run.act([`take ${id} 1`]);
 }
 
 /**
- * Lets two nodes lead one term: the only one that hears both votes for the first, forgets it in a crash, and votes for
- * the second. Needs a cluster of three with a leader.
+ * Produces two leaders in one term: the only voter that hears both candidates votes for the first, loses that vote in a
+ * crash, and votes for the second. Needs a cluster of three with a leader.
  */
 export function forgetVote(run: Run): void {
   const all = [...run.moment.outline];

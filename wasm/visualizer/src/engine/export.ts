@@ -3,12 +3,12 @@ import { type Event, formatEvent, withAlone, withStates } from "./recording.js";
 import type { Run } from "./run.js";
 import type { Trace } from "./trace.js";
 
-/** How many lines are played for a piece of the text. */
+/** How many lines are replayed for one chunk of the text. */
 const PIECE = 1_000;
 
 /**
- * The first lines of a run as a recording, piece by piece: they are played again, as only then it is known how each
- * node was after each event.
+ * Yields the first lines of a run as a recording, in chunks. The lines are replayed to get each node's state after each
+ * event.
  */
 export function* recordingOf({ history }: Run, lines = history.length): Generator<string> {
   const cluster = new Cluster({ nodes: 0 });
@@ -53,7 +53,7 @@ function changes({ world, witnesses }: Readonly<ClusterState>, shown: Map<number
   return changed;
 }
 
-/** How ShiViz reads what follows: the first line of its file; the second would part several runs. */
+/** The parser expression in the first line of a ShiViz file. The second line would separate several runs. */
 export const SHIVIZ = String.raw`(?<event>.*)\n(?<host>\S*) (?<clock>{.*})`;
 
 /** The steps of the nodes in the first lines, with a vector clock for each event: a file for ShiViz. */

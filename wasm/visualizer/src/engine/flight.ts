@@ -1,6 +1,6 @@
 import type { Flight } from "raftbare/simulator";
 
-/** The share of its way after which a lost message of a recording disappears, as in a simulation. */
+/** The fraction of the link after which a lost message of a recording disappears, as in a simulation. */
 const LOST_AT = 0.6;
 
 /** When a message would have arrived that was lost at this time. */
@@ -8,7 +8,7 @@ export function arrivalOfLost(sentAt: number, lostAt: number): number {
   return sentAt + Math.round((lostAt - sentAt) / LOST_AT);
 }
 
-/** How far it has come, from 0 to 1. */
+/** Returns the progress of a message, from 0 to 1. */
 export function progress(flight: Flight, now: number): number {
   const length = flight.arrivesAt - flight.sentAt;
   if (length <= 0) return 1;

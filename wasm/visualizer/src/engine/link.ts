@@ -1,6 +1,6 @@
 import { decode } from "./text.js";
 
-/** The part of an address after `#` that holds a scenario: packed, as the page writes it, or readable. */
+/** The prefixes of a URL fragment that holds a scenario: compressed, as the page writes it, or as plain text. */
 const PACKED = "s=";
 const READABLE = "text=";
 
@@ -9,7 +9,7 @@ async function pipe(bytes: Uint8Array, through: CompressionStream | Decompressio
   return new Uint8Array(await new Response(stream).arrayBuffer());
 }
 
-/** `s=` and the text, packed. */
+/** Returns the URL fragment for a scenario: `s=` and the compressed text. */
 export async function toHash(text: string): Promise<string> {
   const packed = await pipe(new TextEncoder().encode(text), new CompressionStream("deflate-raw"));
   let binary = "";
@@ -17,7 +17,7 @@ export async function toHash(text: string): Promise<string> {
   return PACKED + btoa(binary).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }
 
-/** The text in the hash of an address, or `undefined` without one. Throws if it cannot be read. */
+/** Returns the scenario in a URL fragment, or `undefined` if there is none. Throws if the fragment is corrupt. */
 export async function fromHash(hash: string): Promise<string | undefined> {
   const part = hash.replace(/^#/, "");
   if (part.startsWith(READABLE)) return unescaped(part.slice(READABLE.length));

@@ -6,7 +6,7 @@ import type { Shown } from "./timeline.js";
 /** How long messages are shown. On one machine they take less than a millisecond. */
 const SHOWN_US = 300_000;
 
-/** Events of different nodes can come in another order than they happened. Each waits that long for earlier ones. */
+/** Events of different nodes can arrive out of order, so each event is held back for this long. */
 const WAIT_MS = 200;
 
 /** A cluster that is running: a recording that grows. */
@@ -74,11 +74,11 @@ export class Incoming {
   readonly #known = new Set<string>();
   #rest = "";
   #begin: number | undefined;
-  /** Events that others may still overtake, and when they came in. */
+  /** The events that are held back for reordering, with their times of arrival. */
   #waiting: { readonly event: Event; readonly since: number }[] = [];
   #last = 0;
 
-  /** Takes a piece of the text that has come in at a time, in milliseconds. */
+  /** Handles a chunk of text that arrived at a time in milliseconds. */
   push(text: string, now: number): void {
     const lines = (this.#rest + text).split("\n");
     this.#rest = lines.pop()!;
@@ -89,7 +89,7 @@ export class Incoming {
     }
   }
 
-  /** Returns the events that are next, with times from the first one on. */
+  /** Returns the events that are due, with times relative to the first event. */
   take(now: number): readonly Event[] {
     const ready = this.#waiting.filter(({ since }) => since <= now - WAIT_MS).map(({ event }) => event);
     if (ready.length === 0) return ready;

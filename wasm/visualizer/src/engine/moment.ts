@@ -9,7 +9,7 @@ export interface Request {
   /** The position in the log; `undefined` if the node has rejected the request. */
   readonly position: { readonly term: bigint; readonly index: bigint } | undefined;
   readonly status: CommitStatus | "refused";
-  /** When it got this status. */
+  /** When the request got this status. */
   readonly since: number;
 }
 
@@ -21,10 +21,10 @@ export interface Decided {
 
 /** A text about an event. */
 export interface Note {
-  /** Its place among all notes of the run. */
+  /** The note's index among all notes of the run. */
   readonly number: number;
   readonly at: number;
-  /** How many lines were played when it happened. */
+  /** How many lines had been played when the event happened. */
   readonly line: number;
   readonly kind: "vote" | "leader" | "log" | "client" | "network" | "crash" | "config" | "disk" | "event" | "broken";
   readonly nodes: readonly number[];
@@ -47,10 +47,10 @@ export interface NodeEvent {
   readonly text: string;
 }
 
-/** The nodes that have voted for a candidate, or would vote for it, as far as it knows. */
+/** The nodes that have granted a vote or a pre-vote to a candidate, as far as the candidate knows. */
 export interface Ballot {
   readonly term: bigint;
-  /** Whether these are answers to a pre-vote. */
+  /** Whether the grants are pre-votes. */
   readonly isPreVote?: boolean;
   readonly from: readonly number[];
 }
@@ -63,7 +63,7 @@ export interface Story {
   /** The next index of each follower, by `leader>follower`: where the newest call ended. */
   next: Map<string, number>;
   requests: readonly Request[];
-  /** In the order of the log. */
+  /** The committed commands, in log order. */
   decided: readonly Decided[];
   notes: readonly Note[];
   done: Map<number, readonly Done[]>;

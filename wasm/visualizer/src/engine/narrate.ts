@@ -8,7 +8,7 @@ import {
   messageKind,
 } from "raftbare/simulator";
 import type { Moment } from "./moment.js";
-import { note } from "./notes.js";
+import { addNote } from "./notes.js";
 import { END, isAlone, isWitnessed, narrateWitnesses, positionFor } from "./witness.js";
 
 /** A line and its results. */
@@ -30,23 +30,23 @@ function contextOf({ line, played, before }: Step): StepContext {
 export function narrate(moment: Moment, step: Step): void {
   const context = contextOf(step);
   if (context.flight?.payload.type === "message" && context.line.startsWith("deliver")) {
-    hear(moment, context, context.flight.payload.message, context.flight.to);
+    narrateMessage(moment, context, context.flight.payload.message, context.flight.to);
   }
-  act(moment, context);
+  narrateIntervention(moment, context);
   narrateWitnesses(moment, step);
   for (const [id, node] of moment.outline) {
     const before = context.before.get(id);
     if (node === undefined || before === undefined) continue;
-    if (node.isPreCandidate && isTimeoutOf(context.line, id)) ask(moment, id, before, node);
+    if (node.isPreCandidate && isTimeoutOf(context.line, id)) narratePreVote(moment, id, before, node);
     else if (before.role !== node.role || before.currentTerm !== node.currentTerm)
-      turn(moment, context, id, before, node);
+      narrateRoleChange(moment, context, id, before, node);
     for (const lost of node.lostTails) {
       if (before.lostTails.includes(lost)) continue;
       const text = `${id} rejects ${lost}, which has lost entries that it had acknowledged: its disk lost data.`;
-      note(moment, "disk", [id, Number(lost)], text);
+      addNote(moment, "disk", [id, Number(lost)], text);
     }
     if (node.role === "leader" && before.commitIndex < node.commitIndex && before.role === "leader") {
-      note(moment, "log", [id], `${id} commits up to index ${node.commitIndex}: ${reasonToCommit(moment, node)}.`);
+      addNote(moment, "log", [id], `${id} commits up to index ${node.commitIndex}: ${reasonToCommit(moment, node)}.`);
     }
   }
 }
@@ -63,12 +63,12 @@ function isTimeoutOf(line: string, id: number): boolean {
   return verb === "timeout" && (ids === "*" || ids.split(",").includes(String(id)));
 }
 
-/** A node asks whether it could be elected. */
-function ask(moment: Moment, id: number, before: NodeSummary, node: NodeSummary): void {
+/** Explains that a node has started a pre-vote. */
+function narratePreVote(moment: Moment, id: number, before: NodeSummary, node: NodeSummary): void {
   const term = node.currentTerm + 1n;
   const again = before.isPreCandidate ? "no majority would have voted for it" : "it has heard no leader in time";
   moment.ballots.set(id, { term, from: [id], isPreVote: true });
-  note(moment, "vote", [id], `${id} asks who would vote for it in term ${term}: ${again}. Its own term stays.`);
+  addNote(moment, "vote", [id], `${id} asks who would vote for it in term ${term}: ${again}. Its own term stays.`);
 }
 
 /** Returns whether the leader has asked a node to start an election. */
@@ -78,37 +78,43 @@ function isCampaignNow({ line, flight }: StepContext): boolean {
   return messageKind(payload.message) === "campaignNowCall";
 }
 
-/** A node has another role, or another term. */
-function turn(moment: Moment, context: StepContext, id: number, before: NodeSummary, node: NodeSummary): void {
+/** Explains a change of a node's role or term. */
+function narrateRoleChange(
+  moment: Moment,
+  context: StepContext,
+  id: number,
+  before: NodeSummary,
+  node: NodeSummary,
+): void {
   const { line } = context;
   const term = node.currentTerm;
   if (node.role === "candidate" && before.currentTerm < term) {
-    const why = reasonToStand(moment, context, id, before);
+    const why = reasonToCampaign(moment, context, id, before);
     moment.ballots.set(id, { term, from: [id] });
-    note(moment, "vote", [id], `${id} stands for election in term ${term}: ${why}. It votes for itself.`);
-    rivals(moment, id, term);
+    addNote(moment, "vote", [id], `${id} stands for election in term ${term}: ${why}. It votes for itself.`);
+    narrateRivals(moment, id, term);
   } else if (node.role === "leader") {
     const votes = moment.ballots.get(id)?.from ?? [];
     const by = votes.length > 1 ? ` with the votes of ${list(votes)}` : "";
-    note(moment, "leader", [id], `${id} leads term ${term}${by}.`);
+    addNote(moment, "leader", [id], `${id} leads term ${term}${by}.`);
   } else if (before.role !== "follower" && node.role === "follower") {
     const what =
       before.role === "leader" ? "no longer leads" : before.isPreCandidate ? "asks no longer" : "stands no longer";
-    note(moment, "leader", [id], `${id} ${what}: ${reasonOf(context, id, before, node)}.`);
+    addNote(moment, "leader", [id], `${id} ${what}: ${reasonToStepDown(context, id, before, node)}.`);
   } else if (!line.startsWith("restart") && node.leaderId !== before.leaderId) {
-    note(moment, "leader", [id], `${id} moves to term ${term}.`);
+    addNote(moment, "leader", [id], `${id} moves to term ${term}.`);
   }
 }
 
-/** Why a node stands for election. */
-function reasonToStand(moment: Moment, context: StepContext, id: number, before: NodeSummary): string {
+/** Returns why a node has started an election. */
+function reasonToCampaign(moment: Moment, context: StepContext, id: number, before: NodeSummary): string {
   if (isCampaignNow(context)) return `${before.leaderId} transfers leadership to it`;
   if (before.isPreCandidate) return `${list(moment.ballots.get(id)?.from ?? [])} would vote for it`;
   return before.role === "candidate" ? splitOf(moment, before.currentTerm) : "it has heard no leader in time";
 }
 
 /** Why a leader or candidate has become a follower. */
-function reasonOf({ line, played }: StepContext, id: number, before: NodeSummary, now: NodeSummary): string {
+function reasonToStepDown({ line, played }: StepContext, id: number, before: NodeSummary, now: NodeSummary): string {
   const { currentTerm: term } = now;
   if (before.currentTerm < term) return `it has seen the later term ${term}`;
   if (before.role !== "leader") return `term ${term} has a leader`;
@@ -136,39 +142,39 @@ function splitOf(moment: Moment, term: bigint): string {
   return `the votes of term ${term} were split, ${list(votes)}, so nobody had a majority`;
 }
 
-/** Several candidates of one term: nobody may get a majority. */
-function rivals(moment: Moment, id: number, term: bigint): void {
+/** Explains that a term has several candidates, so that the vote may split. */
+function narrateRivals(moment: Moment, id: number, term: bigint): void {
   const others = [...moment.outline].filter(
     ([other, node]) => other !== id && node?.role === "candidate" && node.currentTerm === term,
   );
   if (others.length === 0) return;
   const names = [id, ...others.map(([other]) => other)].sort();
   const text = `${list(names)} all stand in term ${term}. Each node has one vote in it: they may split it.`;
-  note(moment, "vote", names, text.replace(" all ", names.length === 2 ? " both " : " all "));
+  addNote(moment, "vote", names, text.replace(" all ", names.length === 2 ? " both " : " all "));
 }
 
-/** A message has arrived. */
-function hear(moment: Moment, { before }: StepContext, message: Message, to: number): void {
+/** Explains the effect of a message that has arrived. */
+function narrateMessage(moment: Moment, { before }: StepContext, message: Message, to: number): void {
   const receiver = before.get(to);
   const node = moment.outline.get(to);
   if (node === undefined) {
-    if (message.type !== "appendEntriesReply") note(moment, "network", [to], `${to} is down: a message is lost.`);
+    if (message.type !== "appendEntriesReply") addNote(moment, "network", [to], `${to} is down: a message is lost.`);
     return;
   }
   const from = Number(message.from);
   switch (message.type) {
     case "requestVoteCall":
-      return receiver && voteCalled(moment, receiver, message, to, from);
+      return receiver && narrateVoteRequest(moment, receiver, message, to, from);
     case "requestVoteReply":
-      return voteGot(moment, message, to, from);
+      return narrateVoteReply(moment, message, to, from);
     case "appendEntriesCall":
-      return receiver && message.entries.length > 0 ? entriesCame(moment, receiver, to, from) : undefined;
+      return receiver && message.entries.length > 0 ? narrateAppend(moment, receiver, to, from) : undefined;
     case "appendEntriesReply":
       return undefined;
   }
 }
 
-function voteCalled(
+function narrateVoteRequest(
   moment: Moment,
   was: NodeSummary,
   call: Extract<Message, { type: "requestVoteCall" }>,
@@ -180,7 +186,7 @@ function voteCalled(
   const isAsked = messageKind(call) === "preVoteCall";
   const refuse = (why: string): void => {
     const what = isAsked ? `would not vote for ${from}` : `rejects ${from}`;
-    note(moment, "vote", [to, from], `${to} ${what}: ${why}.`);
+    addNote(moment, "vote", [to, from], `${to} ${what}: ${why}.`);
   };
   const alone = moment.records.get(to)?.alone;
   const last = positionFor({ lastPosition: was.lastPosition, alone }, call.from);
@@ -191,10 +197,10 @@ function voteCalled(
     return refuse(was.role === "leader" ? "it is the leader" : `it hears the leader ${was.leaderId}`);
   }
   if (isAsked && !isNewer) {
-    return note(moment, "vote", [to, from], `${to} would vote for ${from} in term ${call.term}.`);
+    return addNote(moment, "vote", [to, from], `${to} would vote for ${from} in term ${call.term}.`);
   }
   if (!isAsked && node.votedFor === BigInt(from)) {
-    return note(moment, "vote", [to, from], `${to} votes for ${from} in term ${call.term}.`);
+    return addNote(moment, "vote", [to, from], `${to} votes for ${from} in term ${call.term}.`);
   }
   if (isNewer && alone !== undefined && last.index === END) {
     return refuse(`it has let ${alone} go on alone in term ${last.term}, and ${from} has no entry of a later term`);
@@ -211,7 +217,7 @@ function voteCalled(
   }
 }
 
-function voteGot(
+function narrateVoteReply(
   moment: Moment,
   reply: Extract<Message, { type: "requestVoteReply" }>,
   to: number,
@@ -223,66 +229,71 @@ function voteGot(
   moment.ballots.set(to, { ...ballot, from: [...ballot.from, from].sort() });
 }
 
-/** Entries have come: what they have replaced, or why they do not fit. */
-function entriesCame(moment: Moment, { lastPosition: was }: NodeSummary, to: number, from: number): void {
+/** Explains what received entries have replaced, or why they were rejected. */
+function narrateAppend(moment: Moment, { lastPosition: was }: NodeSummary, to: number, from: number): void {
   const now = moment.world.server(BigInt(to))?.node?.log;
   if (now === undefined) return;
   const { lastPosition } = now;
   const isKept = now.entries.contains(was) || now.snapshotPosition.index >= was.index;
   if (!isKept) {
-    note(
+    addNote(
       moment,
       "log",
       [to, from],
       `${to} drops its entries that differ from those of the leader ${from}, up to ${formatPosition(was)}.`,
     );
   } else if (lastPosition.index === was.index) {
-    note(moment, "log", [to, from], `${to} rejects entries from ${from}: it is missing the entry before them.`);
+    addNote(moment, "log", [to, from], `${to} rejects entries from ${from}: it is missing the entry before them.`);
   }
 }
 
 /** Explains an action of a user, or a random fault. */
-function act(moment: Moment, { line, flight, played, before }: StepContext): void {
+function narrateIntervention(moment: Moment, { line, flight, played, before }: StepContext): void {
   const [verb, one = ""] = line.split(" ");
   const ids = one.split(",").map(Number);
   switch (verb) {
     case "crash":
     case "tear":
-      return note(
+      return addNote(
         moment,
         "crash",
         ids,
-        `${list(ids)} crashed: data that was not stored is lost${onTheWay(before, ids)}.`,
+        `${list(ids)} crashed: data that was not stored is lost${pendingWritesText(before, ids)}.`,
       );
     case "restart":
       if (moment.lines === 0) return;
-      return note(moment, "crash", ids, `${list(ids)} came back ${fromDisk(moment, before, line)}.`);
+      return addNote(moment, "crash", ids, `${list(ids)} came back ${fromDisk(moment, before, line)}.`);
     case "start":
-      return note(moment, "config", ids, `${list(ids)} started, and is in no cluster yet.`);
+      return addNote(moment, "config", ids, `${list(ids)} started, and is in no cluster yet.`);
     case "witness":
-      return note(moment, "config", ids, `${list(ids)} started as a witness, which votes but stores no commands.`);
+      return addNote(moment, "config", ids, `${list(ids)} started as a witness, which votes but stores no commands.`);
     case "lose":
       return (
         flight &&
-        note(moment, "network", [flight.from, flight.to], `A message of ${flight.from} to ${flight.to} was lost.`)
+        addNote(moment, "network", [flight.from, flight.to], `A message of ${flight.from} to ${flight.to} was lost.`)
       );
     case "cut":
-      return note(moment, "network", [], `From now on, messages over ${one} are lost.`);
+      return addNote(moment, "network", [], `From now on, messages over ${one} are lost.`);
     case "mend":
-      return note(moment, "network", [], one === "" ? "All links work again." : `Messages over ${one} arrive again.`);
+      return addNote(
+        moment,
+        "network",
+        [],
+        one === "" ? "All links work again." : `Messages over ${one} arrive again.`,
+      );
     case "snapshot":
-      return snapshotTaken(moment, ids[0]!, answerOf(played));
+      return narrateSnapshot(moment, ids[0]!, responseOf(played));
     case "transfer":
-      return transferBegun(moment, ids[0]!, line.split(" ")[2] ?? "", answerOf(played) === "true");
+      return narrateTransfer(moment, ids[0]!, line.split(" ")[2] ?? "", responseOf(played) === "true");
     case "options":
-      return note(
+      return addNote(
         moment,
         "client",
         [],
         `Options of ${one === "*" ? "all" : list(ids)} from now on: ${line.split(" ").slice(2).join(" ")}.`,
       );
     case "flaw":
-      return note(
+      return addNote(
         moment,
         "broken",
         [],
@@ -292,13 +303,13 @@ function act(moment: Moment, { line, flight, played, before }: StepContext): voi
 }
 
 /** Writes that asynchronous disks had not finished. */
-function onTheWay(before: Moment["outline"], ids: readonly number[]): string {
+function pendingWritesText(before: Moment["outline"], ids: readonly number[]): string {
   const writes = ids.reduce((sum, id) => sum + (before.get(id)?.waitingWrites ?? 0), 0);
   if (writes === 0) return "";
   return `, including ${writes === 1 ? "a pending write" : `${writes} pending writes`}`;
 }
 
-/** From its own disk, or, one that was there before, from a disk that holds what the line says. */
+/** Says what a node restarts from: its own disk, or a disk whose contents the line gives. */
 function fromDisk(moment: Moment, before: Moment["outline"], line: string): string {
   const [, ids = "", ...contents] = line.split(" ");
   const id = Number(ids);
@@ -306,7 +317,7 @@ function fromDisk(moment: Moment, before: Moment["outline"], line: string): stri
   return disk === undefined ? "from disk" : `from a disk whose log ends at ${formatPosition(disk.log.lastPosition)}`;
 }
 
-function transferBegun(moment: Moment, id: number, target: string, isSo: boolean): void {
+function narrateTransfer(moment: Moment, id: number, target: string, isSo: boolean): void {
   const text =
     target === "-"
       ? isSo
@@ -315,17 +326,17 @@ function transferBegun(moment: Moment, id: number, target: string, isSo: boolean
       : isSo
         ? `transfers leadership to ${target}, and rejects commands meanwhile`
         : `cannot transfer leadership to ${target}: it is not the leader, or ${target} is not a voter`;
-  note(moment, "leader", [id], `${id} ${text}.`);
+  addNote(moment, "leader", [id], `${id} ${text}.`);
 }
 
-function snapshotTaken(moment: Moment, id: number, answer: string): void {
+function narrateSnapshot(moment: Moment, id: number, answer: string): void {
   const [position] = answer.split(" ");
   const text = position === "refused" ? "has no new entries for a snapshot" : `took a snapshot up to ${position}`;
-  note(moment, "log", [id], `${id} ${text}.`);
+  addNote(moment, "log", [id], `${id} ${text}.`);
 }
 
-/** The answer of the node to the operator. */
-function answerOf(played: Step["played"]): string {
+/** Returns the node's response to the operator. */
+function responseOf(played: Step["played"]): string {
   const answer = played.details.find((event) => event.type === "answered");
   return answer?.type === "answered" ? answer.text : "";
 }

@@ -1,7 +1,7 @@
 import type { Moment, Note } from "./moment.js";
 
-/** How many are kept: the timeline has older ones. */
-export const MOST_NOTES = 120;
+/** How many notes are kept. Older notes are reached by seeking. */
+export const MAX_NOTES = 120;
 
 /** Returns the list with one more element, without the oldest ones if there are more than `most`. */
 export function newest<T>(list: readonly T[], one: T, most: number): readonly T[] {
@@ -9,8 +9,8 @@ export function newest<T>(list: readonly T[], one: T, most: number): readonly T[
 }
 
 /** Adds a text about an event. */
-export function note(moment: Moment, kind: Note["kind"], nodes: readonly number[], text: string): void {
+export function addNote(moment: Moment, kind: Note["kind"], nodes: readonly number[], text: string): void {
   moment.counts.notes += 1;
   const { now: at, lines: line } = moment;
-  moment.notes = newest(moment.notes, { number: moment.counts.notes, at, line, kind, nodes, text }, MOST_NOTES);
+  moment.notes = newest(moment.notes, { number: moment.counts.notes, at, line, kind, nodes, text }, MAX_NOTES);
 }

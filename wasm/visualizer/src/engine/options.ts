@@ -4,7 +4,7 @@ import type { NodeOptions } from "raftbare/simulator";
 export type Switch = "neverLeads" | "refusesLostTail" | "asynchronousStorage" | "events";
 const SWITCHES: readonly Switch[] = ["neverLeads", "refusesLostTail", "asynchronousStorage", "events"];
 
-/** The options that all of these have in common. */
+/** Returns the options that all given nodes have in common. */
 export function commonOptions(all: readonly NodeOptions[]): NodeOptions {
   const on = SWITCHES.filter((name) => all.every((one) => one[name])).map((name) => [name, true]);
   const [first, ...others] = new Set(all.map(({ stableLeadership }) => stableLeadership?.silentTimeouts));

@@ -13,13 +13,13 @@ import {
 import { arrivalOfLost } from "./flight.js";
 import { type Ballot, type Note, startMoment } from "./moment.js";
 import { type Event, parseNode, payloadOf, withAlone } from "./recording.js";
-import { MOST_NOTES } from "./notes.js";
+import { MAX_NOTES } from "./notes.js";
 import type { Shown, Timeline } from "./timeline.js";
-import { type MessageKind, type Small, Trace } from "./trace.js";
+import { type MessageKind, type NodeBrief, Trace } from "./trace.js";
 import { END } from "./witness.js";
 
-/** How many rows back votes and answers are looked for. */
-const MOST_ROWS = 5_000;
+/** How many rows are searched backwards for votes and replies. */
+const MAX_ROWS = 5_000;
 
 /** Properties of a node that recordings do not contain. */
 const UNKNOWN = { next: undefined, isAsynchronous: false, waitingWrites: 0, applied: 0n } as const;
@@ -33,7 +33,7 @@ interface Cached {
   readonly servers: readonly ServerState[];
 }
 
-/** A recording, which is only watched. A line is one of its events. */
+/** A read-only timeline that plays a recording. Each line is one recorded event. */
 export class Playback implements Timeline {
   readonly trace = new Trace();
   readonly broken = [];
@@ -42,9 +42,9 @@ export class Playback implements Timeline {
   readonly #describe: Describer;
   readonly #idle = idle();
   readonly #empty = emptyMoment();
-  /** When each node began to run, and when it stopped: by the lines. */
+  /** The lines at which each node started and stopped. */
   readonly #lives = new Map<number, { readonly line: number; readonly isUp: boolean }[]>();
-  /** The last entry on the disk of each node, by the lines that say so. */
+  /** The durable index of each node, at the lines that report it. */
   readonly #durable = new Map<number, { readonly line: number; readonly index: number }[]>();
   /** The nodes whose state is known. */
   readonly #speaking = new Set<number>();
@@ -154,7 +154,7 @@ export class Playback implements Timeline {
       witnesses: this.trace.witnesses,
       flights: this.#flights(rows),
       ballots: this.#ballots(servers, rows),
-      notes: this.#describe(this.trace, rows, MOST_NOTES),
+      notes: this.#describe(this.trace, rows, MAX_NOTES),
     };
     this.#cached = { lines: this.#lines, moment, servers };
     return this.#cached;
@@ -163,7 +163,7 @@ export class Playback implements Timeline {
   #server(id: number, rows: number): ServerState {
     const row = this.trace.stateBefore(id, rows);
     const text = row === undefined ? undefined : parseNode(this.trace.text(row));
-    const small: Small = row === undefined ? { role: "follower", term: 0, commit: 0 } : this.trace.state(row);
+    const small: NodeBrief = row === undefined ? { role: "follower", term: 0, commit: 0 } : this.trace.state(row);
     const log =
       text === undefined ? new Log(new ClusterConfig(), new LogEntries(LogPosition.ZERO)) : parseLog(text.log);
     const currentTerm = BigInt(small.term);
@@ -205,7 +205,7 @@ export class Playback implements Timeline {
     return new Log(log.snapshotConfig, entries);
   }
 
-  /** One that is first seen when it crashes had been running. */
+  /** Returns whether a node is running. A node whose first event is a crash was running before. */
   #isUp(id: number): boolean {
     const lives = this.#lives.get(id) ?? [];
     const last = lives.findLast(({ line }) => line < this.#lines);
@@ -260,7 +260,7 @@ export class Playback implements Timeline {
     return ballots;
   }
 
-  /** How much of the log of a leader the others have said to have: what they said last. */
+  /** Returns a leader's match indexes, from the latest reply of each follower. */
   #matches(id: number, term: number, rows: number, commit: bigint): Map<bigint, bigint> {
     const matches = new Map<bigint, bigint>();
     for (const row of this.#received(id, term, ["reply"], rows)) {
@@ -274,8 +274,8 @@ export class Playback implements Timeline {
     return matches;
   }
 
-  /** Whom a node hears. */
-  #leaderOf(id: number, { role, term }: Small, rows: number): bigint | undefined {
+  /** Returns the leader that a node follows. */
+  #leaderOf(id: number, { role, term }: NodeBrief, rows: number): bigint | undefined {
     if (role === "leader") return BigInt(id);
     for (const row of this.#received(id, term, ["heartbeat", "append"], rows)) {
       return BigInt(/^\d+/.exec(this.trace.text(row))![0]);
@@ -286,7 +286,7 @@ export class Playback implements Timeline {
   /** The rows of messages of a term that have arrived at a node in this life, the newest first. */
   *#received(id: number, term: number, kinds: readonly MessageKind[], rows: number): Generator<number> {
     const { trace } = this;
-    for (let row = rows - 1; row >= Math.max(0, rows - MOST_ROWS); row -= 1) {
+    for (let row = rows - 1; row >= Math.max(0, rows - MAX_ROWS); row -= 1) {
       if (trace.node(row) !== id) continue;
       if (trace.kind(row) === "crash") return;
       if (trace.kind(row) !== "receive" || trace.term(row) !== term) continue;
@@ -317,10 +317,10 @@ function idle(): NodeState["actions"] {
  * Guesses the role of a node without known state from its messages: only leaders send entries, and only candidates ask
  * for votes.
  */
-function guess({ did, text }: Event): Small | undefined {
+function guess({ did, text }: Event): NodeBrief | undefined {
   if (did !== "send") return undefined;
   const [, term, name, commit = 0] = /^\d+ t(\d+) #\d+ (\w+)(?: commit (\d+))?/.exec(text) ?? [];
-  const roles: Partial<Record<string, Small["role"]>> = {
+  const roles: Partial<Record<string, NodeBrief["role"]>> = {
     AppendEntriesCall: "leader",
     RequestVoteCall: "candidate",
     TransferVoteCall: "candidate",

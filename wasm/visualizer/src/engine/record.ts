@@ -1,32 +1,32 @@
 import { type Action, LogPosition, formatAction, formatPosition } from "raftbare/simulator";
 import type { Done, Moment, NodeEvent, Request } from "./moment.js";
-import { newest, note } from "./notes.js";
+import { newest, addNote } from "./notes.js";
 import { isAlone, isWitnessed } from "./witness.js";
 
-/** How many of each kind are kept: the timeline has older ones. */
-const MOST_DONE = 24;
-const MOST_REQUESTS = 40;
-const MOST_EVENTS = 12;
+/** How many records of each kind are kept. Older records are reached by seeking. */
+const MAX_DONE = 24;
+const MAX_REQUESTS = 40;
+const MAX_EVENTS = 12;
 
-/** Actions that were executed, or left out. */
-export function noteDone(moment: Moment, id: number, actions: readonly Action[], isSkipped: boolean): void {
+/** Records actions that were executed or skipped. */
+export function recordActions(moment: Moment, id: number, actions: readonly Action[], isSkipped: boolean): void {
   for (const action of actions) {
     moment.counts.done += 1;
     const { now: at, lines: line } = moment;
     const done: Done = { number: moment.counts.done, at, line, text: formatAction(action), isSkipped };
-    moment.done.set(id, newest(moment.done.get(id) ?? [], done, MOST_DONE));
+    moment.done.set(id, newest(moment.done.get(id) ?? [], done, MAX_DONE));
   }
 }
 
-/** A node with the option `events` has reported an event. */
-export function noteEvent(moment: Moment, id: number, text: string): void {
+/** Records an event that a node with the option `events` has reported. */
+export function recordEvent(moment: Moment, id: number, text: string): void {
   const event: NodeEvent = { at: moment.now, line: moment.lines, text };
-  moment.nodeEvents.set(id, newest(moment.nodeEvents.get(id) ?? [], event, MOST_EVENTS));
-  note(moment, "event", [id], `${id} reports: ${text}.`);
+  moment.nodeEvents.set(id, newest(moment.nodeEvents.get(id) ?? [], event, MAX_EVENTS));
+  addNote(moment, "event", [id], `${id} reports: ${text}.`);
 }
 
-/** A node has answered: where it has put a proposal, or that it takes none. */
-export function noteRequest(moment: Moment, line: string, node: number, ends: readonly LogPosition[]): void {
+/** Records a node's response to a proposal: its log positions, or a rejection. */
+export function recordRequest(moment: Moment, line: string, node: number, ends: readonly LogPosition[]): void {
   const verb = line.split(" ", 1)[0];
   if (verb !== "propose" && verb !== "config") return;
   for (const position of positions(ends)) {
@@ -40,7 +40,7 @@ export function noteRequest(moment: Moment, line: string, node: number, ends: re
       status: position === undefined ? "refused" : "in-progress",
       since: moment.now,
     };
-    moment.requests = newest(moment.requests, request, MOST_REQUESTS);
+    moment.requests = newest(moment.requests, request, MAX_REQUESTS);
   }
   if (ends.some(LogPosition.isInvalid)) refused(moment, node, verb);
 }
@@ -54,7 +54,7 @@ function refused(moment: Moment, node: number, verb: string): void {
       : leader === undefined
         ? "it is not the leader, and knows of none"
         : `the leader is ${leader}`;
-  note(moment, "client", [node], `${node} rejects the ${verb === "config" ? "change" : "command"}: ${why}.`);
+  addNote(moment, "client", [node], `${node} rejects the ${verb === "config" ? "change" : "command"}: ${why}.`);
 }
 
 /** All positions from the first to the last one. */
@@ -64,7 +64,7 @@ function positions([first, last = first]: readonly LogPosition[]): (Request["pos
   return Array.from({ length: Number(last.index - index) + 1 }, (_, at) => ({ term, index: index + BigInt(at) }));
 }
 
-/** Asks again what has become of requests whose node has moved on. */
+/** Updates the status of the requests whose node has changed. */
 export function refreshRequests(moment: Moment, before: Moment["outline"]): void {
   const hasMoved = (id: number): boolean => {
     const [then, now] = [before.get(id), moment.outline.get(id)];
@@ -84,7 +84,7 @@ export function refreshRequests(moment: Moment, before: Moment["outline"]): void
   });
   for (const status of ["committed", "rejected"] as const) {
     for (const kind of ["command", "config"] as const) {
-      noteStatus(
+      recordStatus(
         moment,
         status,
         kind,
@@ -94,7 +94,7 @@ export function refreshRequests(moment: Moment, before: Moment["outline"]): void
   }
 }
 
-function noteStatus(
+function recordStatus(
   moment: Moment,
   status: "committed" | "rejected",
   kind: Request["kind"],
@@ -112,5 +112,5 @@ function noteStatus(
     ? `a leader that goes on alone has stored ${it}`
     : `a majority has stored ${it}${isWitnessed(moment, term, index) ? `, or ${its} position` : ""}`;
   const why = status === "committed" ? stored : `entries of another leader took ${its} place`;
-  note(moment, "client", [first.node], `${what} ${where} ${status}: ${why}.`);
+  addNote(moment, "client", [first.node], `${what} ${where} ${status}: ${why}.`);
 }

@@ -5,11 +5,11 @@ export type Did = Recorded["did"];
 
 /** An event of a node: a line of a recording. */
 export interface Event {
-  /** Microseconds from the begin of the recording. */
+  /** Microseconds since the start of the recording. */
   readonly at: number;
   readonly node: number;
   readonly did: Did;
-  /** Whom a message is for, where that is not `node`. */
+  /** The receiver of a message, if that is not `node`. */
   readonly to: number | undefined;
   /** The message in the notation, or the text of another event. */
   readonly text: string;
@@ -34,10 +34,10 @@ export interface NodeText {
   readonly alone: bigint | undefined;
 }
 
-/** The most that is read: it stays in memory as long as it is shown. */
-export const MOST_BYTES = 64_000_000;
-export const MOST_EVENTS = 300_000;
-export const MOST_NODES = 64;
+/** The limits for a recording, which stays in memory while it is shown. */
+export const MAX_BYTES = 64_000_000;
+export const MAX_EVENTS = 300_000;
+export const MAX_NODES = 64;
 
 /** No recording is longer than this, eleven days. A higher time is in microseconds since 1970. */
 const CALENDAR = 1e12;
@@ -88,8 +88,8 @@ export function isRecording(text: string): boolean {
 
 /** Reads JSON lines. Throws a `SyntaxError` that says in which line what is wrong, and what to do. */
 export function parseRecording(text: string): Event[] {
-  if (text.length > MOST_BYTES) {
-    throw new SyntaxError(`the recording is longer than ${MOST_BYTES / 1e6} MB: cut a piece out of it`);
+  if (text.length > MAX_BYTES) {
+    throw new SyntaxError(`the recording is longer than ${MAX_BYTES / 1e6} MB: cut a piece out of it`);
   }
   const events: Event[] = [];
   const known = new Set<string>();
@@ -102,15 +102,15 @@ export function parseRecording(text: string): Event[] {
     } catch (error) {
       throw new SyntaxError(`line ${number}: ${error instanceof Error ? error.message : error}`);
     }
-    if (events.length > MOST_EVENTS) {
-      throw new SyntaxError(`line ${number}: more than ${MOST_EVENTS} events: cut a piece out of the recording`);
+    if (events.length > MAX_EVENTS) {
+      throw new SyntaxError(`line ${number}: more than ${MAX_EVENTS} events: cut a piece out of the recording`);
     }
   }
   if (events.length === 0) throw new SyntaxError("it contains no events: a recording has a JSON object on each line");
-  if (new Set(events.flatMap(({ node, to = node }) => [node, to])).size > MOST_NODES) {
-    throw new SyntaxError(`events of more than ${MOST_NODES} nodes: leave some out`);
+  if (new Set(events.flatMap(({ node, to = node }) => [node, to])).size > MAX_NODES) {
+    throw new SyntaxError(`events of more than ${MAX_NODES} nodes: leave some out`);
   }
-  // Emitters of several nodes write one after the other; what is of one time stays in its order.
+  // The events of several nodes can be concatenated. The sort is stable, so simultaneous events keep their order.
   return sinceBegin(events.sort((one, other) => one.at - other.at));
 }
 
@@ -120,7 +120,7 @@ function objectsOf(line: string): string[] {
   return text.split(JOINT);
 }
 
-/** Times of the calendar as times from the begin of the recording. */
+/** Converts Unix times to times since the start of the recording. */
 function sinceBegin(events: readonly Event[]): Event[] {
   const first = events[0]?.at ?? 0;
   const begin = first >= CALENDAR ? first : 0;
@@ -200,7 +200,7 @@ function now({ now }: Record<string, unknown>, node: number): string | undefined
   return text;
 }
 
-/** How a node is after what it did in one step: with the last of it, or alone. */
+/** Attaches each node's state after a step to that node's last event, or to a new event if it has none. */
 export function withStates<S>(
   recorded: readonly Recorded[],
   changed: ReadonlyMap<number, S>,

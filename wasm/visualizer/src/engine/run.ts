@@ -80,7 +80,7 @@ export class Run implements Timeline {
     return nextCommands([...this.cluster.state.commands.values(), ...this.#sent.map(({ command }) => command)], count);
   }
 
-  /** Lets a node get commands now. */
+  /** Proposes commands at a node now. */
   propose(node: number, commands: readonly string[]): void {
     propose(this.cluster, node, commands);
   }
@@ -124,7 +124,7 @@ export class Run implements Timeline {
     return new Run(trace, this.cluster.fork(observe(trace)));
   }
 
-  /** Gives the memory back. */
+  /** Frees the memory. */
   free(): void {
     this.cluster.free();
   }

@@ -1,6 +1,6 @@
 import type { Timeline } from "./timeline.js";
 
-/** Whether a line is an input of a node, or an act: what is not is the work that follows from one. */
+/** Returns whether a line is an input of a node or an intervention, as opposed to the work that follows from either. */
 export function isEvent(line: string): boolean {
   return !/^(take |report |#)/.test(line);
 }
@@ -27,7 +27,7 @@ export function stepAction(run: Timeline): boolean {
   return run.step();
 }
 
-/** To before the event that was played last. */
+/** Steps back to before the last event. */
 export function backEvent(run: Timeline): boolean {
   let { lines } = run.moment;
   if (lines === 0) return false;
@@ -37,7 +37,7 @@ export function backEvent(run: Timeline): boolean {
   return true;
 }
 
-/** To before the line that was played last. */
+/** Steps back to before the last line. */
 export function backAction(run: Timeline): boolean {
   if (run.moment.lines === 0) return false;
   run.seek(run.moment.lines - 1);

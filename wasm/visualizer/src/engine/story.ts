@@ -1,9 +1,9 @@
 import type { ClusterState, Flight, Observer, ScriptEvent, Step } from "raftbare/simulator";
-import { noteDecided } from "./client.js";
+import { recordDecided } from "./client.js";
 import { type Moment, NO_STORY, type Story, momentOf } from "./moment.js";
 import { narrate } from "./narrate.js";
-import { note } from "./notes.js";
-import { noteDone, noteEvent, noteRequest, refreshRequests } from "./record.js";
+import { addNote } from "./notes.js";
+import { recordActions, recordEvent, recordRequest, refreshRequests } from "./record.js";
 import type { Trace } from "./trace.js";
 import { watch } from "./watch.js";
 
@@ -30,7 +30,7 @@ function afterStep(story: Story, step: Step, state: Readonly<ClusterState>): Sto
   if (!isCommand) follow(moment, step);
   for (const [id, node] of moment.outline) {
     // A node alone can have committed a command before its text is known.
-    if (isCommand || node?.commitIndex !== step.before.outline.get(id)?.commitIndex) noteDecided(moment, id);
+    if (isCommand || node?.commitIndex !== step.before.outline.get(id)?.commitIndex) recordDecided(moment, id);
   }
   const { counts, ballots, next, requests, decided, notes, done, nodeEvents, records, flaw } = moment;
   return { counts, ballots, next, requests, decided, notes, done, nodeEvents, records, flaw };
@@ -38,35 +38,35 @@ function afterStep(story: Story, step: Step, state: Readonly<ClusterState>): Sto
 
 function follow(moment: Moment, step: Step): void {
   const { line, before, after, played } = step;
-  for (const flight of after.flights.values()) if (!before.flights.has(flight.number)) noteNext(moment, flight);
-  for (const event of played.details) noteDetail(moment, line, event);
+  for (const flight of after.flights.values()) if (!before.flights.has(flight.number)) recordNextIndex(moment, flight);
+  for (const event of played.details) recordDetail(moment, line, event);
   const [verb, , flaw] = line.split(" ");
   if (verb === "flaw") moment.flaw = flaw === "-" ? undefined : flaw;
   narrate(moment, step);
   refreshRequests(moment, before.outline);
   const violation = played.failure?.violation;
-  if (violation !== undefined) note(moment, "broken", [], `${violation.property} is broken: ${violation.detail}`);
+  if (violation !== undefined) addNote(moment, "broken", [], `${violation.property} is broken: ${violation.detail}`);
 }
 
-function noteNext(moment: Moment, { from, to, payload }: Flight): void {
+function recordNextIndex(moment: Moment, { from, to, payload }: Flight): void {
   if (payload.type !== "message" || payload.message.type !== "appendEntriesCall") return;
   const { prevPosition, length } = payload.message.entries;
   moment.next.set(`${from}>${to}`, Number(prevPosition.index) + Number(length) + 1);
 }
 
-function noteDetail(moment: Moment, line: string, event: ScriptEvent): void {
+function recordDetail(moment: Moment, line: string, event: ScriptEvent): void {
   switch (event.type) {
     case "executed":
-      return noteDone(moment, Number(event.node), event.actions, false);
+      return recordActions(moment, Number(event.node), event.actions, false);
     case "skipped":
-      return noteDone(moment, Number(event.node), [event.action], true);
+      return recordActions(moment, Number(event.node), [event.action], true);
     case "answered":
-      return noteRequest(moment, line, Number(event.node), event.positions);
+      return recordRequest(moment, line, Number(event.node), event.positions);
     case "nodeEvent":
-      return noteEvent(moment, Number(event.node), event.text);
+      return recordEvent(moment, Number(event.node), event.text);
     case "noted": {
       const { property, detail } = event.violation;
-      return note(moment, "broken", [], `A promise to Raft is broken: ${property}. ${detail}`);
+      return addNote(moment, "broken", [], `A promise to Raft is broken: ${property}. ${detail}`);
     }
   }
 }

@@ -3,10 +3,10 @@ import type { Outgoing } from "./client.js";
 import type { Moment } from "./moment.js";
 import type { Trace } from "./trace.js";
 
-/** A moment as it is looked at. */
+/** The part of a moment that the page shows. */
 export type Shown = Omit<Moment, "world">;
 
-/** Something that is watched moment by moment: a run that goes on, or a recording. */
+/** A simulated run or a recording, which the page shows moment by moment. */
 export interface Timeline {
   /** The shown moment. */
   readonly moment: Shown;
@@ -24,9 +24,11 @@ export interface Timeline {
   readonly broken: readonly Broken[];
   /** When the next line is played; `undefined` if nothing more happens. */
   readonly nextAt: number | undefined;
-  /** Whether what is sent over a link is lost. */
+  /** Returns whether messages over a link are lost. */
   isCut(from: number, to: number): boolean;
-  /** Whether a line is an input of a node, or an act: what is not is the work that follows from one. */
+  /**
+   * Returns whether a line is an input of a node or an intervention, as opposed to the work that follows from either.
+   */
   isEvent(line: number): boolean;
   /** Plays the next line. Returns whether there is one. */
   step(): boolean;

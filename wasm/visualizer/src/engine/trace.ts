@@ -1,4 +1,4 @@
-import { Grown, Texts } from "./columns.js";
+import { GrowableColumn, Texts } from "./columns.js";
 import { type Did, type NodeText, isOfMessage } from "./recording.js";
 
 /** The kind of a row: an event, or the state of a node from there on. */
@@ -10,8 +10,8 @@ const MESSAGE_KINDS = ["vote-call", "vote-reply", "heartbeat", "append", "reply"
 
 const ROLES = ["follower", "candidate", "leader"] as const;
 
-/** The small things of a node. */
-export type Small = Pick<NodeText, "role" | "term" | "commit">;
+/** The role, the term and the commit index of a node. */
+export type NodeBrief = Pick<NodeText, "role" | "term" | "commit">;
 
 /** An event to add to a trace. `now` is the complete state of the node, if it is known. */
 export interface TraceEvent {
@@ -20,13 +20,13 @@ export interface TraceEvent {
   readonly did: Did;
   readonly to: number | undefined;
   readonly text: string;
-  readonly state: (Small & { readonly now?: string }) | undefined;
+  readonly state: (NodeBrief & { readonly now?: string }) | undefined;
 }
 
 const NOBODY = 0xffff;
-/** How many messages back a second one is known to be the same again. */
-const MOST_RECENT = 4_096;
-/** Rows that share what is known of how long their messages take. */
+/** How many recent messages are remembered to detect duplicates. */
+const MAX_RECENT = 4_096;
+/** The number of rows in a block; see `#ends`. */
 const BLOCK = 256;
 
 /**
@@ -36,33 +36,33 @@ const BLOCK = 256;
 export class Trace {
   /** The nodes that are witnesses. */
   readonly witnesses = new Set<number>();
-  /** The nodes that do something, in the order in which they are met. */
+  /** The IDs of the nodes, in the order of their first events. */
   #ids: number[] = [];
-  #at = new Grown(new Float64Array(256));
-  #line = new Grown(new Uint32Array(256));
-  #kind = new Grown(new Uint8Array(256));
-  #node = new Grown(new Uint16Array(256));
-  #to = new Grown(new Uint16Array(256));
-  /** Of a message its kind, of a state its role. */
-  #detail = new Grown(new Uint8Array(256));
-  #term = new Grown(new Float64Array(256));
-  /** Of a state the commit index. */
-  #commit = new Grown(new Float64Array(256));
-  /** Of a send where it ended, of an end where it was sent; else -1. */
-  #pair = new Grown(new Int32Array(256));
-  #isCopy = new Grown(new Uint8Array(256));
-  #text = new Grown(new Uint32Array(256));
+  #at = new GrowableColumn(new Float64Array(256));
+  #line = new GrowableColumn(new Uint32Array(256));
+  #kind = new GrowableColumn(new Uint8Array(256));
+  #node = new GrowableColumn(new Uint16Array(256));
+  #to = new GrowableColumn(new Uint16Array(256));
+  /** For a message row, its kind. For a state row, the role. */
+  #detail = new GrowableColumn(new Uint8Array(256));
+  #term = new GrowableColumn(new Float64Array(256));
+  /** For a state row, the commit index. */
+  #commit = new GrowableColumn(new Float64Array(256));
+  /** For a send, the row of its arrival or loss, and the reverse. Otherwise -1. */
+  #pair = new GrowableColumn(new Int32Array(256));
+  #isCopy = new GrowableColumn(new Uint8Array(256));
+  #text = new GrowableColumn(new Uint32Array(256));
   #texts = new Texts();
-  /** The states of each node, by its place in `ids`. */
-  #states: Grown<Uint32Array>[] = [];
-  /** Their crashes. */
-  #crashes: Grown<Uint32Array>[] = [];
-  /** Of each block of rows, when the last of its messages ended. */
-  #ends = new Grown(new Float64Array(16));
+  /** The state rows of each node, by its index in `#ids`. */
+  #states: GrowableColumn<Uint32Array>[] = [];
+  /** The crash rows of each node, by its index in `#ids`. */
+  #crashes: GrowableColumn<Uint32Array>[] = [];
+  /** For each block of rows, when its last message arrived or was lost. */
+  #ends = new GrowableColumn(new Float64Array(16));
   /** Sends whose end is not known, by receiver and text. */
   #open = new Map<string, number[]>();
   #recent = new Map<string, number>();
-  /** How long messages took: how many of each power of the square root of 2. */
+  /** A histogram of message latencies, with a bucket for each power of the square root of 2. */
   #durations = new Uint32Array(128);
   #usual: number | undefined;
 
@@ -99,7 +99,7 @@ export class Trace {
     return this.#ids[this.#node.get(row)]!;
   }
 
-  /** Whom the message of a send is for, or where one ends. */
+  /** Returns the receiver of a row's message. */
   to(row: number): number | undefined {
     const to = this.#to.get(row);
     return to === NOBODY ? undefined : this.#ids[to];
@@ -117,7 +117,7 @@ export class Trace {
     return MESSAGE_KINDS[this.#detail.get(row)]!;
   }
 
-  /** Of a send, where it ended; of an end, where it was sent. */
+  /** For a send, returns the row of its arrival or loss, and the reverse. */
   pair(row: number): number | undefined {
     const pair = this.#pair.get(row);
     return pair < 0 ? undefined : pair;
@@ -128,18 +128,18 @@ export class Trace {
     return this.#isCopy.get(row) === 1;
   }
 
-  state(row: number): Small {
+  state(row: number): NodeBrief {
     return { role: ROLES[this.#detail.get(row)]!, term: this.#term.get(row), commit: this.#commit.get(row) };
   }
 
-  /** The row that says how a node was before a row. */
+  /** Returns the last state row of a node before a row. */
   stateBefore(node: number, row: number): number | undefined {
     const states = this.#states[this.#ids.indexOf(node)];
     const count = states?.countUntil(row - 1) ?? 0;
     return count === 0 ? undefined : states!.get(count - 1);
   }
 
-  /** Whether a state is that of a candidate which only asks: to stand for election it would have raised its term. */
+  /** Returns whether a state is a pre-candidate's: a real candidate would have increased its term. */
   isPreCandidate(row: number): boolean {
     const { role, term } = this.state(row);
     if (role !== "candidate") return false;
@@ -157,7 +157,7 @@ export class Trace {
     return crashes.countUntil(before - 1) > crashes.countUntil(after);
   }
 
-  /** How many rows are of a time up to this one. */
+  /** Returns the number of rows up to a time. */
   countUntil(time: number): number {
     return this.#at.countUntil(time);
   }
@@ -185,13 +185,13 @@ export class Trace {
     return { early, first, end: this.countUntil(to) };
   }
 
-  /** When a message ended; if that is not known, when it would as a rule. */
+  /** Returns when a message arrived or was lost or, if that is unknown, an estimate from the median latency. */
   endOf(send: number): number {
     const pair = this.pair(send);
     return pair === undefined ? this.at(send) + this.usual : this.at(pair);
   }
 
-  /** How long messages take as a rule: the median, roughly; 20 ms while none has arrived. */
+  /** The approximate median latency, or 20 ms while no message has arrived. */
   get usual(): number {
     this.#usual ??= this.#median();
     return this.#usual;
@@ -208,9 +208,9 @@ export class Trace {
   }
 
   /** The send of a message that is in flight after `lines` lines. */
-  underWay(to: number, message: string, lines: number): number | undefined {
+  findInFlight(to: number, message: string, lines: number): number | undefined {
     const end = this.countOfLines(lines);
-    for (let row = end - 1; row >= Math.max(0, end - MOST_RECENT); row -= 1) {
+    for (let row = end - 1; row >= Math.max(0, end - MAX_RECENT); row -= 1) {
       if (this.kind(row) !== "send" || this.to(row) !== to) continue;
       const pair = this.pair(row);
       if (pair !== undefined && this.line(pair) < lines) continue;
@@ -252,9 +252,9 @@ export class Trace {
       if (pair >= rows) this.#pair.set(row, -1);
       const key = keyOf(this.to(row)!, this.text(row));
       if (pair < 0 || pair >= rows) this.#openUp(key, row);
-      this.#noteRecent(key, row);
+      this.#recordRecent(key, row);
     } else if (kind === "receive" && pair >= 0 && !this.isCopy(row)) {
-      this.#noteDuration(pair, row);
+      this.#recordDuration(pair, row);
     }
   }
 
@@ -278,14 +278,14 @@ export class Trace {
   #slot(id: number): number {
     const slot = this.#ids.indexOf(id);
     if (slot >= 0) return slot;
-    this.#states.push(new Grown(new Uint32Array(16)));
-    this.#crashes.push(new Grown(new Uint32Array(4)));
+    this.#states.push(new GrowableColumn(new Uint32Array(16)));
+    this.#crashes.push(new GrowableColumn(new Uint32Array(4)));
     return this.#ids.push(id) - 1;
   }
 
   #addState(
     { at, node }: TraceEvent,
-    { role, term, commit, now = "" }: Small & { readonly now?: string },
+    { role, term, commit, now = "" }: NodeBrief & { readonly now?: string },
     line: number,
   ): void {
     const row = this.#push(at, line, "state", node, undefined, now);
@@ -304,7 +304,7 @@ export class Trace {
     if (did === "send") {
       if (before !== undefined) this.#isCopy.set(row, 1);
       this.#openUp(key, row);
-      this.#noteRecent(key, row);
+      this.#recordRecent(key, row);
       return;
     }
     const send = this.#close(key);
@@ -313,9 +313,9 @@ export class Trace {
       this.#pair.set(row, send);
       const block = Math.floor(send / BLOCK);
       this.#ends.set(block, Math.max(this.#ends.get(block), this.at(row)));
-      if (did === "receive") this.#noteDuration(send, row);
+      if (did === "receive") this.#recordDuration(send, row);
     } else if (before !== undefined) {
-      // It was sent once, and comes once more.
+      // The network has duplicated the message.
       this.#pair.set(row, before);
       this.#isCopy.set(row, 1);
     }
@@ -334,13 +334,13 @@ export class Trace {
     return row;
   }
 
-  #noteRecent(key: string, row: number): void {
+  #recordRecent(key: string, row: number): void {
     if (this.#recent.has(key)) return;
     this.#recent.set(key, row);
-    if (this.#recent.size > MOST_RECENT) this.#recent.delete(this.#recent.keys().next().value!);
+    if (this.#recent.size > MAX_RECENT) this.#recent.delete(this.#recent.keys().next().value!);
   }
 
-  #noteDuration(send: number, end: number): void {
+  #recordDuration(send: number, end: number): void {
     const duration = this.at(end) - this.at(send);
     const power = duration < 1 ? 0 : Math.round(2 * Math.log2(duration));
     this.#durations[power] = this.#durations[power]! + 1;

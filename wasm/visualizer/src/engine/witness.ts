@@ -1,6 +1,6 @@
 import { LogPosition, type Step, type WitnessRecord, formatPosition } from "raftbare/simulator";
 import type { Moment } from "./moment.js";
-import { note } from "./notes.js";
+import { addNote } from "./notes.js";
 
 /** The highest index that exists. A witness replies with it while it lets a leader go on alone. */
 export const END = 2n ** 64n - 1n;
@@ -26,7 +26,7 @@ export function narrateWitnesses(moment: Moment, { played }: Step): void {
   for (const event of played.details) {
     if (event.type !== "witnessStored") continue;
     const id = Number(event.node);
-    note(moment, "disk", [id], changeText(`Witness ${id}`, moment.records.get(id), event.record));
+    addNote(moment, "disk", [id], changeText(`Witness ${id}`, moment.records.get(id), event.record));
     moment.records = new Map(moment.records).set(id, event.record);
   }
 }

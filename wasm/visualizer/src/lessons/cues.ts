@@ -17,7 +17,7 @@ export interface Disk {
 }
 
 /** Nothing that a lesson waits for takes longer. */
-const MOST_US = 5_000_000;
+const MAX_US = 5_000_000;
 
 /** Starts a new cluster. */
 export function cluster(size: number, options: Partial<ClusterOptions>): Cue {
@@ -50,7 +50,7 @@ export function wait(ms: number): Cue {
 /** Waits until all conditions have held, one after the other. */
 export function until(...conditions: readonly ((moment: Moment) => boolean)[]): Cue {
   return (run) => {
-    const end = run.moment.now + MOST_US;
+    const end = run.moment.now + MAX_US;
     for (const isSo of conditions) {
       while (!isSo(run.moment)) {
         if (run.moment.now > end || !run.step()) throw new Error(`a lesson waits in vain: ${isSo}`);

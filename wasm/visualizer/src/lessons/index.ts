@@ -12,7 +12,7 @@ import { splitVote } from "./split-vote.js";
 import { stableLeadership } from "./stable-leadership.js";
 import { witness } from "./witness.js";
 
-/** In the order in which they are best read. */
+/** The lessons, in the recommended order. */
 export const LESSONS: readonly Lesson[] = [
   agreement,
   election,

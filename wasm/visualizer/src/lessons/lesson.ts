@@ -31,7 +31,7 @@ export interface Step {
   readonly nodes?: readonly number[];
   /** A drawer with more to see, or with the buttons for an exercise. */
   readonly drawer?: Drawer;
-  /** Simulated seconds in a real one. */
+  /** The speed, in simulated seconds per real second. */
   readonly speed?: number;
 }
 
@@ -39,7 +39,7 @@ export interface Step {
 export interface Exercise extends Step {
   /** The step at whose end it begins, if not the last one. */
   readonly from?: number;
-  /** Whether it is done: looked at after every line. */
+  /** Returns whether the exercise is solved. Called after every line. */
   readonly isDone: (moment: Moment) => boolean;
   /** The sentence that follows the exercise. */
   readonly done: string;
@@ -47,10 +47,10 @@ export interface Exercise extends Step {
 
 /** Some minutes about one rule of Raft. */
 export interface Lesson {
-  /** In the address of the page: `#lesson=election`. */
+  /** The name in the page's URL: `#lesson=election`. */
   readonly name: string;
   readonly title: string;
-  /** Of the Raft paper. */
+  /** The section of the Raft paper. */
   readonly section: string;
   readonly steps: readonly Step[];
   readonly exercise: Exercise;

@@ -73,7 +73,7 @@ function describeState(trace: Trace, row: number): string {
   }
 }
 
-/** The way of a message, from any of its rows. */
+/** What happened to a message, derived from any of its rows. */
 export interface MessageFate {
   /** The row of its sending, if it is known. */
   readonly send: number | undefined;
@@ -84,7 +84,7 @@ export interface MessageFate {
   readonly isLate: boolean;
 }
 
-/** How much longer than usual a message takes that is late. */
+/** A message is late if it takes this many times the median latency. */
 const LATE = 2.5;
 
 export function fateOf(trace: Trace, row: number): MessageFate {

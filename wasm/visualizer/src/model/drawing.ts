@@ -19,7 +19,7 @@ import type { MarkKind } from "./describe.js";
 /** With this number of messages or more, only the important parts are drawn: no kinds of messages, no labels. */
 export const CROWDED = 500;
 
-/** How high the names of the nodes are. */
+/** The height of the header with the node names. */
 export const HEAD = 26;
 
 /** The shapes of a scene, the lowest first. The focused ones are emphasized. */
@@ -83,11 +83,11 @@ function drawNow({ width, height, now }: Scene): Shape[] {
 const HALF = { follower: 4, candidate: 6, leader: 8 } as const;
 const RULED = 6;
 /** A bar that is shorter has no room for its label. */
-const LEAST_LABEL = 15;
+const MIN_LABEL = 15;
 /** Lines that are closer have no room for the name of a role between them. */
-const LEAST_GAP = 96;
+const MIN_GAP = 96;
 
-/** The wider the more it takes on itself; a leader has a line in the middle, a candidate is ruled. */
+/** Draws a role bar. Candidates are wider than followers and ruled; leaders are widest and have a centre line. */
 function drawBar({ x, from, to, role, term }: Bar): Shape[] {
   const half = HALF[role];
   const bar = area(box(x - half, from, x + half, to), colourOf(term), "ink", role === "leader" ? 1.5 : 0.75);
@@ -101,8 +101,8 @@ function drawBar({ x, from, to, role, term }: Bar): Shape[] {
 /** The term of a bar, and its role where there is room. */
 function drawLabel({ x, from, to, role, term }: Bar, gap: number): Shape[] {
   const top = Math.max(0, from);
-  if (to - top < LEAST_LABEL) return [];
-  const text = role === "follower" || gap < LEAST_GAP ? `t${term}` : `t${term} ${role}`;
+  if (to - top < MIN_LABEL) return [];
+  const text = role === "follower" || gap < MIN_GAP ? `t${term}` : `t${term} ${role}`;
   return [label(x + HALF[role] + 4, top + 12, text, "ink", { isBold: role === "leader", hasHalo: true })];
 }
 
@@ -136,7 +136,7 @@ function drawPath(path: Path, pen: Pen): Shape[] {
   });
 }
 
-/** An arrow where it arrived, a cross where it was lost, a ring while nobody knows. */
+/** Draws an arrow where a message arrived, a cross where it was lost, or a ring while its fate is unknown. */
 function drawEnd(path: Path, stroke: Colour): Shape[] {
   const { end, x2: x, y2: y, term } = path;
   if (end === "lost") return [5, -5].map((dx) => line(x - dx, y - 5, x + dx, y + 5, { stroke, width: 2.2 }));

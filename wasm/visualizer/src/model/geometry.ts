@@ -1,4 +1,4 @@
-/** A place in a picture. */
+/** A point in a picture. */
 export interface Place {
   readonly x: number;
   readonly y: number;
@@ -7,7 +7,7 @@ export interface Place {
 /** A cubic Bézier curve. */
 export type Curve = readonly [Place, Place, Place, Place];
 
-/** The place after a share of a curve. */
+/** Returns the point at a fraction of a curve. */
 export function along(curve: Curve, share: number): Place {
   const rest = 1 - share;
   const weights = [rest ** 3, 3 * rest ** 2 * share, 3 * rest * share ** 2, share ** 3];

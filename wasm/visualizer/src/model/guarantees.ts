@@ -16,7 +16,7 @@ const FIGURE_3 = [
   ["State Machine Safety", "No two nodes apply different entries at one index.", "§5.4.3"],
 ] as const;
 
-/** The five, whether they hold, and whatever else is broken. */
+/** Returns the five guarantees with their status, and all other violations. */
 export function guarantees(broken: readonly Broken[]): {
   readonly five: Guarantee[];
   readonly others: readonly Broken[];

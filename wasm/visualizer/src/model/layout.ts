@@ -38,13 +38,13 @@ const WIDE = { width: 1_040, head: 30, row: 80, crowdedRow: 60, highestRow: 130 
 const NARROW = { width: 420, head: 80, row: 68, crowdedRow: 58, highestRow: 116 };
 
 /** From this number of pixels on, the wide arrangement is readable. */
-const LEAST_WIDE = 780;
+const MIN_WIDE = 780;
 
 /** Fits the rows of `count` nodes into a number of pixels. */
 export function layOut(pixelWidth: number, pixelHeight: number, count: number): Layout {
   const scaleOf = ({ width, head, row, crowdedRow }: typeof WIDE): number =>
     Math.min(pixelWidth / width, pixelHeight / (head + Math.max(3, count) * (count > 5 ? crowdedRow : row)));
-  const isNarrow = pixelWidth < LEAST_WIDE && scaleOf(NARROW) > scaleOf(WIDE);
+  const isNarrow = pixelWidth < MIN_WIDE && scaleOf(NARROW) > scaleOf(WIDE);
   const needs = isNarrow ? NARROW : WIDE;
   const scale = Math.max(0.01, scaleOf(needs));
   const [width, height] = [pixelWidth / scale, pixelHeight / scale];
@@ -132,7 +132,7 @@ function cellWidths(characters: number): readonly [number, number] {
 }
 
 /** More entries than this are never side by side. */
-export const MOST_CELLS = 14;
+export const MAX_CELLS = 14;
 
 /** The columns of the newest entries that fit, in the order of the log. Each index has the length of its command. */
 export function cellColumns({ log }: Layout, lengths: readonly number[]): Column[] {

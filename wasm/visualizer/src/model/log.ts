@@ -6,14 +6,14 @@ export interface Cell {
   readonly term: number;
   readonly kind: LogEntry["type"];
   readonly text: string;
-  /** Of a configuration, its voters, such as `1–5`; in joint consensus, the old and the new ones. */
+  /** For a configuration entry, its voters, such as `1–5`. In joint consensus, the old and the new voters. */
   readonly voters: readonly string[];
   readonly isCommitted: boolean;
-  /** It is in memory, and not on the disk yet. */
+  /** Whether the entry is in memory, but not yet on the disk. */
   readonly isUnstored: boolean;
-  /** Another entry stands here in the log of the leader. */
+  /** Whether the leader's log has another entry at this index. */
   readonly isDivergent: boolean;
-  /** It is on the disk, and no longer in memory: the next append drops it. */
+  /** Whether the entry is on the disk, but no longer in memory, so that the next append truncates it. */
   readonly isDropped: boolean;
 }
 
@@ -28,7 +28,7 @@ export interface Row {
   readonly id: number;
   readonly isUp: boolean;
   readonly isLeader: boolean;
-  /** Of a witness, its one position. It has no cells and no snapshot. */
+  /** For a witness, its one position. A witness has no cells and no snapshot. */
   readonly witnessed: Witnessed | undefined;
   /** The last index that the snapshot stands for. */
   readonly snapshot: number;
@@ -36,7 +36,7 @@ export interface Row {
   readonly commit: number;
   readonly match: number | undefined;
   readonly next: number | undefined;
-  /** By index, those in the window. */
+  /** The cells in the window, by index. */
   readonly cells: ReadonlyMap<number, Cell>;
 }
 
@@ -55,7 +55,7 @@ export function presentLeader(servers: readonly ServerState[]): ServerState | un
   return leaders.sort((one, other) => Number(other.node!.currentTerm - one.node!.currentTerm))[0];
 }
 
-/** The page counts as far as numbers of JavaScript do; nobody gets there but a scenario that begins there. */
+/** Returns a server's last index as a `number`. Only a scenario that starts with huge indexes can lose precision. */
 function lastOf({ node, disk }: ServerState): number {
   const last = Math.max(Number(node?.log.lastPosition.index ?? 0n), Number(disk.log.lastPosition.index));
   return Math.min(last, Number.MAX_SAFE_INTEGER - 1);

@@ -2,7 +2,7 @@ import type { ClusterConfig, ServerState } from "raftbare/simulator";
 import type { Ballot } from "../engine/moment.js";
 import { presentLeader } from "./log.js";
 
-/** One set of voters, and who of them has what is asked for. */
+/** A set of voters, and which of them have agreed. */
 export interface Majority {
   readonly name: string;
   readonly voters: readonly number[];
@@ -28,7 +28,10 @@ function majorities(config: ClusterConfig, have: (id: number) => boolean): Major
   return isJoint ? [old, majority("new voters", [...config.newVoters], have)] : [old];
 }
 
-/** The questions of the candidates and of the leader. That is its election, until a follower has answered it. */
+/**
+ * Returns the open decisions of the candidates and the leader. For the leader, that is its election until a follower
+ * has replied.
+ */
 export function questions(servers: readonly ServerState[], ballots: ReadonlyMap<number, Ballot>): Question[] {
   const asked: Question[] = [];
   for (const { id, node } of servers) {

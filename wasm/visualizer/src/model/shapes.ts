@@ -37,7 +37,7 @@ interface Text {
   readonly fill: Colour;
   readonly anchor: "start" | "middle" | "end";
   readonly isBold?: boolean;
-  /** Stands out from what is below it. */
+  /** Whether the text has an outline that sets it off from its background. */
   readonly hasHalo?: boolean;
 }
 
@@ -75,13 +75,13 @@ export function corners(x: number, y: number, radius: number, count: number): Po
   });
 }
 
-/** The same further down. */
+/** Returns a shape moved down. */
 export function lowered(shape: Shape, by: number): Shape {
   if (shape.type === "text") return { ...shape, y: shape.y + by };
   return { ...shape, points: shape.points.map(([x, y]): Point => [x, y + by]) };
 }
 
-/** A picture as a file that needs nothing else. */
+/** Returns a picture as a self-contained SVG file. */
 export function svgText(
   shapes: readonly Shape[],
   width: number,

@@ -96,7 +96,7 @@ const MARK_ROW = 12;
 /** How far a message is drawn that was lost at once, or on its way. */
 const LOST_AT_ONCE = 0.3;
 const LOST_ON_THE_WAY = 0.6;
-const MOST_OPEN = 0.9;
+const MAX_OPEN = 0.9;
 
 export function spaceTime(trace: Trace, frame: Frame): Scene {
   const { from, usPerPixel, width, height, now } = frame;
@@ -159,7 +159,7 @@ function pathOf(
   const begin = { x1: sender, y1: yOf(trace.at(send)) };
   const along = (share: number): number => sender + (to - sender) * share;
   if (end === undefined) {
-    const share = Math.min(MOST_OPEN, Math.max(0.1, (now - trace.at(send)) / trace.usual));
+    const share = Math.min(MAX_OPEN, Math.max(0.1, (now - trace.at(send)) / trace.usual));
     return { ...known, end: "open", ...begin, x2: along(share), y2: yOf(trace.at(send) + share * trace.usual) };
   }
   const y2 = yOf(trace.at(end));
@@ -194,7 +194,7 @@ function barsOf(trace: Trace, { node, x }: Lane, rows: readonly number[], first:
   return bars;
 }
 
-/** How a node is at the upper edge. */
+/** Returns the bar for a node's state at the upper edge. */
 function openBar(trace: Trace, node: number, x: number, first: number): Bar | undefined {
   const row = trace.stateBefore(node, first);
   if (row === undefined || trace.hasCrashed(node, row, first)) return undefined;
@@ -244,7 +244,7 @@ export function sizeOf({ bars, flights, marks }: Scene): number {
   return bars.length + flights.length + marks.length;
 }
 
-/** The row of what is drawn closest to a place, if it is close. Of a message it is the end that is closer. */
+/** Returns the row that is drawn nearest to a point, if any is near. For a message, returns its nearer end. */
 export function nearest(trace: Trace, scene: Scene, x: number, y: number, most = 12): number | undefined {
   let best: { readonly row: number; readonly distance: number } | undefined;
   const offer = (row: number, distance: number): void => {
@@ -276,7 +276,7 @@ export function isSame(trace: Trace, drawn: number, row: number | undefined): bo
   return row !== undefined && (drawn === row || (trace.pair(row) === drawn && trace.kind(drawn) === "send"));
 }
 
-/** The rows of a scene in the order of time: what the keys go along. */
+/** Returns the rows of a scene in time order, for keyboard navigation. */
 export function rowsOf({ flights, marks }: Scene): number[] {
   return [...flights.map(({ row }) => row), ...marks.map(({ row }) => row)].sort((one, other) => one - other);
 }

@@ -1,7 +1,7 @@
 import type { ClusterConfig, Role, ServerState } from "raftbare/simulator";
 import { valueAt } from "../engine/client.js";
 import type { Shown } from "../engine/timeline.js";
-import { MOST_CELLS } from "./layout.js";
+import { MAX_CELLS } from "./layout.js";
 import { type Cell, type Row, logTable } from "./log.js";
 import { type Membership, membership, presentConfig } from "./majorities.js";
 import { refusedBy } from "./storage.js";
@@ -50,7 +50,7 @@ export interface StageTable {
 
 /** The nodes, each with the newest entries of its log. */
 export function stageTable(servers: readonly ServerState[], moment: Shown, isRecording: boolean): StageTable {
-  const { rows, from, to } = logTable(servers, moment.next, MOST_CELLS);
+  const { rows, from, to } = logTable(servers, moment.next, MAX_CELLS);
   const config = presentConfig(servers);
   const stageRows = servers.map((server, at): StageRow => {
     const { node, disk, isWitness } = server;
@@ -104,7 +104,7 @@ function diskOf({ outline, stuck }: Shown, id: number): DiskLook | undefined {
   return node?.isAsynchronous || isStuck ? { writes: node?.waitingWrites ?? 0, isStuck } : undefined;
 }
 
-/** The stage for those who cannot see it. */
+/** Describes the stage for screen readers. */
 export function stageText(rows: readonly StageRow[], isRecording: boolean): string {
   const parts = rows.map(({ id, role, name, term, disk, value }) => {
     if (role === "down") return `${id} is down`;

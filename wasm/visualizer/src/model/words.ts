@@ -182,7 +182,7 @@ export function crashChoices(actions: readonly Action[]): CrashChoice[] {
   return choices;
 }
 
-/** One, half, all but one. */
+/** Returns the lengths at which an append can be torn: one entry, half of the entries, and all but one. */
 function parts(count: number): number[] {
   return [...new Set([1, Math.floor(count / 2), count - 1])].filter((part) => part > 0 && part < count);
 }

@@ -6,7 +6,7 @@ function jump(line: number): void {
   move((run) => run.seek(line));
 }
 
-/** Figure 3 as it holds, and the mistakes that break it. */
+/** The status of the guarantees in figure 3, and switches for the bugs that break them. */
 export function BreakIt() {
   const { moment } = view.value;
   // Later violations in this branch are known, too.

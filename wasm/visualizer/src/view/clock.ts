@@ -2,8 +2,8 @@ import { effect } from "@preact/signals";
 import { isCalm } from "./motion.js";
 import { afterChange, isPlaying, speed, stopAt, timeline } from "./store.js";
 
-/** The most real time that one frame stands for: a page that was in the background does not jump. */
-const MOST_MS = 100;
+/** The most real time that one frame covers, so that a page that was in the background does not jump. */
+const MAX_MS = 100;
 
 /** With reduced motion, the page shows two pictures per second. */
 const CALM_MS = 500;
@@ -14,7 +14,7 @@ const BUDGET_MS = 3;
 /** Frames that are slower than this, because of open drawers or reduced motion, give the simulation half of their time. */
 const SLOW_MS = 50;
 
-/** The simulated time between two looks at the budget. */
+/** The simulated time between two checks of the budget. */
 const SLICE_US = 4_000;
 
 function stopPlaying(): void {
@@ -44,7 +44,7 @@ export function startClock(): void {
   let pending = 0;
   const tick = (now: number): void => {
     frame = requestAnimationFrame(tick);
-    pending += Math.min(MOST_MS, now - (before ?? now));
+    pending += Math.min(MAX_MS, now - (before ?? now));
     before = now;
     if (isCalm() && pending < CALM_MS) return;
     advance(pending);

@@ -14,7 +14,7 @@ function now(id: number, config: ClusterConfig | undefined): Part {
   return is === "voter" || is === "leaving" ? "voter" : is === "non-voter" ? "non-voter" : "none";
 }
 
-/** Proposes to get from here to there: by joint consensus if voters change. */
+/** Proposes the chosen membership, through joint consensus if the voters change. */
 function change(config: ClusterConfig): void {
   const { ids, servers } = view.value;
   const leader = presentLeader(servers);

@@ -1,4 +1,4 @@
-/** Gives a file to whoever looks at the page. */
+/** Offers a file for download. */
 export function download(name: string, text: string, type: string): void {
   const link = document.createElement("a");
   link.href = URL.createObjectURL(new Blob([text], { type }));
@@ -34,7 +34,7 @@ export function svgFile(drawn: SVGSVGElement, background: string): string {
     for (const name of STYLES) element.setAttribute(name, style.getPropertyValue(name));
     for (const name of ["class", "role", "tabindex"]) element.removeAttribute(name);
   });
-  // On the page some of it stands outside of its frame.
+  // On the page, parts of the drawing overflow its frame.
   const box = drawn.getBBox();
   const [x, y] = [Math.floor(box.x) - MARGIN, Math.floor(box.y) - MARGIN];
   const [width, height] = [Math.ceil(box.width) + 2 * MARGIN, Math.ceil(box.height) + 2 * MARGIN];

@@ -33,7 +33,7 @@ function lectureKeys(): typeof KEYS {
   return { ...KEYS, " ": space, ArrowRight: next, ArrowLeft: back, Escape: leaveLecture };
 }
 
-/** Whether the key belongs to what has the focus. */
+/** Returns whether the focused element handles the key itself. */
 function isTaken(event: KeyboardEvent): boolean {
   const target = event.target as HTMLElement;
   if (event.ctrlKey || event.metaKey || event.altKey) return true;

@@ -27,7 +27,7 @@ const SPEED = 0.025;
 const WIDE = matchMedia("(min-width: 861px)");
 
 export const lesson = signal<Lesson | undefined>(undefined);
-/** Which step of it is shown. */
+/** The index of the lesson's current step. */
 export const place = signal(0);
 /** Whether the exercise of this lesson is done, since it was begun. */
 export const isDone = signal(false);
@@ -97,7 +97,7 @@ export function next(): void {
   else if (following !== undefined) openLesson(following);
 }
 
-/** To the end of the step before; in a lecture also to that of the lesson before. */
+/** Goes to the end of the previous step or, in a lecture, of the previous lesson. */
 export function back(): void {
   if (lesson.value === undefined) return;
   const before = LESSONS[LESSONS.indexOf(lesson.value) - 1];
@@ -132,13 +132,13 @@ function enter(at: number): PlayedLesson {
   return played!;
 }
 
-/** The end of a step, standing still. */
+/** Shows the end of a step, paused. */
 function show(at: number): void {
   const { marks } = enter(at);
   seek(marks[at]!);
 }
 
-/** A step from its beginning to its end; at once for who wants no motion. */
+/** Plays a step from its start. With reduced motion, jumps to its end. */
 function play(at: number): void {
   const { marks } = enter(at);
   if (isExercise.value) return beginExercise(marks);
@@ -163,7 +163,7 @@ function seek({ lines, time }: Mark): void {
   move((run) => run.seek(lines, time));
 }
 
-/** Lets the captions go with the time that passes, and notices an exercise that is done. */
+/** Keeps the captions in step with the time, and detects a solved exercise. */
 export function startLessons(): void {
   effect(() => {
     const { lines } = view.value;
@@ -193,7 +193,7 @@ function finish({ name }: Lesson): void {
   try {
     localStorage.setItem("raftbare.lessons", [...finished.value].join(" "));
   } catch {
-    // A page from a file may have no storage: then it forgets.
+    // A page that was opened from a file may have no storage, so progress is not saved.
   }
 }
 

@@ -41,7 +41,7 @@ function Buttons({ id, isUp, isCut }: { id: number; isUp: boolean; isCut: boolea
   );
 }
 
-/** Which nodes are cut off is of the present, and also changes while the page shows the past. */
+/** The nodes and their status. Which nodes are cut off is always current, even while the page shows the past. */
 const processes = steady(() =>
   view.value.servers.map(({ id, node }) => {
     const own = Number(id);

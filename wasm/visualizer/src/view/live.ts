@@ -7,18 +7,18 @@ import { changed, isPlaying, message, recording, speed, watchRecording } from ".
 /** The effect of a button on a node. */
 export type Act = "kill" | "stop" | "start" | "cut" | "mend";
 
-/** The picture is that much behind, so that it moves evenly. */
+/** The picture lags the cluster by this much, so that it moves smoothly. */
 const BEHIND_US = 300_000;
-/** If it is more behind than that, it jumps. */
-const MOST_BEHIND_US = 1_500_000;
-/** With more events, the page begins anew: the server still has the last ones. */
-const MOST_EVENTS = 100_000;
+/** If the picture lags by more than this, it jumps ahead. */
+const MAX_BEHIND_US = 1_500_000;
+/** With more events than this, the page reconnects. The server still has the latest events. */
+const MAX_EVENTS = 100_000;
 const PAUSE_MS = 1_000;
 const TURN_MS = 50;
 
 const SILENT = "The cluster does not answer. Is its program still running?";
 
-/** Whether the picture goes with the cluster. If not, the past is looked at. */
+/** Whether the picture follows the cluster, as opposed to showing the past. */
 export const isFollowing = signal(false);
 
 /** The sentence in which the servers explain the last change of their leader. */
@@ -41,7 +41,7 @@ export function watchAddress(): boolean {
   return true;
 }
 
-/** To pause, or to change the speed, is to look at the past. */
+/** Pausing or changing the speed stops following the cluster. */
 effect(() => {
   if (!isPlaying.value || speed.value !== 1) isFollowing.value = false;
 });
@@ -106,19 +106,19 @@ class Connection {
     const live = this.#live;
     if (live === undefined) return true;
     live.cut = this.#incoming.cut;
-    return recording.value?.playback === live && !(isFollowing.value && live.length > MOST_EVENTS);
+    return recording.value?.playback === live && !(isFollowing.value && live.length > MAX_EVENTS);
   }
 }
 
 /** Adds events to a running cluster. */
 export function grow(live: Live, events: readonly Event[]): void {
   live.append(events);
-  const isBehind = live.end - live.moment.now > MOST_BEHIND_US;
+  const isBehind = live.end - live.moment.now > MAX_BEHIND_US;
   if (isFollowing.value && isBehind) live.seekTime(live.end - BEHIND_US);
   if (!isPlaying.value) changed();
 }
 
-/** Goes to the present, and on with it. */
+/** Jumps to the present, and follows the cluster from there. */
 export function follow(): void {
   const playback = recording.value?.playback;
   playback?.seekTime(playback.end - BEHIND_US);

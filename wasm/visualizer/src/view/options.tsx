@@ -3,10 +3,10 @@ import type { NodeOptions } from "raftbare/simulator";
 import { commonOptions, type Switch } from "../engine/options.js";
 import { act, view } from "./store.js";
 
-/** Whose options are shown and changed; undefined for all nodes. */
+/** The node whose options are shown and edited; `undefined` for all nodes. */
 const whom = signal<number | undefined>(undefined);
 
-/** As the library has it by default: about the timer of a follower. */
+/** The library's default, which is about one election timeout. */
 const DEFAULT_STABLE = { silentTimeouts: 8 };
 const CHOICES = [2, 4, 8, 16, 32];
 

@@ -3,7 +3,7 @@ import { focusedRow, isPlaying, move, selectedFlight, view } from "./store.js";
 /** The row of a message that is in flight, whose text is `2 < 1 t1 #1 …`. */
 function rowOfFlight({ to, text }: { readonly to: number; readonly text: string }): number | undefined {
   const { trace, lines } = view.value;
-  return trace.underWay(to, text.slice(text.indexOf("<") + 2), lines);
+  return trace.findInFlight(to, text.slice(text.indexOf("<") + 2), lines);
 }
 
 /** The first row of a line, if it has any. */
@@ -29,7 +29,7 @@ function off(): void {
   focusedRow.value = undefined;
 }
 
-/** For what is around such elements: they are pointed at by the pointer, or by the focus of the keyboard. */
+/** Event handlers for a container of such elements. The pointer and the keyboard focus both highlight a row. */
 export const pointing = { onPointerOver: on, onPointerLeave: off, onFocusIn: on, onFocusOut: off };
 
 /** The nodes of the highlighted row: two for a message whose sender is known. */

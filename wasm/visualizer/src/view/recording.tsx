@@ -1,7 +1,7 @@
 import { useRef } from "preact/hooks";
 import { recordingOf, shivizLog } from "../engine/export.js";
 import { Playback } from "../engine/playback.js";
-import { isRecording, MOST_BYTES, parseRecording } from "../engine/recording.js";
+import { isRecording, MAX_BYTES, parseRecording } from "../engine/recording.js";
 import { decode } from "../engine/text.js";
 import { spaceTimeSvg } from "../model/drawing.js";
 import { notesBefore, describeRow } from "../model/describe.js";
@@ -38,15 +38,15 @@ export function RecordingBar() {
   );
 }
 
-/** Shows a saved scenario, or recordings as one, such as those of the nodes of a cluster. Says why if that cannot be. */
+/** Opens a saved scenario, or merges recordings, such as those of a cluster's nodes. Shows an error if that fails. */
 export async function open(files: readonly File[]): Promise<void> {
   const texts: string[] = [];
   let name = "";
   try {
     for (const file of files) {
       name = file.name;
-      if (file.size > MOST_BYTES)
-        throw new SyntaxError(`it is larger than ${MOST_BYTES / 1e6} MB: cut a piece out of it`);
+      if (file.size > MAX_BYTES)
+        throw new SyntaxError(`it is larger than ${MAX_BYTES / 1e6} MB: cut a piece out of it`);
       const text = decode(new Uint8Array(await file.arrayBuffer()));
       if (files.length === 1 && /\.txt$/i.test(name) && !isRecording(text)) return openScenario(text);
       // An error names the line in its own file.
@@ -73,8 +73,8 @@ export function startDropping(): void {
   });
 }
 
-/** Lets the page be drawn and used between two pieces of work. */
-function breathe(): Promise<void> {
+/** Lets the browser render and handle input between two chunks of work. */
+function yieldToBrowser(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve));
 }
 
@@ -85,7 +85,7 @@ async function saveLines(): Promise<void> {
   for (const piece of recordingOf(run, lines)) {
     pieces.push(piece);
     message.value = `Recording: ${Math.min(100, Math.round((pieces.length * 100_000) / Math.max(1, lines)))} %`;
-    await breathe();
+    await yieldToBrowser();
   }
   message.value = "The recording is in your downloads.";
   download("recording.jsonl", pieces.join(""), "application/jsonl");

@@ -7,7 +7,7 @@ import { isWatchAddress, watchAddress } from "./live.js";
 import { beginCalm, beginScenario, branch, isPlaying, message, recording, view } from "./store.js";
 
 /** A longer history is put into a link only on request. */
-const MOST_LINES = 20_000;
+const MAX_LINES = 20_000;
 const PAUSE_MS = 400;
 
 /** The shown run up to the shown moment, as text. */
@@ -15,7 +15,7 @@ export function presentText(): string {
   return scenarioText(branch.value.run);
 }
 
-/** The same with what happened under each line: a file for `tests/scenarios`. */
+/** Like {@link presentText}, with the output under each line: a file for `tests/scenarios`. */
 export function scenarioWithEvents(): string {
   const { text, failure } = ScriptWorld.play(presentText());
   return failure === undefined ? text : `${text}# broken: ${failure.violation.property}\n`;
@@ -36,7 +36,7 @@ export async function copy(text: string, done: string): Promise<void> {
   }
 }
 
-/** While the page stands still, its address says what is shown. */
+/** Keeps the URL in step with what is shown, while the page is paused. */
 export function startSharing(): void {
   let timer = 0;
   effect(() => {
@@ -47,7 +47,7 @@ export function startSharing(): void {
       if (location.hash !== `#${lesson}`) history.replaceState(null, "", `#${lesson}`);
       return;
     }
-    if (isPlaying.value || recording.value !== undefined || lines > MOST_LINES || isWatchAddress()) return;
+    if (isPlaying.value || recording.value !== undefined || lines > MAX_LINES || isWatchAddress()) return;
     timer = window.setTimeout(async () => {
       const hash = await toHash(presentText());
       if (!isPlaying.value && lessonHash() === undefined) history.replaceState(null, "", `#${hash}`);
@@ -55,7 +55,7 @@ export function startSharing(): void {
   });
 }
 
-/** Shows what the address says, if it says anything. */
+/** Shows what the URL's fragment names, if anything. */
 export async function openHash(): Promise<void> {
   if (openLessonOf(location.hash) || watchAddress()) return;
   const [, size] = /^#cluster=([1-9])$/.exec(location.hash) ?? [];

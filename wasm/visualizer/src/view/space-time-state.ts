@@ -15,17 +15,17 @@ export const isFollowing = signal(true);
 export const top = signal(0);
 export const width = signal(800);
 
-/** Browsers have no room for more. */
-const MOST_PIXELS = 12_000_000;
+/** The greatest height of an element that browsers support. */
+const MAX_PIXELS = 12_000_000;
 /** Vertical position of the shown moment. The rest is free space for the future. */
 const NOW_AT = 0.8;
 const FREE = 0.25;
 
 export function usPerPixel(): number {
-  return Math.max(scale.value, view.value.end / MOST_PIXELS);
+  return Math.max(scale.value, view.value.end / MAX_PIXELS);
 }
 
-/** How high all of it would be. */
+/** Returns the height of the whole diagram, in pixels. */
 export function wholeHeight(): number {
   return Math.max(HEIGHT, view.value.end / usPerPixel() + HEIGHT * FREE);
 }

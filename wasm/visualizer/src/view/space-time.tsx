@@ -22,7 +22,7 @@ import {
 import { focusedRow, view } from "./store.js";
 
 /** Maximum number of events in the list. */
-const MOST_LISTED = 200;
+const MAX_LISTED = 200;
 
 export const scene = computed<Scene>(() => spaceTime(view.value.trace, frame()));
 const isListed = signal(false);
@@ -39,7 +39,7 @@ function rowAt(event: MouseEvent): number | undefined {
   return nearest(view.value.trace, scene.value, event.clientX - left, event.clientY - top);
 }
 
-/** Up and down go from one thing to the next, in time. */
+/** The up and down keys move to the previous or next event. */
 function onKey(event: KeyboardEvent): void {
   const { key } = event;
   if (key === "Enter" && focusedRow.value !== undefined) goToRow(focusedRow.value);
@@ -60,7 +60,7 @@ function step(isDown: boolean): void {
         ? rows.find((row) => row > present)
         : rows.findLast((row) => row < present);
   if (next !== undefined) return point(next, true);
-  // The edge is reached: what follows comes into sight.
+  // At the edge of the view, scroll on.
   scrollTo(shownTop() + (isDown ? HEIGHT : -HEIGHT) / 2);
 }
 
@@ -118,7 +118,7 @@ function Plot() {
             onPointerMove={(event) => point(rowAt(event))}
             onPointerLeave={() => point(undefined)}
             onClick={(event) => {
-              // A click has whole pixels: what stands out already is what is meant.
+              // Click coordinates are rounded to pixels, so prefer the row that is already highlighted.
               const row = focusedRow.value ?? rowAt(event);
               point(row);
               if (row !== undefined) goToRow(row);
@@ -132,10 +132,10 @@ function Plot() {
   );
 }
 
-/** The same as text, for who reads or listens. */
+/** The diagram as a list, for screen readers and for reading. */
 function List() {
   const { trace } = view.value;
-  const rows = rowsOf(scene.value).slice(0, MOST_LISTED);
+  const rows = rowsOf(scene.value).slice(0, MAX_LISTED);
   return (
     <details class="listed" open={isListed.value} onToggle={(event) => (isListed.value = event.currentTarget.open)}>
       <summary>The same as a list</summary>

@@ -4,7 +4,9 @@ import { withheld, writeText } from "../model/storage.js";
 import { seconds } from "../model/words.js";
 import { act, isPlaying, move, view } from "./store.js";
 
-/** The disk of a node that goes on meanwhile: what is on its way, and what the node does not say before it is there. */
+/**
+ * The pending writes of a node with asynchronous storage, and the messages that it withholds until they are durable.
+ */
 export function OnTheWay({ server }: { server: ServerState }) {
   const { writes } = server;
   const unsaid = withheld(server);
@@ -28,7 +30,7 @@ export function OnTheWay({ server }: { server: ServerState }) {
   );
 }
 
-/** A disk that is stuck stores nothing, until it is let go. */
+/** A button that freezes a disk, which then stores nothing until it is released. */
 export function StickDisk({ id }: { id: number }) {
   const isStuck = view.value.moment.stuck.has(id);
   return (

@@ -17,7 +17,7 @@ export interface Branch {
   readonly forkedAt: { readonly from: string; readonly time: number } | undefined;
 }
 
-/** Simulated seconds in a real one. */
+/** The speed, in simulated seconds per real second. */
 export const SPEEDS: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1, 10];
 
 const FIRST_TIME = 1_000_000;
@@ -40,9 +40,9 @@ export const selectedFlight = signal<number | undefined>(undefined);
 export const recording = signal<
   { readonly name: string; readonly playback: Playback; readonly live?: "servers" | "boards" } | undefined
 >(undefined);
-/** Why nothing can be done. */
+/** Why the controls that change the run are disabled. */
 export const readOnly = computed(() => (recording.value?.live ? LIVE : READ_ONLY));
-/** The row of the trace that is pointed at, here or there. */
+/** The highlighted row of the trace, shared by all panels. */
 export const focusedRow = signal<number | undefined>(undefined);
 /** The last error or result, shown to the user. */
 export const message = signal("");
@@ -78,7 +78,7 @@ function add(run: Run, forkedAt: Branch["forkedAt"]): void {
   });
 }
 
-/** Throws all away and begins with this run. */
+/** Discards all branches, and starts with this run. */
 export function begin(run: Run): void {
   const old = branches.value;
   newestId = 0;
@@ -95,7 +95,7 @@ export function begin(run: Run): void {
   old.forEach(({ run }) => run.free());
 }
 
-/** A calm cluster that has just got its leader. */
+/** Starts a cluster without faults that has just elected its leader. */
 export function beginCalm(size: number, options: Partial<ClusterOptions> = {}): void {
   const run = new Run();
   run.act(newCluster(size, options));
@@ -111,7 +111,7 @@ export function beginScenario(text: string): void {
   throw new SyntaxError("this scenario starts no node");
 }
 
-/** Does something at the shown moment; if that is in the past, in a branch of its own. Both are kept. */
+/** Intervenes at the shown moment. In the past, this forks a new branch, and both branches are kept. */
 export function act(what: readonly string[] | ((run: Run) => void)): void {
   if (recording.value !== undefined) {
     message.value = readOnly.value;
@@ -165,7 +165,7 @@ export function afterChange(): void {
   changed();
 }
 
-/** Shows a message in full. Time stands still, or it would be gone. */
+/** Shows a message in full, and pauses so that the message stays in flight. */
 export function inspect(number: number): void {
   isPlaying.value = false;
   selectedFlight.value = number;

@@ -36,7 +36,3 @@ export function setDiskFrozen(state: ClusterState, id: number, isStuck: boolean)
   const next = state.outline.get(id)?.next;
   if (next !== undefined && state.work.has(id)) state.work.set(id, state.now + workTime(state, id, next));
 }
-
-export function stickLine(id: number, isStuck: boolean): string {
-  return `#: ${isStuck ? "stick" : "unstick"} ${id}`;
-}

@@ -12,7 +12,7 @@ const HEART = "M 0 8 C -13 -1 -8 -11 0 -4 C 8 -11 13 -1 0 8 Z";
 /** A held message waits no farther than this share of its way. */
 const HELD_AT = 0.7;
 /** More messages would only cover each other. */
-const MOST_SHOWN = 60;
+const MAX_SHOWN = 60;
 
 /** A message: a heart, a dot for a reply, or its gist in a word. Its colour is that of its term. */
 function FlightMark({ flight }: { flight: Flight }) {
@@ -49,7 +49,7 @@ export function FlightMarks() {
   const flights = [...view.value.moment.flights.values()].filter(({ from, to }) => rowOf(from) >= 0 && rowOf(to) >= 0);
   // Words lie on top of hearts and dots.
   const layer = ({ payload }: Flight): number => Number(!["heartbeat", "reply"].includes(flightKind(payload)));
-  const shown = flights.slice(-MOST_SHOWN).sort((one, other) => layer(one) - layer(other));
+  const shown = flights.slice(-MAX_SHOWN).sort((one, other) => layer(one) - layer(other));
   return (
     <g aria-hidden="true">
       {shown.map((flight) => (

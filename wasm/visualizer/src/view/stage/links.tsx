@@ -20,11 +20,11 @@ const links = steady(() => {
 });
 
 /** More links than this are a tangle, and only those that are cut are drawn. */
-const MOST_LINKS = 36;
+const MAX_LINKS = 36;
 
 /** The links. One that is cut in one direction has its cross nearer to the node that is not heard. */
 export function Links() {
-  const shown = links.value.length > MOST_LINKS ? links.value.filter(({ there, back }) => there || back) : links.value;
+  const shown = links.value.length > MAX_LINKS ? links.value.filter(({ there, back }) => there || back) : links.value;
   return (
     <g class="links">
       {shown.map(({ one, other, there, back }) => {

@@ -4,7 +4,7 @@ import { stageTable } from "../../model/stage.js";
 import { steady } from "../steady.js";
 import { recording, servers, view } from "../store.js";
 
-/** The room of the stage, in pixels. */
+/** The size of the stage, in pixels. */
 export const room = signal({ width: 1_100, height: 440 });
 
 export const ids = steady(() => servers.value.map(({ id }) => Number(id)));
