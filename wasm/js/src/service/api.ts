@@ -3,6 +3,20 @@
  *
  * @packageDocumentation
  */
+
+// The files in this directory are one node: `engine.ts` wraps the WebAssembly module, and `event-loop.ts` connects it
+// to a store and a transport. `service.ts` is the public class. The directories:
+//
+// - `transports/`: WebSocket, WebRTC, relays and channels.
+// - `lock/`: the lock of a data directory.
+// - `stores/`: IndexedDB, a data directory, and memory. May import `lock/`.
+// - `clients/`: the server side of `raftbare/client`.
+// - `members/`: dynamic membership (bootstrap, discovery, admission, choice of voters), behind `member.ts`.
+// - `pending/`: the durable queue of unconfirmed commands.
+// - `tabs/`: shares one member among the tabs of a browser. May import `members/`, `pending/` and `stores/`.
+//
+// No other of these directories imports a sibling.
+
 export { broadcastChannel } from "./transports/broadcast-channel.js";
 export { ServiceError, type ServiceErrorCode, type ServiceErrorDetail } from "./error.js";
 export { indexedDb } from "./stores/indexed-db.js";
