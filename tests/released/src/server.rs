@@ -11,7 +11,7 @@ use raftbare_kv::v1::Machine;
 use raftbare_server::internal::disk::Payload;
 use raftbare_server::internal::store::Store;
 use raftbare_service::driver::ReplicatedState as _;
-use raftbare_service::engine::{Member, Replicated, Standing, entry_of};
+use raftbare_service::engine::{Member, MemberState, Replicated, member_entry};
 
 use crate::cluster::{Cluster, Service};
 use crate::text;
@@ -64,15 +64,15 @@ pub fn describe_as_service(path: &Path, id: u64) -> Result<String> {
     if state.is_inherited() {
         state.apply(
             u64::MAX,
-            &entry_of(Member {
+            &member_entry(Member {
                 id,
                 address: String::new(),
                 store: 1,
-                standing: Standing::Member,
+                standing: MemberState::Member,
             })?,
         )?;
     }
-    text += &format!("roster {}\n", serde_json::to_string(state.roster())?);
+    text += &format!("roster {}\n", serde_json::to_string(state.membership())?);
     for (key, value) in &state.machine().as_ref().0 {
         text += &format!("  pairs \"{key}\": \"{}\"\n", text::bytes(value.as_bytes()));
     }

@@ -192,7 +192,7 @@ async fn start(
     })?;
     if id == 1 {
         let voters = [1, 2, 3].map(NodeId::new);
-        access.visit(move |it| it.engine.found(&voters)).await;
+        access.visit(move |it| it.engine.bootstrap(&voters)).await;
     }
     Ok(service)
 }
