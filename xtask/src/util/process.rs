@@ -32,7 +32,19 @@ pub(crate) fn cargo() -> Command {
 pub(crate) fn program(name: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new(name);
     command.current_dir(root()).stdin(Stdio::null());
+    for (name, _) in env::vars_os().filter(|(name, _)| describes_package(name)) {
+        command.env_remove(name);
+    }
     command
+}
+
+/// Returns whether `cargo run` sets this variable to describe xtask itself.
+///
+/// Some build scripts watch these variables. If a nested cargo inherited them, it would rebuild what a plain `cargo test`
+/// has built, and the other way round.
+fn describes_package(variable: &OsStr) -> bool {
+    let name = variable.to_string_lossy();
+    name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_")
 }
 
 /// A command for npm, as [`program`] prepares it.
@@ -154,6 +166,15 @@ mod tests {
             .env("FLAGS", "-D warnings")
             .env_remove("RUSTC");
         assert_eq!(shown(&command), "FLAGS='-D warnings' rustdoc --test 'a b'");
+    }
+
+    #[test]
+    fn children_do_not_inherit_the_description_of_this_package() {
+        let command = cargo();
+        for name in ["CARGO_MANIFEST_DIR", "CARGO_PKG_NAME"] {
+            let is_removed = command.get_envs().any(|it| it == (name.as_ref(), None));
+            assert!(is_removed || env::var_os(name).is_none(), "{name}");
+        }
     }
 
     #[test]
