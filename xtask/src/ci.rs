@@ -8,7 +8,7 @@ use crate::util::{
     console::{self, Look, paint},
     process,
 };
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 use clap::{
     Args, Command,
     builder::{PossibleValue, PossibleValuesParser},
@@ -65,15 +65,23 @@ pub(crate) fn help() -> String {
     format!("The steps. `cargo xtask STEP` runs one alone:\n\n{list}")
 }
 
-pub(crate) fn run(options: &Options) -> Result<()> {
-    for (alias, step) in steps::ALIASES {
-        if options.skip.iter().any(|name| name == alias) {
-            console::note(&format!(
-                "`{alias}` is part of `{step}`: all of that step is skipped"
-            ));
-        }
+/// If `name` is a deprecated name, says which larger step it now stands for.
+pub(crate) fn explain_alias(name: &str) {
+    if let Some(step) = find_step(name).filter(|step| step.name != name) {
+        let Step {
+            name: whole, what, ..
+        } = step;
+        console::note(&format!(
+            "`{name}` now stands for the whole step `{whole}`: {what}"
+        ));
     }
+}
+
+pub(crate) fn run(options: &Options) -> Result<()> {
+    let named = options.only.iter().chain(&options.skip);
+    named.for_each(|name| explain_alias(name));
     let chosen = options.chosen();
+    ensure!(!chosen.is_empty(), "these options leave no step to run");
     if options.list {
         print!("{}", list(chosen));
         return Ok(());
@@ -173,6 +181,12 @@ mod tests {
             all[all.len() - 2..]
         );
         assert_eq!(chosen("--long --skip docs,kv").len(), all.len() - 2);
+    }
+
+    #[test]
+    fn a_choice_without_steps_is_an_error() {
+        let error = run(&options("--list --only fmt --skip fmt")).unwrap_err();
+        assert!(error.to_string().contains("no step"), "{error}");
     }
 
     #[test]

@@ -116,6 +116,9 @@ enum Task {
 
 fn main() -> ExitCode {
     let matches = cli().get_matches();
+    // clap does not tell which alias was typed.
+    let typed = std::env::args_os().nth(1).unwrap_or_default();
+    ci::explain_alias(&typed.to_string_lossy());
     let step = matches.subcommand_name().and_then(ci::find_step);
     let result = match (Cli::from_arg_matches(&matches), step) {
         (Ok(cli), _) => run(cli.task),

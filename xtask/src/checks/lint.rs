@@ -8,7 +8,7 @@ use crate::{
     setup::toolchain::Toolchain,
     util::process::{self, cargo, program, root, run, target_dir},
 };
-use anyhow::Result;
+use anyhow::{Context, Result};
 use std::process::Command;
 
 /// Sources that belong to no package of the repository: other steps make packages for them.
@@ -42,6 +42,10 @@ const WITH_FEATURES: [&str; 6] = [
 
 /// Checks the formatting of all Rust code.
 pub(crate) fn format() -> Result<()> {
+    check_format().context("to format the code, repeat the command below without `--check`")
+}
+
+fn check_format() -> Result<()> {
     run(cargo().args(["fmt", "--all", "--check"]))?;
     firmware::fmt()?;
     for workspace in [BENCH, FOOTPRINT].into_iter().chain(BENCHMARKS) {
@@ -84,6 +88,7 @@ pub(crate) fn javascript() -> Result<()> {
     let package = root().join("xtask/lint");
     npm::install_packages(&package)?;
     run(process::npm().current_dir(package).args(["run", "check"]))
+        .context("fix the lints above. `npm run format` in xtask/lint fixes the formatting")
 }
 
 fn clippy() -> Command {
