@@ -79,7 +79,7 @@ impl<M: StateMachine + Send> Cluster<M> {
             hosts: (1..=9).map(host).collect(),
             relocated: BTreeMap::new(),
             configure: Box::new(|_, builder| builder),
-            directory: tempfile::tempdir().unwrap(),
+            directory: TempDir::with_prefix(crate::TEMP_PREFIX).unwrap(),
         }
     }
 

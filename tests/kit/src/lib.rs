@@ -15,3 +15,6 @@ pub use cluster::Cluster;
 pub use process::{Process, Processes};
 pub use proxy::{Link, Proxy};
 pub use raftbare_ports as ports;
+
+/// The start of the names of temporary files and directories. An interrupted test leaves them behind.
+const TEMP_PREFIX: &str = "raftbare-test-";

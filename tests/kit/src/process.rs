@@ -20,7 +20,7 @@ use serde::de::DeserializeOwned;
 use tempfile::{NamedTempFile, TempDir};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
-use crate::{ports, wait};
+use crate::{TEMP_PREFIX, ports, wait};
 
 /// The environment variable that holds the settings of a child of [`this_test`].
 const SETTINGS: &str = "RAFTBARE_KIT_CHILD";
@@ -90,7 +90,7 @@ impl Process {
         command: &mut Command,
         redirect: impl FnOnce(&mut Command) -> &mut Command,
     ) -> Self {
-        let [stdout, stderr] = [(); 2].map(|()| NamedTempFile::new().unwrap());
+        let [stdout, stderr] = [(); 2].map(|()| NamedTempFile::with_prefix(TEMP_PREFIX).unwrap());
         command.stdin(Stdio::piped());
         command.stdout(stdout.reopen().unwrap());
         command.stderr(stderr.reopen().unwrap());
@@ -249,7 +249,7 @@ impl Processes {
             addresses: ports::addresses(count),
             latest: BTreeMap::new(),
             earlier_logs: BTreeMap::new(),
-            dir: tempfile::tempdir_in(parent).unwrap(),
+            dir: TempDir::with_prefix_in(TEMP_PREFIX, parent).unwrap(),
         }
     }
 
