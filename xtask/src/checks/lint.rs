@@ -42,7 +42,8 @@ const WITH_FEATURES: [&str; 6] = [
 
 /// Checks the formatting of all Rust code.
 pub(crate) fn format() -> Result<()> {
-    check_format().context("to format the code, repeat the command below without `--check`")
+    check_format()
+        .context("the formatting is wrong. To fix it, repeat this command without `--check`")
 }
 
 fn check_format() -> Result<()> {
@@ -88,7 +89,7 @@ pub(crate) fn javascript() -> Result<()> {
     let package = root().join("xtask/lint");
     npm::install_packages(&package)?;
     run(process::npm().current_dir(package).args(["run", "check"]))
-        .context("fix the lints above. `npm run format` in xtask/lint fixes the formatting")
+        .context("Biome reports the problems above. To fix the formatting, run `npm run format` in xtask/lint")
 }
 
 fn clippy() -> Command {
