@@ -67,8 +67,8 @@ impl fmt::Display for Difference {
 }
 
 /// The usual causes of a divergence.
-pub const ADVICE: &str = "`apply` must not use a clock, random numbers, statics, the order of a HashMap, or fields that \
-     serde skips";
+pub const ADVICE: &str = "`apply` must not use a clock, random numbers, statics, or fields that serde skips, and the state \
+     needs BTreeMap and BTreeSet in place of HashMap and HashSet";
 
 /// The same as `Display`, so that `unwrap` and `?` show it.
 impl fmt::Debug for Difference {

@@ -26,8 +26,12 @@
 //! This module may import `random`, but not the simulators of `Node` and `Replica`.
 
 use alloc::boxed::Box;
+use alloc::rc::Rc;
 use alloc::string::String;
-use core::ops::Range;
+use alloc::vec::Vec;
+use core::cell::Cell;
+use core::ops::{Range, RangeInclusive};
+use core::panic::Location;
 use std::env;
 use std::fmt::Write;
 use std::thread;
@@ -57,7 +61,7 @@ pub fn simulate<M: StateMachine>(
     Simulate {
         seeds: 0..20,
         next_command: Box::new(next_command),
-        always: Box::new(|_, _| true),
+        conditions: Vec::new(),
     }
 }
 
@@ -66,7 +70,8 @@ pub fn simulate<M: StateMachine>(
 pub struct Simulate<M: StateMachine> {
     seeds: Range<u64>,
     next_command: Box<Draw<M::Command>>,
-    always: Condition<M>,
+    /// The conditions of `always`, each with the location of its call.
+    conditions: Vec<(&'static Location<'static>, Condition<M>)>,
 }
 
 impl<M: StateMachine> core::fmt::Debug for Simulate<M> {
@@ -84,10 +89,11 @@ impl<M: StateMachine> Simulate<M> {
         self
     }
 
-    /// Sets a condition that must hold after every command.
+    /// Adds a condition that must hold after every command. Call it once for each condition.
     #[doc(alias = "invariant")]
+    #[track_caller]
     pub fn always(mut self, holds: impl Fn(&M, &Context) -> bool + 'static) -> Self {
-        self.always = Box::new(holds);
+        self.conditions.push((Location::caller(), Box::new(holds)));
         self
     }
 
@@ -104,13 +110,22 @@ impl<M: StateMachine> Simulate<M> {
     /// # Panics
     ///
     /// Panics if a property is violated. The message names the seed, the last commands, and the command line that
-    /// repeats this run alone.
+    /// repeats this run alone. Also panics if there is no seed to run, or if `RAFTBARE_SEED` is not a number.
     pub fn run(mut self) {
-        let chosen = env::var(SEED).ok().and_then(|it| it.parse::<u64>().ok());
-        let seeds = chosen.map_or(self.seeds.clone(), |seed| seed..seed.saturating_add(1));
+        let seeds = seeds_to_run(self.seeds, env::var(SEED).ok().as_deref());
+        let violated = Rc::new(Cell::new(None));
+        let last_violated = violated.clone();
+        let always: Condition<M> = Box::new(move |state, context| {
+            let first = self.conditions.iter().find(|it| !(it.1)(state, context));
+            last_violated.set(first.map(|it| it.0));
+            first.is_none()
+        });
         for seed in seeds {
-            let mut world = World::new(seed, &mut *self.next_command, &self.always);
-            if let Err(what) = world.run() {
+            let mut world = World::new(seed, &mut *self.next_command, &always);
+            if let Err(mut what) = world.run() {
+                if let Some(location) = violated.get() {
+                    let _ = write!(what, "\nThe condition is at {location}");
+                }
                 let text = failure(seed, world.now_ms(), &what, world.last_commands());
                 panic!("{text}");
             }
@@ -120,6 +135,21 @@ impl<M: StateMachine> Simulate<M> {
 
 /// The environment variable with the only seed to run.
 const SEED: &str = "RAFTBARE_SEED";
+
+/// Returns the seed in the value of [`SEED`], or else the configured seeds.
+fn seeds_to_run(configured: Range<u64>, variable: Option<&str>) -> RangeInclusive<u64> {
+    if let Some(text) = variable.map(str::trim).filter(|it| !it.is_empty()) {
+        let Ok(seed) = text.parse() else {
+            panic!("{SEED} is {text:?}: set it to one number, or unset it to run all seeds");
+        };
+        return seed..=seed;
+    }
+    assert!(
+        !configured.is_empty(),
+        "`seeds({configured:?})` has no seed to run"
+    );
+    configured.start..=configured.end - 1
+}
 
 fn failure(
     seed: u64,
@@ -138,4 +168,28 @@ fn failure(
         "\nTo repeat this run alone: {SEED}={seed} cargo test {test}"
     );
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_variable_replaces_the_configured_seeds() {
+        assert_eq!(seeds_to_run(2..5, None), 2..=4);
+        assert_eq!(seeds_to_run(2..5, Some("")), 2..=4);
+        assert_eq!(seeds_to_run(2..5, Some("7 ")), 7..=7);
+    }
+
+    #[test]
+    #[should_panic = "RAFTBARE_SEED is \"0..9\": set it to one number"]
+    fn a_seed_that_is_no_number_is_refused() {
+        seeds_to_run(2..5, Some("0..9"));
+    }
+
+    #[test]
+    #[should_panic = "`seeds(5..5)` has no seed to run"]
+    fn an_empty_range_of_seeds_is_refused() {
+        seeds_to_run(5..5, None);
+    }
 }

@@ -153,6 +153,22 @@ fn a_condition_is_checked_only_when_the_state_machine_has_run() {
         .run();
 }
 
+#[test]
+fn each_condition_is_checked_and_the_violated_one_is_named() {
+    let line = line!() + 4;
+    let run = || {
+        simulate::<Stamp>(|_| 0)
+            .always(|_, _| true)
+            .always(|stamp, _| stamp.0 < 1_000)
+            .always(|_, _| true)
+            .run();
+    };
+    let panic = catch_unwind(run).expect_err("the second condition is violated");
+    let text = panic.downcast::<String>().expect("a text");
+    assert!(text.contains(", 0. The state is Stamp(1"), "{text}");
+    assert!(text.contains(&format!("at {}:{line}:", file!())), "{text}");
+}
+
 /// The panic message of `run`.
 fn failure<M: StateMachine>(next: impl FnMut(&mut Random) -> M::Command + 'static) -> String {
     let run = || simulate::<M>(next).seeds(0..20).run();
@@ -241,4 +257,8 @@ fn the_first_command_that_matters_is_named_with_the_difference() {
     );
     let text = failure::<Forgetful>(|random| Some(random.below(10)));
     assert!(text.contains(what), "{text}");
+    let (before, _) = text.split_once(what).unwrap();
+    let index = before.rsplit(' ').next().unwrap();
+    let end_of_list = format!(" {index}  Some(7)\n\nTo repeat");
+    assert!(text.contains(&end_of_list), "{text}");
 }

@@ -5,6 +5,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::cell::Cell;
 
 use raftbare_service::driver::ReplicatedState;
 use raftbare_service::engine::{
@@ -42,6 +43,8 @@ pub(super) struct History<'a, M> {
     writes: BTreeMap<(u64, u64), (u64, Vec<u8>)>,
     /// The highest index whose effects a client has seen.
     seen: u64,
+    /// The index of the first command after which two states differ, once a divergence is explained.
+    diverged_at: Cell<Option<u64>>,
     pub(super) answered_writes: u64,
     pub(super) answered_reads: u64,
     /// Number of snapshots that were compared.
@@ -58,6 +61,7 @@ impl<'a, M: StateMachine> History<'a, M> {
             always,
             writes: BTreeMap::new(),
             seen: 0,
+            diverged_at: Cell::new(None),
             answered_writes: 0,
             answered_reads: 0,
             snapshots: 0,
@@ -118,8 +122,12 @@ impl<'a, M: StateMachine> History<'a, M> {
             (context.index, context.time_ms) = (index, self.reference.time_ms());
             context.version = self.reference.version();
             if has_run && !(self.always)(self.reference.machine(), &context) {
+                let (command, state) = (
+                    command_text::<M>(payload),
+                    describe(self.reference.machine()),
+                );
                 return Err(format!(
-                    "the condition of `always` is broken at index {index}"
+                    "a condition of `always` is false after command {index}, {command}. The state is {state}"
                 ));
             }
         }
@@ -156,8 +164,10 @@ impl<'a, M: StateMachine> History<'a, M> {
             let what =
                 what.unwrap_or_else(|| "an answer or the state changes from run to run".into());
             let command = command_text::<M>(payload);
+            self.diverged_at.set(Some(index));
             format!(
-                "two nodes have different states after command {index}, {command}: {what}. {ADVICE}"
+                "two nodes have different states after command {index}, {command}: {what}. {ADVICE}. Until that is \
+                 fixed, the same seed can fail elsewhere, or pass"
             )
         };
         let mut last = (end, &[][..]);
@@ -185,9 +195,11 @@ impl<'a, M: StateMachine> History<'a, M> {
         sentence(last.0, last.1, what)
     }
 
-    /// Returns the last commands in the log, as text.
+    /// Returns the last commands as text: those up to a divergence, or else those at the end of the log.
     pub(super) fn last_commands(&self) -> impl Iterator<Item = (u64, String)> {
-        let last = self.log.iter().skip(self.log.len().saturating_sub(20));
+        let end = self.diverged_at.get().unwrap_or(u64::MAX);
+        let len = self.log.partition_point(|it| it.0 <= end);
+        let last = self.log[len.saturating_sub(20)..len].iter();
         last.map(|(index, payload)| (*index, command_text::<M>(payload)))
     }
 
