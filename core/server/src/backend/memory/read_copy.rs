@@ -40,7 +40,7 @@ impl<M: StateMachine + Send> ReadCopy<M> {
     /// Waking the thread costs more than applying a command, so commands are batched for this long unless a read needs them.
     const BATCH_MS: u64 = 20;
 
-    /// Starts the thread. [Spool](Spool) files are created in `spool_dir`.
+    /// Starts the thread. [`Spool`] files are created in `spool_dir`.
     pub(crate) fn start(
         id: u64,
         spool_dir: Arc<Path>,

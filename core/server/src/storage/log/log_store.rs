@@ -2,7 +2,7 @@
 //!
 //! | File | Content |
 //! |---|---|
-//! | `log-*` | the log: one [record](super::record) for each batch, with its [rows](super::rows) |
+//! | `log-*` | the log: one [record] for each batch, with its [rows] |
 //! | `snapshot-INDEX-CHECKSUM` | the snapshot up to this index |
 //! | `own.new`, `received.new` | an incomplete snapshot that this node is writing or receiving |
 //! | `service`, `database`, `joined` | markers: the service's name, that the state is a database, and that this node has begun to join |
