@@ -1,8 +1,10 @@
 //! [`Admission`]: lets the leader reject a command before it enters the log, for example after a dry run on a copy of
 //! the state.
 //!
-//! If the command is ever committed, exactly the entries of this log precede it, so a dry run has the same result as
-//! the real apply. Only the leader decides, so nodes can have different limits.
+//! If the command is ever committed, it directly follows the last entry of this leader's log. So a dry run after that
+//! entry has the same result as the real apply. Only the leader decides, so nodes can have different limits.
+//!
+//! This is not backpressure: `requests` limits the number of pending requests.
 
 use alloc::vec::Vec;
 
@@ -84,7 +86,7 @@ impl From<Rejection> for Error {
     }
 }
 
-/// Runs admission control if the request is a write. The state must be current.
+/// Runs admission control if the request is a write. The state must have applied all commands that the replica has delivered.
 pub(super) fn check<M, P>(
     admission: &mut impl Admission<M, P>,
     (replica, state): (&Replica<P>, &Replicated<M>),

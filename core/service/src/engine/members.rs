@@ -164,7 +164,7 @@ fn is_registered(id: u64, info: &NodeInfo, membership: &Membership) -> bool {
 pub(super) struct ChangeExecutor {
     /// The learner that is being promoted, with the ticket of that change.
     adding: Option<(Ticket, u64)>,
-    /// A learner that was removed again because it did not respond. Its next poll is refused.
+    /// A learner whose addition was undone because it did not respond. The next request to add it is refused.
     unreachable_node: Option<u64>,
     /// The node whose removal this leader has last proposed, with the position of that entry.
     removed: Option<(u64, LogPosition)>,
@@ -250,6 +250,7 @@ impl ChangeExecutor {
         id: u64,
         time_ms: u64,
     ) -> Progress {
+        // Each poll of the removal renews this time, so it covers a few lost polls.
         self.leaving = Some((id, time_ms.saturating_add(5 * PendingChanges::POLL_MS)));
         let is_out = |config: &ClusterConfig| {
             !config.contains(NodeId::new(id)) && !config.is_joint_consensus()
@@ -259,8 +260,8 @@ impl ChangeExecutor {
         {
             fail_if_permanent(refusal)?;
         }
-        // A learner leaves the configuration at once. It must be marked as removed before it requests to be added
-        // again.
+        // A learner leaves the configuration at once. It must be marked as removed before its join polls again,
+        // or that poll would add it back.
         if !is_out(replica.node().config()) {
             return Ok(false);
         }

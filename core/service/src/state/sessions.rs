@@ -16,7 +16,7 @@ pub(crate) const SESSION_TTL_MS: u64 = 24 * 60 * 60 * 1_000;
 /// The sequence number of the first write of a session.
 pub(crate) const FIRST_SEQ: u64 = 1;
 
-/// The sequence number of a write that has no command and only acknowledges responses. All releases treat it so.
+/// The sequence number of a write that has no command and only acknowledges responses.
 pub(crate) const ACK_ONLY: u64 = 0;
 
 /// The session table, sorted by session ID.
@@ -113,7 +113,7 @@ impl Sessions {
         Some(self.0.get(position.ok()?)?.first_unacked)
     }
 
-    /// Continues a session of a predecessor.
+    /// Continues a session from the log of an older application: see [`Predecessor`](crate::predecessor::Predecessor).
     pub(super) fn inherit(&mut self, last: LastWrite, now_ms: u64) {
         if let Some(session) = self.get_or_open(last.session, FIRST_SEQ, now_ms) {
             session.first_unacked = last.number;

@@ -36,13 +36,13 @@ pub(crate) struct Identity {
     /// The ID of this node's store.
     store: u64,
     service: &'static str,
-    /// See [`Details::incarnation`].
+    /// A random number that identifies this run of the node: see [`Details::incarnation`].
     incarnation: u64,
     pub(crate) dialect: Option<Arc<dyn Dialect>>,
     view: Mutex<View>,
     /// Incremented on every membership change.
     version: AtomicU64,
-    /// Stops this node after a final refusal.
+    /// Stops this node when a peer refuses it [for good](Refusal::is_final), for example because it was removed.
     stop: Box<dyn Fn(Refusal) + Send + Sync>,
 }
 
@@ -52,7 +52,7 @@ struct View {
     membership: Membership,
     /// The ID of the cluster that this node has asked to join. The membership's cluster ID takes precedence.
     expected_cluster: Option<u64>,
-    /// See [`PeerInfo::first_nodes`].
+    /// The initial cluster that this node will bootstrap. `None` once the node has data.
     first_nodes: Option<BTreeMap<u64, String>>,
 }
 

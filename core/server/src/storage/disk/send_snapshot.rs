@@ -12,7 +12,8 @@ use crate::util::checksum::Hasher;
 
 #[derive(Debug, Default)]
 pub(super) struct SnapshotSender {
-    /// The snapshot in the store, if it has changed since the node started.
+    /// The snapshot in the store, or `None` while that is still the one from the start. Chunks that were requested for an
+    /// older snapshot are read from the new one, so their checksum says nothing about the disk.
     stored: Option<Snapshot>,
     /// For each receiver, the length and the checksum of the prefix that was read without a gap.
     transfers: BTreeMap<NodeId, (u64, Hasher)>,

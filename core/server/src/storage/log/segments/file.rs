@@ -74,7 +74,7 @@ impl SegmentFile {
         Ok(())
     }
 
-    /// Writes the bytes in this range again, unchanged, so that the next fsync includes them.
+    /// Writes the bytes in this range again, unchanged. After a failed fsync, the page cache may count them as clean.
     pub(super) fn rewrite(&mut self, range: Range<usize>) -> Result<(), StoreError> {
         let mut bytes = vec![0; range.end.min(self.len) - range.start];
         self.file.read(range.start as u64, &mut bytes)?;
