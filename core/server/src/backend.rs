@@ -37,6 +37,9 @@ pub(crate) trait Backend<M> {
     /// Completes a read on another thread, against a state that is at least as new as the node's.
     fn read(&mut self, engine: &Engine<M, Payload>, then: Callback<M>);
 
+    /// Retries the reads that [`read`](Self::read) had to defer. Runs in each turn, once the status is published.
+    fn resume_reads(&mut self, _engine: &Engine<M, Payload>) {}
+
     /// Starts a snapshot of the current state.
     fn save_snapshot(&mut self, engine: &mut Engine<M, Payload>, new: NewSnapshot);
 

@@ -298,6 +298,7 @@ impl<M: StateMachine + Send> Node<M> {
         self.backend.after_turn(&self.engine, now_ms)?;
         // Publish first, so that a caller who gets a result finds its effects in the status.
         self.publish(false);
+        self.backend.resume_reads(&self.engine);
         self.complete_calls(answers);
         Ok(())
     }

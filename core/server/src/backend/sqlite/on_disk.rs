@@ -208,9 +208,6 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
             self.committed_ms = now_ms;
             self.committed(engine);
         }
-        for then in std::mem::take(&mut self.pending_reads) {
-            self.read(engine, then);
-        }
         let writer = &engine.machine().writer;
         if let Some(checksum) = writer.checksum.take() {
             let _ = self
@@ -225,6 +222,12 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
         match self.committed(engine).filter(|_| has_tables) {
             Some(open) => open.read_pool.read(then),
             None => self.pending_reads.push(then),
+        }
+    }
+
+    fn resume_reads(&mut self, engine: &SqliteEngine<D>) {
+        for then in std::mem::take(&mut self.pending_reads) {
+            self.read(engine, then);
         }
     }
 
