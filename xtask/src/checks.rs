@@ -12,4 +12,5 @@ pub(crate) mod paper;
 pub(crate) mod search;
 pub(crate) mod shop;
 pub(crate) mod targets;
+pub(crate) mod tutorials;
 pub(crate) mod windows;

@@ -8,7 +8,13 @@ pub(crate) const GROUPS: [(&str, &[&str]); 5] = [
     (
         "Test",
         &[
-            "paper", "test", "windows", "bundlers", "coverage", "mutants",
+            "paper",
+            "test",
+            "tutorials",
+            "windows",
+            "bundlers",
+            "coverage",
+            "mutants",
         ],
     ),
     (

@@ -30,7 +30,7 @@ mod util;
 mod visualizer;
 
 use crate::{
-    checks::{chaos, faults, fuzz, host, paper, search, targets, windows},
+    checks::{chaos, faults, fuzz, host, paper, search, targets, tutorials, windows},
     measure::{bench, coverage, failover, mutants},
     npm::bundlers,
     util::console,
@@ -60,6 +60,8 @@ enum Task {
     Test(ci::Options),
     /// Test the core against the Raft paper: quick, and needs only Rust
     Paper,
+    /// Follow the tutorials of the manual, and check their output
+    Tutorials(tutorials::Options),
     /// Check that the servers compile for Windows; with `--wine`, test them
     Windows(windows::Options),
     /// Restore, recover, move and replace the nodes of a service under client load
@@ -142,6 +144,7 @@ fn run(task: Task) -> Result<()> {
     match task {
         Task::Test(options) => ci::run(&options),
         Task::Paper => paper::run(),
+        Task::Tutorials(options) => tutorials::run_with(&options),
         Task::Windows(options) => windows::run_with(&options),
         Task::Faults(options) => faults::run(&options),
         Task::Targets { only } if only.is_empty() => targets::strictest(),

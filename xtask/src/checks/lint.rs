@@ -9,7 +9,7 @@ use crate::{
     util::process::{self, cargo, program, root, run, target_dir},
 };
 use anyhow::{Context, Result};
-use std::process::Command;
+use std::{path::Path, process::Command};
 
 /// Sources that belong to no package of the repository: other steps make packages for them.
 const LOOSE_SOURCES: [&str; 5] = [
@@ -90,6 +90,23 @@ pub(crate) fn javascript() -> Result<()> {
     npm::install_packages(&package)?;
     run(process::npm().current_dir(package).args(["run", "check"]))
         .context("Biome reports the problems above. To fix the formatting, run `npm run format` in xtask/lint")
+}
+
+pub(crate) fn links() -> Result<()> {
+    links_in(&root())
+}
+
+/// Checks that each relative link in the Markdown files below `directory` leads to a file, and to a heading if it names one.
+pub(crate) fn links_in(directory: &Path) -> Result<()> {
+    let package = root().join("xtask/lint");
+    npm::install_packages(&package)?;
+    run(program("node")
+        .arg(package.join("node_modules/remark-cli/cli.js"))
+        .args([".", "--frail", "--quiet", "--no-stdout", "--rc-path"])
+        .arg(package.join("remark.json"))
+        // Released files cannot be corrected.
+        .args(["--ignore-pattern", "/target,/tests/released/0.*"])
+        .current_dir(directory))
 }
 
 fn clippy() -> Command {

@@ -1,7 +1,7 @@
 //! The steps of `cargo xtask test`. Each is also a subcommand.
 
 use crate::{
-    checks::{examples, host, lint, targets, windows},
+    checks::{examples, host, lint, targets, tutorials, windows},
     compat::{released, upstream},
     firmware::{self, pico},
     measure::{bench, failover, panics},
@@ -31,6 +31,7 @@ pub(super) const HOST: &[Step] = &[
 #[rustfmt::skip]
 pub(super) const CROSS: &[Step] = &[
     step("js-lint", "lints and formatting of TypeScript and JavaScript", lint::javascript, &[Node]),
+    step("links", "links between the pages of the manual", lint::links, &[Node]),
     step("page", "packs the npm package; types and unit tests of the visualizer", visualizer::test_units, &[Cross, Node]),
     step("images", "all firmware, within its size limits", firmware::build_all, &[Cross]),
     step("cross-lint", "lints of the firmware and of each WebAssembly module", lint::cross, &[Cross, Clippy]),
@@ -43,6 +44,7 @@ pub(super) const CROSS: &[Step] = &[
 #[rustfmt::skip]
 pub(super) const REAL_TIME: &[Step] = &[
     step("examples", "the examples, and the README's first command", examples::run, &[Sqlite]),
+    step("tutorials", "the commands of the tutorials", tutorials::run, &[Cross, Node]),
     step("npm", "the npm package in Node.js and Chromium, also as a client of servers", npm::test, &[Cross, Node, Browser, Namespaces]),
     step("e2e", "the visualizer in Chromium, also on servers and boards", visualizer::test, &[Cross, Node, Browser]),
     step("firmware-test", "firmware in QEMU", firmware::tests, &[Cross, Qemu]),

@@ -1,0 +1,107 @@
+//! `cargo xtask tutorials`: follows the tutorials of the manual, each in a directory that contains only the checkout.
+
+mod script;
+
+use crate::util::{
+    console,
+    process::{program, root, target_dir},
+};
+use anyhow::{Context, Result, bail, ensure};
+use script::Script;
+use std::{
+    fs,
+    path::Path,
+    process::Child,
+    thread::sleep,
+    time::{Duration, Instant},
+};
+
+/// The pages in `docs/tutorials`.
+const TUTORIALS: [&str; 4] = ["runtime", "service", "page", "boards"];
+/// Ends a tutorial that waits for a condition which never holds. It allows for a build from nothing on a slow machine.
+const TIME_LIMIT: Duration = Duration::from_secs(30 * 60);
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Options {
+    /// The tutorials to follow [default: all]
+    #[arg(value_parser = TUTORIALS)]
+    names: Vec<String>,
+}
+
+pub(crate) fn run() -> Result<()> {
+    run_with(&Options { names: Vec::new() })
+}
+
+pub(crate) fn run_with(Options { names }: &Options) -> Result<()> {
+    // Inside the checkout, `cargo new` would add its package to the workspace.
+    let scratch = tempfile::Builder::new()
+        .prefix("raftbare-tutorials-")
+        .tempdir()?;
+    share_builds(scratch.path())?;
+    let is_chosen = |name: &&str| names.is_empty() || names.iter().any(|it| it == name);
+    for name in TUTORIALS.into_iter().filter(is_chosen) {
+        let page = format!("docs/tutorials/{name}.md");
+        console::command(&format!("# {page}"));
+        follow(&page, scratch.path()).with_context(|| format!("{page} does not work"))?;
+    }
+    Ok(())
+}
+
+/// Gives all packages below `scratch` one lasting target directory. Commands inside the checkout keep their own.
+fn share_builds(scratch: &Path) -> Result<()> {
+    let target = serde_json::to_string(&target_dir().join("tutorials"))?;
+    let config = format!("build.target-dir = {target}\nprofile.dev.debug = false\n");
+    fs::create_dir(scratch.join(".cargo"))?;
+    Ok(fs::write(scratch.join(".cargo/config.toml"), config)?)
+}
+
+fn follow(page: &str, scratch: &Path) -> Result<()> {
+    let ports = raftbare_ports::consecutive(script::PORTS.len() as u16);
+    let script = Script::of(&fs::read_to_string(root().join(page))?, ports.start)?;
+    let (home, outputs) = (scratch.join("home"), scratch.join("outputs"));
+    fs::create_dir(&home)?;
+    fs::create_dir(&outputs)?;
+    fs::write(outputs.join("script"), &script.text)?;
+    let bash = program("bash")
+        .arg(outputs.join("script"))
+        .env("TUTORIAL_CHECKOUT", root())
+        .env("TUTORIAL_OUTPUTS", &outputs)
+        .env_remove("CARGO_TARGET_DIR")
+        .current_dir(&home)
+        .spawn();
+    wait(bash.context("cannot start `bash`")?)?;
+    script.check(|line| Ok(fs::read_to_string(outputs.join(line.to_string()))?))?;
+    fs::remove_dir_all(home)?;
+    Ok(fs::remove_dir_all(outputs)?)
+}
+
+fn wait(mut bash: Child) -> Result<()> {
+    let start = Instant::now();
+    while start.elapsed() < TIME_LIMIT {
+        if let Some(status) = bash.try_wait()? {
+            ensure!(status.success(), "the last block above failed ({status})");
+            return Ok(());
+        }
+        sleep(Duration::from_millis(100));
+    }
+    // SIGTERM lets the script end its background jobs.
+    let kill = format!("kill {}", bash.id());
+    program("bash").args(["-c", &kill]).status()?;
+    bash.wait()?;
+    bail!("the last block above has not ended after {TIME_LIMIT:?}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_tutorial_is_followed() {
+        let pages = fs::read_dir(root().join("docs/tutorials")).unwrap();
+        let mut pages: Vec<_> = pages.map(|it| it.unwrap().file_name()).collect();
+        let mut followed = TUTORIALS.map(|it| format!("{it}.md"));
+        pages.sort();
+        followed.sort();
+        assert_eq!(pages, followed.each_ref().map(String::as_str));
+    }
+}
