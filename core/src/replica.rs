@@ -4,7 +4,7 @@
 //!
 //! Use [`Replica`] unless you need your own message format, a log that you share with something else, or control over
 //! every step. It is built on a [`Node`], which leaves commands, clients, snapshots and the
-//! [order of storing and sending](crate::guide) to you. `core/README.md` in the repository compares the two layers.
+//! [order of storing and sending](crate::guide) to you. `docs/guides/core.md` in the repository compares the two layers.
 //!
 //! # The flow of data
 //!

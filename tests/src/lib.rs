@@ -7,8 +7,3 @@ pub mod cluster;
 pub mod disk;
 pub mod generate;
 pub mod values;
-
-/// The program in the README of the core compiles and runs as it stands.
-#[cfg(doctest)]
-#[doc = include_str!("../../core/README.md")]
-struct Readme;

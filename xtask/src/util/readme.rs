@@ -18,7 +18,7 @@ const VARIABLE: &str = "RAFTBARE_PORT";
 /// Returns the program, ready for [`run`].
 pub(crate) fn program() -> Result<String> {
     let readme = fs::read_to_string(root().join("README.md"))?;
-    let program = blocks(&readme, "rust").next();
+    let program = blocks(&readme, "rust").find(|block| block.contains(PORT));
     with_any_ports(program.context("the README has no program")?)
 }
 

@@ -1,0 +1,16 @@
+//! Runs the Rust blocks of the README and the manual as doctests.
+//!
+//! `cargo xtask tutorials` runs the tutorials. The SQLite guide and the simulator's guide are tested by their own crates.
+#![cfg(doctest)]
+
+macro_rules! pages {
+    ($($module:ident $path:literal)*) => {
+        $(#[doc = include_str!(concat!("../../../", $path))] mod $module {})*
+    };
+}
+
+pages! {
+    readme "README.md"
+    core_readme "core/README.md"
+    core_guide "docs/guides/core.md"
+}
