@@ -19,7 +19,8 @@ use crate::service::State;
 use crate::sightings::Sightings;
 use crate::tables::JobTables;
 
-/// The environment variable that can name a backup of the queue to begin with.
+/// The environment variable that can name the absolute path of a backup of the queue to begin with. Millions of jobs need
+/// optimized checksums: `RAFTBARE_LONG=1 cargo test --release -p raftbare-kv --test chaos job_queue`.
 pub(crate) const BACKUP: &str = "RAFTBARE_CHAOS_BACKUP";
 
 const CLIENTS: usize = 8;

@@ -1,10 +1,7 @@
 //! A state that is larger than memory: one SQLite file on each node. This module needs the feature `sqlite`.
 //!
-//! Implement [`Database`], and use [`Sqlite`] as your state machine. `SQLITE.md` in this package is the manual.
-
-#[cfg(doctest)]
-#[doc = include_str!("../../SQLITE.md")]
-struct Manual;
+// The file is a symbolic link to a page of the manual, so that cargo packs that page. Its links must not lead to other files.
+#![doc = include_str!("../../SQLITE.md")]
 
 mod authorizer;
 mod cascades;

@@ -118,7 +118,7 @@ impl Tls {
                     "the certificate of the other end is not from the authority in {ca}: make one with this authority"
                 ),
                 reason => format!(
-                    "the certificate of the other end cannot be used ({reason}): make one as the README of this crate shows"
+                    "the certificate of the other end cannot be used ({reason}): create one as in `docs/guides/operations.md` in the repository"
                 ),
             },
             Error::AlertReceived(alert) => match alert {

@@ -209,7 +209,7 @@ async fn a_node_with_the_name_of_another_host_is_refused() {
     assert_eq!(cluster[1].write(vec![0]).await, Ok(1));
 }
 
-/// With the steps that the README names.
+/// With the steps in `docs/guides/operations.md`.
 #[tokio::test]
 async fn even_the_authority_is_renewed_while_the_nodes_run() {
     let (mut cluster, mut authority) = prepared(3);
