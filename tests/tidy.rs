@@ -223,8 +223,10 @@ fn manifest_value(key: &str) -> String {
 
 #[test]
 fn the_docs_name_the_minimum_rust_version() {
-    let rust = format!("The crate needs Rust {}.", manifest_value("rust-version"));
-    assert!(read("core/README.md").contains(&rust), "{rust}");
+    let version = manifest_value("rust-version");
+    let rust = format!("The crate `raftbare` needs Rust {version}.");
+    let page = read("docs/reference/guarantees.md");
+    assert!(page.contains(&rust), "{rust}");
 }
 
 /// So that it compiles, and is tested.

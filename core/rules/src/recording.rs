@@ -1,4 +1,4 @@
-//! Checks the recordings of a cluster against the [rules](crate::rules). `tests/recordings/README.md` has the format.
+//! Checks the recordings of a cluster against the [rules](crate::rules). `docs/reference/formats.md` has the format.
 //!
 //! The clocks of two machines differ, so the steps of different nodes are never put into one order. A rule is either about
 //! one node and its own steps, or about facts that hold forever, such as "node 2 leads term 5". Hence a recording can also

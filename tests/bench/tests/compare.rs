@@ -1,4 +1,4 @@
-//! Compares this crate with others of the same shape, as shown in `tests/bench/README.md`.
+//! Compares this crate with others of the same shape, as shown in `docs/reference/performance.md`.
 //!
 //! The expectations for the other crates are their present behaviour. If one improves, this test fails: update the
 //! README then.
