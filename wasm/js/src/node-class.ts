@@ -136,8 +136,9 @@ export class Node {
   }
 
   /**
-   * Call this for each message that arrives from another node (§5.1, figure 2). Messages may be late, duplicated,
-   * reordered or forged, or come from a node outside the cluster: invalid ones are dropped, and do no harm.
+   * Call this for each message that arrives from another node (§5.1, figure 2). Messages may be late, duplicated
+   * or reordered, or come from a node outside the cluster: invalid ones are dropped. A forged message that is valid can
+   * break the cluster, so authenticate your peers.
    *
    * ```ts
    * node.handleMessage(decodeMessage(bytes));

@@ -13,7 +13,7 @@ const PING_MS = 4_000;
 
 /** The options of {@link Client.connect}. */
 export interface ClientOptions {
-  /** The longest time that a call waits for its response, in milliseconds. Default: 10,000. */
+  /** The longest time that a call waits for its whole response, in milliseconds. Default: 10,000. */
   readonly timeoutMs?: number;
   /** The `WebSocket` class, where there is no global one, as in Node.js 20: `import { WebSocket } from "ws"`. */
   readonly WebSocket?: SocketClass;
@@ -63,7 +63,12 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
     this.#hasState = hasState;
   }
 
-  /** Connects to a cluster, given the WebSocket addresses of its nodes. One node that responds is enough. */
+  /**
+   * Connects to a cluster, given the WebSocket addresses of its nodes. One node that responds is enough.
+   *
+   * If no server in Rust allows the origin of the page, this rejects with `invalid`, or times out if the address has a
+   * query string.
+   */
   static async connect<State, Command, Answer = unknown, Query = unknown, Found = unknown>(
     nodes: string | readonly string[],
     options: ClientOptions = {},
@@ -124,7 +129,10 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
    * Applies a command on all nodes, and resolves to its response, which is `null` from nodes in Node.js. The command is
    * applied exactly once, or not at all.
    *
-   * Rejects with a {@link ServiceError}: its `code` says whether the command can have been applied.
+   * Rejects with a {@link ServiceError}: its `code` says whether the command can have been applied. If the cluster no
+   * longer knows this client's session, writes in flight fail with `timed-out`, and the next write opens a new session.
+   * If `apply` throws on a server in Node.js, the code is `invalid`, or `timed-out` if an earlier attempt got no
+   * response.
    */
   async write(command: Command): Promise<Answer> {
     const sent = sendable(command, "the command");

@@ -138,13 +138,18 @@ export class Service<State, Command, Shown extends Status = Status> {
 
   /**
    * Recovers from a permanent loss of quorum. Warn the user first: confirmed commands that this machine lacks are lost.
+   *
+   * Rejects while there is a leader, and on a member whose replica is incomplete.
    */
   recover(): Promise<void> {
     checkNotApplying();
     return this.#backend.administer("recover");
   }
 
-  /** Discards the state of this machine, and joins the other cluster that `status.seesOtherCluster` reports. */
+  /**
+   * Discards the state of this machine, and joins the other cluster that `status.seesOtherCluster` reports. If that
+   * cluster does not admit this member within ten seconds, the call rejects, and nothing changes.
+   */
   join(): Promise<void> {
     checkNotApplying();
     return this.#backend.administer("join");

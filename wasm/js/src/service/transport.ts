@@ -31,7 +31,8 @@ export interface Transport {
    */
   send(to: number, packet: Uint8Array): void;
   /**
-   * Calls `receive` with each packet that arrives from now on. Returns a function that stops listening.
+   * Calls `receive` with each packet that arrives from now on. Returns a function that stops listening. The
+   * service can call `listen` again after that.
    *
    * A transport can call `report` with the reason when this node is cut off, and with `undefined` when it is connected
    * again. Then the status can tell whether this node is offline, or the others are.

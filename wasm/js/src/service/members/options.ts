@@ -18,7 +18,12 @@ export interface Joining {
   readonly label?: string | undefined;
   /** The text that this member shows to {@link admit}, such as the code of an invitation. At most 4,096 characters. */
   readonly ticket?: string | undefined;
-  /** Decides whether a node may join. By default, any node that can use the transport may join. */
+  /**
+   * Decides whether a node may join, or change its label. A refusal stands for a minute. By default, any node that can
+   * use the transport may join.
+   *
+   * This is not authentication: anyone on the transport can read tickets, and act as any member.
+   */
   readonly admit?: ((applicant: Applicant) => boolean | Promise<boolean>) | undefined;
   /** The labels of the voters, such as the servers. By default, the leader chooses among long-lived members. */
   readonly voters?: readonly string[] | undefined;

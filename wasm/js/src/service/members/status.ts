@@ -12,9 +12,9 @@ import type { Discovery, NodeState } from "./discovery.js";
  * | `ready` | it has a leader |
  * | `no-cluster` | it has discovered no cluster yet: wait, or call `create()` |
  * | `joining` | it waits to be admitted, or for an election |
- * | `refused` | the cluster does not admit it |
+ * | `refused` | the cluster is full, or `admit` has refused it: start again with another `ticket` |
  * | `offline` | its transport reaches nobody |
- * | `no-majority` | too many voters are away |
+ * | `no-majority` | too many voters are away: wait, or call `recover()` |
  * | `storage-full` | it shows its last state, and resumes when the browser has free storage again |
  * | `stopped` | it has stopped for good |
  */

@@ -14,6 +14,9 @@ const LOCK_POLLS = 3;
  *
  * Only one tab at a time can use a name. If you duplicate a tab, the second tab gets an error, and the first tab keeps
  * running.
+ *
+ * A browser can delete the store, and Safari does so after seven days without a visit. The cluster then refuses the
+ * node.
  */
 export function indexedDb(name: string): Store {
   const fullName = `raftbare:${text(name, "name")}`;

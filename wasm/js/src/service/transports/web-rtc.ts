@@ -12,7 +12,12 @@ export interface WebRtcOptions {
   readonly iceServers?: readonly { urls: string | string[]; username?: string; credential?: string }[];
 }
 
-/** A transport whose connections begin with an invitation and its answer. Both calls reject with a {@link ServiceError}. */
+/**
+ * A transport whose connections begin with an invitation and its answer. One browser calls `invite`, the other passes
+ * the invitation to `accept`, and the first passes the answer to `accept`. Any connected browser can invite another.
+ *
+ * Both calls work only in the tab that runs the node, and reject with a {@link ServiceError}.
+ */
 export interface WebRtc extends Transport {
   /** Calls `signal` with an invitation for one other browser. It expires after 15 minutes. */
   invite(): Promise<void>;

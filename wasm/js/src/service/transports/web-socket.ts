@@ -52,6 +52,12 @@ export function dialAll(
  * Connects a node to its peers through a server that runs a `relay()`, and reconnects if the connection closes or stops
  * responding. With a list of addresses, the node connects to all of them, and one working relay is enough.
  *
+ * A connection is dropped after 10 seconds of silence. If that repeats, as with large packets on a slow link, the limit
+ * doubles, up to two minutes. Reconnection backs off from 0.25 to 4 seconds. A relay of version 0.1.4 or older does not
+ * respond to pings, so its connection stays open until the system closes it.
+ *
+ * An invalid URL, such as `localhost:8080`, throws a `TypeError` with the code `ERR_INVALID_URL`.
+ *
  * ```ts
  * const transport = webSocket("wss://example.org/list");
  * ```
