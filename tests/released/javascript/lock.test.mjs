@@ -3,17 +3,24 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 import { folder } from "raftbare/service/node";
 import { here, tool } from "./tools.mjs";
 
-const { transformSync } = await tool("esbuild");
-const source = readFileSync(join(process.env.RAFTBARE_JS, "src/service/lock.ts"), "utf8");
-writeFileSync(join(here, "released-lock.mjs"), transformSync(source, { loader: "ts" }).code);
+const { build } = await tool("esbuild");
+await build({
+  entryPoints: [join(process.env.RAFTBARE_JS, "src/service/lock.ts")],
+  bundle: true,
+  format: "esm",
+  platform: "node",
+  outfile: join(here, "released-lock.mjs"),
+});
 
-const RELEASED = 'await (await import("./released-lock.mjs")).lock(process.argv[1] + "/lock", "it")';
+// Up to version 0.1.4, `lock` takes the PID file and a description. Later versions take the directory.
+const RELEASED = `const { lock } = await import("./released-lock.mjs");
+  await (lock.length === 2 ? lock(process.argv[1] + "/lock", "it") : lock(process.argv[1]))`;
 const TODAY = 'await (await import("raftbare/service/node")).folder(process.argv[1]).open()';
 
 /** Starts a process that tries to lock a directory. Returns `ok` or the error, and a function that kills the process. */

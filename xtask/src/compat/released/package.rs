@@ -28,6 +28,9 @@ const README_TEST: &str = "readme.test.mjs";
 /// This test runs a process with the released lock of a data directory beside today's.
 const LOCK_TEST: &str = "tests/released/javascript/lock.test.mjs";
 
+/// A test of versions 0.1.2 to 0.1.4 that runs no example, and compares an error that was reworded.
+const PID_LOCK_TEST: &str = "one process at a time";
+
 /// The tests for the examples that need servers or a browser, and the files of these examples.
 #[rustfmt::skip]
 const EXAMPLES: [(&str, &[&str]); 10] = [
@@ -123,14 +126,14 @@ fn install(release: Release, packed: &Path) -> Result<PathBuf> {
     // Only today's tree has the development dependencies.
     change(&folder.join("tools.mjs"), "RAFTBARE_JS", "RAFTBARE_TOOLS")?;
     let service = folder.join("service-node.test.mjs");
-    if service.exists() {
-        // This test runs no example, and compares an error that was reworded.
-        remove_test(&service, "one process at a time")?;
+    if service.exists() && read(&service)?.contains(PID_LOCK_TEST) {
+        remove_test(&service, PID_LOCK_TEST)?;
     }
     install_packed(packed, &folder)?;
     let installed = folder.join("node_modules/raftbare");
     fs::copy(js.join("README.md"), installed.join("README.md"))?;
     if js.join("examples").exists() {
+        // Versions up to 0.1.4 pack their guides. Later tests read the manual below `RAFTBARE_ROOT`.
         for page in ["MEMBERS.md", "NETWORK.md", "STORAGE.md"] {
             if js.join(page).exists() {
                 fs::copy(js.join(page), installed.join(page))?;
