@@ -1,4 +1,4 @@
-//! Decodes recorded traffic between boards into a recording for the visualizer (`wasm/visualizer/README.md`,
+//! Decodes recorded traffic between boards into a recording for the visualizer (`docs/guides/visualizer.md`,
 //! "Recordings").
 //!
 //! ```sh

@@ -34,7 +34,7 @@ pub(crate) struct Options {
     /// The URL at which the directory will be served. Most applications need it to show a link preview
     #[arg(long, requires = "site", value_parser = web_address)]
     url: Option<String>,
-    /// Update the screenshots of the README, and do not serve the page
+    /// Update the screenshots of the manual, and do not serve the page
     #[arg(long, group = "task")]
     screenshots: bool,
     /// Measure how fast the page starts, and its frames per second

@@ -107,7 +107,7 @@ for (const file of readdirSync(wasm)) {
 }
 cpSync(join(js, "src"), join(target, "src"), { recursive: true, filter: (path) => path !== wasm });
 cpSync(join(js, "examples"), join(target, "examples"), { recursive: true });
-for (const page of ["README.md", "MEMBERS.md", "NETWORK.md", "STORAGE.md"]) cpSync(join(js, page), join(target, page));
+cpSync(join(js, "README.md"), join(target, "README.md"));
 for (const licence of ["LICENSE-MIT", "LICENSE-APACHE"]) cpSync(join(root, licence), join(target, licence));
 
 const { devDependencies: _, ...manifest } = JSON.parse(readFileSync(join(js, "package.json"), "utf8"));

@@ -1,4 +1,4 @@
-// The program of MEMBERS.md, and the options that it explains.
+// The example `members.mjs`, and the options for membership.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";

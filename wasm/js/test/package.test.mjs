@@ -21,7 +21,7 @@ const files = readdirSync(installed, { recursive: true, withFileTypes: true })
   .map((entry) => join(entry.parentPath ?? entry.path, entry.name));
 
 test("the package has all it needs, and depends on nothing", () => {
-  for (const name of ["README.md", "MEMBERS.md", "NETWORK.md", "STORAGE.md", "LICENSE-MIT", "LICENSE-APACHE"]) {
+  for (const name of ["README.md", "LICENSE-MIT", "LICENSE-APACHE"]) {
     assert.ok(existsSync(join(installed, name)), name);
   }
   for (const kind of ["dependencies", "peerDependencies", "optionalDependencies", "devDependencies", "scripts"]) {
@@ -32,6 +32,24 @@ test("the package has all it needs, and depends on nothing", () => {
   );
   for (const target of [...targets, ...manifest.sideEffects]) assert.ok(existsSync(join(installed, target)), target);
   assert.deepEqual(files.filter((file) => file.endsWith(".wasm")).length, 3);
+});
+
+test("the package cannot be published under a name that belongs to another project", () => {
+  assert.equal(manifest.private, true);
+});
+
+test("every link of the packed pages leads to a file in the package", () => {
+  const targets = files
+    .filter((file) => file.endsWith(".md"))
+    .flatMap((page) => {
+      const links = readFileSync(page, "utf8").matchAll(/\]\(([^)#]+)/g);
+      return [...links].map(([, link]) => join(dirname(page), link));
+    });
+  assert.ok(targets.length > 0);
+  assert.deepEqual(
+    targets.filter((target) => !files.includes(target)),
+    [],
+  );
 });
 
 test("every source map leads to a source that is there", () => {

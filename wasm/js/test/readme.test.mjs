@@ -1,25 +1,30 @@
-// The pages show the programs of `examples/` unchanged, and these run.
+// The README and the guides show the programs of `examples/` unchanged, and these run.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
-import { here, snippets } from "./tools.mjs";
+import { documentation, here, snippets } from "./tools.mjs";
 
 const folder = join(process.env.RAFTBARE_JS, "examples");
 const files = readdirSync(folder, { withFileTypes: true }).filter((entry) => entry.isFile());
-const examples = files.map(({ name }) => readFileSync(join(folder, name), "utf8"));
+const examples = files.map(({ name }) => ({ name, text: readFileSync(join(folder, name), "utf8") }));
 
-test("every program of the pages is a file in examples, or a part of one", () => {
+test("every code block of the pages is a file in examples, or a part of one", () => {
   const pages = snippets("html").filter((code) => !code.includes("./main.js")); // That one loads the reader's own program.
   const shown = [...snippets("js"), ...pages];
-  assert.ok(shown.length > examples.length);
+  assert.ok(shown.length > 10);
   assert.deepEqual(
-    shown.filter((code) => !examples.some((example) => example.includes(code))),
+    shown.filter((code) => !examples.some(({ text }) => text.includes(code))),
     [],
   );
+});
+
+test("the pages show or link to every example", () => {
+  const [pages, shown] = [documentation(), snippets("js")];
+  const isNamed = ({ name, text }) => pages.includes(`examples/${name})`) || shown.some((code) => text.includes(code));
   assert.deepEqual(
-    examples.filter((example) => !shown.some((code) => example.includes(code))),
+    examples.filter((example) => !isNamed(example)).map(({ name }) => name),
     [],
   );
 });

@@ -1,28 +1,33 @@
-// Services in Chromium, first those of `examples/list.html` and `examples/shared-list.html`.
+// Services in Chromium, first those of `examples/list.html`, the tutorial and `examples/shared-list.html`.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 import { Service, memory } from "raftbare/service";
 import { relay } from "raftbare/service/node";
 import { CSP, TIMEOUT, newContext, open } from "./chromium.mjs";
-import { here, linkTool, reservePorts, serve, tool, until } from "./tools.mjs";
+import { here, linkTool, manual, reservePorts, serve, tool, until } from "./tools.mjs";
 
-/** Serves an example. Returns a function that opens it in a browser, and the errors of all these pages. */
+/** Serves an example. Returns its text, and what `opener` returns. */
 async function example(t, name, hash = "") {
   const html = readFileSync(join(process.env.RAFTBARE_JS, "examples", name), "utf8");
   const address = await serve(t, here, { pages: { [`/${name}`]: html, "/favicon.ico": "" } });
+  return { html, ...opener(`${address}/${name}${hash}`) };
+}
+
+/** Returns a function that opens a URL in a browser, and the errors of all these pages. */
+function opener(url) {
   const errors = [];
   const openIn = async (context) => {
     const page = await context.newPage();
     page.on("pageerror", (error) => errors.push(`${error}`));
     page.on("dialog", (dialog) => errors.push(dialog.message()));
-    await page.goto(`${address}/${name}${hash}`);
+    await page.goto(url);
     return page;
   };
-  return { html, openIn, errors };
+  return { openIn, errors };
 }
 
 async function add(page, text) {
@@ -50,6 +55,36 @@ test("the first example is short, and its list is in all tabs", { timeout: TIMEO
   await second.reload();
   await add(second, "rice");
   await show([second], "milk", "eggs", "rice");
+  assert.deepEqual(errors, []);
+});
+
+test("the page of the tutorial behaves as its last steps say", { timeout: TIMEOUT }, async (t) => {
+  const project = mkdtempSync(join(here, "tutorial-"));
+  const www = join(project, "www");
+  mkdirSync(www);
+  for (const [, file, text] of manual("tutorials/page.md").matchAll(/^```\w+ title="(.+?)"\n(.*?)^```$/gms)) {
+    writeFileSync(join(project, file), text);
+  }
+  const { build } = await tool("esbuild");
+  await build({
+    entryPoints: [join(project, "main.js")],
+    bundle: true,
+    format: "esm",
+    outfile: join(www, "bundle.js"),
+  });
+  const { openIn, errors } = opener(`${await serve(t, www)}/index.html`);
+  const context = await newContext(t);
+  const first = await openIn(context);
+  await add(first, "milk");
+  const second = await openIn(context);
+  await add(second, "milk");
+  await add(second, "eggs");
+  await show([first, second], "milk", "eggs");
+  await first.close();
+  await add(second, "rice");
+  await show([second], "milk", "eggs", "rice");
+  await second.close();
+  await show([await openIn(context)], "milk", "eggs", "rice");
   assert.deepEqual(errors, []);
 });
 

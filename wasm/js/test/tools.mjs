@@ -51,11 +51,19 @@ export async function run(dependency, name, ...args) {
 /** The folder of the type declarations of node, for the compiler. */
 export const typeRoots = join(js, "node_modules/@types");
 
-/** The code blocks of the packed pages, in order: those of the README come first. */
+/** Reads a page of the manual. */
+export const manual = (path) => readFileSync(join(process.env.RAFTBARE_ROOT, "docs", path), "utf8");
+
+/** The text of the packed README, followed by the guides to this package. */
+export function documentation() {
+  const guides = ["browsers", "node-js", "visualizer"].map((name) => manual(`guides/${name}.md`));
+  return [readFileSync(join(installed, "README.md"), "utf8"), ...guides].join("\n");
+}
+
+/** The code blocks of {@link documentation} in this language, in order. */
 export function snippets(language) {
-  const names = ["README.md", "STORAGE.md", "MEMBERS.md", "NETWORK.md"];
-  const pages = names.map((name) => readFileSync(join(installed, name), "utf8")).join("\n");
-  return [...pages.matchAll(/^```(\w+)\n(.*?)^```$/gms)].filter(([, of]) => of === language).map(([, , code]) => code);
+  const blocks = [...documentation().matchAll(/^```(\w+)\n(.*?)^```$/gms)];
+  return blocks.filter(([, of]) => of === language).map(([, , code]) => code);
 }
 
 const TYPES = {

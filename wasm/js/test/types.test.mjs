@@ -57,7 +57,7 @@ test("the script that packs the package compiles in strict mode", async () => {
   assert.equal(code, 0, output);
 });
 
-test("the examples, which the README shows, use names and arguments that are there", async () => {
+test("the examples use names and arguments that are there", async () => {
   const dom = { lib: ["es2023", "dom", "esnext.disposable"], types: ["node"], typeRoots: [typeRoots] };
   const examples = join(installed, "examples");
   const files = readdirSync(examples).filter((name) => /\.m?js$/.test(name));

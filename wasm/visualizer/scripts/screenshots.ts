@@ -1,4 +1,4 @@
-// Makes the pictures of the READMEs, and the one for shared links: `cargo xtask visualizer --screenshots`.
+// Makes the pictures of the manual, and the one for shared links: `cargo xtask visualizer --screenshots`.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-//! [`Recorder`]: records a node's events as JSON lines for the visualizer (`wasm/visualizer/README.md`, "Recordings").
+//! [`Recorder`]: records a node's events as JSON lines for the visualizer (`docs/guides/visualizer.md`, "Recordings").
 
 use std::fmt;
 use std::fs::File;
