@@ -12,9 +12,10 @@ use anyhow::{Context, Result};
 use std::{path::Path, process::Command};
 
 /// Sources that belong to no package of the repository: other steps make packages for them.
-const LOOSE_SOURCES: [&str; 5] = [
+const LOOSE_SOURCES: [&str; 6] = [
     "tests/pico/firmware/faulty.rs",
     "tests/pico/firmware/handler.rs",
+    "xtask/consumer/sim/src/main.rs",
     "xtask/consumer/std/src/main.rs",
     "xtask/consumer/no_std/src/lib.rs",
     "xtask/consumer/no_std/src/main.rs",

@@ -19,23 +19,37 @@ use std::{
 
 /// The microcontroller for which the `no_std` program is linked.
 const BOARD: &str = "thumbv7m-none-eabi";
-/// The crates, in dependency order.
-const CRATES: [&str; 3] = ["raftbare", "raftbare-service", "raftbare-server"];
-/// Files that every packed crate must contain.
-const REQUIRED: [&str; 5] = [
-    "Cargo.toml",
-    "README.md",
-    "LICENSE-MIT",
-    "LICENSE-APACHE",
-    "src/lib.rs",
+/// The crates that can be published, in dependency order.
+const CRATES: [&str; 6] = [
+    "raftbare",
+    "raftbare-rules",
+    "raftbare-service",
+    "raftbare-sim",
+    "raftbare-server",
+    WITNESS,
 ];
+/// The only crate without a library.
+const WITNESS: &str = "raftbare-witness";
+/// Files that every packed crate must contain.
+const REQUIRED: [&str; 4] = ["Cargo.toml", "README.md", "LICENSE-MIT", "LICENSE-APACHE"];
+/// Appended to the manifest of the unpacked witness, so that it builds on the other unpacked crates.
+const WITNESS_WORKSPACE: &str = r#"
+[patch.crates-io]
+raftbare = { path = "../raftbare" }
+raftbare-server = { path = "../raftbare-server" }
+raftbare-service = { path = "../raftbare-service" }
+
+[workspace]
+"#;
 
 pub(crate) fn run() -> Result<()> {
     let folder = target_dir().join("consumer");
-    for (name, file) in CRATES.iter().zip(pack()?) {
-        unpack(&file, &folder.join(name))?;
+    pack()?;
+    for name in CRATES {
+        unpack(&packed_file(name), &folder.join(name))?;
     }
-    for name in ["std", "no_std"] {
+    run_witness(&folder)?;
+    for name in ["std", "no_std", "sim"] {
         let package = lay_out(name, &folder)?;
         let build = folder.join("build");
         process::run(in_package(
@@ -56,10 +70,9 @@ pub(crate) fn run() -> Result<()> {
     readme::run(&program, &folder.join("nodes"))
 }
 
-/// Packs the crates and returns the packed files. The programs compile them, so cargo need not.
-fn pack() -> Result<Vec<PathBuf>> {
-    let folder = target_dir().join("package");
-    for old in packed_files(&folder) {
+/// Packs the crates. The programs compile them, so cargo need not.
+fn pack() -> Result<()> {
+    for old in CRATES.map(packed_file).iter().filter(|it| it.exists()) {
         fs::remove_file(old)?;
     }
     process::run(
@@ -68,26 +81,26 @@ fn pack() -> Result<Vec<PathBuf>> {
             .args(CRATES.iter().flat_map(|name| ["-p", name]))
             .arg("--target-dir")
             .arg(target_dir()),
-    )?;
-    let mut packed = packed_files(&folder);
-    // raftbare-0, raftbare-server-0, raftbare-service-0
-    packed.sort();
-    let [core, server, service] = &packed[..] else {
-        bail!(
-            "three packed files expected in {}, found {packed:?}",
-            folder.display()
-        );
-    };
-    Ok(vec![core.clone(), service.clone(), server.clone()])
+    )
 }
 
-fn packed_files(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-    let is_packed = |path: &PathBuf| path.extension().is_some_and(|end| end == "crate");
-    entries
-        .map(|entry| entry.path())
-        .filter(is_packed)
-        .collect()
+/// The file that [`pack`] writes for the crate `name`. All crates of the workspace have the same version.
+fn packed_file(name: &str) -> PathBuf {
+    let version = env!("CARGO_PKG_VERSION");
+    target_dir().join(format!("package/{name}-{version}.crate"))
+}
+
+/// Builds the unpacked witness, and starts it with `--version`.
+fn run_witness(folder: &Path) -> Result<()> {
+    let package = folder.join(WITNESS);
+    let manifest = package.join("Cargo.toml");
+    let text = fs::read_to_string(&manifest)? + WITNESS_WORKSPACE;
+    fs::write(manifest, text)?;
+    // The packed lock file names the other crates in the registry.
+    fs::remove_file(package.join("Cargo.lock"))?;
+    let build = folder.join("build");
+    process::run(in_package(cargo().arg("build"), &package, &build))?;
+    process::run(Command::new(build.join("debug").join(WITNESS)).arg("--version"))
 }
 
 /// Unpacks `file` into `folder`, which holds nothing else afterwards.
@@ -112,7 +125,7 @@ fn unpack(file: &Path, folder: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Copies the program `name` beside the unpacked core and returns its directory.
+/// Copies the program `name` beside the unpacked crates and returns its directory.
 fn lay_out(name: &str, folder: &Path) -> Result<PathBuf> {
     let from = root().join("xtask/consumer").join(name);
     let to = folder.join(name);
