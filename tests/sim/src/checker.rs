@@ -2,6 +2,29 @@
 //!
 //! The checker sees servers and messages from outside, remembers what was true, and compares. It costs what
 //! has changed, not what there is. The rules of the paper are those of [`raftbare_rules::rules`].
+//!
+//! A [`Violation`] has the name of its property:
+//!
+//! | Property | Meaning |
+//! |---|---|
+//! | Election Safety | no term has two leaders (§5.2) |
+//! | Leader Append-Only | a leader keeps all entries of its log (§5.3) |
+//! | Log Matching | all machines have the same entry and the same command at a position (§5.3) |
+//! | Leader Completeness | a leader has all entries that were committed in earlier terms (§5.4) |
+//! | State Machine Safety | only one entry is committed at an index, and all state machines are equal after it (§5.4.3) |
+//! | Persist before send | the term, vote and entries that a message promises are on the disk |
+//! | One vote per term | also across restarts (§5.2) |
+//! | Election Restriction | a vote goes only to a candidate whose log is at least as up-to-date (§5.4.1) |
+//! | Disk equals memory after a drain | once `next_effect` has returned `None`, a restart would find the same node |
+//! | Stored term never goes back | also across restarts |
+//! | Term never goes back, Commit index never goes back | between two restarts |
+//! | Committed entries can be applied | `apply_next` finds the entry and its command |
+//! | A command is stored as proposed, A command is sent as proposed | under its position, and without other commands |
+//! | Applied is what was committed | one by one, in the order of the log |
+//! | Committed is final, Rejected is final | the node never changes its answer about a proposal |
+//! | Reads are linearizable | a read sees everything that was committed before it began (§8) |
+//! | No entry is sent twice without a loss | replication does not repeat itself |
+//! | Liveness | within ten election timeouts after the last fault, the cluster commits a new entry and all members are equal |
 
 use alloc::collections::BTreeMap;
 use alloc::format;

@@ -1,4 +1,6 @@
-#![doc = include_str!("../README.md")]
+//! [`Integration`]: runs your own store and transport in place of the simulated ones.
+//!
+//! The [guide](crate#test-your-store-and-transport) explains how to implement it.
 
 use alloc::borrow::Cow;
 use alloc::vec::Vec;

@@ -1,18 +1,4 @@
-//! A deterministic simulator of Raft clusters: the real [`raftbare::Node`] in a simulated environment with faults.
-//!
-//! Time, network, disks, programs, clients and crashes are simulated. There is one source of randomness, one queue of
-//! events, no threads and no I/O. So a seed determines the whole run, and a clone of a
-//! [`Simulation`](simulation::Simulation) continues identically. After every step, the [`Checker`](checker::Checker)
-//! checks Raft's guarantees.
-//!
-//! ```
-//! use raftbare_sim::simulation::Simulation;
-//!
-//! let mut simulation = Simulation::with_random_faults(42);
-//! simulation.run(1_000).expect("no guarantee is broken");
-//! ```
-//!
-//! You can test your own store and transport in place of the simulated ones: see [`integration`].
+#![doc = include_str!("../README.md")]
 #![no_std]
 
 extern crate alloc;

@@ -2,8 +2,26 @@
 //! envelopes as bytes; snapshots in small chunks; clients that wait.
 //!
 //! [`ReplicaServer`] is an [`Integration`](crate::integration::Integration), so it runs in the same simulations with
-//! the same checks. It also checks the promises of a replica itself: one correct outcome for each ticket, the limits,
-//! the payloads. It reports violations as [`Effect::Failed`].
+//! the same checks. It also checks the promises of a replica itself, and reports violations as [`Effect::Failed`]:
+//!
+//! | Property | Meaning |
+//! |---|---|
+//! | A ticket gets one end, the right one | `Apply` is returned for the proposed entry; `Unknown` only after a snapshot has replaced it |
+//! | A command is applied once, in its order | between two restarts, starting from the loaded snapshot |
+//! | Each command in the log has its payload | as it was stored, and no other entry has a payload |
+//! | Start, snapshot, applied and committed index rise | in this order, after every step |
+//! | Kept entries cost no more than they may | `keep_bytes` is a limit |
+//! | Few enough bytes of a snapshot are in flight | for each follower: one chunk, and as much as it has recently acknowledged |
+//! | A due snapshot does not wait for long | a follower that cannot receive the last snapshot never stops writes |
+//! | Records are the log, The changes of a batch are its parts | everything that is stored is in the log, in both forms of a batch |
+//! | What is stored fits together | a restart succeeds after a crash between any two steps, or during one |
+//! | A loaded snapshot is the state there | complete, and at its position |
+//! | A chunk is stored before it is answered, Chunks follow each other | a sender can rely on the acknowledgements |
+//! | Calls keep within their bounds, A silent follower gets no entries, Few enough wait | memory and traffic are bounded |
+//! | What is refused has its reason | and the payload is returned |
+//! | A failed store is the end | the replica returns nothing more |
+//! | A finished snapshot is the newest, A snapshot that is of no use is given up | no snapshot blocks another |
+//! | An append does not wait for long | if there are entries to write, one of two successive batches writes them |
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;

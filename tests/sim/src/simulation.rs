@@ -1,4 +1,14 @@
 //! Simulated clusters: events in the order of their time, including every input, action and fault.
+//!
+//! A [`Simulation`] has one source of randomness, one queue of events, no threads and no I/O. So a seed determines the
+//! whole run, and a clone continues identically. After every step, the [`Checker`] checks Raft's guarantees.
+//!
+//! ```
+//! use raftbare_sim::simulation::Simulation;
+//!
+//! let mut simulation = Simulation::with_random_faults(42);
+//! simulation.run(1_000).expect("no guarantee is broken");
+//! ```
 
 use alloc::collections::BinaryHeap;
 use alloc::format;
