@@ -7,7 +7,7 @@ pub(super) struct Release {
     pub(super) commit: &'static str,
 }
 
-/// All releases, the oldest first. `tests/released/README.md` says how to add one.
+/// All releases, the oldest first. `docs/contributing.md` says how to add one.
 pub(super) const RELEASES: [Release; 5] = [
     Release {
         version: "0.1.0",
