@@ -13,4 +13,7 @@ pages! {
     readme "README.md"
     core_readme "core/README.md"
     core_guide "docs/guides/core.md"
+    operations "docs/guides/operations.md"
+    upgrades "docs/guides/upgrades.md"
+    witness "docs/guides/witness.md"
 }
