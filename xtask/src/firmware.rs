@@ -17,7 +17,7 @@ mod sizes;
 mod uf2;
 
 use anyhow::{Context, Result, ensure};
-pub(crate) use applications::images as applications;
+pub(crate) use applications::{TUTORIAL, images as applications, tutorial_cargo};
 pub(crate) use build::{board_build, cargo_like_boards, convert, fmt, image, images};
 use clap::{Args, Subcommand, builder::PossibleValuesParser};
 pub(crate) use emulate::emulator as pico_emulator;

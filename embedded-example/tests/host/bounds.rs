@@ -133,7 +133,7 @@ fn the_longest_calls_and_chunks_fit_into_frames() {
     assert!(world.longest > 150, "{} bytes", world.longest);
 }
 
-/// The numbers of bytes on the wires of three nodes, as in `DESIGN.md`.
+/// The numbers of bytes on the wires of three nodes, as in `docs/reference/performance.md`.
 #[test]
 fn heartbeats_and_commits_are_short() {
     let mut world = World::new(&[1, 2, 3]);

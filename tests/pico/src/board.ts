@@ -7,7 +7,7 @@ import type { Signal } from "./uart.js";
 import { type Page, write } from "./uf2.js";
 import { Wear } from "./wear.js";
 
-/** The pins, as in `embedded-example/HARDWARE.md`. */
+/** The pins, as in `docs/guides/hardware.md`. */
 const STRAPS = [2, 3, 6];
 const BUTTON = 14;
 export const LAMP = 25;

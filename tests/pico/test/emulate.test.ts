@@ -1,6 +1,5 @@
 // The command that runs a user's firmware with a script.
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, sep } from "node:path";
@@ -28,13 +27,6 @@ function run(code: number, program: Buffer, script: string | Buffer, boards = 1)
 
 /** Sets GP11 if GP26 has at least half of the supply at the start. */
 const SENSOR = elf(write(0x4004c000, 0b101), DELAY, show(0x4004c004, 11));
-
-test("the program of the README: a button at any board switches the lights at all", () => {
-  const command = ["dist/src/emulate/main.js", imageFile("RAFTBARE_LIGHTS_UF2"), "3", "1", "scripts/lights.txt"];
-  const { status, stdout, stderr } = spawnSync(process.execPath, command, { encoding: "utf8" });
-  assert.equal(status, 0, stdout + stderr);
-  assert.match(stdout, /^ +\d+\.\d{3} 3 {2}GP15 high$/m);
-});
 
 test("a script uses the console, and the store survives other firmware", () => {
   file("a sensor", SENSOR);

@@ -1,4 +1,4 @@
-//! Applications in packages of their own, outside of this repository: made and built as the README says.
+//! Applications in packages of their own, outside of this repository: made and built as the tutorial says.
 
 use super::{boards::find, build};
 use crate::util::{
@@ -7,18 +7,22 @@ use crate::util::{
 };
 use anyhow::{Context, Result};
 use std::{
-    env, fs,
+    env,
+    ffi::OsStr,
+    fs,
     hash::{DefaultHasher, Hash, Hasher},
     path::{Path, PathBuf},
     process::Command,
 };
 
-/// The board for which the README makes its package.
+/// The page with the application, and with the manifest that all packages here use.
+pub(crate) const TUTORIAL: &str = "docs/tutorials/boards.md";
+/// The board for which the tutorial makes its package.
 const BOARD: &str = "pico";
 /// The board package whose files a new package begins with.
 const MODEL: &str = "pico-pump";
-/// The application in the README.
-const README: &str = "lights";
+/// The application of the tutorial. It is only linted here: `cargo xtask tutorials` builds and runs it.
+const LIGHTS: &str = "lights";
 /// Applications in this repository: `boards/pico-pump` and so on.
 const EXAMPLES: [&str; 3] = ["pump", "junction", "tank"];
 /// Firmware in `tests/pico/firmware`: one with its own HardFault handler, and one with deliberate faults.
@@ -35,9 +39,9 @@ struct Program {
     modules: Vec<PathBuf>,
 }
 
-/// Builds the README's application, the examples and the test firmware. Returns the name and the image of each.
+/// Builds the examples and the test firmware. Returns the name and the image of each.
 pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
-    let names = [&[README][..], &EXAMPLES, &TEST_FIRMWARE].concat();
+    let names = [&EXAMPLES[..], &TEST_FIRMWARE].concat();
     let build = |name| {
         let (mut cargo, binaries) = cargo_for("build", name)?;
         run(&mut cargo)?;
@@ -52,17 +56,44 @@ pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
 
 /// The commands that lint the applications which are not in the workspace of the boards.
 pub(super) fn clippy_commands() -> Result<Vec<Command>> {
-    let names = [README].into_iter().chain(TEST_FIRMWARE);
+    let names = [LIGHTS].into_iter().chain(TEST_FIRMWARE);
     names.map(|name| Ok(cargo_for("clippy", name)?.0)).collect()
+}
+
+/// A bash function that gives the tutorial's `cargo build --release` the toolchain and the cache of all other firmware.
+///
+/// The reader adds the target with rustup, which this machine may lack. Cargo identifies a dependency by its path, so the
+/// function also resolves the link to the checkout.
+pub(crate) fn tutorial_cargo() -> Result<String> {
+    let quote = |word: &OsStr| format!("'{}'", word.to_string_lossy().replace('\'', r"'\''"));
+    let (cargo, binaries) = build::cargo_for("build", find(BOARD)?.target)?;
+    let variables = cargo.get_envs().map(|(name, value)| match value {
+        Some(value) => format!("export {}={}; ", quote(name), quote(value)),
+        None => format!("unset {}; ", quote(name)),
+    });
+    let variables: String = variables.collect();
+    let words = [cargo.get_program()].into_iter().chain(cargo.get_args());
+    let build = words.map(quote).collect::<Vec<_>>().join(" ");
+    let target = binaries.ancestors().nth(2).context("no target directory")?;
+    let target = quote(target.as_os_str());
+    Ok(format!(
+        r#"cargo() {{
+    if [ "$*" != "build --release" ]; then command cargo "$@"; return; fi
+    sed -i.relative "s|\.\./raftbare|$(cd ../raftbare && pwd -P)|" Cargo.toml
+    ln -s {target} target
+    ({variables}{build})
+}}
+"#
+    ))
 }
 
 /// Makes the package of an application. Returns a cargo command for the package, and the directory of its binary.
 fn cargo_for(subcommand: &str, name: &str) -> Result<(Command, PathBuf)> {
-    let readme = fs::read_to_string(root().join("embedded-example/README.md"))?;
-    let block = |language| blocks(&readme, language).next();
-    let program = if name == README {
+    let page = fs::read_to_string(root().join(TUTORIAL))?;
+    let block = |language| blocks(&page, language).next();
+    let program = if name == LIGHTS {
         Program {
-            main: block("rust").context("the README has no program")?.into(),
+            main: block("rust").context("the tutorial has no program")?.into(),
             modules: Vec::new(),
         }
     } else if EXAMPLES.contains(&name) {
@@ -70,7 +101,7 @@ fn cargo_for(subcommand: &str, name: &str) -> Result<(Command, PathBuf)> {
     } else {
         example(&root().join(format!("tests/pico/firmware/{name}.rs")))?
     };
-    let manifest = block("toml").context("the README has no manifest")?;
+    let manifest = block("toml").context("the tutorial has no manifest")?;
     let manifest = write_package(name, &program, manifest)?;
     let (mut cargo, binaries) = build::cargo_for(subcommand, find(BOARD)?.target)?;
     cargo.arg("--manifest-path").arg(manifest);
@@ -104,7 +135,7 @@ fn write_package(name: &str, program: &Program, manifest: &str) -> Result<PathBu
     fs::copy(boards().join("Cargo.lock"), package.join("Cargo.lock"))?;
     let repository = root().display().to_string().replace('\\', "/");
     let manifest = manifest
-        .replace(&format!("\"{README}\""), &format!("\"{name}\""))
+        .replace(&format!("\"{LIGHTS}\""), &format!("\"{name}\""))
         .replace("../raftbare", &repository);
     write(&package.join("Cargo.toml"), &manifest)?;
     write(&package.join("src/main.rs"), &program.main)?;

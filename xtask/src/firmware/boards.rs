@@ -207,7 +207,7 @@ impl Form {
 
     pub(crate) const fn usage(self) -> &'static str {
         match self {
-            Self::Elf => "install it with `espflash`, see HARDWARE.md",
+            Self::Elf => "install it with `espflash`, see docs/guides/hardware.md",
             Self::Hex => "copy it to the drive of the programmer on the board",
             Self::Uf2(_) => "hold BOOTSEL while you plug the board in, then copy it to its drive",
         }

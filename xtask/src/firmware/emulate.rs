@@ -30,7 +30,7 @@ const MANIFESTS: [&str; 4] = [
 ];
 
 const HELP: &str = "\
-A script has one command on each line; embedded-example/EMULATOR.md lists them all:
+A script has one command on each line; docs/guides/boards.md lists them all:
   wait 2 s
   press 1 GP14
   expect all GP15 high within 1 s

@@ -34,7 +34,7 @@ pub(crate) fn blocks<'a>(page: &'a str, language: &str) -> impl Iterator<Item = 
     let blocks = page.split("```").skip(1).step_by(2);
     blocks.filter_map(move |block| {
         let (info, code) = block.split_once('\n')?;
-        (info.split(',').next() == Some(language)).then_some(code)
+        (info.split([',', ' ']).next() == Some(language)).then_some(code)
     })
 }
 
@@ -125,7 +125,7 @@ mod tests {
 
     #[test]
     fn the_blocks_of_a_language_are_found() {
-        let page = "a\n```sh\nb\n```\n```rust,ignore\nc\n```\nrust\n```rust\nd\n```\n";
+        let page = "a\n```sh\nb\n```\n```rust,ignore\nc\n```\nrust\n```rust title=\"e\"\nd\n```\n";
         assert_eq!(blocks(page, "rust").collect::<Vec<_>>(), ["c\n", "d\n"]);
         assert_eq!(blocks(page, "toml").next(), None);
     }

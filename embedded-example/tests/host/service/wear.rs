@@ -1,4 +1,5 @@
-//! How long the flash of each board lasts. With `--nocapture`, these tests print the figures of DESIGN.md.
+//! How long the flash of each board lasts. With `--nocapture`, these tests print the figures of
+//! `docs/reference/performance.md`.
 
 use std::cell::Cell;
 use std::rc::Rc;

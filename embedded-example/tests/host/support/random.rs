@@ -12,7 +12,7 @@ impl Random {
         self.0.next_u64()
     }
 
-    /// A number below `end`. The figures in `HARDWARE.md` and `DESIGN.md` depend on exactly this mapping.
+    /// A number below `end`. The figures in `docs/reference/performance.md` depend on exactly this mapping.
     pub(crate) fn below(&mut self, end: usize) -> usize {
         (self.next() % end as u64) as usize
     }

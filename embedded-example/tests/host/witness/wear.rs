@@ -1,4 +1,5 @@
-//! How long the flash of a witness lasts. With `--nocapture`, these tests print the figures of DESIGN.md.
+//! How long the flash of a witness lasts. With `--nocapture`, these tests print the figures of
+//! `docs/reference/performance.md`.
 
 use embassy_futures::block_on;
 use raftbare_service::witness::Record;

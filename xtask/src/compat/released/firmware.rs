@@ -7,7 +7,7 @@ use super::{
     versions::{RELEASES, Release},
 };
 use crate::{
-    firmware::{board_build, convert, pico_emulator},
+    firmware::{TUTORIAL, board_build, convert, pico_emulator},
     setup::tools::Tool,
     util::{
         console,
@@ -22,6 +22,7 @@ use std::{
 };
 
 const BOARDS: &str = "embedded-example/boards";
+/// The page with the application in releases that have no tutorial.
 const README: &str = "embedded-example/README.md";
 
 /// The packages with programs for the Pico. The Pico 2 has the same sources.
@@ -45,7 +46,7 @@ const SCRIPT: &str = "tests/released/firmware/qemu.txt";
 
 struct Firmware {
     release: Release,
-    /// The name of its package, or `readme`.
+    /// The name of its package, or `readme` for the application in the manual.
     package: &'static str,
     source: PathBuf,
 }
@@ -61,7 +62,7 @@ pub(crate) fn test() -> Result<()> {
         in_qemu(&built)?;
     }
     let mut pico = in_packages(&PICO, &[MAIN, WITNESS])?;
-    pico.extend(in_readmes()?);
+    pico.extend(in_pages()?);
     let built = build_all("pico", &pico, Output::Program, &["-Clink-arg=-Tlink-rp.x"])?;
     let images = built.iter().map(|built| convert("pico", built));
     let images = images.collect::<Result<Vec<_>>>()?;
@@ -122,13 +123,14 @@ fn in_packages(packages: &[&'static str], files: &[&str]) -> Result<Vec<Firmware
     Ok(all)
 }
 
-/// The same for the application in the README.
-fn in_readmes() -> Result<Vec<Firmware>> {
+/// The same for the application in the tutorial.
+fn in_pages() -> Result<Vec<Firmware>> {
     let application = |tree: PathBuf| {
-        let page = read(&tree.join(README))?;
+        let has_tutorial = tree.join(TUTORIAL).exists();
+        let page = read(&tree.join(if has_tutorial { TUTORIAL } else { README }))?;
         anyhow::Ok(readme::blocks(&page, "rust").next().map(str::to_owned))
     };
-    let mut seen = HashSet::from([application(root())?.context("the README has no program")?]);
+    let mut seen = HashSet::from([application(root())?.context("the tutorial has no program")?]);
     let mut all = Vec::new();
     for release in RELEASES {
         if let Some(text) = application(release.sources()?)?

@@ -29,7 +29,7 @@ use heap::HEAP_LEN;
 use notes::NotesFirmware;
 use settings::SettingsFirmware;
 
-/// The smallest heap that the README recommends for a service.
+/// The smallest heap that `docs/guides/boards.md` recommends for a service.
 const SMALL_HEAP: usize = 24 * 1024;
 
 const HEARTBEAT_MS: u64 = 25;
