@@ -2,9 +2,12 @@
 
 mod script;
 
-use crate::util::{
-    console,
-    process::{program, root, target_dir},
+use crate::{
+    firmware,
+    util::{
+        console,
+        process::{program, root, target_dir},
+    },
 };
 use anyhow::{Context, Result, bail, ensure};
 use script::Script;
@@ -61,7 +64,11 @@ fn follow(page: &str, scratch: &Path) -> Result<()> {
     let (home, outputs) = (scratch.join("home"), scratch.join("outputs"));
     fs::create_dir(&home)?;
     fs::create_dir(&outputs)?;
-    fs::write(outputs.join("script"), &script.text)?;
+    let functions = match page {
+        firmware::TUTORIAL => firmware::tutorial_cargo()?,
+        _ => String::new(),
+    };
+    fs::write(outputs.join("script"), functions + &script.text)?;
     let bash = program("bash")
         .arg(outputs.join("script"))
         .env("TUTORIAL_CHECKOUT", root())
