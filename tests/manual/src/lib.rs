@@ -12,6 +12,7 @@ macro_rules! pages {
 pages! {
     readme "README.md"
     core_readme "core/README.md"
+    boards "docs/guides/boards.md"
     core_guide "docs/guides/core.md"
     operations "docs/guides/operations.md"
     upgrades "docs/guides/upgrades.md"
