@@ -2,7 +2,7 @@
 //!
 //! May import `witness` and the modules before it in `lib.rs`.
 
-pub(crate) mod memory;
+mod memory;
 #[cfg(feature = "sqlite")]
 pub mod sqlite;
 pub(crate) mod state_transfer;
@@ -13,8 +13,10 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 
 use raftbare::LogPosition;
 use raftbare::replica::{NewSnapshot, Snapshot};
-use raftbare_service::engine::Engine;
+use raftbare_service::StateMachine;
+use raftbare_service::engine::{Engine, Hooks, Options};
 
+use crate::backend::memory::MemoryBackend;
 use crate::inbox::{Callback, Export, Input};
 use crate::net::peers::Peers;
 use crate::storage::disk::{Disk, Payload};
@@ -55,9 +57,36 @@ pub(crate) trait Backend<M> {
     fn close(&mut self, _engine: &mut Engine<M, Payload>) {}
 }
 
-/// The constructor of a backend. It runs before the first turn.
-pub(crate) type StartBackend<M> =
+/// A type of backend: its constructor, and what the server needs to know before it runs, or on other threads.
+pub(crate) struct BackendType<M> {
+    /// Starts the backend, before the first turn.
+    pub(crate) start: StartBackend<M>,
+    /// Adjusts the engine's options to the cost of a snapshot.
+    pub(crate) configure: fn(&mut Options),
+    /// Returns the answer to a command, or the reason why the command has failed.
+    pub(crate) command_result: fn(Vec<u8>) -> Result<Vec<u8>, String>,
+    /// Whether the state is a database beside the store. Clients cannot fetch such a state as a whole.
+    pub(crate) has_database: bool,
+    /// Whether any read can be slow. Reads then leave the node's thread and share their backpressure with queries.
+    pub(crate) has_slow_reads: bool,
+}
+
+type StartBackend<M> =
     fn(BackendContext<M>, &mut Engine<M, Payload>) -> Result<Box<dyn Backend<M>>, Stop>;
+
+/// Returns the type of backend that runs `M`.
+///
+/// # Panics
+///
+/// Panics if `M` has the hooks of a database, but is not this crate's `Sqlite`.
+pub(crate) fn of<M: StateMachine + Send>() -> &'static BackendType<M> {
+    match M::HOOKS {
+        Hooks::None | Hooks::Predecessor(_) => &MemoryBackend::TYPE,
+        Hooks::Database { backend, .. } => backend
+            .downcast_ref()
+            .expect("this state machine has no backend: remove its `HOOKS`"),
+    }
+}
 
 /// The parts of a node that a backend uses.
 pub(crate) struct BackendContext<M> {

@@ -11,6 +11,7 @@ use std::time::Duration;
 use raftbare_service::{Queries, StateMachine};
 
 use crate::admin::recover::Recovery;
+use crate::backend;
 use crate::cluster::bootstrap;
 use crate::net::tls::Tls;
 use crate::node::start::start;
@@ -291,7 +292,7 @@ impl<M: StateMachine + Send> Builder<M> {
             }
             let (opened, store) = (open(id, &data_dir)?, data_dir.join(STORE));
             let is_empty = opened.1.last_position().index.get() == 0;
-            markers::check_kind(&store, M::EXTERNAL.is_some(), is_empty)?;
+            markers::check_kind(&store, backend::of::<M>().has_database, is_empty)?;
             markers::claim(&store, M::SERVICE_NAME).map(|()| opened)
         };
         start(self.into_config(deferred(open))?).await

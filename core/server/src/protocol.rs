@@ -5,7 +5,6 @@
 //! May import `storage` and the modules before it in `lib.rs`.
 
 pub(crate) mod encoding;
-pub(crate) mod failed_command;
 pub(crate) mod format;
 
 use std::collections::BTreeMap;

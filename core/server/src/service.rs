@@ -14,9 +14,9 @@ use raftbare_service::engine::{self, encode_command, read_answer};
 use tokio::sync::{oneshot, watch};
 use tokio::time::timeout;
 
+use crate::backend;
 use crate::cluster::problems::exclusion;
 use crate::inbox::{Call, Completion, Input};
-use crate::protocol::failed_command;
 use crate::util::deadline;
 use crate::util::queue_limit::QueueLimit;
 use crate::{Error, Problem, Status, Stop};
@@ -90,7 +90,7 @@ impl<M: StateMachine + Send> Service<M> {
         drop(command);
         let len = bytes.len();
         let answer = self.call(Call::Write(bytes), len, |end| end.answer);
-        let answer = failed_command::open::<M>(answer.await?).map_err(Error::Invalid)?;
+        let answer = (backend::of::<M>().command_result)(answer.await?).map_err(Error::Invalid)?;
         read_answer::<M>(&answer).map_err(Error::unreadable_answer)
     }
 
@@ -192,7 +192,9 @@ impl<M: StateMachine + Send> Service<M> {
         let answer = async {
             let limit = match call {
                 Call::Query { .. } => &self.query_limit,
-                Call::Read | Call::StaleRead if M::EXTERNAL.is_some() => &self.query_limit,
+                Call::Read | Call::StaleRead if backend::of::<M>().has_slow_reads => {
+                    &self.query_limit
+                }
                 _ => &self.call_limit,
             };
             let permit = limit.take(len).await;

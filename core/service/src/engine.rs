@@ -91,7 +91,7 @@ pub use crate::check::ADVICE;
 pub use crate::codec::outline::{contrast, describe};
 pub use crate::driver::{Done, Fault, Job, Stall, Stop};
 #[doc(hidden)]
-pub use crate::machine::External;
+pub use crate::machine::Hooks;
 pub use crate::maintenance::Maintenance;
 pub use crate::maintenance::consistency_check::ConsistencyCheck;
 pub use crate::maintenance::diagnostics::{Cause, Diagnostics, History, LeaderChange, Times};

@@ -1,6 +1,5 @@
 //! [`StateMachine`] and [`Queries`]: the traits that you implement.
 
-use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::any::Any;
@@ -96,11 +95,14 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     /// the limit for a recursive command on a microcontroller.
     const MAX_COMMAND_DEPTH: usize = 128;
 
+    /// The hooks of `Sqlite<D>` and of the key-value server. Do not set this constant.
+    ///
+    /// Generic code may start a `Service<M>` or call `check::<M>` with no other bound than `M: StateMachine`, so only
+    /// this trait can tell that `M` needs other treatment. A second trait would be a new bound in all that code, and a
+    /// blanket implementation of it could not make an exception for `Sqlite<D>`. An associated type cannot have a
+    /// default, so every state machine would have to name it.
     #[doc(hidden)]
-    const PREDECESSOR: Option<Predecessor<Self>> = None;
-
-    #[doc(hidden)]
-    const EXTERNAL: Option<External<Self>> = None;
+    const HOOKS: Hooks<Self> = Hooks::None;
 
     /// Applies a committed command.
     ///
@@ -163,15 +165,22 @@ pub trait Queries: StateMachine {
     }
 }
 
-/// The hooks of a state that lives in a database. Unstable.
+/// What a state machine needs beyond the methods of [`StateMachine`]. Unstable.
 #[derive(Debug)]
-pub struct External<M> {
-    /// Replaces [`StateMachine::apply`], because a command can fail in a database.
-    pub apply: ApplyBytes<M>,
-    /// Runs at the entry that finalizes a version. The flag forbids a `DROP TABLE` that cascades.
-    pub agree: fn(&mut M, u32, bool),
-    /// Returns the runtime's backend for the database.
-    pub keeper: fn() -> Box<dyn Any>,
+pub enum Hooks<M> {
+    /// The state is in memory, and the engine has written the whole log.
+    None,
+    /// The state lives in a database.
+    Database {
+        /// Replaces [`StateMachine::apply`], because a command can fail in a database.
+        apply: ApplyBytes<M>,
+        /// Runs at the entry that finalizes a version. The flag forbids a `DROP TABLE` that cascades.
+        migrate: fn(&mut M, u32, bool),
+        /// The server's `BackendType<M>`. This crate is below the server, and so cannot name that type.
+        backend: &'static dyn Any,
+    },
+    /// The state is in memory, and the log can begin with the entries of an older application.
+    Predecessor(Predecessor<M>),
 }
 
 type ApplyBytes<M> = fn(&mut M, &[u8], &Context, &mut Vec<u8>) -> Result<(), FormatError>;

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
 use crate::codec::format::{self, FormatError};
-use crate::machine::{Context, StateMachine};
+use crate::machine::{Context, Hooks, StateMachine};
 use crate::predecessor::Predecessor;
 
 /// A [`StateMachine`] whose commands, responses and state are bytes.
@@ -96,8 +96,8 @@ impl<M: StateMachine> RawMachine for M {
         context: &Context,
         answer: &mut Vec<u8>,
     ) -> Result<(), FormatError> {
-        if let Some(external) = M::EXTERNAL {
-            return (external.apply)(self, command, context, answer);
+        if let Hooks::Database { apply, .. } = M::HOOKS {
+            return apply(self, command, context, answer);
         }
         let command = format::read(command)?;
         format::write(&self.apply(command, context), answer)
@@ -144,16 +144,21 @@ impl<M: StateMachine> RawMachine for M {
     }
 
     fn agree_raw(&mut self, version: u32, forbids_cascades: bool) {
-        if let Some(external) = M::EXTERNAL {
-            (external.agree)(self, version, forbids_cascades);
+        if let Hooks::Database { migrate, .. } = M::HOOKS {
+            migrate(self, version, forbids_cascades);
         }
     }
 
     fn is_external_raw() -> bool {
-        const { M::EXTERNAL.is_some() }
+        const { matches!(M::HOOKS, Hooks::Database { .. }) }
     }
 
     fn predecessor_raw() -> Option<Predecessor<Self>> {
-        M::PREDECESSOR
+        const {
+            match M::HOOKS {
+                Hooks::Predecessor(predecessor) => Some(predecessor),
+                _ => None,
+            }
+        }
     }
 }

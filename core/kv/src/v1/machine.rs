@@ -2,7 +2,7 @@
 
 use raftbare_server::{Context, StateMachine};
 use raftbare_service::driver::ReplicatedState as _;
-use raftbare_service::engine::{LastWrite, Predecessor};
+use raftbare_service::engine::{Hooks, LastWrite, Predecessor};
 use serde::{Deserialize, Serialize};
 
 use super::state::{MANY_SESSIONS, State};
@@ -24,7 +24,7 @@ impl StateMachine for Machine {
     type Answer = Outcome;
     const SERVICE_NAME: &str = Pairs::SERVICE_NAME;
 
-    const PREDECESSOR: Option<Predecessor<Self>> = Some(Predecessor {
+    const HOOKS: Hooks<Self> = Hooks::Predecessor(Predecessor {
         // The service's write entries also start with 3, but are longer than one byte.
         owns: |entry| matches!(entry, [0..=2, ..] | [3]),
         apply: |it, index, entry| it.old.apply(index, entry).map(drop),

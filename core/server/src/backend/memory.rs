@@ -14,7 +14,7 @@ use tracing::{info, warn};
 use crate::Stop;
 use crate::backend::memory::read_copy::ReadCopy;
 use crate::backend::state_transfer;
-use crate::backend::{Backend, BackendContext, EventSender};
+use crate::backend::{Backend, BackendContext, BackendType, EventSender};
 use crate::inbox::{Callback, Export, Exported, Input};
 use crate::net::peers::Peers;
 use crate::storage::disk::{Disk, Payload, Task};
@@ -26,7 +26,7 @@ use crate::util::tasks::task;
 const RETRY_MS: u64 = 2_000;
 
 /// Maintains the read copy, and fetches another member's state if this node cannot apply a command.
-pub(crate) struct MemoryBackend<M> {
+pub(super) struct MemoryBackend<M> {
     copy: ReadCopy<M>,
     peers: Arc<Peers>,
     event_sender: EventSender<M, Result<Transfer<M>, String>>,
@@ -46,7 +46,18 @@ enum Transfer<M> {
 }
 
 impl<M: StateMachine + Send> MemoryBackend<M> {
-    pub(crate) fn start(
+    pub(super) const TYPE: BackendType<M> = BackendType {
+        start: Self::start,
+        configure: |options| {
+            // The log since the snapshot is in memory, too.
+            options.driver.replica.keep_bytes = 8 << 20;
+        },
+        command_result: Ok,
+        has_database: false,
+        has_slow_reads: false,
+    };
+
+    fn start(
         context: BackendContext<M>,
         _: &mut Engine<M, Payload>,
     ) -> Result<Box<dyn Backend<M>>, Stop> {

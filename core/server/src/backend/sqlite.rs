@@ -8,6 +8,7 @@ mod cascades;
 mod checkpoints;
 mod database;
 mod dump;
+mod failed_command;
 mod fetch_snapshot;
 mod finalizer;
 mod functions;

@@ -10,6 +10,7 @@ use raftbare_service::engine::Options;
 
 use super::Builder;
 use crate::Stop;
+use crate::backend;
 use crate::cluster::witness_links::WitnessEndpoint;
 use crate::net::handshake::check_address;
 use crate::node::network::NetworkConfig;
@@ -77,13 +78,7 @@ impl<M: StateMachine + Send> Builder<M> {
         options.driver.election_ms = 400;
         // The size of the log usually triggers a snapshot before this count does.
         options.driver.replica.snapshot_after = 1_000_000;
-        // The log since the snapshot is in memory, too.
-        options.driver.replica.keep_bytes = 8 << 20;
-        if M::EXTERNAL.is_some() {
-            // A snapshot of a database costs only an fsync.
-            options.driver.snapshot_bytes = Some(4 << 20);
-            options.driver.replica.keep_bytes = 4 << 20;
-        }
+        (backend::of::<M>().configure)(&mut options);
         // An fsync that takes up to a second does not cost the leader its leadership.
         let silent_timeouts = 60;
         options.driver.replica.node.stable_leadership = Some(StableLeadership { silent_timeouts });

@@ -4,6 +4,7 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{Error, RequestId};
 
 use super::Node;
+use crate::backend;
 use crate::inbox::{Call, Callback, Completion};
 use crate::telemetry::metrics::Kind;
 use crate::util::tasks::task;
@@ -52,9 +53,8 @@ impl<M: StateMachine + Send> Node<M> {
     }
 
     fn complete_call(&mut self, kind: Kind, then: Callback<M>, answer: Result<Vec<u8>, Error>) {
-        // Any read of a database can be slow, so it must leave the node's thread, as queries do.
-        let is_read = matches!(kind, Kind::Read) && M::EXTERNAL.is_some();
-        if (is_read || matches!(kind, Kind::Query)) && answer.is_ok() {
+        let is_slow_read = matches!(kind, Kind::Read) && backend::of::<M>().has_slow_reads;
+        if (is_slow_read || matches!(kind, Kind::Query)) && answer.is_ok() {
             return self.backend.read(&self.engine, then);
         }
         let (state, applied) = (self.engine.machine(), self.engine.applied());

@@ -18,8 +18,7 @@ use raftbare_service::engine::{
 use tokio::sync::{oneshot, watch};
 use tracing::info;
 
-use crate::backend::memory::MemoryBackend;
-use crate::backend::{Backend, BackendContext, StartBackend};
+use crate::backend::{self, Backend, BackendContext};
 use crate::cluster::address_book::AddressBook;
 use crate::cluster::bootstrap::{self, Bootstrap};
 use crate::cluster::join::{self, join};
@@ -403,7 +402,7 @@ fn start_threads<M: StateMachine + Send>(
         peers: network.peers.clone(),
         inbox: inbox.clone(),
     };
-    let backend = backend_of::<M>()(context, engine)?;
+    let backend = (backend::of::<M>().start)(context, engine)?;
     let inbox = inbox.clone();
     let report = move |done| drop(inbox.send(Input::DiskDone(Box::new(done))));
     let disk = Disk::start::<Replicated<M>>(id, store, network.links.clone(), report);
@@ -414,12 +413,6 @@ fn start_threads<M: StateMachine + Send>(
         backend,
         disk,
     })
-}
-
-/// Returns the constructor of the backend that `M` names, or else that of the memory backend.
-fn backend_of<M: StateMachine + Send>() -> StartBackend<M> {
-    let external = M::EXTERNAL.and_then(|it| (it.keeper)().downcast().ok());
-    external.map_or(MemoryBackend::start, |it| *it)
 }
 
 /// Runs a node until it stops. On return, its store and its listeners are closed.

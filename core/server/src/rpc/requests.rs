@@ -4,9 +4,9 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{ClientWrite, Error};
 use tokio::sync::oneshot;
 
+use crate::backend;
 use crate::cluster::problems::exclusion;
 use crate::inbox::{Call, Completion, LastStep, visit};
-use crate::protocol::failed_command;
 use crate::protocol::format::Format;
 use crate::protocol::{MAX_CONTENT, Request, Response};
 use crate::rpc::connection::Connections;
@@ -29,13 +29,14 @@ impl<M: StateMachine + Send> Connections<M> {
                     open_from: first_unacked,
                     command,
                 };
-                let answer = |end: Completion<'_, M>| failed_command::open::<M>(end.answer);
+                let answer =
+                    |end: Completion<'_, M>| (backend::of::<M>().command_result)(end.answer);
                 let response = move |end: Completion<'_, M>| {
                     answer(end).map_or_else(Response::Invalid, written)
                 };
                 self.respond(Call::ClientWrite(write), response).await
             }
-            Request::Read { .. } | Request::Watch { .. } if M::EXTERNAL.is_some() => {
+            Request::Read { .. } | Request::Watch { .. } if backend::of::<M>().has_database => {
                 Response::Invalid(
                     "the state is a database, and is not sent as a whole: use a query".into(),
                 )

@@ -4,7 +4,8 @@ use std::fs;
 
 use raftbare_kit::wait::TIMEOUT;
 use raftbare_server::sqlite::rusqlite::Connection;
-use raftbare_server::{Context, Error, StateMachine};
+use raftbare_server::{Context, Error, Service, StateMachine};
+use raftbare_service::engine::Hooks;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
@@ -142,4 +143,28 @@ async fn a_folder_that_is_not_whole_or_of_another_kind_is_refused() {
         3,
         "its state in memory, but this program has it in a database",
     );
+}
+
+/// Claims to be a database, but has no backend.
+#[derive(Default, Serialize, Deserialize)]
+struct NoBackend;
+
+impl StateMachine for NoBackend {
+    type Command = ();
+    type Answer = ();
+    const HOOKS: Hooks<Self> = Hooks::Database {
+        apply: |_, _, _, _| Ok(()),
+        migrate: |_, _, _| {},
+        backend: &(),
+    };
+
+    fn apply(&mut self, (): (), _: &Context) {}
+}
+
+#[tokio::test]
+#[should_panic = "has no backend"]
+async fn a_database_without_a_backend_does_not_run_in_memory() {
+    let data_dir = tempfile::tempdir().unwrap();
+    let builder = Service::<NoBackend>::builder(1, data_dir.path());
+    drop(builder.start().await);
 }

@@ -1,12 +1,11 @@
 //! Implements [`StateMachine`] and [`Queries`] for [`Sqlite`].
 
-use raftbare_service::engine::External;
+use raftbare_service::engine::Hooks;
 use raftbare_service::{Context, Queries, StateMachine};
 
 use super::database::{Database, DatabaseQueries};
 use super::on_disk::SqliteBackend;
 use super::state::Sqlite;
-use crate::backend::StartBackend;
 
 impl<D: Database> StateMachine for Sqlite<D> {
     type Command = D::Command;
@@ -17,11 +16,11 @@ impl<D: Database> StateMachine for Sqlite<D> {
         assert!(!D::SCHEMA.is_empty(), "SCHEMA must have a step");
         D::SCHEMA.len() as u32
     };
-    const EXTERNAL: Option<External<Self>> = Some(External {
+    const HOOKS: Hooks<Self> = Hooks::Database {
         apply: Self::apply_bytes,
-        agree: Self::migrate,
-        keeper: || Box::new(SqliteBackend::<D>::start as StartBackend<Self>),
-    });
+        migrate: Self::migrate,
+        backend: &SqliteBackend::<D>::TYPE,
+    };
 
     /// # Panics
     ///

@@ -13,6 +13,7 @@ use raftbare::{LogPosition, NodeId};
 use raftbare_service::engine::{Done, Finalization, marker};
 
 use super::database::Database;
+use super::failed_command;
 use super::fetch_snapshot::Fetcher;
 use super::finalizer::Finalizer;
 use super::hash::hash;
@@ -20,7 +21,7 @@ use super::open::{self, OpenDatabase, SqliteEngine};
 use super::retention::Retention;
 use super::schema;
 use super::state::Sqlite;
-use crate::backend::{Backend, BackendContext};
+use crate::backend::{Backend, BackendContext, BackendType};
 use crate::inbox::{Callback, Export, Exported, Input};
 use crate::storage::database::SnapshotSender;
 use crate::storage::database::error::{DatabaseError, Result};
@@ -68,7 +69,19 @@ pub(super) struct SqliteBackend<D> {
 }
 
 impl<D: Database> SqliteBackend<D> {
-    pub(super) fn start(
+    pub(super) const TYPE: BackendType<Sqlite<D>> = BackendType {
+        start: Self::start,
+        configure: |options| {
+            // A snapshot of a database costs only an fsync.
+            options.driver.snapshot_bytes = Some(4 << 20);
+            options.driver.replica.keep_bytes = 4 << 20;
+        },
+        command_result: failed_command::open,
+        has_database: true,
+        has_slow_reads: true,
+    };
+
+    fn start(
         context: BackendContext<Sqlite<D>>,
         engine: &mut SqliteEngine<D>,
     ) -> Result<Box<dyn Backend<Sqlite<D>>>, Stop> {

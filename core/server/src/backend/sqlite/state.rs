@@ -9,9 +9,9 @@ use rusqlite::{Connection, ErrorCode};
 
 use super::authorizer::{self, Mode};
 use super::database::Database;
+use super::failed_command::MARK;
 use super::schema;
 use super::writer::Writer;
-use crate::protocol::failed_command::MARK;
 
 /// The state machine for a [`Database`]. Use it with [`Service`](crate::Service), [`Client`](crate::Client),
 /// [`check`](crate::check()) and `raftbare_sim::simulate`.
