@@ -3,6 +3,9 @@
 //! This module imports no other module of the crate.
 
 use std::fmt;
+use std::io::{self, ErrorKind};
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
 
 use raftbare_service::{FormatError, engine};
 
@@ -27,7 +30,7 @@ pub enum Error {
     Busy,
     /// No response arrived in time. The cluster may have lost its quorum.
     TimedOut,
-    /// This node has stopped.
+    /// This node has stopped. The [`Stop`] is also the error's [`source`](std::error::Error::source).
     Stopped(Stop),
     /// No response arrived in time, because the cluster excludes this node or client for this reason.
     Excluded(String),
@@ -65,7 +68,14 @@ impl fmt::Display for Error {
     }
 }
 
-impl std::error::Error for Error {}
+impl std::error::Error for Error {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        match self {
+            Self::Stopped(stop) => Some(stop),
+            _ => None,
+        }
+    }
+}
 
 impl From<engine::Error> for Error {
     fn from(error: engine::Error) -> Self {
@@ -79,18 +89,81 @@ impl From<engine::Error> for Error {
 }
 
 /// The reason why a node could not start, or has stopped. The message says what you can do.
-#[derive(Clone, PartialEq, Eq)]
+///
+/// Match on [`kind`](Self::kind), not on the message. [`source`](std::error::Error::source) returns the underlying error, if
+/// there is one. After a failed operation on a file or a socket, that is an [`io::Error`].
+///
+/// ```
+/// use std::{error::Error as _, io};
+/// use raftbare_server::{Stop, StopKind};
+///
+/// fn report(stop: &Stop) {
+///     let io_error = stop.source().and_then(|it| it.downcast_ref::<io::Error>());
+///     match stop.kind() {
+///         StopKind::ShutDown | StopKind::Removed => {}
+///         StopKind::DiskFull => eprintln!("the volume is too small"),
+///         _ => eprintln!("{stop} (errno {:?})", io_error.and_then(io::Error::raw_os_error)),
+///     }
+/// }
+/// ```
+///
+/// Two values are equal if their exit codes and messages are equal.
+#[derive(Clone)]
 #[doc(alias = "Fatal")]
 pub struct Stop {
-    /// The process exit code. See [`Self::exit_code`].
+    /// The process exit code. It does not follow from `kind`: scripts rely on the code of each failure.
     code: u8,
+    kind: StopKind,
     text: String,
-    /// See [`Self::is_unreadable_data`].
-    is_unreadable: bool,
+    /// The underlying error. Nothing mutates it, so `Stop` is unwind safe.
+    source: Option<Arc<AssertUnwindSafe<Box<dyn std::error::Error + Send + Sync>>>>,
+}
+
+/// The category of a [`Stop`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+#[doc(alias = "ErrorKind")]
+pub enum StopKind {
+    /// The application has shut the node down.
+    ShutDown,
+    /// A setting, an argument, a TLS file or a step of `SCHEMA` is invalid.
+    InvalidSettings,
+    /// The node cannot listen at its address, for example because the port is in use.
+    Listen,
+    /// The disk is full, or a quota is exceeded. SQLite reports an exceeded quota as [`Io`](Self::Io).
+    DiskFull,
+    /// Another I/O error, such as a failed fsync, a missing permission, or a limit on open files or threads.
+    Io,
+    /// The store, the database or the backup is corrupt.
+    Damaged,
+    /// The data directory is empty although it must not be, or one of its files is missing or out of date.
+    MissingData,
+    /// Another process has locked the data directory or the database.
+    Locked,
+    /// The data directory or the backup belongs to another node, service or schema, or has another format.
+    WrongData,
+    /// The state machine cannot decode a command or a snapshot, or cannot encode its state.
+    UnreadableData,
+    /// The cluster refuses this node's ID, or its request to join. A removal during the join can also end this way.
+    Refused,
+    /// The node was removed from the cluster, or the cluster was recovered without it.
+    Removed,
+    /// The member to join, or the witness that a recovery needs, has not responded at its address.
+    Unreachable,
+    /// The state machine or a thread of the node has panicked.
+    Panic,
+    /// None of the above. A later version can give such a failure its own kind, so match it with `_`.
+    Other,
 }
 
 impl Stop {
-    /// Returns the exit code for your process.
+    /// Returns the category of the reason.
+    #[must_use]
+    pub fn kind(&self) -> StopKind {
+        self.kind
+    }
+
+    /// Returns the exit code for your process. Failures of one [`kind`](Self::kind) can have different codes.
     ///
     /// | Code | Reason |
     /// |---|---|
@@ -103,48 +176,101 @@ impl Stop {
         self.code
     }
 
-    fn new(code: u8, text: impl Into<String>) -> Self {
-        let text = text.into();
-        Self {
-            code,
-            text,
-            is_unreadable: false,
-        }
-    }
-
     /// Returns whether the node has stopped at a command or a snapshot that this binary cannot decode.
     #[must_use]
     pub fn is_unreadable_data(&self) -> bool {
-        self.is_unreadable
+        self.kind == StopKind::UnreadableData
     }
 
-    pub(crate) fn of_engine(stop: engine::Stop) -> Self {
+    fn new(code: u8, kind: StopKind, text: impl Into<String>) -> Self {
         Self {
-            is_unreadable: stop != engine::Stop::StoreFailed,
-            ..Self::failed(stop.to_string())
+            code,
+            kind,
+            text: text.into(),
+            source: None,
         }
     }
 
     pub(crate) fn shut_down() -> Self {
-        Self::new(0, "it was shut down")
+        Self::new(0, StopKind::ShutDown, "it was shut down")
     }
 
-    pub(crate) fn failed(text: impl Into<String>) -> Self {
-        Self::new(1, text)
+    /// The node cannot continue: exit code 1.
+    pub(crate) fn failed(kind: StopKind, text: impl Into<String>) -> Self {
+        Self::new(1, kind, text)
     }
 
-    pub(crate) fn no_thread(error: &std::io::Error) -> Self {
-        Self::failed(format!("cannot start a thread: {error}"))
-    }
-
+    /// The settings are wrong: exit code 2.
     pub(crate) fn usage(text: impl Into<String>) -> Self {
-        Self::new(2, text)
+        Self::new(2, StopKind::InvalidSettings, text)
     }
 
-    pub(crate) fn store(text: impl Into<String>) -> Self {
-        Self::new(3, text)
+    /// An operator must act before a restart can help: exit code 3.
+    pub(crate) fn store(kind: StopKind, text: impl Into<String>) -> Self {
+        Self::new(3, kind, text)
+    }
+
+    pub(crate) fn of_engine(stop: engine::Stop) -> Self {
+        let kind = match stop {
+            engine::Stop::StoreFailed => StopKind::Io,
+            _ => StopKind::UnreadableData,
+        };
+        Self::failed(kind, stop.to_string())
+    }
+
+    /// Classifies the error of a file operation. An error that wraps a `Stop` is classified already.
+    pub(crate) fn of_file(error: io::Error) -> Self {
+        error.downcast().unwrap_or_else(|error| {
+            let kind = match error.kind() {
+                ErrorKind::StorageFull | ErrorKind::QuotaExceeded => StopKind::DiskFull,
+                ErrorKind::InvalidData | ErrorKind::UnexpectedEof => StopKind::Damaged,
+                _ => StopKind::Io,
+            };
+            Self::store(kind, error.to_string()).with_source(error)
+        })
+    }
+
+    /// Classifies the error of a request to a peer. An error that wraps a `Stop` is classified already.
+    pub(crate) fn of_peer(error: io::Error) -> Self {
+        let stop = error.downcast().unwrap_or_else(|error| {
+            Self::failed(StopKind::Unreachable, error.to_string()).with_source(error)
+        });
+        Self { code: 1, ..stop }
+    }
+
+    /// The operating system has refused a thread or a runtime for `what`.
+    pub(crate) fn cannot_start(what: &str, error: io::Error) -> Self {
+        Self::failed(StopKind::Io, format!("cannot start {what}: {error}")).with_source(error)
+    }
+
+    /// Sets the exit code of wrong settings, for a failure of another kind.
+    pub(crate) fn with_usage_code(self) -> Self {
+        Self { code: 2, ..self }
+    }
+
+    pub(crate) fn with_kind(self, kind: StopKind) -> Self {
+        Self { kind, ..self }
+    }
+
+    pub(crate) fn with_source(self, error: impl std::error::Error + Send + Sync + 'static) -> Self {
+        let source = Some(Arc::new(AssertUnwindSafe(error.into())));
+        Self { source, ..self }
+    }
+
+    /// Adds context or advice to the message, and keeps everything else.
+    pub(crate) fn map_text(self, map: impl FnOnce(&str) -> String) -> Self {
+        let text = map(&self.text);
+        Self { text, ..self }
     }
 }
+
+impl PartialEq for Stop {
+    fn eq(&self, other: &Self) -> bool {
+        self.code == other.code && self.text == other.text
+    }
+}
+
+impl Eq for Stop {}
 
 impl fmt::Display for Stop {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -158,4 +284,8 @@ impl fmt::Debug for Stop {
     }
 }
 
-impl std::error::Error for Stop {}
+impl std::error::Error for Stop {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        Some(&*self.source.as_ref()?.0)
+    }
+}

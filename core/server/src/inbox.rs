@@ -112,11 +112,13 @@ pub(crate) type Visit<M> = Box<dyn FnOnce(Inside<'_, M>) + Send>;
 /// Direct access to a node, for a function that runs on the node thread.
 #[derive(Debug)]
 pub struct Inside<'a, M> {
+    /// The node's engine.
     pub engine: &'a mut Engine<M, Payload>,
     /// The time since the node started.
     pub now_ms: u64,
     /// How long the node thread has been busy since the node started.
     pub busy: Duration,
+    /// The latencies of the store.
     pub store_times: &'a StoreTimes,
 }
 

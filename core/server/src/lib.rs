@@ -43,6 +43,8 @@
 //! - A node needs up to three times the memory of its state, because it keeps a read copy for queries and snapshots.
 //!   For a larger state, use the `sqlite` module, behind the feature of the same name.
 
+#![deny(missing_docs)]
+
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
 struct Readme;
@@ -114,7 +116,7 @@ pub use client::{Client, Watch, WatchQuery};
 pub use cluster::status::{Member, Status};
 #[doc(hidden)]
 pub use compat::{custom, internal};
-pub use error::{Error, Stop};
+pub use error::{Error, Stop, StopKind};
 #[cfg(feature = "tls")]
 pub use net::tls::Tls;
 pub use raftbare::Role;

@@ -168,7 +168,7 @@ impl<M: StateMachine + Send> Node<M> {
             // The node is shutting down. Callers get the reason once it has stopped.
             Input::Call(..) | Input::Calls(_) => {}
             Input::DiskDone(done) => {
-                let done = (*done).map_err(|error| Stop::store(failure(&error)))?;
+                let done = (*done).map_err(failure)?;
                 discard(self.engine.finish(done));
             }
             Input::Discovered(report) => {
@@ -180,7 +180,7 @@ impl<M: StateMachine + Send> Node<M> {
             }
             Input::WitnessReport(id, report) => self.witness_links.set_report(id, report),
             Input::CancelChange(change) => self.engine.cancel_change(&change),
-            Input::Refused(refusal) => return Err(Stop::store(refusal.to_string())),
+            Input::Refused(refusal) => return Err(refusal.to_stop()),
             Input::Claimed(member) => {
                 let node = self.engine.replica().node();
                 self.bootstrap.on_claim(node, member)?;

@@ -19,7 +19,7 @@ use crate::cluster::problems::exclusion;
 use crate::inbox::{Call, Completion, Input};
 use crate::util::deadline;
 use crate::util::queue_limit::QueueLimit;
-use crate::{Error, Problem, Status, Stop};
+use crate::{Error, Problem, Status, Stop, StopKind};
 
 mod operations;
 mod queries;
@@ -145,7 +145,9 @@ impl<M: StateMachine + Send> Service<M> {
         let mut stop = self.stop.clone();
         let stop = stop.wait_for(Option::is_some).await;
         let stop = stop.ok().and_then(|it| it.clone());
-        stop.unwrap_or_else(|| Stop::failed("the node has panicked: this is a bug"))
+        stop.unwrap_or_else(|| {
+            Stop::failed(StopKind::Panic, "the node has panicked: this is a bug")
+        })
     }
 
     /// Stops this node gracefully: transfers its leadership, waits for the requests in flight, and closes the store.

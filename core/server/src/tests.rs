@@ -1,6 +1,8 @@
 //! Tests that need more than the public interface: stores that fail, and early snapshots.
 
+use std::error::Error as _;
 use std::io;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Barrier, mpsc};
@@ -17,7 +19,7 @@ use crate::node::start::start;
 use crate::storage::log::{Directory, DiskDirectory, LogStore, Sizes, StoreFile};
 use crate::storage::open::deferred;
 use crate::storage::open::{open, owner};
-use crate::{Context, Error, Service, StateMachine, Stop};
+use crate::{Context, Error, Service, StateMachine, Stop, StopKind};
 
 /// All numbers that were written.
 #[derive(Default, Serialize, Deserialize)]
@@ -121,9 +123,14 @@ async fn stop_after(error: io::ErrorKind) -> Stop {
     let service = start::<Numbers>(config).await.unwrap();
     assert_eq!(service.write(1).await, Ok(()));
     is_broken.store(true, Ordering::SeqCst);
-    let Err(Error::Stopped(stop)) = service.write(2).await else {
-        panic!("a write that was not stored is acknowledged");
-    };
+    let failed = service
+        .write(2)
+        .await
+        .expect_err("a write that was not stored is acknowledged");
+    let stop: Stop = failed.source().unwrap().downcast_ref().cloned().unwrap();
+    assert_eq!(failed, Error::Stopped(stop.clone()));
+    let source: &io::Error = stop.source().unwrap().downcast_ref().unwrap();
+    assert_eq!(source.kind(), error);
     assert_eq!(service.stopped().await, stop);
     assert_eq!(stop.exit_code(), 3);
     stop
@@ -131,19 +138,45 @@ async fn stop_after(error: io::ErrorKind) -> Stop {
 
 #[tokio::test]
 async fn a_failed_sync_stops_the_node_before_it_answers() {
-    let text = stop_after(io::ErrorKind::Other).await.to_string();
+    let stop = stop_after(io::ErrorKind::Other).await;
+    assert_eq!(stop.kind(), StopKind::Io);
+    let text = stop.to_string();
     assert!(text.starts_with("the store has failed: "), "{text}");
     assert!(text.contains("restart the machine before"), "{text}");
 }
 
 #[tokio::test]
 async fn after_a_full_disk_a_plain_restart_is_enough() {
-    let text = stop_after(io::ErrorKind::StorageFull).await.to_string();
+    let stop = stop_after(io::ErrorKind::QuotaExceeded).await;
+    assert_eq!(stop.kind(), StopKind::DiskFull);
+    let stop = stop_after(io::ErrorKind::StorageFull).await;
+    assert_eq!(stop.kind(), StopKind::DiskFull);
+    let text = stop.to_string();
     assert!(text.contains("the disk is full"), "{text}");
     assert!(
         text.ends_with("Free some space, then start this node again"),
         "{text}"
     );
+}
+
+#[test]
+fn a_source_changes_neither_the_traits_nor_the_equality_of_errors() {
+    fn has_traits<T: Clone + Eq + Send + Sync + Unpin + UnwindSafe + RefUnwindSafe>() {}
+    has_traits::<Error>();
+    let with_source = Stop::of_file(io::Error::other("text"));
+    assert_eq!(with_source, Stop::store(StopKind::Other, "text"));
+    assert_ne!(with_source, Stop::usage("text"));
+}
+
+#[tokio::test]
+async fn a_panic_on_the_node_thread_stops_the_node() {
+    let folder = tempfile::tempdir().unwrap();
+    let builder = Service::<Numbers>::builder(1, folder.path());
+    let service = builder.start().await.unwrap();
+    let visit = Input::Visit(Box::new(|_| panic!("on purpose")));
+    assert!(service.inbox.send(visit).is_ok());
+    let stop = service.stopped().await;
+    assert_eq!((stop.kind(), stop.exit_code()), (StopKind::Panic, 1));
 }
 
 /// A node that was down gets a snapshot. Later, all nodes restart from their own snapshots.

@@ -6,18 +6,18 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::thread;
 use std::time::Duration;
-use std::{io, thread};
 
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 use tracing::info;
 
-use crate::Stop;
 use crate::net::accept::accept;
 use crate::net::handshake::check_address;
 use crate::net::listen::{Settings, listen};
 use crate::net::tls::Tls;
+use crate::{Stop, StopKind};
 
 mod files;
 mod join;
@@ -87,7 +87,7 @@ impl Witness {
 async fn stop_of(mut stop: watch::Receiver<Option<Stop>>) -> Stop {
     let stop = stop.wait_for(Option::is_some).await;
     let stop = stop.ok().and_then(|it| it.clone());
-    stop.unwrap_or_else(|| Stop::failed("the witness has panicked: this is a bug"))
+    stop.unwrap_or_else(|| Stop::failed(StopKind::Panic, "the witness has panicked: this is a bug"))
 }
 
 impl WitnessBuilder {
@@ -129,7 +129,7 @@ impl WitnessBuilder {
         if let Some(tls) = &self.tls {
             tls.check().map_err(Stop::usage)?;
         }
-        let cannot = |error: io::Error| Stop::failed(format!("cannot start the witness: {error}"));
+        let cannot = |error| Stop::cannot_start("the witness", error);
         let ((started, is_started), (end, ended)) = (oneshot::channel(), oneshot::channel());
         let (stopped, stop) = watch::channel(None);
         let run = move || {

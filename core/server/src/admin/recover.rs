@@ -5,16 +5,16 @@ use std::fs;
 use std::path::Path;
 
 use raftbare::NodeId;
-use raftbare::replica::{Replica, ReplicaOptions, Snapshot, Stored};
+use raftbare::replica::{Replica, ReplicaOptions, Snapshot, Stored, StoredError};
 use raftbare_service::engine::{Member, MemberState, Membership, member_entry, membership_in_log};
 
-use crate::Stop;
 use crate::cluster::witness_links::{WitnessEndpoint, is_of_cluster};
 use crate::net::handshake::{Details, Hello, dial};
 use crate::net::tls::Tls;
 use crate::storage::log::Payload;
 use crate::storage::log::{LogStore, Store, StoreError};
 use crate::storage::open::{MAX_MEMBERSHIP, STORE, open};
+use crate::{Stop, StopKind};
 
 /// Makes node `id` the only member of its cluster, after a majority of the nodes is permanently lost.
 ///
@@ -91,7 +91,7 @@ impl Recovery {
         #[cfg(feature = "sqlite")]
         if crate::storage::markers::has_database(&data_dir.join(STORE)) {
             crate::storage::database::check_recovery(data_dir, &stored)
-                .map_err(|it| cannot(id, &it))?;
+                .map_err(|it| cannot(id, it.into_stop()))?;
         }
         Self::of(id, (Box::new(store), stored), others)
     }
@@ -106,10 +106,18 @@ impl Recovery {
             .unwrap_or(usize::MAX)
             .min(MAX_MEMBERSHIP);
         let snapshot = store.snapshot().and_then(|mut it| it.read(0, len));
-        let snapshot = snapshot.map_err(|it| cannot(id, &it))?;
+        let snapshot = snapshot.map_err(|it| cannot(id, it.into_stop()))?;
         let other_ids: Vec<_> = others.iter().copied().map(NodeId::new).collect();
         let replica = Replica::recover(NodeId::new(id), options(), stored, &other_ids);
-        let replica = replica.map_err(|error| cannot(id, &error))?;
+        let replica = replica.map_err(|error| {
+            let kind = match error {
+                StoredError::MemberNotLost(_) | StoredError::NoMember(_) => {
+                    StopKind::InvalidSettings
+                }
+                _ => StopKind::Damaged,
+            };
+            cannot(id, Stop::store(kind, error.to_string()).with_source(error))
+        })?;
         let membership = membership_in_log(&replica, &snapshot);
         // A server that was down can have a witness in its membership, but not yet in its Raft configuration.
         let witnesses = membership
@@ -149,11 +157,14 @@ impl Recovery {
                 && !details.nodes.contains_key(&own)
             {
                 let id = peer.id;
-                return Err(Stop::failed(format!(
-                    "node {own} cannot be recovered: node {id} is running and does not list it as a member. It was removed, \
-                     or its cluster was already recovered on node {id}. Continue with node {id}, and keep the data \
-                     directory of this node. If node {id} is the one that is out of date, stop it and repeat this"
-                )));
+                return Err(Stop::failed(
+                    StopKind::Removed,
+                    format!(
+                        "node {own} cannot be recovered: node {id} is running and does not list it as a member. It was removed, \
+                         or its cluster was already recovered on node {id}. Continue with node {id}, and keep the data \
+                         directory of this node. If node {id} is the one that is out of date, stop it and repeat this"
+                    ),
+                ));
             }
         }
         Ok(())
@@ -172,32 +183,42 @@ impl Recovery {
             let listed =
                 WitnessEndpoint::from_member_address(witness.witness_address().unwrap_or_default());
             let endpoint = endpoints.get(&id).unwrap_or(&listed);
-            let has_not_left = |reason: &dyn std::fmt::Display| {
-                Stop::failed(format!(
+            let has_not_left = |stop: Stop| {
+                stop.map_text(|reason| format!(
                     "witness {id} has not left the cluster, so nothing is recovered: {reason}. If the witness and the \
                      other servers stay off forever, {remedy}"
                 ))
             };
             let record = endpoint.dismiss((witness.store, own), tls).await;
-            let reason = match record.map_err(|error| has_not_left(&error))? {
+            let (kind, reason) = match record.map_err(|error| has_not_left(Stop::of_peer(error)))? {
                 Some(record) if record.seat.store == witness.store => match record.dismissed_by() {
-                    Some(other) if other != own => format!(
-                        "its cluster was already recovered on node {other}, which has dismissed witness {id}. Continue \
-                         with node {other}, and keep the data directory of this node"
+                    Some(other) if other != own => (
+                        StopKind::Removed,
+                        format!(
+                            "its cluster was already recovered on node {other}, which has dismissed witness {id}. Continue \
+                             with node {other}, and keep the data directory of this node"
+                        ),
                     ),
                     _ => continue,
                 },
-                Some(record) if is_of_cluster(record.seat, &self.membership) => format!(
-                    "witness {} of the same cluster answers in place of witness {id}. Either the device or address is \
-                     wrong, or another server has replaced the witness or was already recovered. Check the other \
-                     servers, and keep the data directory of this node",
-                    record.seat.id
+                Some(record) if is_of_cluster(record.seat, &self.membership) => (
+                    StopKind::Unreachable,
+                    format!(
+                        "witness {} of the same cluster answers in place of witness {id}. Either the device or address is \
+                         wrong, or another server has replaced the witness or was already recovered. Check the other \
+                         servers, and keep the data directory of this node",
+                        record.seat.id
+                    ),
                 ),
-                _ => return Err(has_not_left(&"another witness answers, or it was erased")),
+                _ => {
+                    let text = "another witness answers, or it was erased";
+                    return Err(has_not_left(Stop::failed(StopKind::Unreachable, text)));
+                }
             };
-            return Err(Stop::failed(format!(
-                "node {own} cannot be recovered: {reason}"
-            )));
+            return Err(Stop::failed(
+                kind,
+                format!("node {own} cannot be recovered: {reason}"),
+            ));
         }
         Ok(())
     }
@@ -205,12 +226,12 @@ impl Recovery {
     pub(crate) fn finish(mut self) -> Result<(), Stop> {
         let id = self.replica.node().id().get();
         append_members(self.replica, self.removed, &mut *self.store)
-            .map_err(|error| cannot(id, &error))
+            .map_err(|error| cannot(id, error.into_stop()))
     }
 }
 
-fn cannot(id: u64, error: &dyn std::fmt::Display) -> Stop {
-    Stop::store(format!("node {id} cannot be recovered: {error}"))
+fn cannot(id: u64, stop: Stop) -> Stop {
+    stop.map_text(|it| format!("node {id} cannot be recovered: {it}"))
 }
 
 /// Returns the term and the index of the last entry in the log of a stopped node.
@@ -228,7 +249,7 @@ fn open_existing(id: u64, data_dir: &Path) -> Result<(LogStore, Stored<Payload>)
     if fs::symlink_metadata(&path).is_err() {
         let path = path.display();
         let text = format!("there is no store {path}: choose the data directory of node {id}");
-        return Err(Stop::usage(text));
+        return Err(Stop::usage(text).with_kind(StopKind::MissingData));
     }
     open(id, data_dir)
 }

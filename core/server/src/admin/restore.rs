@@ -1,6 +1,5 @@
 //! [`restore`]: bootstraps a new cluster from a backup.
 
-use std::fmt::Display;
 use std::fs;
 use std::path::Path;
 
@@ -8,7 +7,6 @@ use raftbare::replica::{Replica, Snapshot, Stored};
 use raftbare::{LogPosition, NodeId};
 use raftbare_service::engine::{Member, MemberState};
 
-use crate::Stop;
 use crate::admin::recover::{append_members, options};
 use crate::storage::backup::read;
 use crate::storage::data_dir;
@@ -18,6 +16,7 @@ use crate::storage::log::Payload;
 use crate::storage::log::{LogStore, Store as _, StoreError};
 use crate::storage::markers;
 use crate::storage::open::{STORE, owner};
+use crate::{Stop, StopKind};
 
 /// Creates the store of node `id` from a [backup](crate::Service::backup), as the only member of a new cluster.
 ///
@@ -50,10 +49,13 @@ use crate::storage::open::{STORE, owner};
 pub fn restore(file: impl AsRef<Path>, id: u64, data_dir: impl AsRef<Path>) -> Result<(), Stop> {
     let file = file.as_ref();
     #[cfg(feature = "sqlite")]
-    if database::files::is_unsealed(file).map_err(|error| cannot(file, &error))? {
-        return Err(cannot(file, &UNSEALED));
+    if database::files::is_unsealed(file).map_err(|error| cannot(file, Stop::of_file(error)))? {
+        return Err(cannot(
+            file,
+            Stop::store(StopKind::InvalidSettings, UNSEALED),
+        ));
     }
-    restore_any(file, id, data_dir.as_ref())
+    restore_any(file, id, data_dir.as_ref()).map_err(|stop| cannot(file, stop))
 }
 
 #[cfg(feature = "sqlite")]
@@ -71,42 +73,42 @@ pub fn restore_unsealed(
     id: u64,
     data_dir: impl AsRef<Path>,
 ) -> Result<(), Stop> {
-    restore_any(file.as_ref(), id, data_dir.as_ref())
+    let file = file.as_ref();
+    restore_any(file, id, data_dir.as_ref()).map_err(|stop| cannot(file, stop))
 }
 
-fn cannot(file: &Path, reason: &dyn Display) -> Stop {
+fn cannot(file: &Path, stop: Stop) -> Stop {
     let file = file.display();
-    Stop::store(format!("cannot restore the backup {file}: {reason}"))
+    stop.map_text(|it| format!("cannot restore the backup {file}: {it}"))
 }
 
 fn restore_any(file: &Path, id: u64, data_dir: &Path) -> Result<(), Stop> {
-    let cannot = |reason: &dyn Display| cannot(file, reason);
     let path = data_dir.join(STORE);
     if fs::symlink_metadata(&path).is_ok() {
         let path = path.display();
         let reason = format!("there is a store already, {path}: choose an empty data directory");
-        return Err(cannot(&reason));
+        return Err(Stop::store(StopKind::InvalidSettings, reason));
     }
     let unfinished = LogStore::unfinished(&path);
     #[cfg(feature = "sqlite")]
     if database::is_sqlite_file(file) {
-        data_dir::create(data_dir).map_err(|error| cannot(&error))?;
+        data_dir::create(data_dir).map_err(Stop::of_file)?;
         let made = LogStore::make(&path, owner(id), |store| {
             let restored = database::restore(file, data_dir)?;
             markers::mark_database(&unfinished)?;
             markers::write(&unfinished, &restored.service)?;
             fill(store, id, restored.position, &restored.marker)
         });
-        return made.map_err(|error| cannot(&error));
+        return made.map_err(StoreError::into_stop);
     }
-    let bytes = fs::read(file).map_err(|error| cannot(&error))?;
-    let (position, state, service) = read(&bytes).map_err(|reason| cannot(&reason))?;
-    data_dir::create(data_dir).map_err(|error| cannot(&error))?;
+    let bytes = fs::read(file).map_err(Stop::of_file)?;
+    let (position, state, service) = read(&bytes)?;
+    data_dir::create(data_dir).map_err(Stop::of_file)?;
     let made = LogStore::make(&path, owner(id), |store| {
         markers::write(&unfinished, service)?;
         fill(store, id, position, state)
     });
-    made.map_err(|error| cannot(&error))
+    made.map_err(StoreError::into_stop)
 }
 
 /// Initializes a new store with this state as its snapshot, and node `id` as the only member.

@@ -64,7 +64,7 @@ impl<M: StateMachine + Send> MemoryBackend<M> {
         let copy = ReadCopy::start(context.id, context.store_dir, context.inbox.clone());
         let (event_sender, events) = EventSender::new(context.inbox);
         Ok(Box::new(Self {
-            copy: copy.map_err(|error| Stop::no_thread(&error))?,
+            copy: copy.map_err(|error| Stop::cannot_start("a thread", error))?,
             peers: context.peers,
             event_sender,
             events,

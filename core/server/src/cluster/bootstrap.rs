@@ -12,7 +12,7 @@ use raftbare::{Node, NodeId};
 use raftbare_service::engine::Membership;
 
 use crate::cluster::join;
-use crate::{Status, Stop};
+use crate::{Status, Stop, StopKind};
 
 /// How long a claim is reported as a problem. Members repeat their handshakes more often than this.
 const CLAIM: Duration = Duration::from_secs(10);
@@ -83,12 +83,15 @@ impl Bootstrap {
                 " Before that, move this data directory aside: it has the only copy of any writes since this start."
             }
         };
-        Err(Stop::store(format!(
-            "node {id} started with an empty data directory, but node {member} of an existing cluster lists it as a \
-             member, so its volume is probably missing. Mount the volume, and start the node again.{writes} If the volume \
-             is lost, remove node {id} from that cluster, and use `join` with a node ID that was never used. If this is \
-             meant to be a new cluster, stop the other one or correct its addresses"
-        )))
+        Err(Stop::store(
+            StopKind::MissingData,
+            format!(
+                "node {id} started with an empty data directory, but node {member} of an existing cluster lists it as a \
+                 member, so its volume is probably missing. Mount the volume, and start the node again.{writes} If the volume \
+                 is lost, remove node {id} from that cluster, and use `join` with a node ID that was never used. If this is \
+                 meant to be a new cluster, stop the other one or correct its addresses"
+            ),
+        ))
     }
 
     /// Tracks the membership. Call this after each turn.
@@ -135,9 +138,12 @@ pub(crate) fn may_lack_volume(status: &Status) -> bool {
 
 /// The error of a node that has no data and must not bootstrap.
 pub(crate) fn forbidden(id: u64, store_dir: &Path) -> Stop {
-    Stop::store(format!(
-        "node {id} has no data in {}, and `allow_bootstrap` is off: mount its volume, or correct the path. A new node needs \
-         `join`. Allow bootstrapping only for the first start of a new cluster",
-        store_dir.display()
-    ))
+    Stop::store(
+        StopKind::MissingData,
+        format!(
+            "node {id} has no data in {}, and `allow_bootstrap` is off: mount its volume, or correct the path. A new node needs \
+             `join`. Allow bootstrapping only for the first start of a new cluster",
+            store_dir.display()
+        ),
+    )
 }

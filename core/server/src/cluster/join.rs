@@ -17,7 +17,7 @@ use crate::net::handshake::Hello;
 use crate::net::links::MAX_HANDSHAKE;
 use crate::net::peers::Peers;
 use crate::storage::atomic_file::replace;
-use crate::{Status, Stop};
+use crate::{Status, Stop, StopKind};
 
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 const KEEPALIVE: Duration = Duration::from_secs(1);
@@ -77,11 +77,15 @@ pub(crate) async fn join(
             Ok(Err(_)) if is_first_refusal && begun.elapsed() < KEEPALIVE_TIMEOUT => {
                 is_first_refusal = false;
             }
-            Ok(Err(reason)) => return Err(Stop::usage(format!("cannot join: {reason}"))),
+            Ok(Err(stop)) => {
+                let stop = stop.map_text(|it| format!("cannot join: {it}"));
+                return Err(stop.with_usage_code());
+            }
             Err(error) if heard.elapsed() >= patience => {
-                return Err(Stop::failed(format!(
-                    "cannot join the cluster at {address}: {error}. Give `join` the address of a running member"
-                )));
+                let advice = "Give `join` the address of a running member";
+                let explain =
+                    |it: &str| format!("cannot join the cluster at {address}: {it}. {advice}");
+                return Err(Stop::of_peer(error).map_text(explain));
             }
             Err(_) => turn += 1,
         }
@@ -97,15 +101,17 @@ async fn request_join(
     store_dir: &Path,
     address: &str,
     heard: &mut Instant,
-) -> io::Result<JoinResult> {
+) -> io::Result<Result<(), Stop>> {
     let identity = &peers.identity;
     let (mut stream, welcome, details) = peers.dial(address, &Hello::Join(identity.info())).await?;
     match welcome.and_then(|peer| identity.check(&peer).map(|()| peer)) {
         Ok(peer) => identity.expect_cluster(peer.cluster),
-        Err(refusal) => return Ok(Err(refusal.to_string())),
+        Err(refusal) => return Ok(Err(refusal.to_stop())),
     }
     if !has_started(store_dir) {
-        replace(&store_dir.join(MARKER_FILE), &[])?;
+        // Classified here, so that a full disk does not count as an unreachable member.
+        let marked = replace(&store_dir.join(MARKER_FILE), &[]);
+        marked.map_err(|error| io::Error::other(Stop::of_file(error)))?;
     }
     // Versions before 0.1.4 send nothing but the result.
     let silence = details
@@ -119,7 +125,8 @@ async fn request_join(
             *heard = Instant::now();
         }
     };
-    read_result(&mut stream, silence, on_wait).await
+    let joined = read_result(&mut stream, silence, on_wait).await?;
+    Ok(joined.map_err(|reason| Stop::failed(StopKind::Refused, reason)))
 }
 
 /// Echoes keepalives until the result arrives. After each wait, calls `on_wait` with whether a frame has arrived.

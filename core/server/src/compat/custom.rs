@@ -24,7 +24,7 @@ use crate::rpc::connection::Connections;
 use crate::storage::log::{Payload, Store};
 use crate::telemetry::recorder::Recorder;
 use crate::util::tasks::task;
-use crate::{Builder, Service, Status, Stop};
+use crate::{Builder, Service, Status, Stop, StopKind};
 
 pub use crate::inbox::Inside;
 pub use crate::net::handshake::verify_peer::Dialect;
@@ -38,7 +38,9 @@ pub struct Custom {
     pub store: (Box<dyn Store>, Stored<Payload>),
     /// Static addresses of nodes, which take precedence over the membership.
     pub routes: BTreeMap<u64, String>,
+    /// The application's own handshake.
     pub dialect: Arc<dyn Dialect>,
+    /// The recording for the visualizer, if any.
     pub recorder: Option<Recorder>,
     /// The maximum number of commands between two snapshots.
     pub snapshot_after: u64,
@@ -79,9 +81,10 @@ pub async fn recover(
 ) -> Result<(), Stop> {
     let recovery = Recovery::of(id, store, others)?;
     if !recovery.has_membership {
-        return Err(Stop::usage(format!(
+        let text = format!(
             "node {id} cannot be recovered, because its cluster has a format from before version 0.1.4"
-        )));
+        );
+        return Err(Stop::usage(text).with_kind(StopKind::WrongData));
     }
     recovery.check_membership(None).await?;
     if let Witnesses::Dismiss(configured) = witnesses {
@@ -131,6 +134,7 @@ pub struct Access<M>(Connections<M>);
 /// An incoming connection whose handshake frame has been read.
 #[derive(Debug)]
 pub struct Incoming {
+    /// The connection, positioned after the handshake frame.
     pub stream: BufReader<Stream>,
     from: IpAddr,
 }
@@ -218,6 +222,7 @@ impl<M: StateMachine + Send> Access<M> {
         self.0.clients.take()
     }
 
+    /// Returns the receiver of the node's status.
     #[must_use]
     pub fn status(&self) -> &watch::Receiver<Status> {
         &self.0.status
@@ -247,6 +252,7 @@ impl<M: StateMachine + Send> Access<M> {
             .with_membership(|it| it.get(id).is_some_and(is_witness))
     }
 
+    /// Returns the address at which this node dials node `id`, if one is known.
     #[must_use]
     pub fn address(&self, id: u64) -> Option<String> {
         self.0.peers.links.address(id)

@@ -3,6 +3,11 @@
 //!
 //! Renamed items are re-exported under their released names. The compiler ignores `deprecated` on a re-export.
 
+#![allow(
+    missing_docs,
+    reason = "only paths and aliases of items that are documented where they are defined"
+)]
+
 pub mod accept {
     pub use crate::net::accept::{
         ClientLimit as Clients, ConnectionPermit as Place, ConnectionPermit, accept,

@@ -29,6 +29,7 @@ impl Frame {
         Self(bytes)
     }
 
+    /// Returns the bytes after the header.
     pub fn content(&self) -> &[u8] {
         &self.0[HEADER..]
     }

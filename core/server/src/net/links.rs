@@ -34,6 +34,7 @@ pub trait Handshaker: Debug + Send + Sync {
 pub struct LinkOptions {
     /// The maximum length of a frame's content. Longer frames are dropped.
     pub max_frame: usize,
+    /// The TLS settings, or `None` for plain TCP.
     pub tls: Option<Tls>,
 }
 
@@ -52,6 +53,7 @@ struct Inner {
 }
 
 impl Links {
+    /// Creates links whose tasks run on `runtime`. No peer is known yet.
     pub fn new(runtime: Handle, options: LinkOptions, handshaker: Arc<dyn Handshaker>) -> Self {
         Self(Arc::new(Inner {
             runtime,

@@ -13,7 +13,7 @@ use tokio::net::{TcpListener, TcpSocket, lookup_host};
 use tracing::{info, warn};
 
 use super::resolve::{LOOPBACK, resolve_literal};
-use crate::Stop;
+use crate::{Stop, StopKind};
 
 const UNSPECIFIED: [IpAddr; 2] = [
     IpAddr::V4(Ipv4Addr::UNSPECIFIED),
@@ -57,7 +57,7 @@ pub async fn listen(
     };
     match look_up(explicit).await {
         Ok(resolved) => open(explicit, &resolved, settings),
-        Err(error) => Err(cannot_listen(explicit, &error, settings)),
+        Err(error) => Err(cannot_listen(explicit, error, settings)),
     }
 }
 
@@ -133,13 +133,13 @@ fn open(
         match bind(*local, bind_addresses.len() == 1) {
             Ok(listener) => listeners.push(listener),
             Err(error) if error.kind() == ErrorKind::AddrInUse => {
-                return Err(cannot_listen(&local.to_string(), &error, settings));
+                return Err(cannot_listen(&local.to_string(), error, settings));
             }
             Err(error) => last_error = Some(error),
         }
     }
     if let Some(error) = last_error.filter(|_| listeners.is_empty()) {
-        return Err(cannot_listen(address, &error, settings));
+        return Err(cannot_listen(address, error, settings));
     }
     if !settings.has_tls && bind_addresses.iter().any(|local| !local.ip().is_loopback()) {
         info!("other machines can reach this node, and it has no authentication: protect its port");
@@ -164,7 +164,7 @@ fn bind(local: SocketAddr, is_dual_stack: bool) -> io::Result<TcpListener> {
     socket.listen(4_096)
 }
 
-fn cannot_listen(address: &str, error: &io::Error, settings: Settings) -> Stop {
+fn cannot_listen(address: &str, error: io::Error, settings: Settings) -> Stop {
     let is_everywhere = address
         .parse::<SocketAddr>()
         .is_ok_and(|at| at.ip().is_unspecified());
@@ -178,7 +178,8 @@ fn cannot_listen(address: &str, error: &io::Error, settings: Settings) -> Stop {
         ErrorKind::PermissionDenied => ": ports below 1024 are for the administrator",
         _ => "",
     };
-    Stop::failed(format!("cannot listen at {address}{hint} ({error})"))
+    let text = format!("cannot listen at {address}{hint} ({error})");
+    Stop::failed(StopKind::Listen, text).with_source(error)
 }
 
 #[cfg(test)]

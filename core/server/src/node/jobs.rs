@@ -32,8 +32,10 @@ impl<M: StateMachine + Send> Node<M> {
     /// Hands a snapshot that the backend has serialized to the disk thread.
     pub(super) fn save(&self, new: NewSnapshot, spool: io::Result<Spool>) -> Result<(), Stop> {
         let spool = spool.map_err(|error| match error.kind() {
-            ErrorKind::InvalidData => Stop::of_engine(engine::Stop::UnreadableSnapshot),
-            _ => Stop::store(failure(&error.into())),
+            ErrorKind::InvalidData => {
+                Stop::of_engine(engine::Stop::UnreadableSnapshot).with_source(error)
+            }
+            _ => failure(error),
         })?;
         self.disk.begin(Task::Save(new, spool));
         Ok(())

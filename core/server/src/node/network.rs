@@ -1,7 +1,6 @@
 //! [`Network`]: the thread that serves all connections. It has its own tokio runtime, so that user code cannot block it.
 
 use std::collections::BTreeMap;
-use std::io;
 use std::sync::Arc;
 use std::sync::mpsc::{Sender, channel};
 use std::thread::{self, JoinHandle};
@@ -26,7 +25,7 @@ use crate::net::tls::Tls;
 use crate::rpc::connection::Connections;
 use crate::rpc::read_sharing::ReadSharing;
 use crate::util::tasks::{job, task};
-use crate::{Status, Stop};
+use crate::{Status, Stop, StopKind};
 
 const SETTINGS: Settings = Settings {
     id: "the ID of this node",
@@ -81,7 +80,7 @@ impl Network {
         status: watch::Receiver<Status>,
         readers: ReadSharing<M>,
     ) -> Result<(Self, Connections<M>), Stop> {
-        let cannot = |error: io::Error| Stop::failed(format!("cannot start the network: {error}"));
+        let cannot = |error| Stop::cannot_start("the network", error);
         let runtime = Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(cannot)?;
         let (max_frame, tls) = (config.max_frame, config.tls.clone());
@@ -120,7 +119,12 @@ impl Network {
             thread: Some(thread),
         };
         let result = is_open.recv();
-        result.unwrap_or_else(|_| Err(Stop::failed("the network has panicked: this is a bug")))?;
+        result.unwrap_or_else(|_| {
+            Err(Stop::failed(
+                StopKind::Panic,
+                "the network has panicked: this is a bug",
+            ))
+        })?;
         Ok((this, shared))
     }
 }

@@ -41,7 +41,7 @@ use crate::telemetry::recorder::{EventKind, Recorder};
 use crate::telemetry::watch_feed::Recorders;
 use crate::util::panics::text_of;
 use crate::util::tasks::job;
-use crate::{Service, Status, Stop};
+use crate::{Service, Status, Stop, StopKind};
 
 /// The validated configuration of a node.
 pub(crate) struct NodeConfig<M> {
@@ -91,10 +91,11 @@ pub(crate) async fn launch<M: StateMachine + Send>(
     };
     thread
         .spawn(job(run))
-        .map_err(|error| Stop::no_thread(&error))?;
+        .map_err(|error| Stop::cannot_start("a thread", error))?;
     let started = service.await;
     started.unwrap_or_else(|_| {
         Err(Stop::failed(
+            StopKind::Panic,
             "the node has panicked during startup: this is a bug",
         ))
     })
@@ -249,16 +250,15 @@ fn open_store<M: StateMachine>(
     options.driver.guard = Some(panic_guard::guard);
     let engine = Engine::restart(NodeId::new(id), M::default(), options, stored, 0);
     let mut engine = engine.map_err(|error| {
-        Stop::store(format!(
-            "the store of node {id} cannot be used: {error}. {DAMAGED}"
-        ))
+        let text = format!("the store of node {id} cannot be used: {error}. {DAMAGED}");
+        Stop::store(StopKind::Damaged, text).with_source(error)
     })?;
 
     let log = engine.replica().node().log();
     let [snapshot_index, last_index] =
         [log.snapshot_position(), log.last_position()].map(|it| it.index.get());
     let panics = panic_guard::prepare(store_dir, snapshot_index, last_index);
-    let panics = panics.map_err(|error| Stop::store(failure(&error.into())))?;
+    let panics = panics.map_err(failure)?;
     let poison_recovery =
         PoisonRecovery::new(&mut engine, &panics.panicked).with_never_applied(panics.never_applied);
 
@@ -268,7 +268,7 @@ fn open_store<M: StateMachine>(
         .unwrap_or(usize::MAX)
         .min(MAX_MEMBERSHIP);
     let head = store.snapshot().and_then(|mut it| it.read(0, len));
-    let head = head.map_err(|error| Stop::store(failure(&error)))?;
+    let head = head.map_err(failure)?;
     let membership = membership_in_log(engine.replica(), &head);
     Ok(Restarted {
         store,
@@ -319,7 +319,11 @@ fn start_recording(
             .len()
             .max(node.config().voters.len())
             .max(network.join.as_ref().map_or(1, |_| 5));
-        let cannot = |error| Stop::usage(format!("cannot record to {}: {error}", file.display()));
+        let cannot = |error| {
+            let stop = Stop::of_file(error);
+            stop.map_text(|it| format!("cannot record to {}: {it}", file.display()))
+                .with_usage_code()
+        };
         recording
             .recorders
             .push(Recorder::open(&file, count).map_err(cannot)?);
@@ -406,7 +410,7 @@ fn start_threads<M: StateMachine + Send>(
     let inbox = inbox.clone();
     let report = move |done| drop(inbox.send(Input::DiskDone(Box::new(done))));
     let disk = Disk::start::<Replicated<M>>(id, store, network.links.clone(), report);
-    let disk = disk.map_err(|error| Stop::no_thread(&error))?;
+    let disk = disk.map_err(|error| Stop::cannot_start("a thread", error))?;
     Ok(Threads {
         network,
         connections,
@@ -419,7 +423,10 @@ fn start_threads<M: StateMachine + Send>(
 fn run_until_stopped<M: StateMachine + Send>(mut node: Node<M>) -> Stop {
     let stop = catch_unwind(AssertUnwindSafe(|| node.run())).unwrap_or_else(|panic| {
         let text = text_of(&*panic);
-        Stop::failed(format!("the state machine has panicked: {text}"))
+        Stop::failed(
+            StopKind::Panic,
+            format!("the state machine has panicked: {text}"),
+        )
     });
     node.status.send_modify(Status::stop);
     node.backend.close(&mut node.engine);

@@ -14,13 +14,13 @@ use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tracing::info;
 
-use crate::Stop;
 use crate::net::accept::ConnectionPermit;
 use crate::net::stream::CONNECT_TIMEOUT;
 use crate::protocol::format::Format;
 use crate::protocol::{Request, Response, When};
 use crate::rpc::connection::{Connections, IDLE};
 use crate::util::tasks::{job, task};
+use crate::{Stop, StopKind};
 
 mod origins;
 mod whole_frames;
@@ -80,9 +80,10 @@ pub(crate) async fn listen(web: &Web) -> Result<TcpListener, Stop> {
     let at = &web.listen;
     let listener = TcpListener::bind(at).await;
     let listener = listener.map_err(|error| {
-        Stop::usage(format!(
+        let text = format!(
             "cannot listen at `{at}` for browsers: {error}. Name an address of this machine and a free port in `web`"
-        ))
+        );
+        Stop::usage(text).with_kind(StopKind::Listen).with_source(error)
     })?;
     info!(address = at, "listens for browsers");
     Ok(listener)

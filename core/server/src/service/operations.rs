@@ -17,13 +17,13 @@ use crate::net::handshake::Refusal;
 use crate::storage::backup;
 use crate::telemetry::metrics::render_stopped;
 use crate::util::tasks::job;
-use crate::{Error, Status, Stop};
+use crate::{Error, Status};
 
 impl<M: StateMachine + Send> Service<M> {
     /// Removes a node from the cluster, whether or not it is running. You can call this on any node.
     ///
-    /// Returns when the removed node can be switched off. If it is running, it stops with a [`Stop`] that says why. Its node
-    /// ID can never be used again.
+    /// Returns when the removed node can be switched off. If it is running, it stops with
+    /// [`StopKind::Removed`](crate::StopKind::Removed). Its node ID can never be used again.
     #[doc(alias("remove_member", "change_membership"))]
     pub async fn remove_node(&self, id: u64) -> Result<(), Error> {
         if self.status().members.iter().all(|it| it.id != id) {
@@ -31,9 +31,7 @@ impl<M: StateMachine + Send> Service<M> {
         }
         match self.call(Call::Change(Change::Remove(id)), 0, |_| ()).await {
             // This node has removed itself.
-            Err(Error::Stopped(stop)) if stop == Stop::store(Refusal::Removed(id).to_string()) => {
-                Ok(())
-            }
+            Err(Error::Stopped(stop)) if stop == Refusal::Removed(id).to_stop() => Ok(()),
             result => result,
         }
     }
@@ -43,7 +41,9 @@ impl<M: StateMachine + Send> Service<M> {
     /// The cluster keeps serving meanwhile. When this returns `Ok`, the file is complete and durable; an existing file of
     /// this name is replaced only then. [`restore`](crate::restore) bootstraps a new cluster from the file.
     ///
-    /// With the feature `sqlite`, this fails if the copy of the database is damaged, or if `file` belongs to the database.
+    /// An error of the file system keeps its [`io::ErrorKind`], such as `StorageFull`. If the cluster is unavailable or this
+    /// node has stopped, [`io::Error::downcast`] returns an [`Error`]. With the feature `sqlite`, the kind is `InvalidData` if
+    /// the copy of the database is damaged, and `InvalidInput` if `file` belongs to the database.
     ///
     /// ```no_run
     /// # use raftbare_server::{Context, Service, StateMachine};

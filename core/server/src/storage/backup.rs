@@ -17,6 +17,7 @@ use tracing::info;
 use crate::storage::atomic_file::replace_with;
 use crate::storage::spool::Spool;
 use crate::util::checksum::{Hasher, checksum};
+use crate::{Stop, StopKind};
 
 const MAGIC: &[u8; 15] = b"raftbare backup";
 const UNNAMED: u8 = 1;
@@ -48,26 +49,36 @@ pub(crate) fn write(path: &Path, end: LogPosition, state: &Spool, service: &str)
 }
 
 /// Verifies a backup. Returns the position of the last entry in the state, the encoded state, and the service's name.
-pub(crate) fn read(bytes: &[u8]) -> Result<(LogPosition, &[u8], &str), &'static str> {
-    const DAMAGED: &str = "it is damaged or not complete: take another backup";
-    let format = bytes.strip_prefix(MAGIC).ok_or("it is not a backup")?;
+pub(crate) fn read(bytes: &[u8]) -> Result<(LogPosition, &[u8], &str), Stop> {
+    let damaged = || {
+        Stop::store(
+            StopKind::Damaged,
+            "it is damaged or not complete: take another backup",
+        )
+    };
+    let wrong = |text| Stop::store(StopKind::WrongData, text);
+    let format = bytes
+        .strip_prefix(MAGIC)
+        .ok_or_else(|| wrong("it is not a backup"))?;
     if format
         .first()
         .is_some_and(|it| ![UNNAMED, NAMED].contains(it))
     {
-        return Err("a newer version of this program has written it: use that version");
+        return Err(wrong(
+            "a newer version of this program has written it: use that version",
+        ));
     }
-    let (content, expected) = bytes.split_last_chunk::<CHECKSUM>().ok_or(DAMAGED)?;
-    let (header, rest) = content.split_at_checked(HEADER).ok_or(DAMAGED)?;
+    let (content, expected) = bytes.split_last_chunk::<CHECKSUM>().ok_or_else(damaged)?;
+    let (header, rest) = content.split_at_checked(HEADER).ok_or_else(damaged)?;
     let (numbers, _) = header.split_at(MAGIC.len() + 1).1.as_chunks::<8>();
     let &[index, term, len] = numbers else {
-        return Err(DAMAGED);
+        return Err(damaged());
     };
-    let len = usize::try_from(u64::from_le_bytes(len)).map_err(|_| DAMAGED)?;
-    let (state, service) = rest.split_at_checked(len).ok_or(DAMAGED)?;
-    let service = str::from_utf8(service).map_err(|_| DAMAGED)?;
+    let len = usize::try_from(u64::from_le_bytes(len)).map_err(|_| damaged())?;
+    let (state, service) = rest.split_at_checked(len).ok_or_else(damaged)?;
+    let service = str::from_utf8(service).map_err(|_| damaged())?;
     if checksum(content) != u32::from_le_bytes(*expected) {
-        return Err(DAMAGED);
+        return Err(damaged());
     }
     let index = LogIndex::new(u64::from_le_bytes(index));
     let term = Term::new(u64::from_le_bytes(term));

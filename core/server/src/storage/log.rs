@@ -9,6 +9,8 @@ use std::sync::Arc;
 use raftbare::NodeId;
 use raftbare::replica::Batch;
 
+use crate::StopKind;
+
 mod error;
 mod files;
 mod log_store;
@@ -27,7 +29,9 @@ pub type Payload = Arc<[u8]>;
 /// The node that owns a store, and the format of the store's commands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Owner {
+    /// The node ID.
     pub id: NodeId,
+    /// The format of the commands in the log.
     pub format: u64,
 }
 
@@ -39,14 +43,15 @@ impl Owner {
                 "it is the store of node {}, not of node {}",
                 found.id, self.id
             );
-            return Err(StoreError::other(text));
+            return Err(StoreError::other(text).with_kind(StopKind::WrongData));
         }
         match found.format == self.format {
             true => Ok(()),
             false => Err(StoreError::other(format!(
                 "another application or version has written it: it has format {}, not {}",
                 found.format, self.format
-            ))),
+            ))
+            .with_kind(StopKind::WrongData)),
         }
     }
 }

@@ -7,8 +7,8 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use crate::Stop;
 use crate::storage::atomic_file::replace;
+use crate::{Stop, StopKind};
 
 const SERVICE: &str = "service";
 const DATABASE: &str = "database";
@@ -30,24 +30,33 @@ pub(crate) fn check_kind(store: &Path, needs_database: bool, is_empty: bool) -> 
         (false, true) if !is_empty => ("memory", "a database"),
         _ => return Ok(()),
     };
-    Err(Stop::store(format!(
-        "the store {} belongs to a service with its state in {found}, but this program has it in {own}: choose another \
-         data directory. To move the data, send it to a new cluster as commands",
-        store.display()
-    )))
+    Err(Stop::store(
+        StopKind::WrongData,
+        format!(
+            "the store {} belongs to a service with its state in {found}, but this program has it in {own}: choose another \
+             data directory. To move the data, send it to a new cluster as commands",
+            store.display()
+        ),
+    ))
 }
 
 /// Refuses the store of another service. A store without a name is given `name`.
 pub(crate) fn claim(store: &Path, name: &str) -> Result<(), Stop> {
     let path = store.join(SERVICE);
-    let cannot = |error| Stop::store(format!("cannot use the file {}: {error}", path.display()));
+    let cannot = |error| {
+        Stop::of_file(error).map_text(|it| format!("cannot use the file {}: {it}", path.display()))
+    };
     match fs::read_to_string(&path) {
         Ok(found) if found == name => Ok(()),
-        Ok(found) => Err(Stop::store(format!(
-            "the store {} has the data of the service {found:?}, but the `SERVICE_NAME` of this binary is {name:?}: \
-             choose the data directory or the backup of this service. If the name in the store is wrong, delete its file `{SERVICE}`",
-            store.display()
-        ))),
+        Ok(found) => Err(Stop::store(
+            StopKind::WrongData,
+            format!(
+                "the store {} has the data of the service {found:?}, but the `SERVICE_NAME` of this binary is {name:?}: \
+                 choose the data directory or the backup of this service. If the name in the store is wrong, delete its \
+                 file `{SERVICE}`",
+                store.display()
+            ),
+        )),
         Err(error) if error.kind() == ErrorKind::NotFound => write(store, name).map_err(cannot),
         Err(error) => Err(cannot(error)),
     }

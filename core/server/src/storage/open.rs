@@ -33,7 +33,7 @@ pub(crate) const DAMAGED: &str = "Leave this node off, and keep its data directo
 pub(crate) fn open(id: u64, dir: &Path) -> Opened {
     data_dir::create(dir).map_err(|error| {
         let dir = dir.display();
-        Stop::store(format!("cannot create the data directory {dir}: {error}"))
+        Stop::of_file(error).map_text(|it| format!("cannot create the data directory {dir}: {it}"))
     })?;
     if data_dir::is_in_memory(dir) {
         let dir = dir.display();
@@ -49,7 +49,8 @@ pub(crate) fn open(id: u64, dir: &Path) -> Opened {
     opened.map_err(|error: StoreError| {
         let path = path.display();
         let advice = remedy(error.cause()).map_or_else(String::new, |it| format!(". {it}"));
-        Stop::store(format!("the store {path} cannot be used: {error}{advice}"))
+        let stop = error.into_stop();
+        stop.map_text(|it| format!("the store {path} cannot be used: {it}{advice}"))
     })
 }
 
@@ -66,14 +67,16 @@ pub(crate) fn owner(id: u64) -> Owner {
 }
 
 /// Describes the failure of a running node's store, and what the operator must do.
-pub(crate) fn failure(error: &StoreError) -> String {
+pub(crate) fn failure(error: impl Into<StoreError>) -> Stop {
+    let error = error.into();
     // After a failed fsync, the kernel may evict the data from the page cache at any time. Until then, reads still return
     // the data, so a restarted process would trust data that is not on disk.
     let advice = remedy(error.cause()).unwrap_or(
         "Recent data may be missing on the disk although they can still be read: restart the machine before you \
          start this node again",
     );
-    format!("the store has failed: {error}. {advice}")
+    let stop = error.into_stop();
+    stop.map_text(|it| format!("the store has failed: {it}. {advice}"))
 }
 
 fn remedy(cause: Cause) -> Option<&'static str> {
@@ -104,7 +107,9 @@ mod tests {
             (Errno::ACCESS, "read and write the data directory"),
             (Errno::IO, "restart the machine"),
         ] {
-            let text = failure(&std::io::Error::from(error).into());
+            let stop = failure(std::io::Error::from(error));
+            assert_eq!(stop.kind(), crate::StopKind::Io);
+            let text = stop.to_string();
             assert!(text.contains(advice), "{text}");
         }
     }

@@ -21,12 +21,19 @@ const MAX_EVENTS: usize = 300_000;
 #[derive(Debug, Clone, Copy, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum EventKind {
+    /// The node has started.
     Start,
+    /// The node has crashed or was killed.
     Crash,
+    /// A timer has fired.
     Timeout,
+    /// The node has proposed a command.
     Propose,
+    /// The node has sent a message.
     Send,
+    /// The node has received a message.
     Receive,
+    /// Any other event or change of state.
     Note,
 }
 

@@ -35,6 +35,7 @@ impl Recorders {
             Stop::usage(format!(
                 "cannot reach the watcher at port {port}: {error}. Remove the variable {WATCH_PORT}"
             ))
+            .with_source(error)
         })
     }
 

@@ -11,6 +11,7 @@ use raftbare_service::witness::Record;
 
 use crate::storage::data_dir;
 use crate::util::checksum::checksum;
+use crate::{Stop, StopKind};
 
 const NAMES: [&str; 2] = ["witness-1", "witness-2"];
 /// The number of bytes before the checksum. The length of a file never changes, so an fsync writes one sector.
@@ -31,7 +32,7 @@ impl Files {
         };
         let mut files = [open(NAMES[0])?, open(NAMES[1])?];
         files[0].try_lock().map_err(|error| match error {
-            TryLockError::WouldBlock => io::Error::other("another process has it open"),
+            TryLockError::WouldBlock => unusable(StopKind::Locked, "another process has it open"),
             TryLockError::Error(error) => error,
         })?;
         data_dir::sync(path)?;
@@ -49,7 +50,8 @@ impl Files {
             }
             // If the second file is empty, the first record was never completed, so the witness has promised nothing.
             None if files[1].metadata()?.len() > 0 => {
-                return Err(io::Error::other(
+                return Err(unusable(
+                    StopKind::Damaged,
                     "both copies of the record are damaged, so the witness has forgotten its votes: remove it from \
                      its cluster, then start it with a new data directory and a node ID that was never used",
                 ));
@@ -63,6 +65,10 @@ impl Files {
     pub(super) fn save(&mut self, record: &Record) -> io::Result<()> {
         self.0.iter_mut().try_for_each(|file| write(file, record))
     }
+}
+
+fn unusable(kind: StopKind, text: &str) -> io::Error {
+    io::Error::other(Stop::store(kind, text))
 }
 
 fn write(file: &mut File, record: &Record) -> io::Result<()> {
@@ -87,7 +93,12 @@ fn read(file: &mut File) -> io::Result<Option<Record>> {
     let record = body
         .get(1..=usize::from(body[0]))
         .and_then(|it| Record::decode(it).ok());
-    let newer = || io::Error::other("a newer version has written the record: start that version");
+    let newer = || {
+        unusable(
+            StopKind::WrongData,
+            "a newer version has written the record: start that version",
+        )
+    };
     record.map(Some).ok_or_else(newer)
 }
 
@@ -147,7 +158,9 @@ mod tests {
         assert_eq!(open([&new, &torn]).unwrap(), Some(2));
         assert_eq!(open([&[], &new]).unwrap(), Some(2));
         assert_eq!(open([&new[..60], &[]]).unwrap(), None);
-        let text = open([&torn, &torn]).unwrap_err().to_string();
+        let stop = Stop::of_file(open([&torn, &torn]).unwrap_err());
+        assert_eq!(stop.kind(), StopKind::Damaged);
+        let text = stop.to_string();
         assert!(text.contains("has forgotten its votes"), "{text}");
     }
 
@@ -181,7 +194,8 @@ mod tests {
     fn the_data_directory_is_locked() {
         let dir = tempfile::tempdir().unwrap();
         let _first = Files::open(dir.path()).unwrap();
-        let text = Files::open(dir.path()).unwrap_err().to_string();
-        assert_eq!(text, "another process has it open");
+        let stop = Stop::of_file(Files::open(dir.path()).unwrap_err());
+        assert_eq!(stop.kind(), StopKind::Locked);
+        assert_eq!(stop.to_string(), "another process has it open");
     }
 }

@@ -10,11 +10,11 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::voter::Voter;
-use crate::Stop;
 use crate::cluster::join::{KEEPALIVE_TIMEOUT, read_result};
 use crate::cluster::witness_links::WitnessEndpoint;
 use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, dial};
 use crate::net::tls::Tls;
+use crate::{Stop, StopKind};
 
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
@@ -42,9 +42,10 @@ impl Joiner<'_> {
         let mut logged = None;
         while let Err(error) = self.attempt().await? {
             if started.is_some() && begun.elapsed() >= patience {
-                return Err(Stop::failed(format!(
-                    "cannot join the cluster at {member}: {error}"
-                )));
+                let stop = Stop::of_peer(error);
+                return Err(
+                    stop.map_text(|it| format!("cannot join the cluster at {member}: {it}"))
+                );
             }
             let reason = Some(error.to_string());
             if logged != reason {
@@ -66,10 +67,13 @@ impl Joiner<'_> {
             .filter(|it| !it.has_left)
             .map(|it| it.seat);
         match seat.map(|it| it.id).filter(|it| *it != self.id) {
-            Some(other) => Err(Stop::usage(format!(
-                "the data directory belongs to witness {other}, not {}: correct the node ID, or choose another directory",
-                self.id
-            ))),
+            Some(other) => {
+                let text = format!(
+                    "the data directory belongs to witness {other}, not {}: correct the node ID, or choose another directory",
+                    self.id
+                );
+                Err(Stop::usage(text).with_kind(StopKind::WrongData))
+            }
             None => Ok(seat),
         }
     }
@@ -96,9 +100,9 @@ impl Joiner<'_> {
                         ..Record::new(seat)
                     })?;
                 }
-                Err(Stop::store(refusal.to_string()))
+                Err(refusal.to_stop())
             }
-            result => Ok(result.and_then(|it| it.map_err(|it| io::Error::other(it.to_string())))),
+            result => Ok(result.and_then(|it| it.map_err(|it| io::Error::other(it.to_stop())))),
         }
     }
 
@@ -106,15 +110,12 @@ impl Joiner<'_> {
     async fn cluster(&self) -> io::Result<u64> {
         let dialed = dial(self.member, &Hello::Witness, &Details::default(), self.tls).await;
         let (_, welcome, _) = dialed.map_err(|error| {
-            io::Error::other(format!(
-                "{error}. Give `join` the address of a running server with raftbare 0.1.4 or newer"
-            ))
+            let advice = "Give `join` the address of a running server with raftbare 0.1.4 or newer";
+            io::Error::new(error.kind(), format!("{error}. {advice}"))
         })?;
-        let info = welcome.map_err(|it| io::Error::other(it.to_string()))?;
+        let info = welcome.map_err(|it| io::Error::other(it.to_stop()))?;
         let unknown = || {
-            io::Error::other(
-                "the server has no working cluster: start the other servers, or read its log",
-            )
+            refused("the server has no working cluster: start the other servers, or read its log")
         };
         info.cluster.ok_or_else(unknown)
     }
@@ -137,6 +138,10 @@ impl Joiner<'_> {
             return Ok(Err(refusal));
         }
         let joined = read_result(&mut stream, KEEPALIVE_TIMEOUT, |_| {}).await?;
-        joined.map(Ok).map_err(io::Error::other)
+        joined.map(Ok).map_err(refused)
     }
+}
+
+fn refused(reason: impl Into<String>) -> io::Error {
+    io::Error::other(Stop::failed(StopKind::Refused, reason))
 }

@@ -48,10 +48,9 @@ struct State {
 impl Voter {
     pub(super) fn open(data_dir: &Path, tls: Option<Tls>) -> Result<Self, Stop> {
         let (files, record) = Files::open(data_dir).map_err(|error| {
-            Stop::store(format!(
-                "the data directory {} cannot be used: {error}",
-                data_dir.display()
-            ))
+            let dir = data_dir.display();
+            Stop::of_file(error)
+                .map_text(|it| format!("the data directory {dir} cannot be used: {it}"))
         })?;
         let mut state = State {
             engine: Engine::restart(record),
@@ -155,9 +154,9 @@ impl Voter {
     fn with<T>(&self, work: impl FnOnce(&mut State) -> io::Result<T>) -> Result<T, Stop> {
         let mut state = lock(&self.state);
         work(state.as_mut().map_err(|it| it.clone())?).map_err(|error| {
-            let stop = Stop::store(format!(
-                "cannot store the record: {error}. Check the disk, then restart the machine and the witness"
-            ));
+            let advice = "Check the disk, then restart the machine and the witness";
+            let stop = Stop::of_file(error)
+                .map_text(|it| format!("cannot store the record: {it}. {advice}"));
             *state = Err(stop.clone());
             stop
         })

@@ -5,7 +5,7 @@ use std::fs;
 use raftbare::NodeId;
 use raftbare_kit::log::logged;
 use raftbare_kit::wait::{TIMEOUT, until};
-use raftbare_server::{Builder, Problem, Service, Stop, restore};
+use raftbare_server::{Builder, Problem, Service, Stop, StopKind, restore};
 use tokio::time::timeout;
 
 use crate::numbers::{Cluster, Numbers, agree, prepared, push, running};
@@ -24,7 +24,7 @@ async fn without_first_volume() -> Cluster {
 fn assert_volume_is_missing(stop: &Stop) {
     let text = stop.to_string();
     assert!(text.contains("volume is probably missing"), "{text}");
-    assert_eq!(stop.exit_code(), 3);
+    assert_eq!((stop.kind(), stop.exit_code()), (StopKind::MissingData, 3));
 }
 
 /// A node that was slow to be reached has bootstrapped before it stops.
@@ -142,7 +142,7 @@ async fn a_node_that_must_not_bootstrap_only_continues_or_joins() {
     let refused = async |builder: Builder<Numbers>| {
         let stop = builder.allow_bootstrap(false).start().await.unwrap_err();
         assert!(stop.to_string().contains("mount"), "{stop}");
-        assert_eq!(stop.exit_code(), 3);
+        assert_eq!((stop.kind(), stop.exit_code()), (StopKind::MissingData, 3));
     };
     refused(Service::builder(1, cluster.path(1))).await;
     refused(cluster.builder(1)).await;

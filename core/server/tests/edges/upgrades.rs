@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use raftbare_kit::wait::{TIMEOUT, until};
 use raftbare_server::{
-    Client, Context, Error, Problem, Service, StateMachine, Status, decode, restore,
+    Client, Context, Error, Problem, Service, StateMachine, Status, StopKind, decode, restore,
 };
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -128,7 +128,13 @@ impl Nodes {
             .start()
             .await
             .unwrap();
-        node.read(|_| ()).await.unwrap_err().to_string()
+        let error = node.read(|_| ()).await.unwrap_err();
+        let Error::Stopped(stop) = &error else {
+            panic!("the node has not stopped: {error}")
+        };
+        assert_eq!(stop.kind(), StopKind::UnreadableData);
+        assert!(stop.is_unreadable_data());
+        error.to_string()
     }
 }
 

@@ -8,7 +8,7 @@ use raftbare::NodeId;
 use raftbare_kit::log::logged;
 use raftbare_kit::wait::{TIMEOUT, until};
 use raftbare_server::{
-    Member, Problem, Service, Witness, WitnessBuilder, recover, recover_without_witness,
+    Member, Problem, Service, StopKind, Witness, WitnessBuilder, recover, recover_without_witness,
 };
 use tokio::time::timeout;
 
@@ -62,9 +62,11 @@ pub(crate) async fn numbers(node: &Service<Numbers>) -> Vec<u64> {
 }
 
 /// Returns why a server cannot be recovered without the other server and witness 3.
-async fn recovery_refusal(cluster: &Cluster, id: u64) -> String {
+async fn recovery_refusal(cluster: &Cluster, id: u64, kind: StopKind) -> String {
     let recovered = cluster.builder(id).recover(&[3 - id, 3]).await;
-    recovered.unwrap_err().to_string()
+    let stop = recovered.unwrap_err();
+    assert_eq!((stop.kind(), stop.exit_code()), (kind, 1), "{stop}");
+    stop.to_string()
 }
 
 pub(crate) async fn await_problem(node: &Service<Numbers>, problem: Problem) {
@@ -131,7 +133,8 @@ async fn a_witness_replaces_the_third_server_and_back() {
         .join(3, &member)
         .start()
         .await;
-    assert_eq!(used.unwrap_err().exit_code(), 3);
+    let stop = used.unwrap_err();
+    assert_eq!((stop.kind(), stop.exit_code()), (StopKind::Refused, 3));
     let witness = witness_in(&cluster, "witness")
         .join(4, &member)
         .start()
@@ -186,7 +189,7 @@ async fn a_recovery_makes_the_witness_leave_first() {
         .to_string();
     assert!(refused.contains("call `Builder::recover`"), "{refused}");
     witness.shutdown().await;
-    let refused = recovery_refusal(&cluster, 2).await;
+    let refused = recovery_refusal(&cluster, 2, StopKind::Unreachable).await;
     assert!(refused.contains("witness 3 has not left"), "{refused}");
     let _witness = witness_in(&cluster, "witness").start().await.unwrap();
     cluster.builder(2).recover(&[1, 3]).await.unwrap();
@@ -201,7 +204,7 @@ async fn a_recovery_makes_the_witness_leave_first() {
     )
     .await;
     cluster.kill(1).await;
-    let refused = recovery_refusal(&cluster, 1).await;
+    let refused = recovery_refusal(&cluster, 1, StopKind::Removed).await;
     assert!(refused.contains("already recovered on node 2"), "{refused}");
 
     let builder = cluster.standalone(2).witness(4, cluster.address(HOST));
@@ -212,7 +215,7 @@ async fn a_recovery_makes_the_witness_leave_first() {
 
     cluster.kill_all().await;
     // The witness now votes in the recovered cluster, where it must stay.
-    let refused = recovery_refusal(&cluster, 1).await;
+    let refused = recovery_refusal(&cluster, 1, StopKind::Unreachable).await;
     assert!(
         refused.contains("witness 4 of the same cluster"),
         "{refused}"
@@ -233,7 +236,7 @@ async fn a_removed_server_is_not_recovered_beside_its_running_cluster() {
     await_health(&cluster).await;
     cluster.kill(2).await;
     cluster[1].remove_node(2).await.unwrap();
-    let refused = recovery_refusal(&cluster, 2).await;
+    let refused = recovery_refusal(&cluster, 2, StopKind::Removed).await;
     assert!(refused.contains("does not list it"), "{refused}");
     // The witness still votes.
     cluster[1].write(push(2)).await.unwrap();
@@ -251,7 +254,7 @@ async fn only_the_server_that_has_dismissed_the_witness_can_repeat_an_interrupte
     witness.shutdown().await;
     let _witness = witness_in(&cluster, "witness").start().await.unwrap();
 
-    let refused = recovery_refusal(&cluster, 1).await;
+    let refused = recovery_refusal(&cluster, 1, StopKind::Removed).await;
     assert!(refused.contains("already recovered on node 2"), "{refused}");
     start_server(&mut cluster, 2).await;
     await_advice(&cluster[2], "repeat `recover`").await;

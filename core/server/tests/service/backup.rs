@@ -6,7 +6,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use raftbare_kit::wait::TIMEOUT;
-use raftbare_server::{Builder, Context, Service, StateMachine, last_entry, recover, restore};
+use raftbare_server::{
+    Builder, Context, Service, StateMachine, StopKind, last_entry, recover, restore,
+};
 use serde::{Deserialize, Serialize};
 
 /// All numbers that were written, each with its index in the log.
@@ -97,12 +99,12 @@ async fn a_backup_under_load_begins_another_cluster() {
 }
 
 /// Returns why a backup cannot be restored, and checks that nothing has changed.
-fn refusal(file: &Path, folder: &Path) -> String {
+fn refusal(file: &Path, folder: &Path) -> (StopKind, String) {
     let existed = folder.exists();
     let stop = restore(file, 1, folder).expect_err("this cannot be restored");
     assert_eq!(stop.exit_code(), 3);
     assert_eq!(folder.exists(), existed);
-    stop.to_string()
+    (stop.kind(), stop.to_string())
 }
 
 #[tokio::test]
@@ -119,16 +121,18 @@ async fn damaged_backups_are_refused() {
         let mut damaged = whole.clone();
         damaged[place] ^= 4;
         fs::write(&file, &damaged).unwrap();
-        let text = refusal(&file, &folder);
-        let expected = match place {
-            0..15 => "it is not a backup",
-            15 => "a newer version of this program",
-            _ => "it is damaged or not complete",
+        let (kind, text) = refusal(&file, &folder);
+        let (expected_kind, expected) = match place {
+            0..15 => (StopKind::WrongData, "it is not a backup"),
+            15 => (StopKind::WrongData, "a newer version of this program"),
+            _ => (StopKind::Damaged, "it is damaged or not complete"),
         };
+        assert_eq!(kind, expected_kind);
         assert!(text.contains(expected), "{text}");
     }
     fs::write(&file, &whole).unwrap();
-    let text = refusal(&file, &cluster.path("1"));
+    let (kind, text) = refusal(&file, &cluster.path("1"));
+    assert_eq!(kind, StopKind::InvalidSettings);
     assert!(text.contains("choose an empty data directory"), "{text}");
     restore(&file, 1, &folder).unwrap();
 
@@ -156,7 +160,9 @@ async fn a_node_that_sends_a_damaged_snapshot_stops_and_says_why() {
 
     tokio::spawn(cluster.builder(2).start());
     let stop = tokio::time::timeout(TIMEOUT, first.stopped());
-    let text = stop.await.unwrap().to_string();
+    let stop = stop.await.unwrap();
+    assert_eq!(stop.kind(), StopKind::Damaged);
+    let text = stop.to_string();
     assert!(text.contains("for node 2 has the wrong checksum"), "{text}");
     assert!(text.contains("keep its data directory"), "{text}");
 }
@@ -167,9 +173,10 @@ async fn one_of_three_nodes_goes_on_alone() {
     let folder = cluster.path("1");
     let recover = |others: &[u64]| {
         let result = recover(1, &folder, others);
-        result.map_err(|stop| stop.to_string())
+        result.map_err(|stop| (stop.kind(), stop.to_string()))
     };
-    let text = recover(&[2, 3]).unwrap_err();
+    let (kind, text) = recover(&[2, 3]).unwrap_err();
+    assert_eq!(kind, StopKind::Locked);
     assert!(text.contains("another process has it open: stop"), "{text}");
     for number in 1..=100 {
         cluster[2].write(number).await.unwrap();
@@ -181,13 +188,16 @@ async fn one_of_three_nodes_goes_on_alone() {
 
     let last = last_entry(1, &folder).unwrap();
     assert!(last.0 > 0 && last.1 > 100, "{last:?}");
-    let text = recover(&[2]).unwrap_err();
+    let (kind, text) = recover(&[2]).unwrap_err();
+    assert_eq!(kind, StopKind::InvalidSettings);
     assert!(text.contains("node 3 is a member, too: stop it"), "{text}");
-    let text = recover(&[2, 3, 4]).unwrap_err();
+    let (kind, text) = recover(&[2, 3, 4]).unwrap_err();
+    assert_eq!(kind, StopKind::InvalidSettings);
     assert!(text.contains("node 4 is not another member"), "{text}");
     assert_eq!(last_entry(1, &folder).unwrap(), last);
     recover(&[2, 3]).unwrap();
     let stop = last_entry(1, cluster.path("nothing")).unwrap_err();
+    assert_eq!(stop.kind(), StopKind::MissingData);
     assert!(stop.to_string().contains("there is no store"), "{stop}");
     assert!(!cluster.path("nothing").exists());
 

@@ -1,11 +1,15 @@
 //! A service as its users see it: three nodes in one process.
 
+use std::error::Error as _;
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 use raftbare::NodeId;
 use raftbare_kit::wait::{until, until_some};
-use raftbare_server::{Builder, Cause, Context, Error, Problem, Role, Service, StateMachine};
+use raftbare_server::{
+    Builder, Cause, Context, Error, Problem, Role, Service, StateMachine, StopKind,
+};
 use serde::{Deserialize, Serialize};
 
 /// All texts that were written. The answer is their number.
@@ -57,7 +61,9 @@ async fn a_leader_that_shuts_down_hands_over_and_comes_back() {
         let term = service.status().term;
         assert_eq!(service.shutdown().await, Ok(()));
         let late = service.write("late".into()).await;
-        assert!(matches!(late, Err(Error::Stopped(stop)) if stop.exit_code() == 0));
+        assert!(
+            matches!(late, Err(Error::Stopped(stop)) if (stop.kind(), stop.exit_code()) == (StopKind::ShutDown, 0))
+        );
         // Its data directory and its port are free again.
         cluster.start(id).await;
         let explained = async || {
@@ -188,23 +194,32 @@ async fn a_panic_of_the_state_machine_fails_its_command() {
     assert_eq!(service.shutdown().await, Ok(()));
 }
 
-/// Returns the exit code and the text of a node that cannot start.
-async fn refusal(builder: Builder<Texts>) -> (u8, String) {
+/// Returns the exit code and the text of a node that cannot start for a reason of this kind.
+async fn refusal(builder: Builder<Texts>, kind: StopKind) -> (u8, String) {
     let stop = builder.start().await.expect_err("this cannot start");
+    assert_eq!(stop.kind(), kind, "{stop}");
     (stop.exit_code(), stop.to_string())
 }
 
 #[tokio::test]
 async fn wrong_settings_are_explained() {
     let cluster = Cluster::new(1);
-    let (code, text) = refusal(cluster.base(2).first_nodes([(1, cluster.address(1))])).await;
+    let (code, text) = refusal(
+        cluster.base(2).first_nodes([(1, cluster.address(1))]),
+        StopKind::InvalidSettings,
+    )
+    .await;
     assert_eq!(code, 2);
     assert!(text.contains("does not contain node 2"), "{text}");
     let twice = cluster.builder(1).first_nodes([(1, "a:1"), (1, "b:1")]);
-    let (code, text) = refusal(twice).await;
+    let (code, text) = refusal(twice, StopKind::InvalidSettings).await;
     assert_eq!(code, 2);
     assert!(text.contains("contains node 1 twice"), "{text}");
-    let (code, text) = refusal(cluster.builder(1).first_nodes([(1, "localhost")])).await;
+    let (code, text) = refusal(
+        cluster.builder(1).first_nodes([(1, "localhost")]),
+        StopKind::InvalidSettings,
+    )
+    .await;
     assert_eq!(code, 2);
     assert!(text.contains("`localhost` is not HOST:PORT"), "{text}");
 }
@@ -214,10 +229,13 @@ async fn a_taken_port_is_named() {
     let cluster = Cluster::new(1);
     let address = cluster.address(1);
     let _other = std::net::TcpListener::bind(address).unwrap();
-    let (code, text) = refusal(cluster.builder(1)).await;
+    let (code, text) = refusal(cluster.builder(1), StopKind::Listen).await;
     assert_eq!(code, 1);
     assert!(text.contains(address), "{text}");
     assert!(text.contains("another program uses this port"), "{text}");
+    let stop = cluster.builder(1).start().await.unwrap_err();
+    let source: &io::Error = stop.source().unwrap().downcast_ref().unwrap();
+    assert_eq!(source.kind(), io::ErrorKind::AddrInUse);
 }
 
 #[tokio::test]
@@ -226,7 +244,7 @@ async fn a_store_that_cannot_be_used_is_left_alone() {
     let folder = cluster.path(1);
     let store = folder.join("store");
     let service = cluster.builder(1).start().await.unwrap();
-    let (code, text) = refusal(cluster.builder(1)).await;
+    let (code, text) = refusal(cluster.builder(1), StopKind::Locked).await;
     assert_eq!(code, 3);
     assert!(text.contains("another process has it open"), "{text}");
     assert!(text.contains(&store.display().to_string()), "{text}");
@@ -234,7 +252,7 @@ async fn a_store_that_cannot_be_used_is_left_alone() {
 
     let other = Service::<Texts>::builder(2, &folder)
         .first_nodes([1, 2].map(|id| (id, cluster.address(id))));
-    let (code, text) = refusal(other).await;
+    let (code, text) = refusal(other, StopKind::WrongData).await;
     assert_eq!(code, 3);
     assert!(
         text.contains("the store of node 1, not of node 2"),
@@ -243,7 +261,7 @@ async fn a_store_that_cannot_be_used_is_left_alone() {
 
     let file = store.join("log-1");
     std::fs::write(&file, [b'x'; 10_000]).unwrap();
-    let (code, text) = refusal(cluster.builder(1)).await;
+    let (code, text) = refusal(cluster.builder(1), StopKind::Damaged).await;
     assert_eq!(code, 3);
     assert!(text.contains("it is damaged, or no store"), "{text}");
     assert_eq!(std::fs::read(&file).unwrap(), [b'x'; 10_000]);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use raftbare_kit::wait::TIMEOUT;
-use raftbare_server::{Context, Error, Service, StateMachine};
+use raftbare_server::{Context, Error, Service, StateMachine, StopKind};
 use serde::{Deserialize, Serialize};
 
 /// The sum of all numbers that were written.
@@ -34,10 +34,10 @@ fn members(service: &Service<Sum>) -> Vec<u64> {
 }
 
 /// Waits for the end of a node that the cluster refuses.
-async fn refused(service: &Service<Sum>) -> String {
+async fn refused(service: &Service<Sum>, kind: StopKind) -> String {
     let stop = tokio::time::timeout(TIMEOUT, service.stopped());
     let stop = stop.await.expect("the node stops");
-    assert_eq!(stop.exit_code(), 3);
+    assert_eq!((stop.kind(), stop.exit_code()), (kind, 3));
     stop.to_string()
 }
 
@@ -63,7 +63,7 @@ async fn nodes_join_and_are_removed() {
     assert_eq!(cluster[1].write(1).await, Ok(3));
     let removed = cluster[4].remove_node(5).await;
     assert_eq!(removed, Ok(()));
-    let text = refused(&cluster[5]).await;
+    let text = refused(&cluster[5], StopKind::Removed).await;
     assert!(text.contains("node 5 was removed"), "{text}");
     let unknown = cluster[1].remove_node(9).await;
     let text = "the cluster has no node 9".to_owned();
@@ -76,8 +76,10 @@ async fn a_node_that_has_lost_its_data_is_refused() {
         let mut cluster = running().await;
         cluster.stop(id).await;
         std::fs::remove_dir_all(cluster.path(id)).unwrap();
-        let text = refused(&cluster.builder(id).start().await.unwrap()).await;
+        let node = cluster.builder(id).start().await.unwrap();
+        let text = refused(&node, StopKind::Refused).await;
         assert!(text.contains("forgotten its votes"), "{text}");
+        drop(node);
         // What the text advises.
         assert_eq!(cluster[2].remove_node(id).await, Ok(()));
         cluster.start(4).await;
@@ -94,13 +96,16 @@ async fn a_number_belongs_to_one_node_forever() {
         let other = other
             .address(cluster.address(unused))
             .join(cluster.address(1));
-        other.start().await.expect_err("it cannot join").to_string()
+        let stop = other.start().await.expect_err("it cannot join");
+        (stop.kind(), stop.to_string())
     };
-    let text = refusal(&cluster, 4).await;
+    let (kind, text) = refusal(&cluster, 4).await;
+    assert_eq!(kind, StopKind::Refused);
     assert!(text.contains("the cluster knows another node 3"), "{text}");
     assert_eq!(cluster[1].remove_node(3).await, Ok(()));
     cluster.nodes.remove(&3);
-    let text = refusal(&cluster, 5).await;
+    let (kind, text) = refusal(&cluster, 5).await;
+    assert_eq!(kind, StopKind::Removed);
     assert!(text.contains("node 3 was removed"), "{text}");
 }
 

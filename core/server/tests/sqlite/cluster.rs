@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use raftbare_kit::wait::{TIMEOUT, until};
 use raftbare_server::sqlite::{Database, DatabaseQueries, Sqlite};
-use raftbare_server::{Error, Problem, Service, StateMachine, Stop};
+use raftbare_server::{Error, Problem, Service, StateMachine, Stop, StopKind};
 use tokio::time::timeout;
 
 use crate::scripts::{NAMES, Scripts, ballast};
@@ -122,7 +122,8 @@ pub(crate) fn assert_invalid<T>(result: Result<T, Error>, text: &str) {
 }
 
 #[track_caller]
-pub(crate) fn assert_stop(stop: &Stop, code: u8, text: &str) {
+pub(crate) fn assert_stop(stop: &Stop, kind: StopKind, code: u8, text: &str) {
+    assert_eq!(stop.kind(), kind, "{stop}");
     assert!(
         stop.exit_code() == code && stop.to_string().contains(text),
         "{stop}"

@@ -4,7 +4,7 @@ use std::fs;
 
 use raftbare_kit::wait::{TIMEOUT, until};
 use raftbare_server::sqlite::rusqlite::Connection;
-use raftbare_server::{Service, recover, restore, restore_unsealed};
+use raftbare_server::{Service, StopKind, recover, restore, restore_unsealed};
 
 use crate::cluster::{
     Cluster, Node, assert_stop, compact, database, names, reports, running, start,
@@ -84,6 +84,7 @@ async fn a_backup_is_a_sqlite_file_that_begins_a_new_cluster() {
     fs::write(&cut, &bytes[..bytes.len() / 2]).unwrap();
     assert_stop(
         &restore(&cut, 1, new.path(1)).unwrap_err(),
+        StopKind::Damaged,
         3,
         "take another backup",
     );
@@ -116,6 +117,7 @@ async fn the_last_node_goes_on_alone_unless_its_database_is_not_that_of_its_log(
     fs::copy(database(&cluster, 1), database(&cluster, 2)).unwrap();
     assert_stop(
         &recover(2, cluster.path(2), &[1]).unwrap_err(),
+        StopKind::MissingData,
         3,
         "has all writes of this node: call `restore` with",
     );
@@ -147,7 +149,7 @@ async fn the_file_of_a_killed_node_is_restored_only_if_the_loss_is_accepted() {
             "`recover`",
             "`restore_unsealed`",
         ] {
-            assert_stop(&stop, 3, text);
+            assert_stop(&stop, StopKind::InvalidSettings, 3, text);
         }
     }
     restore_unsealed(&copy, 1, new.path(1)).unwrap();
@@ -191,5 +193,5 @@ async fn the_file_of_a_young_node_is_refused_without_its_wal() {
     young.pragma_update(None, "journal_mode", "wal").unwrap();
     drop(young);
     let stop = restore_unsealed(&copy, 1, cluster.path("new")).unwrap_err();
-    assert_stop(&stop, 3, "copy-wal");
+    assert_stop(&stop, StopKind::MissingData, 3, "copy-wal");
 }

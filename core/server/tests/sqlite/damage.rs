@@ -98,7 +98,9 @@ async fn a_damaged_node_keeps_the_older_backup() {
     damage(&database(&cluster, 1));
 
     let node: Node = start(&cluster, 1).await;
-    let error = node.backup(&backup).await.unwrap_err().to_string();
+    let error = node.backup(&backup).await.unwrap_err();
+    assert_eq!(error.kind(), std::io::ErrorKind::InvalidData);
+    let error = error.to_string();
     assert!(error.contains("database is damaged"), "{error}");
     assert!(fs::read(&backup).unwrap() == good);
     let files = cluster.path("").read_dir().unwrap();

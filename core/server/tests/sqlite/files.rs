@@ -4,7 +4,7 @@ use std::fs;
 
 use raftbare_kit::wait::TIMEOUT;
 use raftbare_server::sqlite::rusqlite::Connection;
-use raftbare_server::{Context, Error, Service, StateMachine};
+use raftbare_server::{Context, Error, Service, StateMachine, StopKind};
 use raftbare_service::engine::Hooks;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
@@ -48,6 +48,7 @@ async fn a_node_whose_file_is_changed_while_it_runs_stops_and_gets_a_copy() {
     assert_eq!(one.write(add("tea")).await, Ok(2));
     assert_stop(
         &three.stopped().await,
+        StopKind::Damaged,
         3,
         "another program has changed it. If `status()` of another member shows",
     );
@@ -74,6 +75,7 @@ async fn a_node_whose_wal_is_unlinked_stops_and_keeps_its_writes() {
     let stop = timeout(TIMEOUT, node.stopped()).await;
     assert_stop(
         &stop.expect("the node stops"),
+        StopKind::Io,
         3,
         "`state.sqlite-wal` was deleted",
     );
@@ -103,6 +105,7 @@ async fn a_folder_that_is_not_whole_or_of_another_kind_is_refused() {
         .unwrap_err();
     assert_stop(
         &stop,
+        StopKind::WrongData,
         3,
         "its state in a database, but this program has it in memory",
     );
@@ -116,12 +119,14 @@ async fn a_folder_that_is_not_whole_or_of_another_kind_is_refused() {
     .unwrap();
     assert_stop(
         &refusal::<Scripts>(&cluster, 1).await,
+        StopKind::Damaged,
         3,
         "file is not a database",
     );
     fs::remove_file(database(&cluster, 1)).unwrap();
     assert_stop(
         &start::<Scripts>(&cluster, 1).await.stopped().await,
+        StopKind::MissingData,
         3,
         "missing or older than the log",
     );
@@ -130,6 +135,7 @@ async fn a_folder_that_is_not_whole_or_of_another_kind_is_refused() {
     fs::remove_dir_all(cluster.path(1).join("store")).unwrap();
     assert_stop(
         &refusal::<Scripts>(&cluster, 1).await,
+        StopKind::MissingData,
         3,
         "has no log: call `restore`",
     );
@@ -140,6 +146,7 @@ async fn a_folder_that_is_not_whole_or_of_another_kind_is_refused() {
     node.shutdown().await.unwrap();
     assert_stop(
         &refusal::<Scripts>(&cluster, 1).await,
+        StopKind::WrongData,
         3,
         "its state in memory, but this program has it in a database",
     );

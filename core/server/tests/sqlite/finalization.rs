@@ -3,7 +3,7 @@
 use raftbare_kit::log::logged;
 use raftbare_kit::wait::until;
 use raftbare_server::sqlite::{Database, Sqlite};
-use raftbare_server::{Problem, Service};
+use raftbare_server::{Problem, Service, StopKind};
 
 use crate::cluster::{
     Cluster, assert_stop, deploy, redeploy, refusal, reports, running, start, until_problem,
@@ -92,7 +92,12 @@ async fn different_corrections_of_a_failed_step_are_reported() {
     .await;
     two.shutdown().await.unwrap();
     let stop = refusal::<Plain>(&cluster, 2).await;
-    assert_stop(&stop, 3, "move the files `state.sqlite*` aside");
+    assert_stop(
+        &stop,
+        StopKind::WrongData,
+        3,
+        "move the files `state.sqlite*` aside",
+    );
 }
 
 #[tokio::test]

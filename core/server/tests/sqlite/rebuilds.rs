@@ -5,7 +5,7 @@ use std::fs;
 use raftbare_kit::log::logged;
 use raftbare_kit::wait::until;
 use raftbare_server::sqlite::{Database, DatabaseQueries, Sqlite};
-use raftbare_server::{Problem, Service};
+use raftbare_server::{Problem, Service, StopKind};
 
 use crate::cluster::{
     Cluster, assert_invalid, assert_stop, database, deploy, redeploy, refusal, reports, start,
@@ -109,6 +109,7 @@ async fn the_pragma_is_refused_where_it_would_have_no_effect() {
     let stop = refusal::<Late>(&Cluster::new(1), 1).await;
     assert_stop(
         &stop,
+        StopKind::InvalidSettings,
         2,
         "`PRAGMA foreign_keys=OFF` is allowed as the first statement",
     );
@@ -311,9 +312,15 @@ async fn a_rebuild_that_leaves_a_reference_to_a_missing_table_is_refused() {
          DROP TABLE old"
     );
     let stop = refusal::<RenamedFirst>(&Cluster::new(1), 1).await;
-    assert_stop(&stop, 2, "`parts` references the missing table `old`");
     assert_stop(
         &stop,
+        StopKind::InvalidSettings,
+        2,
+        "`parts` references the missing table `old`",
+    );
+    assert_stop(
+        &stop,
+        StopKind::InvalidSettings,
         2,
         "drop the old table, and then rename the new table",
     );
@@ -330,7 +337,12 @@ async fn a_rebuild_refuses_a_double_quoted_name_that_is_no_column() {
         )
     );
     let stop = refusal::<Misspelt>(&Cluster::new(1), 1).await;
-    assert_stop(&stop, 2, r#"no such column: "full_name""#);
+    assert_stop(
+        &stop,
+        StopKind::InvalidSettings,
+        2,
+        r#"no such column: "full_name""#,
+    );
 }
 
 #[tokio::test]

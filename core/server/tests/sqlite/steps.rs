@@ -2,9 +2,9 @@
 
 use raftbare_kit::log::logged;
 use raftbare_kit::wait::until;
-use raftbare_server::Problem;
 use raftbare_server::sqlite::rusqlite::Connection;
 use raftbare_server::sqlite::{Database, Sqlite};
+use raftbare_server::{Problem, StopKind};
 
 use crate::cluster::{
     Cluster, Node, assert_invalid, assert_stop, database, deploy, names, redeploy, refusal,
@@ -54,16 +54,19 @@ async fn wrong_steps_are_refused_at_the_start() {
     node.shutdown().await.unwrap();
     assert_stop(
         &refusal::<Misspelt>(&cluster, 1).await,
+        StopKind::InvalidSettings,
         2,
         "step 2 of SCHEMA has failed: no such table: main.itmes",
     );
     assert_stop(
         &refusal::<Deferred>(&cluster, 1).await,
+        StopKind::InvalidSettings,
         2,
         "remove INITIALLY DEFERRED",
     );
     assert_stop(
         &refusal::<Edited>(&cluster, 1).await,
+        StopKind::WrongData,
         3,
         "step 1 of SCHEMA has changed since it has run",
     );

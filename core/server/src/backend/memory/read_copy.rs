@@ -11,7 +11,6 @@ use std::thread;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{self, Engine, Fault, Replay, Replicated};
 
-use crate::Stop;
 use crate::inbox::{Callback, Completion, Input};
 use crate::protocol::encoding::{read_snapshot, write_snapshot};
 use crate::storage::log::Payload;
@@ -19,6 +18,7 @@ use crate::storage::open::failure;
 use crate::storage::spool::Spool;
 use crate::util::panics::text_of;
 use crate::util::tasks::job;
+use crate::{Stop, StopKind};
 
 mod checksums;
 
@@ -55,8 +55,8 @@ impl<M: StateMachine + Send> ReadCopy<M> {
         };
         let work = job(move || {
             let run = AssertUnwindSafe(|| queue.iter().try_for_each(|task| task(&mut worker)));
-            if let Err(stop) =
-                catch_unwind(run).unwrap_or_else(|panic| Err(failed(text_of(&*panic))))
+            if let Err(stop) = catch_unwind(run)
+                .unwrap_or_else(|panic| Err(failed(text_of(&*panic)).with_kind(StopKind::Panic)))
             {
                 worker.send_input(Input::Failed(stop));
             }
@@ -146,8 +146,7 @@ impl<M: StateMachine + Send> ReadCopy<M> {
             worker.state.take_if(|_| is_older);
             // The spool is missing only if the node is stopping.
             let Some(spool) = wait() else { return Ok(()) };
-            let read =
-                || read_snapshot(&spool).map_err(|error| Stop::store(failure(&error.into())));
+            let read = || read_snapshot(&spool).map_err(failure);
             let state = on_new_thread(read)?;
             let is_needed = is_older && state.is_ok();
             worker.send_input(then(state));
@@ -202,8 +201,11 @@ fn on_new_thread<T: Send>(task: impl Fn() -> T + Sync) -> T {
 }
 
 fn failed(reason: &str) -> Stop {
-    Stop::failed(format!(
-        "the state machine has failed on the second copy of the state: {reason}. Make sure that `apply` is deterministic, \
-         and that `upgrade` and serde do not panic. Then start this node again"
-    ))
+    Stop::failed(
+        StopKind::Other,
+        format!(
+            "the state machine has failed on the second copy of the state: {reason}. Make sure that `apply` is deterministic, \
+             and that `upgrade` and serde do not panic. Then start this node again"
+        ),
+    )
 }

@@ -126,8 +126,9 @@ impl Fetcher {
             // Each further attempt would fill the disk again, and hold back the checkpoints of that member.
             Ok(Err(DatabaseError::Other(reason))) => {
                 let _ = files::remove(&self.path);
-                let text = format!("cannot copy the database of node {from}: {reason}");
-                return Err(DatabaseError::new(text));
+                let stop =
+                    reason.map_text(|it| format!("cannot copy the database of node {from}: {it}"));
+                return Err(DatabaseError::Other(stop));
             }
             Ok(Err(DatabaseError::Damaged(what))) => {
                 warn!(

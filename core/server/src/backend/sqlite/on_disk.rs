@@ -30,7 +30,7 @@ use crate::storage::database::wal::check_library;
 use crate::storage::disk::Disk;
 use crate::storage::markers;
 use crate::storage::spool::Spool;
-use crate::{Problem, Stop, Trouble};
+use crate::{Problem, Stop, StopKind, Trouble};
 
 /// A transaction batches commands for this long, unless a read needs them earlier.
 const COMMIT_MS: u64 = 50;
@@ -85,12 +85,14 @@ impl<D: Database> SqliteBackend<D> {
         context: BackendContext<Sqlite<D>>,
         engine: &mut SqliteEngine<D>,
     ) -> Result<Box<dyn Backend<Sqlite<D>>>, Stop> {
-        check_library(rusqlite::version_number()).map_err(|it| Stop::failed(it.to_string()))?;
+        check_library(rusqlite::version_number())
+            .map_err(|it| Stop::failed(StopKind::Other, it.to_string()))?;
         let finalizer = Finalizer::new(NodeId::new(context.id), schema::dry_run(D::SCHEMA)?);
         engine.set_step_hashes(D::SCHEMA.iter().map(|it| hash(it)).collect());
         let files = Files::of(context.store_dir.parent().unwrap_or(Path::new("")));
-        claim(&context.store_dir, &files).map_err(stop)?;
-        let open = OpenDatabase::start(&files, engine, context.inbox.clone()).map_err(stop)?;
+        claim(&context.store_dir, &files).map_err(DatabaseError::into_stop)?;
+        let open = OpenDatabase::start(&files, engine, context.inbox.clone())
+            .map_err(DatabaseError::into_stop)?;
         Ok(Box::new(Self {
             id: NodeId::new(context.id),
             finalizer,
@@ -163,6 +165,7 @@ impl<D: Database> SqliteBackend<D> {
             donors.extend(engine.replica().servers());
             if donors.is_empty() {
                 return Err(DatabaseError::new(
+                    StopKind::MissingData,
                     "the database is missing or older than the log, and no other member has a copy: put the files \
                      `state.sqlite*` back, or restore a backup into a new data directory",
                 ));
@@ -213,7 +216,7 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
     }
 
     fn before_turn(&mut self, engine: &mut SqliteEngine<D>, now_ms: u64) -> Result<(), Stop> {
-        self.step(engine, now_ms).map_err(stop)
+        self.step(engine, now_ms).map_err(DatabaseError::into_stop)
     }
 
     fn after_turn(&mut self, engine: &SqliteEngine<D>, now_ms: u64) -> Result<(), Stop> {
@@ -227,7 +230,10 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
                 .inbox
                 .send(Input::Checksum(checksum, Default::default()));
         }
-        writer.failure().cloned().map_or(Ok(()), |it| Err(stop(it)))
+        writer
+            .failure()
+            .cloned()
+            .map_or(Ok(()), |it| Err(it.into_stop()))
     }
 
     fn read(&mut self, engine: &SqliteEngine<D>, then: Callback<Sqlite<D>>) {
@@ -303,15 +309,13 @@ fn claim(store: &Path, files: &Files) -> Result<()> {
     }
     let path = files.database();
     match path.try_exists()? {
-        true => Err(DatabaseError::new(format!(
-            "the database {} has no log: call `restore` with it and a new data directory",
-            path.display()
-        ))),
+        true => Err(DatabaseError::new(
+            StopKind::MissingData,
+            format!(
+                "the database {} has no log: call `restore` with it and a new data directory",
+                path.display()
+            ),
+        )),
         false => Ok(markers::mark_database(store)?),
     }
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
-fn stop(error: DatabaseError) -> Stop {
-    Stop::store(error.to_string())
 }

@@ -15,6 +15,7 @@ use super::schema;
 use super::scrub::Scrub;
 use super::state::Sqlite;
 use super::writer::Writer;
+use crate::StopKind;
 use crate::backend::EventSender;
 use crate::inbox::{Callback, Input};
 use crate::storage::database::error::{DatabaseError, Result};
@@ -134,21 +135,27 @@ pub(super) fn seal<D: Database>(
 fn check<D: Database>(connection: &Connection) -> Result<()> {
     let (found, own) = (metadata::service(connection)?, D::SERVICE_NAME);
     if !found.is_empty() && found != own {
-        return Err(DatabaseError::new(format!(
-            "the database has the data of the service {found:?}, but the `SERVICE_NAME` of this binary is {own:?}: choose \
-             the data directory of this service"
-        )));
+        return Err(DatabaseError::new(
+            StopKind::WrongData,
+            format!(
+                "the database has the data of the service {found:?}, but the `SERVICE_NAME` of this binary is {own:?}: choose \
+                 the data directory of this service"
+            ),
+        ));
     }
     if found != own {
         metadata::set_service(connection, own)?;
     }
     match schema::first_changed(connection, D::SCHEMA)? {
         None => Ok(()),
-        Some((number, text)) => Err(DatabaseError::new(format!(
-            "step {number} of SCHEMA has changed since it has run: put back {text:?}, and add a new step at the end. If \
-             `raftbare_schema` of another member shows that it has run the text in this binary, move the files \
-             `state.sqlite*` aside instead: this node then copies a member's database"
-        ))),
+        Some((number, text)) => Err(DatabaseError::new(
+            StopKind::WrongData,
+            format!(
+                "step {number} of SCHEMA has changed since it has run: put back {text:?}, and add a new step at the end. If \
+                 `raftbare_schema` of another member shows that it has run the text in this binary, move the files \
+                 `state.sqlite*` aside instead: this node then copies a member's database"
+            ),
+        )),
     }
 }
 

@@ -7,7 +7,7 @@ use rusqlite::{Batch, Connection, Error, ErrorCode, OptionalExtension as _};
 use super::authorizer::{self, Authorizer, Mode};
 use super::cascades::Cascade;
 use super::writer::Writer;
-use crate::Stop;
+use crate::{Stop, StopKind};
 
 /// Runs a step, and rolls back its changes if it fails. Returns `None` if the database has failed.
 pub(super) fn run(
@@ -159,7 +159,8 @@ pub(super) fn failure(number: u32, error: &Error) -> String {
 /// Dry-runs all steps on an empty database, so that a bug is found before the cluster finalizes the version. Returns the
 /// cascades that each step starts.
 pub(super) fn dry_run(steps: &[&str]) -> Result<Vec<Vec<Cascade>>, Stop> {
-    let writer = Writer::in_memory().map_err(|it| Stop::failed(it.to_string()))?;
+    let writer = Writer::in_memory()
+        .map_err(|it| Stop::failed(StopKind::Other, it.to_string()).with_source(it))?;
     let mut all = vec![Vec::new(); steps.len()];
     for ((number, step), cascades) in (1..).zip(steps).zip(&mut all) {
         let collect = |it| {
@@ -167,11 +168,13 @@ pub(super) fn dry_run(steps: &[&str]) -> Result<Vec<Vec<Cascade>>, Stop> {
             Ok(())
         };
         if let Some(Err(error)) = run_with(&writer, step, collect) {
-            return Err(Stop::usage(failure(number, &error)));
+            return Err(Stop::usage(failure(number, &error)).with_source(error));
         }
     }
-    let failure = writer.failure().map(ToString::to_string);
-    failure.map_or(Ok(all), |it| Err(Stop::failed(it)))
+    let failure = writer.failure().cloned();
+    failure.map_or(Ok(all), |it| {
+        Err(Stop::failed(StopKind::Other, it.to_string()).with_source(it))
+    })
 }
 
 /// Returns the first step whose stored text differs from `steps`. Changes of white space do not count.

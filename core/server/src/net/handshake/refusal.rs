@@ -4,6 +4,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::{Stop, StopKind};
+
 /// Why a peer or a client is refused. This is sent in the handshake, so new variants go at the end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Refusal {
@@ -31,6 +33,15 @@ impl Refusal {
     /// Returns whether the refused node must stop, because it can never work in this cluster.
     pub(crate) fn is_final(&self) -> bool {
         matches!(self, Self::IdUsed(_) | Self::Removed(_))
+    }
+
+    /// Returns the reason with which the refused node stops.
+    pub(crate) fn to_stop(&self) -> Stop {
+        let kind = match self {
+            Self::Removed(_) => StopKind::Removed,
+            _ => StopKind::Refused,
+        };
+        Stop::store(kind, self.to_string())
     }
 }
 

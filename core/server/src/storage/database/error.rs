@@ -7,6 +7,7 @@ use raftbare_service::FormatError;
 use rusqlite::{ErrorCode, ffi};
 
 use crate::storage::open::failure;
+use crate::{Stop, StopKind};
 
 const DAMAGED_ADVICE: &str = "If `status()` of another member shows that it applies commands, move the files `state.sqlite*` of this \
      node aside, and start the node again: it copies that member's database. Otherwise these files may be the last copy: \
@@ -18,19 +19,27 @@ pub(crate) type Result<T, E = DatabaseError> = std::result::Result<T, E>;
 #[derive(Debug, Clone)]
 pub(crate) enum DatabaseError {
     /// The file is corrupt in this way.
-    Damaged(String),
+    Damaged(Stop),
     /// The transfer of a copy has failed for this reason.
     Interrupted(String),
-    Other(String),
+    Other(Stop),
 }
 
 impl DatabaseError {
-    pub(crate) fn new(text: impl Into<String>) -> Self {
-        Self::Other(text.into())
+    pub(crate) fn new(kind: StopKind, text: impl Into<String>) -> Self {
+        Self::Other(Stop::store(kind, text))
     }
 
     pub(crate) fn damaged(what: impl fmt::Display) -> Self {
-        Self::Damaged(what.to_string())
+        Self::Damaged(Stop::store(StopKind::Damaged, what.to_string()))
+    }
+
+    pub(crate) fn into_stop(self) -> Stop {
+        let text = self.to_string();
+        match self {
+            Self::Damaged(stop) | Self::Other(stop) => stop.map_text(|_| text),
+            Self::Interrupted(_) => Stop::store(StopKind::Other, text),
+        }
     }
 }
 
@@ -70,17 +79,26 @@ impl From<rusqlite::Error> for DatabaseError {
                 ErrorKind::PermissionDenied
             }
             Some(ErrorCode::DatabaseBusy) => {
-                return Self::new(
-                    "another process has locked the database: close it, then start this node again",
-                );
+                let text =
+                    "another process has locked the database: close it, then start this node again";
+                return Self::Other(Stop::store(StopKind::Locked, text).with_source(error));
             }
             Some(ErrorCode::OutOfMemory) => {
-                return Self::new(
-                    "the database has run out of memory: give this node more memory, then start it again",
-                );
+                let text = "the database has run out of memory: give this node more memory, then start it again";
+                return Self::Other(Stop::store(StopKind::Other, text).with_source(error));
             }
             Some(ErrorCode::SystemIoFailure) => ErrorKind::Other,
-            _ => return Self::damaged(error),
+            code => {
+                let kind = match code {
+                    Some(ErrorCode::FileLockingProtocolFailed | ErrorCode::NoLargeFileSupport) => {
+                        StopKind::Io
+                    }
+                    Some(ErrorCode::OperationInterrupted) => StopKind::Other,
+                    // The runtime's own statements are valid for every intact database.
+                    _ => StopKind::Damaged,
+                };
+                return Self::Damaged(Stop::store(kind, error.to_string()).with_source(error));
+            }
         };
         io::Error::new(kind, format!("SQLite: {error}")).into()
     }
@@ -89,8 +107,10 @@ impl From<rusqlite::Error> for DatabaseError {
 impl From<io::Error> for DatabaseError {
     fn from(error: io::Error) -> Self {
         match error.kind() {
-            ErrorKind::InvalidData | ErrorKind::UnexpectedEof => Self::damaged(error),
-            _ => Self::Other(failure(&error.into())),
+            ErrorKind::InvalidData | ErrorKind::UnexpectedEof => {
+                Self::Damaged(Stop::of_file(error))
+            }
+            _ => Self::Other(failure(error)),
         }
     }
 }
@@ -107,9 +127,43 @@ impl fmt::Display for DatabaseError {
             Self::Damaged(what) => {
                 write!(f, "the database cannot be used: {what}. {DAMAGED_ADVICE}")
             }
-            Self::Interrupted(text) | Self::Other(text) => f.write_str(text),
+            Self::Interrupted(text) => f.write_str(text),
+            Self::Other(stop) => stop.fmt(f),
         }
     }
 }
 
-impl std::error::Error for DatabaseError {}
+impl std::error::Error for DatabaseError {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        match self {
+            Self::Damaged(stop) | Self::Other(stop) => stop.source(),
+            Self::Interrupted(_) => None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::error::Error as _;
+
+    use super::*;
+
+    #[test]
+    fn the_errors_of_sqlite_are_classified() {
+        for (code, kind) in [
+            (ffi::SQLITE_FULL, StopKind::DiskFull),
+            (ffi::SQLITE_IOERR_FSYNC, StopKind::Io),
+            (ffi::SQLITE_READONLY, StopKind::Io),
+            (ffi::SQLITE_PROTOCOL, StopKind::Io),
+            (ffi::SQLITE_CORRUPT, StopKind::Damaged),
+            (ffi::SQLITE_NOTADB, StopKind::Damaged),
+            (ffi::SQLITE_BUSY, StopKind::Locked),
+            (ffi::SQLITE_NOMEM, StopKind::Other),
+        ] {
+            let error = rusqlite::Error::SqliteFailure(ffi::Error::new(code), None);
+            let stop = DatabaseError::from(error).into_stop();
+            assert_eq!((stop.kind(), stop.exit_code()), (kind, 3), "{stop}");
+            assert!(stop.source().is_some(), "{stop}");
+        }
+    }
+}

@@ -14,6 +14,7 @@ use rusqlite::config::DbConfig;
 use rusqlite::{Connection, OpenFlags};
 
 use super::error::{DatabaseError, Result};
+use crate::StopKind;
 use crate::storage::data_dir;
 
 /// The first bytes of every SQLite file.
@@ -129,9 +130,12 @@ fn set_journal(connection: &Connection, mode: &str) -> Result<()> {
         connection.pragma_update_and_check(None, "journal_mode", mode, |it| it.get(0))?;
     match found == mode {
         true => Ok(()),
-        false => Err(DatabaseError::new(format!(
-            "SQLite cannot use the journal mode `{mode}`: put the data directory on a local disk"
-        ))),
+        false => Err(DatabaseError::new(
+            StopKind::Io,
+            format!(
+                "SQLite cannot use the journal mode `{mode}`: put the data directory on a local disk"
+            ),
+        )),
     }
 }
 

@@ -14,6 +14,7 @@ use rusqlite::{Connection, Row};
 use serde::Serialize;
 
 use super::error::{DatabaseError, Result};
+use crate::StopKind;
 
 const FORMAT: u32 = 1;
 
@@ -59,6 +60,7 @@ pub(crate) fn begin(
 pub(crate) fn service(connection: &Connection) -> Result<String> {
     if !connection.table_exists(None, "raftbare")? {
         return Err(DatabaseError::new(
+            StopKind::WrongData,
             "the SQLite file was not made by a node: choose another file or data directory",
         ));
     }
@@ -66,6 +68,7 @@ pub(crate) fn service(connection: &Connection) -> Result<String> {
     match connection.query_one("SELECT format, service FROM raftbare", [], read)? {
         (FORMAT, service) => Ok(service),
         _ => Err(DatabaseError::new(
+            StopKind::WrongData,
             "a newer version of raftbare has written the database: use that version",
         )),
     }

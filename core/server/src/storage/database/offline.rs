@@ -11,6 +11,7 @@ use raftbare_service::engine::{Membership, marker};
 use super::error::{DatabaseError, Result};
 use super::files::{self, Files, MAGIC};
 use super::metadata;
+use crate::StopKind;
 use crate::storage::data_dir;
 use crate::storage::log::{Payload, StoreError};
 
@@ -35,7 +36,7 @@ pub(crate) fn restore(from: &Path, dir: &Path) -> Result<Restored, StoreError> {
     let files = Files::of(dir);
     let restored =
         stage(from, &files.staged()).inspect_err(|_| drop(files::remove(&files.staged())));
-    let restored = restored.map_err(|it| StoreError::other(it.to_string()))?;
+    let restored = restored.map_err(|it| StoreError::new(it.into_stop()))?;
     Ok(files.replace().map(|()| restored)?)
 }
 
@@ -54,21 +55,25 @@ fn stage(from: &Path, to: &Path) -> Result<Restored> {
         }
     }
     let verified = files::settle(to).and_then(|it| files::verify(to, || false).map(|()| it));
-    let connection = verified.map_err(|error| match error {
-        DatabaseError::Damaged(what) => DatabaseError::new(format!(
-            "it is damaged or not complete ({what}): take another backup"
-        )),
-        other => other,
-    })?;
+    let connection =
+        verified.map_err(|error| match error {
+            DatabaseError::Damaged(what) => DatabaseError::Other(what.map_text(|it| {
+                format!("it is damaged or not complete ({it}): take another backup")
+            })),
+            other => other,
+        })?;
     let is_empty = !connection
         .prepare("SELECT 1 FROM sqlite_schema")?
         .exists([])?;
     if is_empty && files::is_unsealed(from)? {
-        return Err(DatabaseError::new(format!(
-            "it has no tables, because a node keeps all data in its WAL until the first checkpoint: put that node's \
-             `state.sqlite-wal` at {}, or start the node in its own data directory",
-            files::wal_of(from).display()
-        )));
+        return Err(DatabaseError::new(
+            StopKind::MissingData,
+            format!(
+                "it has no tables, because a node keeps all data in its WAL until the first checkpoint: put that node's \
+                 `state.sqlite-wal` at {}, or start the node in its own data directory",
+                files::wal_of(from).display()
+            ),
+        ));
     }
     let service = metadata::service(&connection)?;
     metadata::clear_membership(&connection)?;
@@ -105,17 +110,21 @@ pub(crate) fn check_recovery(dir: &Path, stored: &Stored<Payload>) -> Result<()>
         .map_or(0, |it| it.position().index.get());
     match applied.unwrap_or(0) {
         it if it < first => Err(DatabaseError::new(
+            StopKind::MissingData,
             "its database is missing or older than its log: take another node",
         )),
-        it if it > stored.last_position().index.get() => Err(DatabaseError::new(format!(
-            "its database is newer than its log, so it has all writes of this node: call `{}` with {} and a new data \
-             directory",
-            match files::is_unsealed(&path)? {
-                true => "restore_unsealed",
-                false => "restore",
-            },
-            path.display()
-        ))),
+        it if it > stored.last_position().index.get() => Err(DatabaseError::new(
+            StopKind::MissingData,
+            format!(
+                "its database is newer than its log, so it has all writes of this node: call `{}` with {} and a new data \
+                 directory",
+                match files::is_unsealed(&path)? {
+                    true => "restore_unsealed",
+                    false => "restore",
+                },
+                path.display()
+            ),
+        )),
         _ => Ok(()),
     }
 }

@@ -3,6 +3,7 @@
 //! While checkpoints are suspended, the database file does not change and the WAL only grows. So both are copied as raw
 //! bytes, at the speed of the disk. The WAL comes last, so the copy is nearly current when it ends.
 
+use std::error::Error as _;
 use std::fs;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::Path;
@@ -19,6 +20,7 @@ use super::error::{DatabaseError, Result};
 use super::files::{self, Files};
 use super::receive_snapshot::{DATABASE_TAG, MAX_CHUNK, StagedCopy};
 use super::wal::{HEADER, Wal};
+use crate::StopKind;
 use crate::net::frames::{write_long, write_value};
 use crate::storage::atomic_file::temporary;
 use crate::storage::data_dir;
@@ -98,12 +100,15 @@ impl SnapshotSender {
             .write(staged)
             .and_then(|()| files::verify(&new, || false));
         let written = written.map_err(|error| match error {
-            DatabaseError::Damaged(what) => io::Error::other(format!(
+            DatabaseError::Damaged(what) => io::Error::new(io::ErrorKind::InvalidData, format!(
                 "the copy of this node's database is damaged ({what}), so {} is unchanged: take the backup at another \
                  member, then check the disk of this node and repair its database",
                 path.display()
             )),
-            other => io::Error::other(other),
+            other => {
+                let source = other.source().and_then(|it| it.downcast_ref());
+                io::Error::new(source.map_or(io::ErrorKind::Other, io::Error::kind), other)
+            }
         });
         if let Err(error) = written.and_then(|()| fs::rename(&new, path)) {
             let _ = files::remove(&new);
@@ -139,6 +144,7 @@ impl SnapshotSender {
         let is_mixed = len == 0 && self.offset > 0 && self.header != Some(self.read(1, 0, HEADER)?);
         match is_mixed || self.wal.is_closed.load(SeqCst) {
             true => Err(DatabaseError::new(
+                StopKind::Other,
                 "the database has changed during the copy: try again",
             )),
             false => Ok(part),

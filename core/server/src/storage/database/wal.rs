@@ -12,6 +12,7 @@ use rusqlite::{Connection, Error, ffi};
 
 use super::error::{DatabaseError, Result};
 use super::files::{connect, wal_of};
+use crate::StopKind;
 use crate::util::lock::lock;
 
 /// The length of the WAL's header.
@@ -30,11 +31,14 @@ pub(crate) fn check_library(version: i32) -> Result<()> {
         version / 1_000 % 1_000,
         version % 1_000,
     );
-    Err(DatabaseError::new(format!(
-        "this binary uses SQLite {major}.{minor}.{patch}, with which backups and copies of the database would be corrupt: \
-         link SQLite 3.51.0 or newer. For the bundled version, build without LIBSQLITE3_SYS_USE_PKG_CONFIG and without \
-         the feature `sqlcipher`"
-    )))
+    Err(DatabaseError::new(
+        StopKind::Other,
+        format!(
+            "this binary uses SQLite {major}.{minor}.{patch}, with which backups and copies of the database would be corrupt: \
+             link SQLite 3.51.0 or newer. For the bundled version, build without LIBSQLITE3_SYS_USE_PKG_CONFIG and without \
+             the feature `sqlcipher`"
+        ),
+    ))
 }
 
 /// The WAL of an open database.
@@ -107,6 +111,7 @@ impl Wal {
         #[cfg(unix)]
         if std::os::unix::fs::MetadataExt::nlink(&self.files[1].metadata()?) == 0 {
             return Err(DatabaseError::new(
+                StopKind::Io,
                 "`state.sqlite-wal` was deleted while the node was running: start the node again. Never open or copy \
                  `state.sqlite*` as files in the node's own process: that releases SQLite's locks, and the next reader \
                  deletes the WAL. Use `backup` instead",
@@ -158,7 +163,10 @@ impl Wal {
             .pending
         {
             0 => Ok(self.files[0].sync_data()?),
-            _ => Err(DatabaseError::new("another process is reading it")),
+            _ => Err(DatabaseError::new(
+                StopKind::Locked,
+                "another process is reading it",
+            )),
         }
     }
 

@@ -3,11 +3,14 @@
 use std::fmt;
 use std::io;
 
+use crate::{Stop, StopKind};
+
 /// A failure of the store. After such an error, the node must not acknowledge anything.
 #[derive(Debug)]
 pub struct StoreError {
     cause: Cause,
-    text: String,
+    /// The message, the kind and the source, still without context and remedy.
+    stop: Stop,
 }
 
 /// The causes of failure, as far as they need different remedies.
@@ -21,60 +24,81 @@ pub enum Cause {
     FileLimit,
     /// The process lacks a permission.
     Denied,
+    /// No standard remedy exists.
     Other,
 }
 
 impl StoreError {
+    /// Returns the error for a store whose content is corrupt in this way.
     pub fn damaged(what: impl fmt::Display) -> Self {
-        let text = format!("it is damaged, or no store ({what})");
-        let cause = Cause::Damaged;
-        Self { cause, text }
+        let (cause, stop) = (Cause::Damaged, Stop::store(StopKind::Damaged, damage(what)));
+        Self { cause, stop }
     }
 
+    /// Returns an error for which no standard remedy exists.
     pub fn other(text: impl Into<String>) -> Self {
-        let (cause, text) = (Cause::Other, text.into());
-        Self { cause, text }
+        Self::new(Stop::store(StopKind::Other, text))
     }
 
     /// Returns the error for a store that another process has locked.
     pub fn in_use() -> Self {
-        Self::other("another process has it open: stop that one first")
+        Self::other("another process has it open: stop that one first").with_kind(StopKind::Locked)
     }
 
+    /// Returns the cause, which selects the remedy.
     pub fn cause(&self) -> Cause {
         self.cause
     }
+
+    /// Like [`other`](Self::other), with the kind and the source of `stop`.
+    pub(crate) fn new(stop: Stop) -> Self {
+        let cause = Cause::Other;
+        Self { cause, stop }
+    }
+
+    pub(crate) fn with_kind(self, kind: StopKind) -> Self {
+        let stop = self.stop.with_kind(kind);
+        Self { stop, ..self }
+    }
+
+    pub(crate) fn into_stop(self) -> Stop {
+        self.stop
+    }
+}
+
+fn damage(what: impl fmt::Display) -> String {
+    format!("it is damaged, or no store ({what})")
 }
 
 impl fmt::Display for StoreError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
+        self.stop.fmt(f)
     }
 }
 
-impl std::error::Error for StoreError {}
+impl std::error::Error for StoreError {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        self.stop.source()
+    }
+}
 
 impl From<io::Error> for StoreError {
     fn from(error: io::Error) -> Self {
-        use io::ErrorKind::{
-            InvalidData, PermissionDenied, QuotaExceeded, StorageFull, UnexpectedEof,
+        let cause = match error.kind() {
+            io::ErrorKind::PermissionDenied => Cause::Denied,
+            _ if is_file_limit(&error) => Cause::FileLimit,
+            _ => Cause::Other,
         };
-        match error.kind() {
-            StorageFull | QuotaExceeded => Self {
-                cause: Cause::Full,
-                text: format!("the disk is full ({error})"),
-            },
-            InvalidData | UnexpectedEof => Self::damaged(error),
-            PermissionDenied => Self {
-                cause: Cause::Denied,
-                text: error.to_string(),
-            },
-            _ if is_file_limit(&error) => Self {
-                cause: Cause::FileLimit,
-                text: error.to_string(),
-            },
-            _ => Self::other(error.to_string()),
-        }
+        let stop = Stop::of_file(error);
+        let (cause, stop) = match stop.kind() {
+            StopKind::DiskFull => (
+                Cause::Full,
+                stop.map_text(|it| format!("the disk is full ({it})")),
+            ),
+            StopKind::Damaged => (Cause::Damaged, stop.map_text(|it| damage(it))),
+            _ => (cause, stop),
+        };
+        Self { cause, stop }
     }
 }
 

@@ -22,6 +22,7 @@ pub trait Directory: fmt::Debug + Send {
     /// Renames a file, replacing any file named `to`.
     fn rename(&self, from: &str, to: &str) -> io::Result<()>;
 
+    /// Removes a file.
     fn remove(&self, name: &str) -> io::Result<()>;
 
     /// Fsyncs the directory, which makes created, renamed and removed files durable.
@@ -30,6 +31,7 @@ pub trait Directory: fmt::Debug + Send {
 
 /// An open file, which stays readable after it is removed.
 pub trait StoreFile: fmt::Debug + Send {
+    /// Returns the length of the file in bytes.
     fn size(&mut self) -> io::Result<u64>;
 
     /// Fills all of `bytes` from `offset`.

@@ -23,6 +23,7 @@ use super::rows::{self, Table};
 use super::segments::{Keys, Segments, Sizes};
 use super::{Owner, Payload, ReadSnapshot, Store, StoreError, new_identity};
 use crate::storage::data_dir;
+use crate::{Stop, StopKind};
 
 const OWN_SNAPSHOT: &str = "own.new";
 const RECEIVED_SNAPSHOT: &str = "received.new";
@@ -57,7 +58,7 @@ impl LogStore {
             Ok(_) => Ok(true),
             // After any other error, a store may exist but be inaccessible.
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
-            Err(error) => Err(cannot_open(&error)),
+            Err(error) => Err(cannot_open(error)),
         }
     }
 
@@ -69,10 +70,12 @@ impl LogStore {
     ) -> Result<(Self, Stored<Payload>), StoreError> {
         if let Err(error) = fs::read_dir(path) {
             return Err(match error.kind() {
-                ErrorKind::NotFound => StoreError::other(
-                    "its directory is missing, or is a dangling link: is the volume mounted?",
-                ),
-                _ => cannot_open(&error),
+                ErrorKind::NotFound => {
+                    let text =
+                        "its directory is missing, or is a dangling link: is the volume mounted?";
+                    StoreError::new(Stop::store(StopKind::MissingData, text).with_source(error))
+                }
+                _ => cannot_open(error),
             });
         }
         let dir = Box::new(DiskDirectory::open(path, syncs)?);
@@ -339,8 +342,8 @@ fn file_name(snapshot: &Snapshot) -> String {
     format!("{SNAPSHOT_PREFIX}{index}-{checksum:08x}")
 }
 
-fn cannot_open(error: &std::io::Error) -> StoreError {
-    StoreError::other(format!("cannot open it: {error}"))
+fn cannot_open(error: std::io::Error) -> StoreError {
+    StoreError::new(Stop::of_file(error).map_text(|it| format!("cannot open it: {it}")))
 }
 
 /// An open snapshot file, or `None` if the store has no snapshot.

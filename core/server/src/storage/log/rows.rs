@@ -12,6 +12,7 @@ use std::ops::Range;
 use raftbare::replica::{Batch, Change, Payload, STATE_KEY};
 
 use super::{Owner, StoreError};
+use crate::StopKind;
 
 const REMOVE: u8 = 0;
 const PUT: u8 = 1;
@@ -90,8 +91,10 @@ pub(super) fn write_batch<P: Payload>(
 impl Table {
     /// Applies the changes in a record. Returns the highest key that was put.
     pub(super) fn apply(&mut self, record: &[u8]) -> Result<u64, StoreError> {
-        self.read(record)
-            .ok_or_else(|| StoreError::damaged("another version has written the log"))
+        self.read(record).ok_or_else(|| {
+            StoreError::damaged("another version has written the log")
+                .with_kind(StopKind::WrongData)
+        })
     }
 
     fn read(&mut self, mut record: &[u8]) -> Option<u64> {
