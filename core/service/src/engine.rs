@@ -234,7 +234,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// configuration.
     ///
     /// Call this on one of the voters, and only for a cluster that has never run. An empty store does not prove that:
-    /// the node may have lost its data, and with it its votes.
+    /// follow the [bootstrap rule](crate::bootstrap).
     #[doc(alias("initial_cluster"))]
     pub fn bootstrap(&mut self, voters: &[NodeId]) -> bool {
         self.driver.replica_mut().create_cluster(voters)

@@ -33,6 +33,7 @@
 // The layers, from the bottom. A module imports only from earlier rows.
 //
 // codec, random               serialization, and a seeded generator
+// bootstrap                   when a node without data may create a cluster
 // predecessor, machine, raw   the traits that users implement
 // driver                      timers, storage jobs, snapshots and apply, around a Raft replica
 // state                       log entries, sessions (deduplication) and the membership
@@ -42,6 +43,7 @@
 
 extern crate alloc;
 
+pub mod bootstrap;
 mod check;
 mod codec;
 mod compat;

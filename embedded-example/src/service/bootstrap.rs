@@ -1,10 +1,7 @@
-//! [`Bootstrap`]: the first start of a cluster.
+//! [`Bootstrap`]: the probes with which boards follow the [bootstrap rule](raftbare_service::bootstrap).
 //!
-//! A node with an empty flash is either new, or has lost its data and could vote twice. So it probes the other nodes of
-//! the initial cluster, and formats its store only when all of them are running and none of them knows a cluster. When
-//! all of them have a store, the node with the lowest ID creates the cluster.
-//!
-//! A node outside the initial cluster formats its store when a member confirms that the node was never a member.
+//! A board runs one round of probes before it formats its store. The board with the lowest ID runs a second round before
+//! it creates the cluster.
 
 use embassy_time::{Duration, Instant};
 

@@ -41,6 +41,9 @@ impl Config {
     ///
     /// The cluster bootstraps when all of these nodes are running. After that, a majority is enough. A node that is not
     /// in the list waits until it is [added](super::Service::add_node).
+    ///
+    /// If the cluster will grow, list more than one node. A board that is alone in the list asks nobody, so it
+    /// [bootstraps](raftbare_service::bootstrap) a second cluster if its flash is erased.
     #[must_use]
     #[doc(alias("bootstrap", "initial_cluster"))]
     pub fn first_nodes(mut self, ids: &[u8]) -> Self {

@@ -2,13 +2,11 @@
 
 use alloc::vec::Vec;
 
+use raftbare_service::bootstrap;
+
 use super::packet::Hello;
 
-/// What this node has heard from the other nodes of the initial cluster.
-///
-/// The node with the lowest ID bootstraps the cluster, once all initial nodes are up, have empty stores, and agree on
-/// the initial cluster. If fewer nodes sufficed, a node that has lost its data could create a second cluster while the
-/// others are down.
+/// What this node has heard from the other nodes of the initial cluster: the input of the [`bootstrap`] rule.
 #[derive(Debug)]
 pub(super) struct Bootstrap {
     id: u64,
@@ -88,9 +86,8 @@ impl Bootstrap {
 
     /// Returns whether this node must bootstrap the cluster now.
     pub(super) fn is_ready(&self, now_ms: u64) -> bool {
-        self.first_nodes.first() == Some(&self.id)
-            && self
-                .others()
-                .all(|id| self.peer_state(id, now_ms) == Some(PeerState::New))
+        bootstrap::is_due(self.id, &self.first_nodes, |id| {
+            id == self.id || self.peer_state(id, now_ms) == Some(PeerState::New)
+        })
     }
 }

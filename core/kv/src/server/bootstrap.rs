@@ -1,4 +1,6 @@
 //! Bootstrap: one node creates the cluster, and the leader then registers each member's store ID in the membership.
+//!
+//! `--create-cluster` is the user's order, which takes the place of the [bootstrap rule](raftbare_service::bootstrap).
 
 use std::sync::OnceLock;
 use std::time::Duration;

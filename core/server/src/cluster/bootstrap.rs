@@ -1,7 +1,7 @@
 //! [`Bootstrap`]: keeps a node with an empty data directory from starting a second cluster unnoticed.
 //!
-//! A node that bootstraps alone asks nobody, so it cannot tell a new cluster from a volume that is not mounted. But the
-//! members of its real cluster keep connecting to its address under its node ID. Each such handshake is a *claim*.
+//! The [bootstrap rule](raftbare_service::bootstrap) cannot protect a node that bootstraps alone. But the members of its
+//! real cluster keep connecting to its address under its node ID. Each such handshake is a *claim*.
 
 use std::collections::BTreeMap;
 use std::path::Path;

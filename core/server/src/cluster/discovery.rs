@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use raftbare::NodeId;
+use raftbare_service::bootstrap;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -99,10 +100,7 @@ impl Discovery {
         }
     }
 
-    /// Handshakes with all peers concurrently.
-    ///
-    /// The node with the lowest ID bootstraps the cluster, once *all* members of the initial cluster are up and have no
-    /// data. If fewer were enough, a node that has lost its data could bootstrap a second cluster while others are down.
+    /// Handshakes with all peers concurrently, and applies the [`bootstrap`] rule to their responses.
     async fn round(&mut self) -> Report {
         let own = self.peers.identity.info();
         let peer_ids = self.peer_ids(&own);
@@ -113,10 +111,8 @@ impl Discovery {
             searches.spawn(async move { (id, search(&peers, id, hints).await) });
         }
         self.gossip.clear();
-        let (mut problems, mut members, mut are_new) =
-            (Vec::new(), vec![own.clone()], own.first_nodes.is_some());
+        let (mut problems, mut members) = (Vec::new(), vec![own.clone()]);
         for (id, result) in BTreeMap::from_iter(searches.join_all().await) {
-            are_new &= result.as_ref().is_ok_and(|it| it.0.first_nodes.is_some());
             match result {
                 Ok((peer, nodes)) => {
                     // The cluster exists without this node, as after `restore`.
@@ -137,8 +133,14 @@ impl Discovery {
                 }
             }
         }
-        let initial_cluster =
-            (are_new && members.iter().all(|it| it.id >= own.id)).then_some(members);
+        let ids = Vec::from_iter(own.first_nodes.unwrap_or_default().into_keys());
+        // The handshake fails with a peer that has another initial cluster.
+        let is_new = |id| {
+            members
+                .iter()
+                .any(|it| it.id == id && it.first_nodes.is_some())
+        };
+        let initial_cluster = bootstrap::is_due(own.id, &ids, is_new).then_some(members);
         Report {
             problems,
             initial_cluster,

@@ -1,4 +1,5 @@
 // Decides, at the first start of a member, whether it bootstraps a cluster or waits to join one.
+// `core/service/src/bootstrap.rs` compares this with the bootstrap rule of static clusters.
 import { Engine } from "../engine.js";
 import type { Store } from "../store.js";
 import { type NodeView, comparePositions, votersOf } from "../view.js";
