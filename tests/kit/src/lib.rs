@@ -2,6 +2,7 @@
 //!
 //! Its functions panic where a library would return an error, because their callers are tests.
 
+pub mod bootstrap;
 pub mod checker;
 mod cluster;
 #[cfg(feature = "kv")]

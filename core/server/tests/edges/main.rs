@@ -3,6 +3,7 @@
 
 mod addresses;
 mod bootstrap;
+mod bootstrap_cases;
 mod clients;
 mod faults;
 mod joins;
