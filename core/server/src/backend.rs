@@ -3,9 +3,12 @@
 //! May import `witness` and the modules before it in `lib.rs`.
 
 mod memory;
+mod select;
 #[cfg(feature = "sqlite")]
 pub mod sqlite;
 pub(crate) mod state_transfer;
+
+pub(crate) use select::of;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -13,10 +16,8 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 
 use raftbare::LogPosition;
 use raftbare::replica::{NewSnapshot, Snapshot};
-use raftbare_service::StateMachine;
-use raftbare_service::engine::{Engine, Hooks, Options};
+use raftbare_service::engine::{Engine, Options};
 
-use crate::backend::memory::MemoryBackend;
 use crate::inbox::{Callback, Export, Input};
 use crate::net::peers::Peers;
 use crate::storage::disk::{Disk, Payload};
@@ -73,20 +74,6 @@ pub(crate) struct BackendType<M> {
 
 type StartBackend<M> =
     fn(BackendContext<M>, &mut Engine<M, Payload>) -> Result<Box<dyn Backend<M>>, Stop>;
-
-/// Returns the type of backend that runs `M`.
-///
-/// # Panics
-///
-/// Panics if `M` has the hooks of a database, but is not this crate's `Sqlite`.
-pub(crate) fn of<M: StateMachine + Send>() -> &'static BackendType<M> {
-    match M::HOOKS {
-        Hooks::None | Hooks::Predecessor(_) => &MemoryBackend::TYPE,
-        Hooks::Database { backend, .. } => backend
-            .downcast_ref()
-            .expect("this state machine has no backend: remove its `HOOKS`"),
-    }
-}
 
 /// The parts of a node that a backend uses.
 pub(crate) struct BackendContext<M> {
