@@ -1,6 +1,6 @@
 //! Lints and test suites that need little more than a cargo command, and runs of the examples.
 //!
-//! May import `measure`, `firmware`, `npm`, `setup` and `util`.
+//! May import `measure`, `release`, `firmware`, `npm`, `setup` and `util`.
 
 pub(crate) mod chaos;
 pub(crate) mod examples;

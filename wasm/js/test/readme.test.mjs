@@ -39,6 +39,12 @@ test("the first program elects a leader and commits a command", () => {
   assert.deepEqual(run("three-nodes.mjs"), ["leader committed"]);
 });
 
+test("the program of the project's README commits a command", () => {
+  const [, code] = readFileSync(join(process.env.RAFTBARE_ROOT, "README.md"), "utf8").match(/^```js\n(.*?)^```$/ms);
+  const output = execFileSync(process.execPath, ["--input-type=module"], { cwd: here, encoding: "utf8", input: code });
+  assert.match(output, /appendLogEntries\n(.*\n)*committed\n$/);
+});
+
 test("a new cluster begins in the version of its program", () => {
   assert.deepEqual(run("versions.mjs"), ['version 2: ["milk"]']);
 });

@@ -5,6 +5,7 @@ use crate::{
     firmware,
     measure::sqlite_bench,
     npm,
+    release::crates,
     setup::toolchain::Toolchain,
     util::process::{self, cargo, program, root, run, target_dir},
 };
@@ -97,8 +98,14 @@ pub(crate) fn links() -> Result<()> {
     links_in(&root())
 }
 
+/// Tests the packaged crates, and checks that no link leaves its package.
+pub(crate) fn packages() -> Result<()> {
+    crates::run()?;
+    crates::unpacked().iter().try_for_each(|it| links_in(it))
+}
+
 /// Checks that each relative link in the Markdown files below `directory` leads to a file, and to a heading if it names one.
-pub(crate) fn links_in(directory: &Path) -> Result<()> {
+fn links_in(directory: &Path) -> Result<()> {
     let package = root().join("xtask/lint");
     npm::install_packages(&package)?;
     run(program("node")

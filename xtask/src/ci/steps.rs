@@ -6,7 +6,6 @@ use crate::{
     firmware::{self, pico},
     measure::{bench, failover, panics},
     npm,
-    release::crates,
     setup::tools::Tool::{self, *},
     visualizer,
 };
@@ -19,7 +18,7 @@ pub(super) const HOST: &[Step] = &[
     step("clippy", "lints of the workspace, with and without features", lint::workspace, &[Clippy]),
     step("rust", "plain `cargo test`", host::test, &[]),
     step("docs", "`cargo doc`, without warnings", host::docs, &[]),
-    step("package", "applications that use the packaged crates", crates::run, &[Cross]),
+    step("package", "the packaged crates: their links, and applications that use them", lint::packages, &[Cross, Node]),
     step("limits", "limits for instruction counts", bench::check_limits, &[Valgrind]),
     step("compat", "the test suite of raftbare 0.2.2", upstream::run, &[]),
     step("compare", "the same scenarios on other Raft crates", host::compare, &[Clippy]).long_only(),

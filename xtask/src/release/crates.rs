@@ -42,11 +42,16 @@ raftbare-service = { path = "../raftbare-service" }
 [workspace]
 "#;
 
+/// Returns the directory of each crate that [`run`] has unpacked.
+pub(crate) fn unpacked() -> [PathBuf; CRATES.len()] {
+    CRATES.map(|name| target_dir().join("consumer").join(name))
+}
+
 pub(crate) fn run() -> Result<()> {
     let folder = target_dir().join("consumer");
     pack()?;
-    for name in CRATES {
-        unpack(&packed_file(name), &folder.join(name))?;
+    for (name, directory) in CRATES.into_iter().zip(unpacked()) {
+        unpack(&packed_file(name), &directory)?;
     }
     run_witness(&folder)?;
     for name in ["std", "no_std", "sim"] {
