@@ -6,6 +6,7 @@ use tokio::net::TcpStream;
 
 use super::stream::Stream;
 
+/// TLS settings, which cannot be constructed without the feature `tls`.
 #[derive(Debug, Clone)]
 pub enum Tls {}
 
