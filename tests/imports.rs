@@ -1,7 +1,7 @@
 //! No module imports another one in a circle, in Rust and in TypeScript. So each part can be read, and changed, after those
 //! below it. `tidy.rs` also checks the layers of the core.
 //!
-//! In Rust, the test looks at each folder: its files, each together with its own folder, and the parent file. A name counts
+//! In Rust, the test looks at each directory: its files, each together with its own directory, and the parent file. A name counts
 //! for the file that defines it. A parent that only declares a child, or re-exports its names, does not import it. Nor does a
 //! child import its parent by using the parent's own type: the type with the parent's name, or one that the child has an
 //! `impl` for.
@@ -13,7 +13,7 @@ use std::path::{Component, Path, PathBuf};
 /// The modules, each with those that it imports.
 type Imports = BTreeMap<String, BTreeSet<String>>;
 
-/// The source folders of crates.
+/// The source directories of crates.
 const RUST: &[&str] = &[
     "core/kv/src",
     "core/rules/src",
@@ -30,18 +30,18 @@ const RUST: &[&str] = &[
 /// Here, a module is a file.
 const TYPESCRIPT: &[&str] = &["wasm/js/src", "wasm/visualizer/src"];
 
-/// Returns the files in a folder and below it, with their texts. The paths are relative to the folder.
-fn files(folder: &str, endings: &[&str]) -> Vec<(PathBuf, String)> {
+/// Returns the files in a directory and below it, with their texts. The paths are relative to the directory.
+fn files(directory: &str, endings: &[&str]) -> Vec<(PathBuf, String)> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("..")
-        .join(folder);
-    let (mut folders, mut files) = (vec![root.clone()], Vec::new());
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(&folder).expect("the folder is there") {
-            let path = entry.expect("a readable folder").path();
+        .join(directory);
+    let (mut directories, mut files) = (vec![root.clone()], Vec::new());
+    while let Some(directory) = directories.pop() {
+        for entry in fs::read_dir(&directory).expect("the directory is there") {
+            let path = entry.expect("a readable directory").path();
             let ending = path.extension().and_then(|it| it.to_str()).unwrap_or("");
             if path.is_dir() {
-                folders.push(path);
+                directories.push(path);
             } else if endings.contains(&ending) {
                 let text = fs::read_to_string(&path).expect("a text");
                 files.push((path.strip_prefix(&root).expect("below").to_owned(), text));
@@ -202,7 +202,7 @@ fn origin<'a>(
     }
 }
 
-/// Returns the imports within each folder of a crate. The parent file of folder `a` is `a::self`.
+/// Returns the imports within each directory of a crate. The parent file of directory `a` is `a::self`.
 fn rust_imports(files: &[(PathBuf, String)]) -> Imports {
     let mut sources = BTreeMap::new();
     let has_library = files.iter().any(|(path, _)| path == Path::new("lib.rs"));
@@ -223,7 +223,7 @@ fn rust_imports(files: &[(PathBuf, String)]) -> Imports {
             if to == *from || (from.starts_with(&to) && source.is_own_type(path, &to)) {
                 continue;
             }
-            // The import counts in the innermost folder that has both modules.
+            // The import counts in the innermost directory that has both modules.
             let depth = from.iter().zip(&to).take_while(|(a, b)| a == b).count();
             let name = |module: &[&str]| [module, &["self"]].concat()[..=depth].join("::");
             imports.entry(name(from)).or_default().insert(name(&to));
@@ -232,12 +232,12 @@ fn rust_imports(files: &[(PathBuf, String)]) -> Imports {
     imports
 }
 
-fn typescript_imports(folder: &str) -> Imports {
+fn typescript_imports(directory: &str) -> Imports {
     let mut imports = Imports::new();
-    for (path, text) in files(folder, &["ts", "tsx"]) {
+    for (path, text) in files(directory, &["ts", "tsx"]) {
         let paths = text.split(" from \"").skip(1);
         let paths = paths.filter_map(|rest| rest.split('"').next());
-        let here = path.parent().expect("a folder");
+        let here = path.parent().expect("a directory");
         let own = paths.filter(|it| it.starts_with('.'));
         let found = own.map(|it| plain(&here.join(it))).collect();
         imports.insert(plain(&path), found);
@@ -308,14 +308,21 @@ fn circles(mut imports: Imports) -> Vec<String> {
 #[test]
 fn no_module_imports_itself_through_others() {
     let rust = RUST.iter();
-    let rust = rust.map(|folder| (folder, rust_imports(&files(folder, &["rs"]))));
+    let rust = rust.map(|directory| (directory, rust_imports(&files(directory, &["rs"]))));
     let typescript = TYPESCRIPT.iter();
-    let typescript = typescript.map(|folder| (folder, typescript_imports(folder)));
+    let typescript = typescript.map(|directory| (directory, typescript_imports(directory)));
     let mut found = Vec::new();
-    for (folder, imports) in rust.chain(typescript) {
+    for (directory, imports) in rust.chain(typescript) {
         let count: usize = imports.values().map(BTreeSet::len).sum();
-        assert!(count > 2, "{folder}: this test does not read the imports");
-        found.extend(circles(imports).iter().map(|it| format!("{folder}: {it}")));
+        assert!(
+            count > 2,
+            "{directory}: this test does not read the imports"
+        );
+        found.extend(
+            circles(imports)
+                .iter()
+                .map(|it| format!("{directory}: {it}")),
+        );
     }
     assert!(found.is_empty(), "circles:\n{}", found.join("\n"));
 }
@@ -337,7 +344,7 @@ fn planted(parent: &str, y: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_circle_within_a_folder_is_found() {
+fn a_circle_within_a_directory_is_found() {
     for y in [
         "use super::x::X;",
         "use super::{B, X};",
@@ -351,7 +358,7 @@ fn a_circle_within_a_folder_is_found() {
 }
 
 #[test]
-fn a_circle_between_folders_is_found() {
+fn a_circle_between_directories_is_found() {
     assert_eq!(planted("", "use crate::c::C;"), ["a > c > a"]);
 }
 

@@ -16,12 +16,12 @@ fn read(path: &str) -> String {
 fn core_sources() -> BTreeMap<String, (String, String)> {
     let mut sources = BTreeMap::new();
     let root = root().join("core/src");
-    let mut folders = vec![root.clone()];
-    while let Some(folder) = folders.pop() {
-        for file in fs::read_dir(folder).expect("the folder is there") {
-            let path = file.expect("a readable folder").path();
+    let mut directories = vec![root.clone()];
+    while let Some(directory) = directories.pop() {
+        for file in fs::read_dir(directory).expect("the directory is there") {
+            let path = file.expect("a readable directory").path();
             if path.is_dir() {
-                folders.push(path);
+                directories.push(path);
                 continue;
             }
             let name = path.strip_prefix(&root).expect("below").with_extension("");
@@ -167,7 +167,7 @@ fn imports_run_downwards_only() {
             continue;
         }
         let mut imported = paths_after(text, "crate::");
-        // Files of a folder see those below them in it; those with methods see the type in the file above.
+        // Files of a directory see those below them in it; those with methods see the type in the file above.
         if let Some((parent, _)) = module.rsplit_once("::") {
             let others = paths_after(text, "use super::").into_iter();
             imported.extend(others.map(|it| format!("{parent}::{it}")));

@@ -82,7 +82,7 @@ enum Task {
     /// Run a witness on an emulated board, and print its serial devices for two servers
     Witness {
         /// Directory for its flash [default: target/witness]
-        #[arg(long, value_name = "FOLDER")]
+        #[arg(long, value_name = "DIRECTORY")]
         dir: Option<PathBuf>,
     },
 }
@@ -103,8 +103,8 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         Some(Task::Emulate(options)) => emulate::run(options),
         Some(Task::Flash { board }) => build::flash(board),
         Some(Task::Witness { dir }) => {
-            let folder = dir.clone().unwrap_or_else(|| target_dir().join("witness"));
-            run_command(&mut emulator::witness(&folder)?)
+            let directory = dir.clone().unwrap_or_else(|| target_dir().join("witness"));
+            run_command(&mut emulator::witness(&directory)?)
         }
         None => emulate(options),
     }
@@ -159,8 +159,8 @@ pub(crate) fn clippy_commands() -> Result<Vec<Command>> {
 pub(crate) fn tests() -> Result<()> {
     linker_scripts::check()?;
     checks::all()?;
-    let folder = root().join("embedded-example/scripts");
-    let files = fs::read_dir(&folder)?.collect::<io::Result<Vec<_>>>()?;
+    let directory = root().join("embedded-example/scripts");
+    let files = fs::read_dir(&directory)?.collect::<io::Result<Vec<_>>>()?;
     let mut files: Vec<PathBuf> = files.into_iter().map(|file| file.path()).collect();
     files.sort();
     ensure!(!files.is_empty(), "there are no scripts");
@@ -169,9 +169,9 @@ pub(crate) fn tests() -> Result<()> {
 
 /// Runs a script, and checks the traffic on its wires against the rules of the paper.
 fn play_and_check(script: &Path) -> Result<()> {
-    let folder = target_dir().join("recordings");
-    fs::create_dir_all(&folder)?;
-    let file = folder.join(script.file_name().context("a script has no name")?);
+    let directory = target_dir().join("recordings");
+    fs::create_dir_all(&directory)?;
+    let file = directory.join(script.file_name().context("a script has no name")?);
     let (wires, recording) = (file.with_extension("wires"), file.with_extension("jsonl"));
     let mut cluster = emulator::cluster()?;
     run_command(

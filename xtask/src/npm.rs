@@ -42,7 +42,7 @@ impl Module {
             .args(["--locked", "-p", "raftbare-wasm", "--lib", "--profile=wasm"])
             .args(["--no-default-features", "--features", self.features])
             .arg("--target-dir")
-            .arg(folder().join("build"))
+            .arg(directory().join("build"))
             .env("CARGO_ENCODED_RUSTFLAGS", remapped_paths().join("\u{1f}"));
         Ok(command)
     }
@@ -54,7 +54,7 @@ impl Module {
             command.args(OWN.map(|name| format!("--config=profile.wasm.package.{name}.{setting}")));
         }
         run(&mut command)?;
-        Ok(folder().join(format!("build/{TARGET}/wasm/raftbare_wasm.wasm")))
+        Ok(directory().join(format!("build/{TARGET}/wasm/raftbare_wasm.wasm")))
     }
 }
 
@@ -172,19 +172,19 @@ fn js() -> PathBuf {
     root().join("wasm/js")
 }
 
-fn folder() -> PathBuf {
+fn directory() -> PathBuf {
     target_dir().join("npm")
 }
 
 /// Installs the packages in a directory's lock file, unless they are installed already.
-pub(crate) fn install_packages(folder: &Path) -> Result<()> {
-    let wanted = fs::read_to_string(folder.join("package-lock.json"))?;
-    let done = folder.join("node_modules/.raftbare-installed");
+pub(crate) fn install_packages(directory: &Path) -> Result<()> {
+    let wanted = fs::read_to_string(directory.join("package-lock.json"))?;
+    let done = directory.join("node_modules/.raftbare-installed");
     if fs::read_to_string(&done).ok().as_deref() == Some(wanted.as_str()) {
         return Ok(());
     }
     run(npm()
-        .current_dir(folder)
+        .current_dir(directory)
         .args(["ci", "--no-audit", "--no-fund"]))?;
     fs::write(done, wanted).context("cannot record that the packages are installed")
 }
@@ -211,14 +211,14 @@ pub(crate) fn pack_all() -> Result<PathBuf> {
     }
     run(program("node")
         .arg(js().join("scripts/pack.mjs"))
-        .arg(folder()))?;
-    Ok(folder().join("raftbare.tgz"))
+        .arg(directory()))?;
+    Ok(directory().join("raftbare.tgz"))
 }
 
 /// Installs the packed file beside a copy of the tests. Returns their directory, and the command that runs them.
 fn consumer(name: &str, packed: &Path) -> Result<(PathBuf, Command)> {
     let browser = find_browser()?;
-    let consumer = folder().join(name);
+    let consumer = directory().join(name);
     if consumer.exists() {
         fs::remove_dir_all(&consumer)?;
     }
@@ -233,18 +233,18 @@ fn consumer(name: &str, packed: &Path) -> Result<(PathBuf, Command)> {
 }
 
 /// Installs the packed file in a directory with a program that uses it.
-pub(crate) fn install_packed(packed: &Path, folder: &Path) -> Result<()> {
+pub(crate) fn install_packed(packed: &Path, directory: &Path) -> Result<()> {
     run(npm()
-        .current_dir(folder)
+        .current_dir(directory)
         .args(["install", "--no-audit", "--no-fund", "--no-save"])
         .arg(packed))
 }
 
 /// The command that runs the tests of a directory in which the packed file is installed.
-pub(crate) fn node_tests(folder: &Path, packed: &Path, browser: &Path) -> Command {
+pub(crate) fn node_tests(directory: &Path, packed: &Path, browser: &Path) -> Command {
     let mut command = program("node");
     command
-        .current_dir(folder)
+        .current_dir(directory)
         .args(["--test", "--test-reporter=spec"])
         .env("RAFTBARE_JS", js())
         .env("RAFTBARE_PACKED", packed)

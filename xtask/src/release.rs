@@ -57,10 +57,10 @@ pub(crate) fn run() -> Result<()> {
         eprintln!("\n{}", paint(Look::Bold, &title));
         files.extend(build()?);
     }
-    let folder = target_dir().join("release-files");
-    collect(&files, &folder)?;
-    check(&files, &folder)?;
-    print!("\n{}", table(&files, &folder)?);
+    let directory = target_dir().join("release-files");
+    collect(&files, &directory)?;
+    check(&files, &directory)?;
+    print!("\n{}", table(&files, &directory)?);
     Ok(())
 }
 
@@ -109,32 +109,33 @@ fn images() -> Result<Vec<File>> {
 }
 
 /// Copies the files to an empty directory, and writes their checksums.
-fn collect(files: &[File], folder: &Path) -> Result<()> {
-    if folder.exists() {
-        fs::remove_dir_all(folder)?;
+fn collect(files: &[File], directory: &Path) -> Result<()> {
+    if directory.exists() {
+        fs::remove_dir_all(directory)?;
     }
-    fs::create_dir_all(folder)?;
+    fs::create_dir_all(directory)?;
     for File { name, built, .. } in files {
-        let copy = folder.join(name);
+        let copy = directory.join(name);
         fs::copy(built, &copy).with_context(|| format!("cannot copy {}", built.display()))?;
     }
-    checksums::write(folder, files.iter().map(|file| &file.name))
+    checksums::write(directory, files.iter().map(|file| &file.name))
 }
 
 /// Checks the directory as a user would: every file is there and has its checksum, and the server starts.
-fn check(files: &[File], folder: &Path) -> Result<()> {
-    let sums = fs::read_to_string(folder.join(SUMS))?;
+fn check(files: &[File], directory: &Path) -> Result<()> {
+    let sums = fs::read_to_string(directory.join(SUMS))?;
     ensure!(sums.lines().count() == files.len(), "{SUMS} is incomplete");
     for line in sums.lines() {
         let (sum, name) = line.split_once("  ").context("a line without a name")?;
-        let bytes = fs::read(folder.join(name)).with_context(|| format!("cannot read {name}"))?;
+        let bytes =
+            fs::read(directory.join(name)).with_context(|| format!("cannot read {name}"))?;
         ensure!(!bytes.is_empty(), "{name} is empty");
         ensure!(sha256(&bytes) == sum, "the checksum of {name} is wrong");
     }
     let server = files
         .iter()
         .find(|file| file.name.starts_with("raftbare-kv"));
-    let server = folder.join(&server.context("the server is missing")?.name);
+    let server = directory.join(&server.context("the server is missing")?.name);
     let help = ask(program(&server).arg("--help")).unwrap_or_default();
     ensure!(
         help.contains("Usage"),
@@ -145,12 +146,12 @@ fn check(files: &[File], folder: &Path) -> Result<()> {
 }
 
 /// The files with their sizes and uses.
-fn table(files: &[File], folder: &Path) -> Result<String> {
+fn table(files: &[File], directory: &Path) -> Result<String> {
     let names = files.iter().map(|file| file.name.len());
     let width = names.fold(SUMS.len(), usize::max);
-    let mut text = format!("{}\n", folder.display());
+    let mut text = format!("{}\n", directory.display());
     for File { name, usage, .. } in files {
-        let size = fs::metadata(folder.join(name))?.len().div_ceil(1000);
+        let size = fs::metadata(directory.join(name))?.len().div_ceil(1000);
         text += &format!("  {name:<width$}  {size:>5} kB  {usage}\n");
     }
     Ok(text + &format!("  {SUMS:<width$}            run `sha256sum -c {SUMS}`\n"))
@@ -162,34 +163,34 @@ mod tests {
 
     #[test]
     fn damaged_and_missing_files_are_noticed() {
-        let folder = target_dir().join("release-test");
-        let built = folder.join("built");
-        fs::create_dir_all(&folder).unwrap();
+        let directory = target_dir().join("release-test");
+        let built = directory.join("built");
+        fs::create_dir_all(&directory).unwrap();
         fs::write(&built, "abc").unwrap();
         let files = [File {
             name: "file".to_owned(),
             built,
             usage: "read it".to_owned(),
         }];
-        let folder = folder.join("files");
-        let error = || check(&files, &folder).unwrap_err().to_string();
+        let directory = directory.join("files");
+        let error = || check(&files, &directory).unwrap_err().to_string();
 
-        collect(&files, &folder).unwrap();
+        collect(&files, &directory).unwrap();
         assert_eq!(
-            fs::read_to_string(folder.join(SUMS)).unwrap(),
+            fs::read_to_string(directory.join(SUMS)).unwrap(),
             "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad  file\n"
         );
         assert_eq!(error(), "the server is missing");
         assert!(
-            table(&files, &folder)
+            table(&files, &directory)
                 .unwrap()
                 .contains("  file            1 kB  read it\n")
         );
-        fs::write(folder.join("file"), "abd").unwrap();
+        fs::write(directory.join("file"), "abd").unwrap();
         assert_eq!(error(), "the checksum of file is wrong");
-        fs::write(folder.join("file"), "").unwrap();
+        fs::write(directory.join("file"), "").unwrap();
         assert_eq!(error(), "file is empty");
-        fs::remove_file(folder.join("file")).unwrap();
+        fs::remove_file(directory.join("file")).unwrap();
         assert_eq!(error(), "cannot read file");
     }
 }

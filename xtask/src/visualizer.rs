@@ -29,7 +29,7 @@ pub(crate) struct Options {
     #[arg(long)]
     no_serve: bool,
     /// Write the page and its picture for shared links into this directory, for any web server
-    #[arg(long, value_name = "FOLDER", group = "task")]
+    #[arg(long, value_name = "DIRECTORY", group = "task")]
     site: Option<PathBuf>,
     /// The URL at which the directory will be served. Most applications need it to show a link preview
     #[arg(long, requires = "site", value_parser = web_address)]
@@ -64,9 +64,9 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     if options.measure {
         return run_command(in_browser(&build, &page)?.arg("scripts/speed.ts"));
     }
-    if let Some(folder) = &options.site {
-        write_site(&page, folder, options.url.as_deref().unwrap_or_default())?;
-        console::note(&format!("the site is in {}", folder.display()));
+    if let Some(directory) = &options.site {
+        write_site(&page, directory, options.url.as_deref().unwrap_or_default())?;
+        console::note(&format!("the site is in {}", directory.display()));
         return Ok(());
     }
     console::note(&format!("the page is {}", page.display()));
@@ -103,7 +103,7 @@ pub(crate) fn test() -> Result<()> {
 
 /// Tests the page alone. Rust then checks the recording and replays the scenarios that were saved there.
 fn test_alone(vitest: &mut Command) -> Result<()> {
-    let scenarios = folder().join("scenarios");
+    let scenarios = directory().join("scenarios");
     if scenarios.exists() {
         fs::remove_dir_all(&scenarios)?;
     }
@@ -144,7 +144,7 @@ fn in_browser(build: &Path, page: &Path) -> Result<Command> {
 
 /// Builds the page. Returns the directory with its sources and tools, and its file.
 fn built() -> Result<(PathBuf, PathBuf)> {
-    let (build, page) = (folder().join("build"), folder().join("raft.html"));
+    let (build, page) = (directory().join("build"), directory().join("raft.html"));
     prepare(&build, &npm::pack_all()?)?;
     make_page(&build, &page)?;
     Ok((build, page))
@@ -164,7 +164,7 @@ fn play(scenarios: &Path) -> Result<()> {
     run_command(program(workspace::example("play")?).args(files))
 }
 
-fn folder() -> PathBuf {
+fn directory() -> PathBuf {
     target_dir().join("visualizer")
 }
 
@@ -173,7 +173,7 @@ fn screenshots() -> PathBuf {
 }
 
 fn site() -> PathBuf {
-    folder().join("site")
+    directory().join("site")
 }
 
 /// Replaces the sources in a directory, and installs their packages, the packed npm package among them.
@@ -219,7 +219,7 @@ fn tool(build: &Path, name: &str) -> Command {
 
 /// Builds the page, and inlines everything into one file.
 fn make_page(build: &Path, page: &Path) -> Result<()> {
-    let dist = folder().join("dist");
+    let dist = directory().join("dist");
     run_command(
         tool(build, "vite")
             .args(["build", "--logLevel", "warn"])
@@ -236,13 +236,13 @@ fn make_page(build: &Path, page: &Path) -> Result<()> {
 }
 
 /// Writes the page as `index.html`, and the picture for shared links. `url` is that of the directory, or empty.
-fn write_site(page: &Path, folder: &Path, url: &str) -> Result<()> {
+fn write_site(page: &Path, directory: &Path, url: &str) -> Result<()> {
     let picture = format!(r#"<meta property="og:image" content="{url}{PREVIEW}" />"#);
     let html = fs::read_to_string(page)?.replacen("<title>", &format!("{picture}<title>"), 1);
-    fs::create_dir_all(folder)
-        .and_then(|()| fs::write(folder.join("index.html"), html))
-        .and_then(|()| fs::copy(screenshots().join(PREVIEW), folder.join(PREVIEW)))
-        .with_context(|| format!("cannot write the site into {}", folder.display()))?;
+    fs::create_dir_all(directory)
+        .and_then(|()| fs::write(directory.join("index.html"), html))
+        .and_then(|()| fs::copy(screenshots().join(PREVIEW), directory.join(PREVIEW)))
+        .with_context(|| format!("cannot write the site into {}", directory.display()))?;
     Ok(())
 }
 
@@ -263,13 +263,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_site_names_its_picture_by_the_address_of_its_folder() -> Result<()> {
-        let folder = target_dir().join("tmp/site-test");
+    fn a_site_names_its_picture_by_the_address_of_its_directory() -> Result<()> {
+        let directory = target_dir().join("tmp/site-test");
         let url = web_address("http://127.0.0.1/raft")?;
-        write_site(&root().join("wasm/visualizer/index.html"), &folder, &url)?;
-        let html = fs::read_to_string(folder.join("index.html"))?;
+        write_site(&root().join("wasm/visualizer/index.html"), &directory, &url)?;
+        let html = fs::read_to_string(directory.join("index.html"))?;
         assert!(html.contains(r#""og:image" content="http://127.0.0.1/raft/preview.png""#));
-        assert!(fs::read(folder.join(PREVIEW))?.starts_with(b"\x89PNG"));
+        assert!(fs::read(directory.join(PREVIEW))?.starts_with(b"\x89PNG"));
         for wrong in ["raft", "https://", r#"http://127.0.0.1/"x"#] {
             assert!(web_address(wrong).is_err(), "{wrong}");
         }

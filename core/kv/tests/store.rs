@@ -70,9 +70,9 @@ fn make_store(path: &Path, form: Form) -> (String, Vec<String>) {
     (read(path, form).unwrap(), before)
 }
 
-/// Returns the files in a folder and in those below it.
-fn files(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).unwrap();
+/// Returns the files in a directory and in those below it.
+fn files(directory: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(directory).unwrap();
     let paths = entries.map(|entry| entry.unwrap().path());
     let files = paths.map(|path| match path.is_dir() {
         true => files(&path),

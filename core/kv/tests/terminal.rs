@@ -171,10 +171,10 @@ fn output_that_nobody_reads_is_no_error() {
     assert_eq!(client(&["transfer", "1"]), Some(0));
     assert_eq!(client(&["add-node", &peers]), Some(0));
     assert_eq!(client(&["remove-node", "9"]), Some(0));
-    let folder = dir.path().join("cluster");
-    let folder = folder.to_str().unwrap();
-    let cluster = ["cluster", "--port", "0", "--dir", folder];
+    let directory = dir.path().join("cluster");
+    let directory = directory.to_str().unwrap();
+    let cluster = ["cluster", "--port", "0", "--dir", directory];
     assert_eq!(run(&cluster, closed(), Stdio::null()), Some(0));
-    let bench = ["bench", "--dir", folder];
+    let bench = ["bench", "--dir", directory];
     assert_eq!(run(&bench, closed(), Stdio::null()), Some(0));
 }

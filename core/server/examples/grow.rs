@@ -1,6 +1,6 @@
 //! Measures a service with a large state: memory, pauses, queries, and what readers cost the writers.
 //!
-//! `cargo run --release -p raftbare-server --example grow -- [MEGABYTES] [WRITERS] [FOLDER]` starts three processes, and
+//! `cargo run --release -p raftbare-server --example grow -- [MEGABYTES] [WRITERS] [DIRECTORY]` starts three processes, and
 //! fills a queue with jobs of 500 bytes. Default: 100 MB, 64 writers, a temporary directory. Memory is shown on Linux only.
 
 #[path = "jobs/queue.rs"]
@@ -45,23 +45,23 @@ const READERS: [(Reader, usize); 4] = [
 #[tokio::main]
 async fn main() -> Outcome {
     let arguments: Vec<_> = args().skip(1).collect();
-    if let [what, id, folder, addresses @ ..] = &arguments[..]
+    if let [what, id, directory, addresses @ ..] = &arguments[..]
         && what == "node"
     {
-        return node(id.parse()?, folder, addresses).await;
+        return node(id.parse()?, directory, addresses).await;
     }
     let number = |place: usize, default| {
         arguments
             .get(place)
             .map_or(Ok(default), |it| it.parse::<u64>())
     };
-    let usage = |_| "usage: grow [MEGABYTES] [WRITERS] [FOLDER]";
+    let usage = |_| "usage: grow [MEGABYTES] [WRITERS] [DIRECTORY]";
     let (jobs, writers) = (
         number(0, 100).map_err(usage)? * 1_000_000 / LEN as u64,
         number(1, 64).map_err(usage)?,
     );
     let temporary = tempfile::tempdir()?;
-    let folder = arguments
+    let directory = arguments
         .get(2)
         .map_or(temporary.path().to_owned(), PathBuf::from);
     let listeners = [(); 4]
@@ -71,7 +71,7 @@ async fn main() -> Outcome {
         .map(|it| Ok(it?.local_addr()?.to_string()))
         .collect::<Outcome<Vec<_>>>()?;
     let mut nodes = (1..=3)
-        .map(|id| start(id, &folder, &addresses))
+        .map(|id| start(id, &directory, &addresses))
         .collect::<Outcome<Vec<_>>>()?;
     let client = Arc::new(Client::<Jobs>::connect(&addresses[..3]).await?);
 
@@ -90,7 +90,7 @@ async fn main() -> Outcome {
         compare(reader, count, &addresses[..3], &writes).await;
     }
     let begun = Instant::now();
-    nodes.push(block_in_place(|| start(4, &folder, &addresses))?);
+    nodes.push(block_in_place(|| start(4, &directory, &addresses))?);
     println!("a fourth node joins in {:.1?}", begun.elapsed());
     block_in_place(|| report(&mut nodes[3]))?;
     println!("it answers queries after {:.1?}", begun.elapsed());
@@ -111,11 +111,11 @@ async fn main() -> Outcome {
         .try_for_each(|node| Ok(node.wait().map(drop)?))
 }
 
-fn start(id: u64, folder: &Path, addresses: &[String]) -> Outcome<Child> {
+fn start(id: u64, directory: &Path, addresses: &[String]) -> Outcome<Child> {
     let mut command = process::Command::new(current_exe()?);
     command
         .args(["node", &id.to_string()])
-        .arg(folder.join(id.to_string()))
+        .arg(directory.join(id.to_string()))
         .args(addresses);
     let mut node = command
         .stdin(Stdio::piped())
@@ -132,10 +132,10 @@ fn report(node: &mut Child) -> Outcome<String> {
 
 /// Runs a node until stdin closes. Prints its measurements for each input line: at once for the first line, and for later
 /// lines once the node has the state.
-async fn node(id: u64, folder: &str, addresses: &[String]) -> Outcome {
+async fn node(id: u64, directory: &str, addresses: &[String]) -> Outcome {
     let (begun, builder) = (
         Instant::now(),
-        Service::<Jobs>::builder(id, folder).queries(),
+        Service::<Jobs>::builder(id, directory).queries(),
     );
     let builder = match id {
         4 => builder.address(&addresses[3]).join(&addresses[0]),

@@ -44,8 +44,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
         .get(2)
         .map_or("http://localhost:8000", String::as_str);
     let address = |id: u16| format!("127.0.0.1:{}", first + 2 + id);
-    let folder = std::env::temp_dir().join(format!("raftbare-poll-{first}-{id}"));
-    let _poll = Service::<Poll>::builder(id.into(), folder)
+    let directory = std::env::temp_dir().join(format!("raftbare-poll-{first}-{id}"));
+    let _poll = Service::<Poll>::builder(id.into(), directory)
         .first_nodes((1..=3).map(|id| (id.into(), address(id))))
         .web(format!("127.0.0.1:{}", first - 1 + id), [website])
         .queries()

@@ -108,11 +108,11 @@ impl StoreFile for Failing<dyn StoreFile> {
 /// Returns why a node stops when its fsyncs fail with this error after its first write.
 async fn stop_after(error: io::ErrorKind) -> Stop {
     let is_broken = Arc::new(AtomicBool::new(false));
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let disk: Failing<dyn Directory> = Failing {
         is_broken: is_broken.clone(),
         error,
-        inner: Box::new(DiskDirectory::open(folder.path(), true).unwrap()),
+        inner: Box::new(DiskDirectory::open(directory.path(), true).unwrap()),
     };
     let open = move || {
         let store = LogStore::make_in(Box::new(disk), owner(1), Sizes::default()).unwrap();
@@ -170,8 +170,8 @@ fn a_source_changes_neither_the_traits_nor_the_equality_of_errors() {
 
 #[tokio::test]
 async fn a_panic_on_the_node_thread_stops_the_node() {
-    let folder = tempfile::tempdir().unwrap();
-    let builder = Service::<Numbers>::builder(1, folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let builder = Service::<Numbers>::builder(1, directory.path());
     let service = builder.start().await.unwrap();
     let visit = Input::Visit(Box::new(|_| panic!("on purpose")));
     assert!(service.inbox.send(visit).is_ok());
@@ -182,14 +182,14 @@ async fn a_panic_on_the_node_thread_stops_the_node() {
 /// A node that was down gets a snapshot. Later, all nodes restart from their own snapshots.
 #[tokio::test]
 async fn nodes_continue_from_snapshots() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let nodes = ports::addresses(3);
     let start_node = async |id: u64| {
-        let folder = folder.path().join(id.to_string());
-        let builder = Service::<Numbers>::builder(id, &folder)
+        let directory = directory.path().join(id.to_string());
+        let builder = Service::<Numbers>::builder(id, &directory)
             .timeout(TIMEOUT)
             .first_nodes(nodes.clone());
-        let open = Box::new(move || open(id, &folder));
+        let open = Box::new(move || open(id, &directory));
         let mut config = builder.into_config(deferred(open)).unwrap();
         let replica = &mut config.options.driver.replica;
         (replica.snapshot_after, replica.keep_bytes) = (50, 0);
@@ -227,8 +227,8 @@ async fn nodes_continue_from_snapshots() {
 
 #[tokio::test]
 async fn a_turn_follows_a_slow_input_although_more_inputs_wait() {
-    let folder = tempfile::tempdir().unwrap();
-    let builder = Service::<Numbers>::builder(1, folder.path()).timeout(TIMEOUT);
+    let directory = tempfile::tempdir().unwrap();
+    let builder = Service::<Numbers>::builder(1, directory.path()).timeout(TIMEOUT);
     let service = builder.start().await.unwrap();
     service.write(1).await.unwrap();
     let ((sender, times), (open, gate)) = (mpsc::channel(), mpsc::channel::<()>());
@@ -271,12 +271,12 @@ impl StateMachine for Slow {
 
 #[tokio::test]
 async fn a_node_writes_and_restarts_while_a_snapshot_is_made() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let start_node = async || {
-        let folder = folder.path().to_owned();
-        let builder = Service::<Slow>::builder(1, &folder).timeout(TIMEOUT);
+        let directory = directory.path().to_owned();
+        let builder = Service::<Slow>::builder(1, &directory).timeout(TIMEOUT);
         let mut config = builder
-            .into_config(deferred(move || open(1, &folder)))
+            .into_config(deferred(move || open(1, &directory)))
             .unwrap();
         config.options.driver.replica.snapshot_after = 50;
         start::<Slow>(config).await.unwrap()

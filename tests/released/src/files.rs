@@ -1,4 +1,4 @@
-//! The files in the folders of the released versions.
+//! The files in the directories of the released versions.
 
 use std::fs::{self, File};
 use std::io::{Read as _, Write as _};
@@ -9,9 +9,9 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 
-/// The folder that has a folder for each version.
+/// The directory that has a directory for each version.
 #[must_use]
-pub fn folder() -> &'static Path {
+pub fn directory() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
@@ -36,12 +36,12 @@ pub fn pack(path: &Path, bytes: &[u8]) -> Result<()> {
     Ok(())
 }
 
-/// Keeps a store of the key-value server: its file, and the folder of its log if it has one.
+/// Keeps a store of the key-value server: its file, and the directory of its log if it has one.
 pub fn pack_store(store: &Path, to: &Path) -> Result<()> {
     pack(&to.with_extension("redb.gz"), &fs::read(store)?)?;
     let log = store.with_extension("store");
     match log.exists() {
-        true => pack_folder(&log, &to.with_extension("store")),
+        true => pack_directory(&log, &to.with_extension("store")),
         false => Ok(()),
     }
 }
@@ -51,13 +51,13 @@ pub fn unpack_store(from: &Path, store: &Path) -> Result<()> {
     fs::write(store, unpack(&from.with_extension("redb.gz"))?)?;
     let log = from.with_extension("store");
     match log.exists() {
-        true => unpack_folder(&log, &store.with_extension("store")),
+        true => unpack_directory(&log, &store.with_extension("store")),
         false => Ok(()),
     }
 }
 
-/// Keeps all files in a folder that are not empty.
-pub fn pack_folder(from: &Path, to: &Path) -> Result<()> {
+/// Keeps all files in a directory that are not empty.
+pub fn pack_directory(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     for file in entries(from)? {
         let bytes = fs::read(&file)?;
@@ -68,8 +68,8 @@ pub fn pack_folder(from: &Path, to: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Restores what [`pack_folder`] has kept.
-pub fn unpack_folder(from: &Path, to: &Path) -> Result<()> {
+/// Restores what [`pack_directory`] has kept.
+pub fn unpack_directory(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     for file in entries(from)? {
         let name = name(&file);
@@ -82,7 +82,7 @@ pub fn unpack_folder(from: &Path, to: &Path) -> Result<()> {
 /// The files of all released versions but their READMEs, each as `VERSION/KIND/NAME`, in order.
 pub fn released() -> Result<Vec<String>> {
     let mut files = Vec::new();
-    for version in entries(folder())? {
+    for version in entries(directory())? {
         let name = name(&version);
         if version.is_dir() && name.starts_with(|first: char| first.is_ascii_digit()) {
             collect(&version, &name, &mut files)?;
@@ -92,8 +92,8 @@ pub fn released() -> Result<Vec<String>> {
     Ok(files)
 }
 
-fn collect(folder: &Path, prefix: &str, files: &mut Vec<String>) -> Result<()> {
-    for entry in entries(folder)? {
+fn collect(directory: &Path, prefix: &str, files: &mut Vec<String>) -> Result<()> {
+    for entry in entries(directory)? {
         let path = format!("{prefix}/{}", name(&entry));
         match entry.is_dir() {
             true => collect(&entry, &path, files)?,
@@ -104,8 +104,8 @@ fn collect(folder: &Path, prefix: &str, files: &mut Vec<String>) -> Result<()> {
     Ok(())
 }
 
-fn entries(folder: &Path) -> Result<Vec<PathBuf>> {
-    let entries = fs::read_dir(folder)?;
+fn entries(directory: &Path) -> Result<Vec<PathBuf>> {
+    let entries = fs::read_dir(directory)?;
     Ok(entries
         .map(|entry| Ok(entry?.path()))
         .collect::<std::io::Result<_>>()?)

@@ -45,13 +45,13 @@ impl StateMachine for Versioned {
     }
 }
 
-/// Describes the store in this folder, in which node 1 was the only member, and lets the node go on. That changes the store.
+/// Describes the store in this directory, in which node 1 was the only member, and lets the node go on. That changes the store.
 pub async fn describe<M: StateMachine<Command = u64> + Debug + Send>(
-    folder: &Path,
+    directory: &Path,
 ) -> Result<String> {
     let mut text = String::new();
     for what in ["stored", "after another write, and a restart"] {
-        let service = Service::<M>::builder(1, folder).start().await?;
+        let service = Service::<M>::builder(1, directory).start().await?;
         let metrics = service.metrics().await;
         let snapshot = metrics
             .lines()

@@ -1,4 +1,4 @@
-//! Describes the folder of a service with a state in SQLite.
+//! Describes the directory of a service with a state in SQLite.
 
 use std::path::Path;
 
@@ -30,12 +30,14 @@ impl Database for Rows {
     }
 }
 
-/// Describes this folder, in which node 1 was the only member, and lets the node go on. That changes the folder.
-pub async fn describe(folder: &Path) -> Result<String> {
+/// Describes this directory, in which node 1 was the only member, and lets the node go on. That changes the directory.
+pub async fn describe(directory: &Path) -> Result<String> {
     let rows = "SELECT group_concat(number || '/' || version, ' ' ORDER BY rowid) FROM numbers";
     let mut text = String::new();
     for (what, number) in [("stored", 100), ("after another write, and a restart", 101)] {
-        let service = Service::<Sqlite<Rows>>::builder(1, folder).start().await?;
+        let service = Service::<Sqlite<Rows>>::builder(1, directory)
+            .start()
+            .await?;
         let rows: String = service
             .read(|db| db.query_one(rows, [], |row| row.get(0)))
             .await??;

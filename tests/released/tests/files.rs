@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use raftbare_kit::ports::port;
 use raftbare_kv::store::Form;
-use raftbare_released::files::{folder, read, released, unpack, unpack_folder, unpack_store};
+use raftbare_released::files::{directory, read, released, unpack, unpack_directory, unpack_store};
 use raftbare_released::{applications, boards, server, service, sqlite, witness, witness_board};
 use raftbare_sim::notation::{parse_message, parse_node};
 use raftbare_sim::script::Script;
@@ -115,7 +115,7 @@ const RECORDINGS: &[&str] = &[
 /// Compares with an expected text, and names the first line that differs.
 #[track_caller]
 fn compare(name: &str, found: &str) {
-    let expected = read(&folder().join(name)).expect("it is there");
+    let expected = read(&directory().join(name)).expect("it is there");
     let lines = expected.lines().zip(found.lines());
     for (number, (expected, found)) in (1..).zip(lines) {
         assert_eq!(found, expected, "{name}, line {number}");
@@ -128,9 +128,9 @@ fn the_stores_of_servers_are_read_and_go_on() {
     for &(name, id) in SERVERS {
         // As it is, and converted into the other form.
         for form in [Form::Redb, Form::Log] {
-            let copies = tempfile::tempdir().expect("a folder");
+            let copies = tempfile::tempdir().expect("a directory");
             let copy = copies.path().join("node.redb");
-            unpack_store(&folder().join(name), &copy).expect("it is there");
+            unpack_store(&directory().join(name), &copy).expect("it is there");
             let found = server::describe(&copy, id, form);
             let found = found.unwrap_or_else(|error| panic!("{name}, {form:?}: {error:#}"));
             compare(&format!("{name}.txt"), &found);
@@ -141,9 +141,9 @@ fn the_stores_of_servers_are_read_and_go_on() {
 #[test]
 fn the_service_finds_all_pairs_in_the_stores_of_servers() {
     let describe = |name: &str, id| {
-        let copies = tempfile::tempdir().expect("a folder");
+        let copies = tempfile::tempdir().expect("a directory");
         let copy = copies.path().join("node.redb");
-        unpack_store(&folder().join(name), &copy).expect("it is there");
+        unpack_store(&directory().join(name), &copy).expect("it is there");
         server::describe_as_service(&copy, id).unwrap_or_else(|error| panic!("{name}: {error:#}"))
     };
     let pairs = |text: &str| -> Vec<String> {
@@ -153,7 +153,7 @@ fn the_service_finds_all_pairs_in_the_stores_of_servers() {
             .collect()
     };
     for &(name, id) in SERVERS {
-        let text = read(&folder().join(format!("{name}.txt"))).expect("it is there");
+        let text = read(&directory().join(format!("{name}.txt"))).expect("it is there");
         let expected = pairs(
             text.split_once("all of the log is applied")
                 .expect("a state")
@@ -170,9 +170,9 @@ fn the_service_finds_all_pairs_in_the_stores_of_servers() {
 #[tokio::test]
 async fn the_stores_of_services_are_read_and_go_on() {
     for name in SERVICES {
-        let copy = tempfile::tempdir().expect("a folder");
-        let store = folder().join(name).with_extension("store");
-        unpack_folder(&store, &copy.path().join("store")).expect("it is there");
+        let copy = tempfile::tempdir().expect("a directory");
+        let store = directory().join(name).with_extension("store");
+        unpack_directory(&store, &copy.path().join("store")).expect("it is there");
         let found = match *name {
             VERSIONED => service::describe::<service::Versioned>(copy.path()).await,
             _ => service::describe::<service::Numbers>(copy.path()).await,
@@ -184,7 +184,7 @@ async fn the_stores_of_services_are_read_and_go_on() {
 
 #[tokio::test]
 async fn a_backup_has_the_state_of_its_store() -> anyhow::Result<()> {
-    let (name, copy) = (folder().join(VERSIONED), tempfile::tempdir()?);
+    let (name, copy) = (directory().join(VERSIONED), tempfile::tempdir()?);
     let backup = copy.path().join("backup");
     std::fs::write(&backup, unpack(&name.with_extension("backup.gz"))?)?;
     raftbare_server::restore(backup, 1, copy.path())?;
@@ -199,16 +199,16 @@ async fn a_backup_has_the_state_of_its_store() -> anyhow::Result<()> {
 #[tokio::test]
 async fn databases_and_their_backups_are_read_and_go_on() -> anyhow::Result<()> {
     for (name, endings) in DATABASES {
-        let (from, copy) = (folder().join(name), tempfile::tempdir()?);
+        let (from, copy) = (directory().join(name), tempfile::tempdir()?);
         let (node, restored) = (copy.path().join("node"), copy.path().join("restored"));
-        unpack_folder(&from.with_extension("store"), &node.join("store"))?;
+        unpack_directory(&from.with_extension("store"), &node.join("store"))?;
         for ending in *endings {
             let bytes = unpack(&from.with_extension(format!("{ending}.gz")))?;
             std::fs::write(node.join("state").with_extension(ending), bytes)?;
         }
         raftbare_server::restore(node.join("state").with_extension(endings[0]), 1, &restored)?;
-        for folder in [node, restored] {
-            compare(&format!("{name}.txt"), &sqlite::describe(&folder).await?);
+        for directory in [node, restored] {
+            compare(&format!("{name}.txt"), &sqlite::describe(&directory).await?);
         }
     }
     Ok(())
@@ -217,11 +217,11 @@ async fn databases_and_their_backups_are_read_and_go_on() -> anyhow::Result<()> 
 #[tokio::test]
 async fn a_witness_keeps_its_grant_and_its_servers_go_on() -> anyhow::Result<()> {
     let (from, copy) = (
-        folder().join(format!("{GRANTED}.store")),
+        directory().join(format!("{GRANTED}.store")),
         tempfile::tempdir()?,
     );
     for (node, to) in [("1", "1/store"), ("2", "2/store"), ("3", "witness")] {
-        unpack_folder(&from.join(node), &copy.path().join(to))?;
+        unpack_directory(&from.join(node), &copy.path().join(to))?;
     }
     let cluster = witness::Cluster::new(copy.path(), &[port(), port(), port()]);
     compare(&format!("{GRANTED}.txt"), &cluster.describe().await?);
@@ -231,10 +231,10 @@ async fn a_witness_keeps_its_grant_and_its_servers_go_on() -> anyhow::Result<()>
 #[tokio::test]
 async fn a_dismissed_witness_joins_another_cluster() -> anyhow::Result<()> {
     let (from, copy) = (
-        folder().join(format!("{DISMISSED}.store")),
+        directory().join(format!("{DISMISSED}.store")),
         tempfile::tempdir()?,
     );
-    unpack_folder(&from, &copy.path().join("witness"))?;
+    unpack_directory(&from, &copy.path().join("witness"))?;
     let cluster = witness::Cluster::new(copy.path(), &[port(), port(), port()]);
     let _witness = cluster.witness().await?;
     let [one, two] = cluster.bootstrap().await?;
@@ -246,7 +246,7 @@ async fn a_dismissed_witness_joins_another_cluster() -> anyhow::Result<()> {
 #[test]
 fn the_flashes_of_applications_are_read_and_go_on() {
     for name in APPLICATIONS {
-        let image = unpack(&folder().join(format!("{name}.bin.gz"))).expect("it is there");
+        let image = unpack(&directory().join(format!("{name}.bin.gz"))).expect("it is there");
         let found = applications::describe(image);
         let found = found.unwrap_or_else(|error| panic!("{name}: {error:#}"));
         compare(&format!("{name}.txt"), &found);
@@ -256,7 +256,7 @@ fn the_flashes_of_applications_are_read_and_go_on() {
 #[test]
 fn the_flashes_of_witnesses_are_read_and_go_on() {
     for name in WITNESS_BOARDS {
-        let image = unpack(&folder().join(format!("{name}.bin.gz"))).expect("it is there");
+        let image = unpack(&directory().join(format!("{name}.bin.gz"))).expect("it is there");
         let found = witness_board::describe(image);
         let found = found.unwrap_or_else(|error| panic!("{name}: {error:#}"));
         compare(&format!("{name}.txt"), &found);
@@ -266,7 +266,7 @@ fn the_flashes_of_witnesses_are_read_and_go_on() {
 #[test]
 fn the_flashes_of_boards_are_read_and_go_on() {
     for &(name, id, word) in BOARDS {
-        let image = unpack(&folder().join(format!("{name}.bin.gz"))).expect("it is there");
+        let image = unpack(&directory().join(format!("{name}.bin.gz"))).expect("it is there");
         let found = match word {
             1 => boards::describe::<1>(image, id),
             _ => boards::describe::<4>(image, id),
@@ -281,7 +281,7 @@ fn scenarios_are_played_to_the_same_end() {
     for name in SCENARIOS {
         let played = format!("{name}.played.txt");
         for text in [&format!("{name}.txt"), &played] {
-            let script = read(&folder().join(text)).expect("it is there");
+            let script = read(&directory().join(text)).expect("it is there");
             let script = Script::parse(&script).unwrap_or_else(|error| panic!("{text}: {error}"));
             let found = script
                 .play()
@@ -295,7 +295,7 @@ fn scenarios_are_played_to_the_same_end() {
 #[test]
 fn recordings_are_in_the_notation() {
     for name in RECORDINGS {
-        let text = read(&folder().join(format!("{name}.jsonl"))).expect("it is there");
+        let text = read(&directory().join(format!("{name}.jsonl"))).expect("it is there");
         for line in text.lines() {
             let event: serde_json::Value = serde_json::from_str(line).expect(line);
             if let Some(now) = event["now"].as_str() {
@@ -361,8 +361,8 @@ fn every_released_file_is_in_a_table() {
         .chain(databases)
         .chain(npm)
         .collect();
-    let there = released().expect("the folder can be read").into_iter();
-    // The folder of a log belongs to the text beside it.
+    let there = released().expect("the directory can be read").into_iter();
+    // The directory of a log belongs to the text beside it.
     let there = there.map(|file| match file.split_once(".store/") {
         Some((name, _)) => format!("{name}.txt"),
         None => file,

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use raftbare_sim::script::{self, Did, Recorded, Script, World};
 
-fn folder() -> PathBuf {
+fn directory() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
@@ -28,13 +28,13 @@ fn the_recordings_are_what_the_nodes_do() {
         ("recordings/by-hand", "by-hand"),
         ("scenarios/figure-7", "figure-7"),
     ] {
-        let recording = record(&read(&folder().join(scenario).with_extension("txt")));
-        let file = folder()
+        let recording = record(&read(&directory().join(scenario).with_extension("txt")));
+        let file = directory()
             .join("recordings")
             .join(name)
             .with_extension("jsonl");
         if std::env::var_os("UPDATE_SCENARIOS").is_some() {
-            fs::write(&file, &recording).expect("a writable folder");
+            fs::write(&file, &recording).expect("a writable directory");
         }
         assert!(
             recording == read(&file),
@@ -45,8 +45,8 @@ fn the_recordings_are_what_the_nodes_do() {
 
 #[test]
 fn every_scenario_can_be_recorded() {
-    let files = fs::read_dir(folder().join("scenarios")).expect("the folder is there");
-    for path in files.map(|file| file.expect("a readable folder").path()) {
+    let files = fs::read_dir(directory().join("scenarios")).expect("the directory is there");
+    for path in files.map(|file| file.expect("a readable directory").path()) {
         let recording = record(&read(&path));
         let count = |did: &str| recording.matches(&format!(r#""did":"{did}""#)).count();
         let injected = read(&path)

@@ -9,10 +9,10 @@ use std::path::{Path, PathBuf};
 use raftbare_sim::script::{self, Script};
 
 fn files() -> Vec<PathBuf> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios");
-    let mut files: Vec<_> = fs::read_dir(folder)
-        .expect("the folder is there")
-        .map(|file| file.expect("a readable folder").path())
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios");
+    let mut files: Vec<_> = fs::read_dir(directory)
+        .expect("the directory is there")
+        .map(|file| file.expect("a readable directory").path())
         .filter(|path| path.extension().is_some_and(|extension| extension == "txt"))
         .collect();
     files.sort();

@@ -1,4 +1,4 @@
-//! `raftbare-bindgen MODULE.wasm FOLDER NAME`: writes `NAME.js`, `NAME.d.ts` and `NAME_bg.wasm` into `FOLDER`.
+//! `raftbare-bindgen MODULE.wasm DIRECTORY NAME`: writes `NAME.js`, `NAME.d.ts` and `NAME_bg.wasm` into `DIRECTORY`.
 //!
 //! The generator must have exactly the version of the `wasm-bindgen` library that was compiled in. As a package of this
 //! workspace it shares the lock file, so the two cannot diverge.
@@ -9,8 +9,8 @@ use wasm_bindgen_cli_support::Bindgen;
 
 fn main() -> Result<()> {
     let arguments: Vec<_> = env::args_os().skip(1).collect();
-    let [module, folder, name] = &arguments[..] else {
-        bail!("usage: raftbare-bindgen MODULE.wasm FOLDER NAME");
+    let [module, directory, name] = &arguments[..] else {
+        bail!("usage: raftbare-bindgen MODULE.wasm DIRECTORY NAME");
     };
     let Some(name) = name.to_str() else {
         bail!("the name is no text: {}", name.display());
@@ -24,5 +24,5 @@ fn main() -> Result<()> {
         // The package's entry points locate the module. Otherwise a bundler would include it in every build.
         .omit_default_module_path(true)
         .keep_debug(false);
-    bindgen.generate(PathBuf::from(folder))
+    bindgen.generate(PathBuf::from(directory))
 }

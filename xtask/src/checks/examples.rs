@@ -67,9 +67,9 @@ pub(crate) fn counter(example: &mut Command) -> Result<()> {
 
 /// Runs the README's first command on free ports, and kills its leader repeatedly. Another node must take over each
 /// time, and commits must continue.
-fn cluster(folder: &Path) -> Result<()> {
-    if folder.exists() {
-        fs::remove_dir_all(folder)?;
+fn cluster(directory: &Path) -> Result<()> {
+    if directory.exists() {
+        fs::remove_dir_all(directory)?;
     }
     let readme = fs::read_to_string(root().join("README.md"))?;
     let line = first_command(&readme).context("the README has no first command")?;
@@ -79,7 +79,7 @@ fn cluster(folder: &Path) -> Result<()> {
         .args(arguments.with_context(|| format!("`{line}` does not begin with `{RUN}`"))?)
         .args(["--port", "0", "--seconds", "20"])
         .args(["--kill-every", "4", "--dir"])
-        .arg(folder);
+        .arg(directory);
     let output = run_and_read(&mut command)?;
     if !shows_new_leaders(&output) {
         bail!("`{line}` does not show a leader, and later another one with more commits");

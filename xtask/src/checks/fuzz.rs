@@ -6,7 +6,7 @@ use clap::{Args, builder::PossibleValuesParser};
 use std::{fs, process::Command};
 
 /// The package of the fuzz targets.
-const FOLDER: &str = "tests/fuzz";
+const DIRECTORY: &str = "tests/fuzz";
 
 /// The targets, each with its maximum input length.
 const TARGETS: [(&str, u32); 4] = [
@@ -53,9 +53,9 @@ fn libfuzzer(name: &str, seconds: u32, longest: u32) -> Result<()> {
     let build = target_dir().join("libfuzzer");
     let corpus = build.join("corpus").join(name);
     fs::create_dir_all(&corpus)?;
-    let kept = root().join(FOLDER).join("inputs").join(name);
+    let kept = root().join(DIRECTORY).join("inputs").join(name);
     run(cargo_fuzz()?
-        .args(["run", "--fuzz-dir", FOLDER, "--features", "libfuzzer"])
+        .args(["run", "--fuzz-dir", DIRECTORY, "--features", "libfuzzer"])
         .arg("--target-dir")
         .arg(&build)
         .arg(name)
@@ -93,12 +93,12 @@ mod tests {
 
     #[test]
     fn every_target_is_a_binary_with_kept_inputs() {
-        let folder = root().join(FOLDER);
-        let manifest = fs::read_to_string(folder.join("Cargo.toml")).unwrap();
+        let directory = root().join(DIRECTORY);
+        let manifest = fs::read_to_string(directory.join("Cargo.toml")).unwrap();
         assert_eq!(manifest.matches("[[bin]]").count(), TARGETS.len());
         for (name, longest) in TARGETS {
             assert!(manifest.contains(&format!("path = \"fuzz_targets/{name}.rs\"")));
-            let inputs = fs::read_dir(folder.join("inputs").join(name)).unwrap();
+            let inputs = fs::read_dir(directory.join("inputs").join(name)).unwrap();
             for input in inputs {
                 let len = input.unwrap().metadata().unwrap().len();
                 assert!(len <= u64::from(longest), "{name}: {len} bytes");

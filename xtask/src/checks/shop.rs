@@ -11,24 +11,24 @@ use crate::{
 use anyhow::{Result, ensure};
 use std::{fs, path::Path};
 
-pub(crate) fn run(folder: &Path) -> Result<()> {
-    test(&workspace::example("shop")?, folder)
+pub(crate) fn run(directory: &Path) -> Result<()> {
+    test(&workspace::example("shop")?, directory)
 }
 
 /// Buys three of the two lamps, stops the nodes, and runs the commands that they print. It needs the signals of Unix.
-pub(crate) fn test(file: &Path, folder: &Path) -> Result<()> {
+pub(crate) fn test(file: &Path, directory: &Path) -> Result<()> {
     if !cfg!(unix) {
         return Ok(());
     }
     Tool::Sqlite.require()?;
-    if folder.exists() {
-        fs::remove_dir_all(folder)?;
+    if directory.exists() {
+        fs::remove_dir_all(directory)?;
     }
-    fs::create_dir_all(folder)?;
+    fs::create_dir_all(directory)?;
     let port = first_port().to_string();
     let shop = |arguments: &[&str]| {
         let mut command = program(file);
-        command.env("SHOP_PORT", &port).env("TMPDIR", folder);
+        command.env("SHOP_PORT", &port).env("TMPDIR", directory);
         command.args(arguments);
         command
     };

@@ -42,8 +42,8 @@ pub(crate) fn check() -> Result<()> {
 fn wine() -> Result<()> {
     Tool::MinGw.require()?;
     Tool::Wine.require()?;
-    let folder = target_dir().join("windows");
-    add_random_numbers(&folder)?;
+    let directory = target_dir().join("windows");
+    add_random_numbers(&directory)?;
     run(Toolchain::for_target("x86_64-pc-windows-gnu")?
         .cargo("test")
         .args([
@@ -55,19 +55,19 @@ fn wine() -> Result<()> {
             "--no-fail-fast",
         ])
         .args(["--profile", "dev", "--target-dir"])
-        .arg(&folder)
+        .arg(&directory)
         .env("CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER", "wine")
-        .env("WINEPATH", &folder)
-        .env("WINEPREFIX", folder.join("wine"))
+        .env("WINEPATH", &directory)
+        .env("WINEPREFIX", directory.join("wine"))
         // Without these libraries, Wine does not offer to download .NET and a browser.
         .env("WINEDLLOVERRIDES", "mscoree,mshtml=")
         .env("WINEDEBUG", "-all"))
 }
 
 /// Wine 8.0 lacks the DLL from which Rust gets random numbers. This adds a stub that forwards to the older API.
-fn add_random_numbers(folder: &Path) -> Result<()> {
-    let exports = folder.join("bcryptprimitives.def");
-    fs::create_dir_all(folder)?;
+fn add_random_numbers(directory: &Path) -> Result<()> {
+    let exports = directory.join("bcryptprimitives.def");
+    fs::create_dir_all(directory)?;
     fs::write(
         &exports,
         "EXPORTS\nProcessPrng=advapi32.SystemFunction036\n",

@@ -74,17 +74,20 @@ fn without(steps: &[&Step], tools: &[Tool]) -> String {
 
 /// Fails if the disk has no room for a run.
 fn check_space() -> Result<()> {
-    let folder = target_dir();
-    fs::create_dir_all(&folder)?;
+    let directory = target_dir();
+    fs::create_dir_all(&directory)?;
     // After the first run, most files are only replaced.
     let needed = if logs().exists() { 1 } else { SPACE };
-    let free = ask(program("df").arg("-Pk").arg(&folder)).and_then(|text| free_kilobytes(&text));
+    let free = ask(program("df").arg("-Pk").arg(&directory)).and_then(|text| free_kilobytes(&text));
     let free = free.map_or(SPACE, |kilobytes| kilobytes / 1_000_000);
     ensure!(
         free >= needed,
         "only {free} GB of disk space are free in {}, and all tests need {needed} GB. Free some, or let \
-         CARGO_TARGET_DIR name a folder on another disk. `cargo xtask paper` needs 0.5 GB",
-        folder.strip_prefix(root()).unwrap_or(&folder).display()
+         CARGO_TARGET_DIR name a directory on another disk. `cargo xtask paper` needs 0.5 GB",
+        directory
+            .strip_prefix(root())
+            .unwrap_or(&directory)
+            .display()
     );
     Ok(())
 }

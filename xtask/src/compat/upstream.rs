@@ -35,14 +35,14 @@ const DRAWS_SEED: &str = "rand::rng().random()";
 const READS_SEED: &str = "std::env::var(\"SEED\").unwrap().parse().unwrap()";
 
 pub(crate) fn run() -> Result<()> {
-    let folder = target_dir().join("compat");
-    let published = fetch(&folder.join("published"))?;
-    let package = generate(&folder.join("tests"), &published)?;
+    let directory = target_dir().join("compat");
+    let published = fetch(&directory.join("published"))?;
+    let package = generate(&directory.join("tests"), &published)?;
     let test = || {
-        let mut command = in_folder(cargo(), "test", &package);
+        let mut command = in_directory(cargo(), "test", &package);
         command
             .arg("--target-dir")
-            .arg(folder.join("build"))
+            .arg(directory.join("build"))
             .args(["--tests", "--no-fail-fast"])
             .env("RUST_BACKTRACE", "0");
         command
@@ -104,21 +104,21 @@ fn results(output: &str) -> Vec<(&str, bool)> {
         .collect()
 }
 
-/// Lets cargo fetch the published crate into `folder`, unless it is there, and returns its directory.
-fn fetch(folder: &Path) -> Result<PathBuf> {
-    let published = folder.join("vendor").join(CRATE);
+/// Lets cargo fetch the published crate into `directory`, unless it is there, and returns its directory.
+fn fetch(directory: &Path) -> Result<PathBuf> {
+    let published = directory.join("vendor").join(CRATE);
     let manifest = fs::read_to_string(published.join("Cargo.toml")).unwrap_or_default();
     if !manifest
         .lines()
         .any(|line| line == format!("version = \"{VERSION}\""))
     {
         let dependency = format!("[dependencies]\n{CRATE} = \"={VERSION}\"\n");
-        write_package(folder, "documented-source", &dependency)?;
-        let mut vendor = in_folder(cargo(), "vendor", folder);
+        write_package(directory, "documented-source", &dependency)?;
+        let mut vendor = in_directory(cargo(), "vendor", directory);
         process::run(
             vendor
                 .arg("--quiet")
-                .arg(folder.join("vendor"))
+                .arg(directory.join("vendor"))
                 .stdout(Stdio::null()),
         )
         .context("cargo cannot fetch the documented crate")?;
@@ -126,8 +126,8 @@ fn fetch(folder: &Path) -> Result<PathBuf> {
     Ok(published)
 }
 
-/// Writes a package into `folder` that has the published crate's tests, and our core in its place.
-fn generate(folder: &Path, published: &Path) -> Result<PathBuf> {
+/// Writes a package into `directory` that has the published crate's tests, and our core in its place.
+fn generate(directory: &Path, published: &Path) -> Result<PathBuf> {
     let manifest = fs::read_to_string(published.join("Cargo.toml"))?;
     let core = root().join("core");
     let dependencies = format!(
@@ -136,8 +136,8 @@ fn generate(folder: &Path, published: &Path) -> Result<PathBuf> {
         core.display().to_string(),
         dev_dependencies(&manifest)
     );
-    write_package(folder, "documented-tests", &dependencies)?;
-    let copies = folder.join("tests");
+    write_package(directory, "documented-tests", &dependencies)?;
+    let copies = directory.join("tests");
     if copies.exists() {
         fs::remove_dir_all(&copies)?;
     }
@@ -160,18 +160,18 @@ fn generate(folder: &Path, published: &Path) -> Result<PathBuf> {
             bail!("there is no test `{name}` to leave out");
         }
     }
-    Ok(folder.to_path_buf())
+    Ok(directory.to_path_buf())
 }
 
 /// Writes an empty package that belongs to no workspace. Unchanged files keep their modification times.
-fn write_package(folder: &Path, name: &str, rest: &str) -> Result<()> {
+fn write_package(directory: &Path, name: &str, rest: &str) -> Result<()> {
     let manifest = format!(
         "[package]\nname = \"{name}\"\nversion = \"0.0.0\"\nedition = \"2024\"\npublish = false\n\n\
          [workspace]\n\n{rest}"
     );
-    fs::create_dir_all(folder.join("src"))?;
+    fs::create_dir_all(directory.join("src"))?;
     for (file, text) in [("Cargo.toml", manifest.as_str()), ("src/lib.rs", "")] {
-        let path = folder.join(file);
+        let path = directory.join(file);
         if fs::read_to_string(&path).ok().as_deref() != Some(text) {
             fs::write(path, text)?;
         }
@@ -179,11 +179,11 @@ fn write_package(folder: &Path, name: &str, rest: &str) -> Result<()> {
     Ok(())
 }
 
-fn in_folder(mut command: Command, subcommand: &str, folder: &Path) -> Command {
+fn in_directory(mut command: Command, subcommand: &str, directory: &Path) -> Command {
     command
         .arg(subcommand)
         .arg("--manifest-path")
-        .arg(folder.join("Cargo.toml"));
+        .arg(directory.join("Cargo.toml"));
     command
 }
 

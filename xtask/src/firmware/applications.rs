@@ -127,7 +127,7 @@ fn example(source: &Path) -> Result<Program> {
 
 /// Returns the path of the manifest.
 fn write_package(name: &str, program: &Program, manifest: &str) -> Result<PathBuf> {
-    let package = folder().join(name);
+    let package = directory().join(name);
     let model = boards().join(MODEL);
     for file in ["build.rs", ".cargo/config.toml"] {
         write(&package.join(file), &fs::read_to_string(model.join(file))?)?;
@@ -156,7 +156,7 @@ fn boards() -> PathBuf {
 }
 
 /// A directory for this copy of the repository, outside of it.
-fn folder() -> PathBuf {
+fn directory() -> PathBuf {
     let mut hasher = DefaultHasher::new();
     root().hash(&mut hasher);
     env::temp_dir().join(format!("raftbare-{:016x}", hasher.finish()))

@@ -113,10 +113,10 @@ pub(crate) fn flash(name: &str) -> Result<()> {
             is_installed("espflash"),
             "espflash is missing: run `cargo install espflash`"
         );
-        let folder = Path::new(MANIFEST).with_file_name(find(name)?.package);
+        let directory = Path::new(MANIFEST).with_file_name(find(name)?.package);
         return run(program("espflash")
             .args(["flash", "--partition-table"])
-            .args([&folder.join("partitions.csv"), &firmware]));
+            .args([&directory.join("partitions.csv"), &firmware]));
     }
     if !is_installed("probe-rs") {
         let uf2 = firmware.with_extension("uf2");
@@ -167,7 +167,7 @@ fn cargo_for_packages(
 
 /// A cargo command for a board, without a manifest yet, and its output directory. All packages share their dependencies.
 pub(crate) fn cargo_for(subcommand: &str, target: &str) -> Result<(Command, PathBuf)> {
-    let folder = target_dir().join("boards");
+    let directory = target_dir().join("boards");
     let mut cargo = Toolchain::for_target(target)?.cargo(subcommand);
     cargo
         .arg("--release")
@@ -176,8 +176,8 @@ pub(crate) fn cargo_for(subcommand: &str, target: &str) -> Result<(Command, Path
         // This keeps the firmware's size independent of the build directory.
         .env("CARGO_ENCODED_RUSTFLAGS", remapped_paths().join("\u{1f}"))
         .arg("--target-dir")
-        .arg(&folder);
-    Ok((cargo, folder.join(target).join("release")))
+        .arg(&directory);
+    Ok((cargo, directory.join(target).join("release")))
 }
 
 /// `cargo build` with the profile of the boards, so that the standard library is not built again.

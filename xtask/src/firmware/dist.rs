@@ -12,11 +12,11 @@ use std::{
 
 /// Copies a board's image into the directory, replacing earlier versions. Returns the path of the copy.
 pub(crate) fn add(board: &str, image: &Path) -> Result<PathBuf> {
-    let folder = target_dir().join("firmware/images");
-    fs::create_dir_all(&folder)?;
-    for name in names(&folder)? {
+    let directory = target_dir().join("firmware/images");
+    fs::create_dir_all(&directory)?;
+    for name in names(&directory)? {
         if is_image_of(board, &name) {
-            fs::remove_file(folder.join(name))?;
+            fs::remove_file(directory.join(name))?;
         }
     }
     let form = image
@@ -24,15 +24,15 @@ pub(crate) fn add(board: &str, image: &Path) -> Result<PathBuf> {
         .context("the image has no file extension")?;
     let version = env!("CARGO_PKG_VERSION");
     let name = format!("raftbare-{board}-{version}.{}", form.display());
-    let copy = folder.join(name);
+    let copy = directory.join(name);
     fs::copy(image, &copy).with_context(|| format!("cannot copy {}", image.display()))?;
-    checksums::write(&folder, names(&folder)?)?;
+    checksums::write(&directory, names(&directory)?)?;
     Ok(copy)
 }
 
 /// The images in the directory, by name.
-fn names(folder: &Path) -> Result<Vec<String>> {
-    let entries = fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()?;
+fn names(directory: &Path) -> Result<Vec<String>> {
+    let entries = fs::read_dir(directory)?.collect::<io::Result<Vec<_>>>()?;
     let names = entries.iter().map(fs::DirEntry::file_name);
     let mut names: Vec<String> = names.map(|it| it.to_string_lossy().into_owned()).collect();
     names.retain(|name| name != SUMS);

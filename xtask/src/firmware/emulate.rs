@@ -93,30 +93,30 @@ fn file(program: &Path) -> Result<PathBuf> {
 /// Builds the emulator. Returns its directory.
 pub(crate) fn emulator() -> Result<PathBuf> {
     require_node()?;
-    let folder = target_dir().join("pico");
-    copy_sources(&folder)?;
+    let directory = target_dir().join("pico");
+    copy_sources(&directory)?;
     run_command(
         program("node")
-            .current_dir(&folder)
+            .current_dir(&directory)
             .arg("node_modules/typescript/bin/tsc"),
     )?;
-    Ok(folder)
+    Ok(directory)
 }
 
 /// Copies the sources out of the source tree, and installs the packages of their lock file.
-fn copy_sources(folder: &Path) -> Result<()> {
+fn copy_sources(directory: &Path) -> Result<()> {
     let from = root().join("tests/pico");
     for stale in SOURCES.into_iter().chain(["dist"]) {
-        if folder.join(stale).exists() {
-            fs::remove_dir_all(folder.join(stale))?;
+        if directory.join(stale).exists() {
+            fs::remove_dir_all(directory.join(stale))?;
         }
     }
     for name in SOURCES {
-        copy(&from.join(name), &folder.join(name))?;
+        copy(&from.join(name), &directory.join(name))?;
     }
     for name in MANIFESTS {
-        fs::copy(from.join(name), folder.join(name))
+        fs::copy(from.join(name), directory.join(name))
             .with_context(|| format!("cannot copy {name}"))?;
     }
-    install_packages(folder)
+    install_packages(directory)
 }

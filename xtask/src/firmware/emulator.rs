@@ -18,9 +18,9 @@ pub(crate) fn cluster() -> Result<Command> {
 }
 
 /// The same program for a witness, whose flash is in this directory.
-pub(crate) fn witness(folder: &Path) -> Result<Command> {
+pub(crate) fn witness(directory: &Path) -> Result<Command> {
     let mut witness = with_firmware("qemu-witness")?;
-    witness.arg("--witness").arg(folder);
+    witness.arg("--witness").arg(directory);
     Ok(witness)
 }
 

@@ -44,12 +44,12 @@ const SPREAD: [(&str, &str, &str); 4] = [
 ];
 
 pub(crate) fn check() -> Result<()> {
-    let folder = target_dir().join("memory-maps");
-    fs::create_dir_all(&folder)?;
-    fs::write(folder.join("program"), "a program")?;
+    let directory = target_dir().join("memory-maps");
+    fs::create_dir_all(&directory)?;
+    fs::write(directory.join("program"), "a program")?;
     let plain = MAPS.map(|(regions, expected)| (regions, "", expected));
     for (regions, settings, expected) in plain.into_iter().chain(SPREAD) {
-        let said = link(&folder, regions, settings)?;
+        let said = link(&directory, regions, settings)?;
         ensure!(
             said.contains(expected) && said.is_empty() == expected.is_empty(),
             "the linker says about {regions:?} {settings}: {said:?}, not {expected:?}"
@@ -59,13 +59,13 @@ pub(crate) fn check() -> Result<()> {
 }
 
 /// Links a file to the flash; returns the errors.
-fn link(folder: &Path, regions: &str, settings: &str) -> Result<String> {
+fn link(directory: &Path, regions: &str, settings: &str) -> Result<String> {
     let map = format!(
         "MEMORY {{ {regions} }}\n{settings}\nINCLUDE store.x\nSECTIONS {{ .data : {{ *(.data) }} > FLASH }}\n"
     );
-    fs::write(folder.join("memory.x"), map)?;
+    fs::write(directory.join("memory.x"), map)?;
     let output = program(linker())
-        .current_dir(folder)
+        .current_dir(directory)
         .args([
             "-flavor",
             "gnu",

@@ -14,12 +14,12 @@ use std::{
 pub(crate) fn tests() -> Result<()> {
     let image = firmware::image("pico")?;
     let applications = firmware::applications()?.into_iter();
-    let folder = firmware::pico_emulator()?;
+    let directory = firmware::pico_emulator()?;
     run(program("node")
-        .current_dir(&folder)
+        .current_dir(&directory)
         .args(["--test", "--test-reporter=spec"])
         .arg(format!("--test-concurrency={}", available_parallelism()?))
-        .args(compiled(&folder)?)
+        .args(compiled(&directory)?)
         .env("RAFTBARE_UF2", image)
         .env("RAFTBARE_WITNESS_UF2", firmware::image("pico-witness")?)
         .envs(applications.map(variable)))
@@ -31,9 +31,9 @@ fn variable((name, image): (&str, PathBuf)) -> (String, PathBuf) {
 }
 
 /// The compiled tests by name. Node.js would find them automatically, but not in every version.
-fn compiled(folder: &Path) -> Result<Vec<String>> {
+fn compiled(directory: &Path) -> Result<Vec<String>> {
     let mut tests = Vec::new();
-    for entry in fs::read_dir(folder.join("dist/test"))? {
+    for entry in fs::read_dir(directory.join("dist/test"))? {
         let name = entry?.file_name().to_string_lossy().into_owned();
         if name.ends_with(".test.js") {
             tests.push(format!("dist/test/{name}"));

@@ -106,9 +106,9 @@ const fn messages(voters: u64) -> f64 {
 
 /// Builds the binary of `tests/bench`, prints both tables, and writes a chart of the first table.
 fn run_all() -> Result<()> {
-    let folder = built(&["--features", "raft-rs"])?;
-    let program_file = folder.join("release/raftbare-bench");
-    let drawing = folder.join("speed.svg");
+    let directory = built(&["--features", "raft-rs"])?;
+    let program_file = directory.join("release/raftbare-bench");
+    let drawing = directory.join("speed.svg");
     run(program(&program_file).arg("times").arg(&drawing))?;
     console::note(&format!("the chart is in {}", drawing.display()));
     let bench = Bench::new(program_file)?;
@@ -154,14 +154,14 @@ pub(crate) fn check_limits() -> Result<()> {
 
 /// Builds the binary, and returns its directory.
 fn built(features: &[&str]) -> Result<PathBuf> {
-    let folder = target_dir().join("bench");
+    let directory = target_dir().join("bench");
     run(cargo()
         .args(["build", "--locked", "--release"])
         .args(features)
         .args(["--manifest-path", "tests/bench/Cargo.toml"])
         .arg("--target-dir")
-        .arg(&folder))?;
-    Ok(folder)
+        .arg(&directory))?;
+    Ok(directory)
 }
 
 /// Instructions of this crate for one unit of a row, relative to the other crates.

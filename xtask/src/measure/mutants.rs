@@ -80,12 +80,12 @@ pub(crate) fn run_with(options: &Options) -> Result<()> {
     let nearest: BTreeSet<_> = options.files.iter().map(|it| nearest_test(it)).collect();
     let nearest = Vec::from_iter(nearest);
     let nearest: Tests<'_> = (&["raftbare-tests"], &nearest);
-    let folder = target_dir().join("mutants");
-    let results = folder.join("mutants.out");
+    let directory = target_dir().join("mutants");
+    let results = directory.join("mutants.out");
     let mut ends = Ends::new();
     for tests in [nearest, EXACT, SIMULATED] {
-        check_unchanged(&folder, tests)?;
-        let mut mutants = mutants(options, &folder, tests);
+        check_unchanged(&directory, tests)?;
+        let mut mutants = mutants(options, &directory, tests);
         match ends.is_empty() {
             // The random tests of replicas take longer than all others.
             true => mutants.args(["--", "--", "--skip=chaos"]),
@@ -117,15 +117,15 @@ fn nearest_test(file: &str) -> &'static str {
 }
 
 /// Runs the tests on the unmodified core, where they must pass.
-fn check_unchanged(folder: &Path, (packages, tests): Tests<'_>) -> Result<()> {
+fn check_unchanged(directory: &Path, (packages, tests): Tests<'_>) -> Result<()> {
     let mut test = cargo();
     test.args(["test", "--quiet", "--locked"]).args(tests);
     test.args(packages.iter().flat_map(|it| ["-p", it]));
-    run(test.arg("--target-dir").arg(folder.join("unchanged")))
+    run(test.arg("--target-dir").arg(directory.join("unchanged")))
 }
 
 /// The command that runs the tests over the mutants.
-fn mutants(options: &Options, folder: &Path, (packages, tests): Tests<'_>) -> Command {
+fn mutants(options: &Options, directory: &Path, (packages, tests): Tests<'_>) -> Command {
     let mut mutants = cargo();
     mutants
         // Each copy has its own target directory.
@@ -137,7 +137,7 @@ fn mutants(options: &Options, folder: &Path, (packages, tests): Tests<'_>) -> Co
         .args(tests.iter().map(|it| format!("--cargo-arg={it}")))
         .args(packages.iter().flat_map(|it| ["--test-package", it]))
         .args(["--jobs", &options.jobs.to_string(), "-o"])
-        .arg(folder);
+        .arg(directory);
     for file in &options.files {
         mutants.args(["-f", &format!("core/src/{file}")]);
     }

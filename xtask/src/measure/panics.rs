@@ -18,7 +18,7 @@ use program::{Frame, Program};
 use std::{collections::BTreeMap, fs, path::PathBuf};
 
 const TARGET: &str = "thumbv7m-none-eabi";
-const FOLDER: &str = "xtask/footprint";
+const DIRECTORY: &str = "xtask/footprint";
 const BASELINE: &str = "xtask/footprint/panics.txt";
 /// Limit for the code size of a node with all of its documented API. This includes the optional extensions, even when
 /// they are disabled.
@@ -116,8 +116,8 @@ fn place(frame: &Frame) -> String {
 }
 
 pub(crate) fn run_all() -> Result<()> {
-    let (folder, compiler) = build()?;
-    let node = fs::read(folder.join("node"))?;
+    let (directory, compiler) = build()?;
+    let node = fs::read(directory.join("node"))?;
     let node = Program::read(&node)?;
     println!(
         "code of a node, all of the documented API: {} bytes of at most {MAX_TEXT}; wanted {TARGET_TEXT}",
@@ -129,7 +129,7 @@ pub(crate) fn run_all() -> Result<()> {
             node.text
         );
     }
-    let whole = fs::read(folder.join("whole"))?;
+    let whole = fs::read(directory.join("whole"))?;
     let whole = Program::read(&whole)?;
     println!("with codec, notation and replica: {} bytes", whole.text);
     stacks(&node);
@@ -143,8 +143,8 @@ pub(crate) fn run_all() -> Result<()> {
 /// Builds both programs. Returns their directory, and the name of the compiler.
 fn build() -> Result<(PathBuf, String)> {
     let toolchain = Toolchain::for_target(TARGET)?;
-    let folder = target_dir().join("footprint");
-    let manifest = format!("{FOLDER}/Cargo.toml");
+    let directory = target_dir().join("footprint");
+    let manifest = format!("{DIRECTORY}/Cargo.toml");
     run(cargo().args(["fmt", "--manifest-path", &manifest, "--check"]))?;
     run(toolchain
         .cargo("build")
@@ -153,11 +153,11 @@ fn build() -> Result<(PathBuf, String)> {
         .env("RUSTFLAGS", "-Zemit-stack-sizes")
         .env("RUSTC_BOOTSTRAP", "1")
         .arg("--target-dir")
-        .arg(&folder))?;
+        .arg(&directory))?;
     let compiler =
         ask(program(toolchain.rustc()).arg("--version")).context("no compiler answers")?;
     let version = compiler.split(' ').nth(1).unwrap_or_default().to_owned();
-    Ok((folder.join(TARGET).join("release"), version))
+    Ok((directory.join(TARGET).join("release"), version))
 }
 
 fn panics(name: &str) -> bool {

@@ -25,11 +25,11 @@ pub(crate) fn sizes(arguments: &[OsString]) -> Result<()> {
 /// Builds the program of a workspace, and returns it.
 fn built(workspace: [&str; 2], name: &str) -> Result<PathBuf> {
     ensure!(cfg!(target_os = "linux"), "this benchmark needs Linux");
-    let folder = target_dir().join(format!("bench-{name}"));
+    let directory = target_dir().join(format!("bench-{name}"));
     run(cargo()
         .args(["build", "--locked", "--release"])
         .args(workspace)
         .arg("--target-dir")
-        .arg(&folder))?;
-    Ok(folder.join(format!("release/raftbare-bench-{name}")))
+        .arg(&directory))?;
+    Ok(directory.join(format!("release/raftbare-bench-{name}")))
 }

@@ -19,14 +19,14 @@ pub(crate) fn run() -> Result<()> {
     javascript::require_node()?;
     let browser = npm::find_browser()?;
     let packed = npm::pack_all()?;
-    let folder = target_dir().join("bundlers");
+    let directory = target_dir().join("bundlers");
     let js = root().join("wasm/js");
-    npm::copy(&js.join("bundlers"), &folder)?;
+    npm::copy(&js.join("bundlers"), &directory)?;
     for name in SHARED {
-        fs::copy(js.join("test").join(name), folder.join(name))
+        fs::copy(js.join("test").join(name), directory.join(name))
             .with_context(|| format!("cannot copy {name}"))?;
     }
-    npm::install_packages(&folder)?;
-    npm::install_packed(&packed, &folder)?;
-    run_command(npm::node_tests(&folder, &packed, &browser).arg("bundlers.test.mjs"))
+    npm::install_packages(&directory)?;
+    npm::install_packed(&packed, &directory)?;
+    run_command(npm::node_tests(&directory, &packed, &browser).arg("bundlers.test.mjs"))
 }

@@ -48,15 +48,15 @@ pub(crate) fn unpacked() -> [PathBuf; CRATES.len()] {
 }
 
 pub(crate) fn run() -> Result<()> {
-    let folder = target_dir().join("consumer");
+    let directory = target_dir().join("consumer");
     pack()?;
     for (name, directory) in CRATES.into_iter().zip(unpacked()) {
         unpack(&packed_file(name), &directory)?;
     }
-    run_witness(&folder)?;
+    run_witness(&directory)?;
     for name in ["std", "no_std", "sim"] {
-        let package = lay_out(name, &folder)?;
-        let build = folder.join("build");
+        let package = lay_out(name, &directory)?;
+        let build = directory.join("build");
         process::run(in_package(
             cargo().args(["run", "--quiet"]),
             &package,
@@ -67,12 +67,12 @@ pub(crate) fn run() -> Result<()> {
             process::run(cross.arg("--manifest-path").arg(package.join("Cargo.toml")))?;
         }
     }
-    let package = lay_out("server", &folder)?;
+    let package = lay_out("server", &directory)?;
     fs::write(package.join("src/main.rs"), readme::program()?)?;
-    let build = folder.join("build");
+    let build = directory.join("build");
     process::run(in_package(cargo().arg("build"), &package, &build))?;
     let program = build.join("debug/consumer-server");
-    readme::run(&program, &folder.join("nodes"))
+    readme::run(&program, &directory.join("nodes"))
 }
 
 /// Packs the crates. The programs compile them, so cargo need not.
@@ -96,34 +96,34 @@ fn packed_file(name: &str) -> PathBuf {
 }
 
 /// Builds the unpacked witness, and starts it with `--version`.
-fn run_witness(folder: &Path) -> Result<()> {
-    let package = folder.join(WITNESS);
+fn run_witness(directory: &Path) -> Result<()> {
+    let package = directory.join(WITNESS);
     let manifest = package.join("Cargo.toml");
     let text = fs::read_to_string(&manifest)? + WITNESS_WORKSPACE;
     fs::write(manifest, text)?;
     // The packed lock file names the other crates in the registry.
     fs::remove_file(package.join("Cargo.lock"))?;
-    let build = folder.join("build");
+    let build = directory.join("build");
     process::run(in_package(cargo().arg("build"), &package, &build))?;
     process::run(Command::new(build.join("debug").join(WITNESS)).arg("--version"))
 }
 
-/// Unpacks `file` into `folder`, which holds nothing else afterwards.
-fn unpack(file: &Path, folder: &Path) -> Result<()> {
-    if folder.exists() {
-        fs::remove_dir_all(folder)?;
+/// Unpacks `file` into `directory`, which holds nothing else afterwards.
+fn unpack(file: &Path, directory: &Path) -> Result<()> {
+    if directory.exists() {
+        fs::remove_dir_all(directory)?;
     }
-    fs::create_dir_all(folder)?;
+    fs::create_dir_all(directory)?;
     // `m` resets the modification times. The packed files are dated years back, so cargo would not rebuild them.
     let mut tar = program("tar");
     tar.arg("-xmzf")
         .arg(file)
         .arg("-C")
-        .arg(folder)
+        .arg(directory)
         .arg("--strip-components=1");
     process::run(&mut tar)?;
     for name in REQUIRED {
-        if !folder.join(name).is_file() {
+        if !directory.join(name).is_file() {
             bail!("{} has no {name}", file.display());
         }
     }
@@ -131,9 +131,9 @@ fn unpack(file: &Path, folder: &Path) -> Result<()> {
 }
 
 /// Copies the program `name` beside the unpacked crates and returns its directory.
-fn lay_out(name: &str, folder: &Path) -> Result<PathBuf> {
+fn lay_out(name: &str, directory: &Path) -> Result<PathBuf> {
     let from = root().join("xtask/consumer").join(name);
-    let to = folder.join(name);
+    let to = directory.join(name);
     fs::create_dir_all(to.join("src"))?;
     let copy = |source: &str, copy: &str| {
         fs::copy(from.join(source), to.join(copy))

@@ -45,10 +45,12 @@ pub(crate) fn browser() -> Option<PathBuf> {
 
 fn installed_browser() -> Option<PathBuf> {
     let path = env::var_os("PATH")?;
-    let folders: Vec<_> = env::split_paths(&path).collect();
-    let candidates = BROWSERS
-        .iter()
-        .flat_map(|name| folders.iter().map(move |folder| folder.join(name)));
+    let directories: Vec<_> = env::split_paths(&path).collect();
+    let candidates = BROWSERS.iter().flat_map(|name| {
+        directories
+            .iter()
+            .map(move |directory| directory.join(name))
+    });
     candidates.into_iter().find(|path| path.is_file())
 }
 

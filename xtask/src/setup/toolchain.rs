@@ -199,7 +199,7 @@ impl Toolchain {
 /// Flags for the compiler, so that panics name files by their packages, and not by the directories of this machine.
 pub(crate) fn remapped_paths() -> Vec<String> {
     let sources = cargo_home().map(|home| home.join("registry/src"));
-    let registries = sources.and_then(|folder| fs::read_dir(folder).ok());
+    let registries = sources.and_then(|directory| fs::read_dir(directory).ok());
     let registries = registries
         .into_iter()
         .flatten()
@@ -261,7 +261,7 @@ fn rustc() -> Command {
 /// Whether the active toolchain has a standard library for the target.
 fn has_target(target: &str) -> bool {
     ask(rustc().args(["--print", "target-libdir", "--target", target]))
-        .is_some_and(|folder| Path::new(&folder).is_dir())
+        .is_some_and(|directory| Path::new(&directory).is_dir())
 }
 
 /// Installs Debian's compiler and library sources if they are missing, and returns the linker to use with them.

@@ -8,14 +8,18 @@ use std::{fs, path::Path};
 pub(crate) const SUMS: &str = "SHA256SUMS";
 
 /// Writes the checksums of these files into their directory.
-pub(crate) fn write(folder: &Path, names: impl IntoIterator<Item = impl AsRef<str>>) -> Result<()> {
+pub(crate) fn write(
+    directory: &Path,
+    names: impl IntoIterator<Item = impl AsRef<str>>,
+) -> Result<()> {
     let mut sums = String::new();
     for name in names {
         let name = name.as_ref();
-        let bytes = fs::read(folder.join(name)).with_context(|| format!("cannot read {name}"))?;
+        let bytes =
+            fs::read(directory.join(name)).with_context(|| format!("cannot read {name}"))?;
         sums += &format!("{}  {name}\n", sha256(&bytes));
     }
-    fs::write(folder.join(SUMS), sums).context("cannot write the checksums")
+    fs::write(directory.join(SUMS), sums).context("cannot write the checksums")
 }
 
 pub(crate) fn sha256(bytes: &[u8]) -> String {

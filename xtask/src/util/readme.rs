@@ -90,16 +90,16 @@ pub(crate) fn start_poll(command: &mut Command) -> Result<()> {
 }
 
 /// Runs three nodes, and takes locks as a reader of the README would.
-pub(crate) fn run(program: &Path, folder: &Path) -> Result<()> {
-    if folder.exists() {
-        fs::remove_dir_all(folder)?;
+pub(crate) fn run(program: &Path, directory: &Path) -> Result<()> {
+    if directory.exists() {
+        fs::remove_dir_all(directory)?;
     }
-    fs::create_dir_all(folder)?;
+    fs::create_dir_all(directory)?;
     let port = first_port().to_string();
     let start = |id: u64| {
         let mut command = Command::new(program);
         command.arg(id.to_string()).env(VARIABLE, &port);
-        Node::start(command.current_dir(folder))
+        Node::start(command.current_dir(directory))
     };
     let mut nodes = [start(1)?, start(2)?, start(3)?];
     let held = r#"held: {"pump": "node 1"}"#;

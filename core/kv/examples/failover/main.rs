@@ -26,7 +26,7 @@ struct Options {
     /// The firmware `qemu-witness`
     #[arg(long, value_name = "FILE")]
     firmware: PathBuf,
-    /// A folder on the disk to measure
+    /// A directory on the disk to measure
     #[arg(long, default_value_os_t = std::env::temp_dir())]
     dir: PathBuf,
     /// Number of kills; 0 leaves them out

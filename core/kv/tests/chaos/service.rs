@@ -40,7 +40,7 @@ pub(crate) trait State: StateMachine + Send {
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Settings {
     id: u64,
-    folder: PathBuf,
+    directory: PathBuf,
     address: String,
     listen: String,
     first_nodes: Vec<(u64, String)>,
@@ -61,9 +61,9 @@ pub(crate) async fn run_node<S: State>(settings: Settings) {
 /// Runs until the input ends. The line `remove ID` removes a node, and any other is answered with a checksum of the state.
 async fn node<S: State>(it: Settings) -> Result<Stop, Stop> {
     if let Some(backup) = it.backup {
-        restore(backup, it.id, &it.folder)?;
+        restore(backup, it.id, &it.directory)?;
     }
-    let builder = S::configure(Service::builder(it.id, it.folder))
+    let builder = S::configure(Service::builder(it.id, it.directory))
         .address(it.address)
         .listen(it.listen);
     let builder = match it.join {
@@ -155,7 +155,7 @@ impl<S: State> Program for Plain<S> {
             .map(|&id| (id, nodes.proxy_address(id)));
         let settings = Settings {
             id,
-            folder: nodes.processes.data_dir(id),
+            directory: nodes.processes.data_dir(id),
             address: nodes.proxy_address(id),
             listen: nodes.address(id),
             first_nodes: first_nodes.collect(),

@@ -7,13 +7,13 @@ use std::sync::{Arc, Mutex};
 use raftbare_server::internal::store::{Folder, StoreFile};
 use redb::StorageBackend;
 
-/// A change on the disk, or a promise. Files have numbers, and names in the folder.
+/// A change on the disk, or a promise. Files have numbers, and names in the directory.
 #[derive(Debug, Clone)]
 pub(crate) enum Event {
     Name(String, usize),
     Rename(String, String),
     Remove(String),
-    SyncFolder,
+    SyncDirectory,
     Write(usize, u64, Vec<u8>),
     SetLen(usize, u64),
     Sync(usize),
@@ -23,7 +23,7 @@ pub(crate) enum Event {
 
 impl Event {
     /// Returns whether this changes which files there are.
-    pub(crate) fn is_of_folder(&self) -> bool {
+    pub(crate) fn is_of_directory(&self) -> bool {
         matches!(self, Self::Name(..) | Self::Rename(..) | Self::Remove(_))
     }
 
@@ -54,7 +54,7 @@ impl Content {
             Event::Remove(name) => drop(self.names.remove(name)),
             Event::Write(file, offset, data) => self.write(*file, *offset, data),
             Event::SetLen(file, len) => self.file(*file).resize(usize::try_from(*len).unwrap(), 0),
-            Event::SyncFolder | Event::Sync(_) | Event::Acknowledged(_) => {}
+            Event::SyncDirectory | Event::Sync(_) | Event::Acknowledged(_) => {}
         }
     }
 
@@ -74,7 +74,7 @@ impl Content {
     }
 }
 
-/// A folder that keeps a journal.
+/// A directory that keeps a journal.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Disk(Arc<Mutex<(Content, Vec<Event>)>>);
 
@@ -148,7 +148,7 @@ impl Folder for Disk {
     }
 
     fn sync(&self) -> io::Result<()> {
-        self.note(Event::SyncFolder);
+        self.note(Event::SyncDirectory);
         Ok(())
     }
 }

@@ -16,7 +16,7 @@ struct Machine {
 impl Machine {
     fn apply(&mut self, event: &Event) {
         self.cache.apply(event);
-        if event.is_of_folder() || event.file().is_some() {
+        if event.is_of_directory() || event.file().is_some() {
             self.dirty.push(event.clone());
         }
         if let Event::Name(_, file) = event {
@@ -25,7 +25,7 @@ impl Machine {
         }
         let is_synced = |it: &mut Event| match event {
             Event::Sync(file) => it.file() == Some(*file),
-            Event::SyncFolder => it.is_of_folder(),
+            Event::SyncDirectory => it.is_of_directory(),
             _ => false,
         };
         for synced in self.dirty.extract_if(.., is_synced) {
@@ -49,7 +49,7 @@ fn expect_no_loss(work: &Recording, end: impl Fn(&mut Machine)) {
     let (mut machine, mut has_store) = (Machine::default(), false);
     for (at, event) in work.events.iter().enumerate() {
         has_store |= matches!(event, Event::Acknowledged(_));
-        if has_store && matches!(event, Event::Sync(_) | Event::SyncFolder) {
+        if has_store && matches!(event, Event::Sync(_) | Event::SyncDirectory) {
             let mut ended = machine.clone();
             end(&mut ended);
             assert!(
@@ -72,7 +72,7 @@ fn a_kill_before_an_fsync_loses_nothing_that_the_next_start_reads() {
 #[test]
 fn a_failed_fsync_loses_nothing_that_the_next_start_reads() {
     // The system marks the pages as clean, and keeps them in its cache.
-    let fail = |machine: &mut Machine| machine.dirty.retain(Event::is_of_folder);
+    let fail = |machine: &mut Machine| machine.dirty.retain(Event::is_of_directory);
     expect_no_loss(&work::alone(Form::Log, 300), fail);
     expect_no_loss(&work::following(Form::Log, 150), fail);
 }

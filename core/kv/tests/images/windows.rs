@@ -26,11 +26,11 @@ pub(crate) fn windows(events: &[Event]) -> Vec<Window> {
     for event in events {
         let is_synced = |it: &Event| match event {
             Event::Sync(file) => it.file() == Some(*file),
-            _ => it.is_of_folder(),
+            _ => it.is_of_directory(),
         };
         match event {
             Event::Acknowledged(content) => last = Some(*content),
-            Event::Sync(_) | Event::SyncFolder => {
+            Event::Sync(_) | Event::SyncDirectory => {
                 promised.push(last);
                 windows.push(Window {
                     base: base.clone(),
@@ -72,7 +72,7 @@ impl Window {
         let mut has_names = true;
         for change in self.before.iter().chain(&self.changes[..end]) {
             // Names and lengths are the filesystem's: they come with its journal, in order.
-            has_names &= !change.is_of_folder() || random.below(16) < share;
+            has_names &= !change.is_of_directory() || random.below(16) < share;
             match change {
                 Event::Write(..) => apply(&mut image, change, |_| random.below(16) < share),
                 Event::SetLen(..) => image.apply(change),

@@ -67,7 +67,7 @@ pub(crate) struct Recording {
 /// A node alone, with commands of all kinds, snapshots and restarts.
 pub(crate) fn alone(form: Form, rounds: u64) -> Recording {
     let mut random = Random::new(1);
-    let mut node = Worker::founder(form);
+    let mut node = Worker::bootstrapped(form);
     for round in 0..rounds {
         if round % 100 == 99 {
             node = node.restart();
@@ -82,7 +82,7 @@ pub(crate) fn alone(form: Form, rounds: u64) -> Recording {
 /// A node that gets everything from a leader: entries; and, as it is cut off again and again, snapshots in chunks.
 pub(crate) fn following(form: Form, rounds: u64) -> Recording {
     let mut random = Random::new(2);
-    let mut leader = Worker::founder(form);
+    let mut leader = Worker::bootstrapped(form);
     let mut node = Worker::open(NodeId::new(2), form, Past::default());
     let mut members = leader.replica.node().config().clone();
     members.non_voters.insert(node.id);
@@ -130,7 +130,7 @@ struct Worker {
 }
 
 impl Worker {
-    fn founder(form: Form) -> Self {
+    fn bootstrapped(form: Form) -> Self {
         let id = NodeId::new(1);
         let mut node = Self::open(id, form, Past::default());
         node.replica.create_cluster(&[id]);

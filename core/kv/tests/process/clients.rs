@@ -73,8 +73,8 @@ async fn more_than_a_thousand_clients_are_remembered() {
 #[test]
 fn the_growth_of_a_cluster_is_measured() {
     let dir = tempfile::tempdir().unwrap();
-    let folder = dir.path().to_str().unwrap();
-    let output = kv(&["bench", "--keys", "1000", "--dir", folder]);
+    let directory = dir.path().to_str().unwrap();
+    let output = kv(&["bench", "--keys", "1000", "--dir", directory]);
     let text = String::from_utf8_lossy(&output.stdout);
     let error = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{text}\n{error}");

@@ -92,13 +92,13 @@ fn a_damaged_store_is_named_and_not_used() {
 }
 
 #[test]
-fn a_folder_that_cannot_be_is_named() {
+fn a_directory_that_cannot_be_is_named() {
     let dir = tempfile::tempdir().unwrap();
-    let folder = dir.path().join("file").join("folder");
+    let directory = dir.path().join("file").join("directory");
     std::fs::write(dir.path().join("file"), "").unwrap();
-    let (code, error) = said(&serve(&folder, &format!("1={}", ports::address())));
+    let (code, error) = said(&serve(&directory, &format!("1={}", ports::address())));
     assert_eq!(code, Some(3), "{error}");
-    let named = format!("cannot create the data directory {}: ", folder.display());
+    let named = format!("cannot create the data directory {}: ", directory.display());
     assert!(error.contains(&named), "{error}");
 }
 

@@ -114,10 +114,10 @@ fn clients_do_not_lock_nodes_out() {
     // Each says that it is a client, and then nothing.
     let (length, hello) = ([1, 0, 0, 0], [0]);
     let checksum = 0xd202_ef8d_u32.to_le_bytes();
-    let greeting = [&length[..], &checksum, &hello].concat();
+    let handshake = [&length[..], &checksum, &hello].concat();
     let connect = |address: &String| {
         let mut stream = std::net::TcpStream::connect(address).unwrap();
-        stream.write_all(&greeting).unwrap();
+        stream.write_all(&handshake).unwrap();
         let mut welcome = [0; 9];
         stream.read_exact(&mut welcome).unwrap();
         (stream, welcome[8])
@@ -151,8 +151,16 @@ fn a_stranger_is_told_so() {
 #[test]
 fn a_cluster_shows_its_nodes_and_ends() {
     let dir = tempfile::tempdir().unwrap();
-    let folder = dir.path().to_str().unwrap();
-    let output = kv(&["cluster", "--port", "0", "--dir", folder, "--seconds", "6"]);
+    let directory = dir.path().to_str().unwrap();
+    let output = kv(&[
+        "cluster",
+        "--port",
+        "0",
+        "--dir",
+        directory,
+        "--seconds",
+        "6",
+    ]);
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success(), "{text}\n{}", said(&output).1);
     let header = "node  process  role       term    commit   lag  snapshot";

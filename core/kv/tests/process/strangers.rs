@@ -67,7 +67,7 @@ fn two_nodes_that_each_create_a_cluster_do_not_share_a_third() {
 }
 
 #[test]
-fn a_member_with_an_emptied_folder_stops_and_says_why() {
+fn a_member_with_an_emptied_directory_stops_and_says_why() {
     let (_first, mut second, _) = two();
     second.stop(2);
     second.replace_dir();

@@ -161,7 +161,7 @@ async fn a_witness_welcomes_no_client() {
 #[test]
 fn wrong_options_for_a_witness_are_named_before_a_store_is_made() {
     let dir = tempfile::tempdir().unwrap();
-    let folder = dir.path().join("data");
+    let directory = dir.path().join("data");
     let peers = format!("1={},3={}", ports::address(), ports::address());
     let serve = [
         "serve",
@@ -170,7 +170,7 @@ fn wrong_options_for_a_witness_are_named_before_a_store_is_made() {
         "--peers",
         &peers,
         "--dir",
-        folder.to_str().unwrap(),
+        directory.to_str().unwrap(),
     ];
     for (arguments, expected) in [
         ("--witness COM3", "is not ID=PLACE"),
@@ -195,12 +195,12 @@ fn wrong_options_for_a_witness_are_named_before_a_store_is_made() {
             code == Some(2) && error.contains(expected),
             "{code:?}: {error}"
         );
-        assert!(!folder.exists());
+        assert!(!directory.exists());
     }
 }
 
 #[test]
-fn cluster_refuses_a_folder_with_the_other_kind_of_node() {
+fn cluster_refuses_a_directory_with_the_other_kind_of_node() {
     for (name, flag, expected) in [
         ("node-3.store", "--witness", "remove --witness"),
         ("node-3.witness", "--record", "add --witness"),

@@ -43,14 +43,14 @@ fn broken(report: &Report) -> Vec<(Rule, usize)> {
 
 #[test]
 fn kept_recordings_raise_no_false_alarm() {
-    let paths = |folder: PathBuf| {
-        fs::read_dir(folder)
+    let paths = |directory: PathBuf| {
+        fs::read_dir(directory)
             .into_iter()
             .flatten()
             .map(|it| it.unwrap().path())
     };
-    let folders = paths(tests().join("released")).chain([tests()]);
-    let files = folders.flat_map(|folder| paths(folder.join("recordings")));
+    let directories = paths(tests().join("released")).chain([tests()]);
+    let files = directories.flat_map(|directory| paths(directory.join("recordings")));
     let files =
         Vec::from_iter(files.filter(|file| file.extension().is_some_and(|it| it == "jsonl")));
     assert!(files.len() >= 10, "{files:?}");

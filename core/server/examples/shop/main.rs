@@ -37,8 +37,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
         _ => return Err("usage: shop 1|2|3, or shop buy PRODUCT".into()),
     };
 
-    let folder = env::temp_dir().join(format!("raftbare-shop-{first}-{id}"));
-    let shop = Service::<Sqlite<Shop>>::builder(id.into(), &folder)
+    let directory = env::temp_dir().join(format!("raftbare-shop-{first}-{id}"));
+    let shop = Service::<Sqlite<Shop>>::builder(id.into(), &directory)
         .first_nodes((1..=3).map(|id| (id.into(), address(id))))
         .web(format!("127.0.0.1:{}", first - 1 + id), [website])
         .queries()
@@ -49,7 +49,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
         _ = tokio::signal::ctrl_c() => shop.shutdown().await?,
         stop = shop.stopped() => return Err(stop.into()),
     }
-    let file = folder.join("state.sqlite");
+    let file = directory.join("state.sqlite");
     println!(
         "\nsqlite3 -readonly -box '{}' 'SELECT * FROM orders'",
         file.display()

@@ -87,10 +87,10 @@ impl StateMachine for Fragile {
 
 #[tokio::test]
 async fn acknowledged_writes_survive_a_binary_that_panics_at_the_first_one() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let start = async |is_broken| {
         IS_BROKEN.store(is_broken, SeqCst);
-        let builder = Service::<Fragile>::builder(1, folder.path());
+        let builder = Service::<Fragile>::builder(1, directory.path());
         builder.timeout(TIMEOUT).start().await.unwrap()
     };
     let node = start(false).await;

@@ -121,9 +121,9 @@ impl Nodes {
 
     /// Returns why the newest program does not work with the backup of this version.
     async fn refusal(&self, version: u32) -> String {
-        let folder = self.0.path(format!("restored-{version}"));
-        restore(self.0.path(format!("backup-{version}")), 1, &folder).unwrap();
-        let node = Service::<Clearing>::builder(1, folder)
+        let directory = self.0.path(format!("restored-{version}"));
+        restore(self.0.path(format!("backup-{version}")), 1, &directory).unwrap();
+        let node = Service::<Clearing>::builder(1, directory)
             .timeout(TIMEOUT)
             .start()
             .await

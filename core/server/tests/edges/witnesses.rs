@@ -148,7 +148,7 @@ async fn a_witness_replaces_the_third_server_and_back() {
 
     cluster.kill(1).await;
     cluster[2].write(push(1)).await.unwrap();
-    // The roster has the address of the witness, also after a restart.
+    // The membership has the address of the witness, also after a restart.
     cluster.kill(2).await;
     cluster.resume(2).await;
     cluster[2].write(push(2)).await.unwrap();
@@ -290,11 +290,11 @@ async fn an_erased_witness_and_that_of_another_cluster_do_not_vote() {
     fs::rename(other.path("witness"), cluster.path("stranger")).unwrap();
     let before = fs::read(cluster.path("stranger/witness-1")).unwrap();
     let witness = NodeId::new(3);
-    for (folder, problem) in [
+    for (directory, problem) in [
         ("erased", Problem::MemberLostData(witness)),
         ("stranger", Problem::WitnessForeign { witness }),
     ] {
-        let witness = witness_in(&cluster, folder).start().await.unwrap();
+        let witness = witness_in(&cluster, directory).start().await.unwrap();
         await_advice(&cluster[1], &problem.to_string()).await;
         cluster[1].write(push(1)).await.unwrap();
         cluster.kill(2).await;

@@ -82,7 +82,7 @@ impl Store for SlowStore {
     }
 }
 
-/// The greetings of every service.
+/// The handshakes of every service.
 #[derive(Debug)]
 struct Plain;
 

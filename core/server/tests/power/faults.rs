@@ -41,13 +41,13 @@ async fn a_node_whose_disk_fills_up_during_a_fetch_stops_and_frees_the_space() {
     let mut cluster = Cluster::start(3, None).await;
     cluster.lead(1);
     // Without its database and the beginning of its log, node 3 needs a copy.
-    let folder = cluster.node(3).folder().to_owned();
-    while !has_file(&folder.join("store"), is_later_snapshot) {
+    let directory = cluster.node(3).directory().to_owned();
+    while !has_file(&directory.join("store"), is_later_snapshot) {
         assert!(cluster.written < 100, "node 3 keeps its log");
         cluster.write(1, FOR_LOG).await;
     }
     cluster.node(3).shut_down().await.unwrap();
-    fs::remove_file(folder.join("state.sqlite")).unwrap();
+    fs::remove_file(directory.join("state.sqlite")).unwrap();
 
     for call in ["W state.new", "W state.new-wal", "S state.new"] {
         let fault = format!("{} {call}", Errno::NOSPC.raw_os_error());
@@ -59,14 +59,14 @@ async fn a_node_whose_disk_fills_up_during_a_fetch_stops_and_frees_the_space() {
         let sentence = output.rsplit_once("error: ").unwrap().1;
         let words = ["cannot copy the database of node", "Free some space"];
         assert!(words.iter().all(|it| sentence.contains(it)), "{output}");
-        assert!(!has_file(&folder, |it| it.starts_with("state.new")));
+        assert!(!has_file(&directory, |it| it.starts_with("state.new")));
     }
     cluster.node(3).start();
     expect_all_writes(cluster).await;
 }
 
-fn has_file(folder: &Path, is_wanted: fn(&str) -> bool) -> bool {
-    let mut files = folder.read_dir().unwrap().flatten();
+fn has_file(directory: &Path, is_wanted: fn(&str) -> bool) -> bool {
+    let mut files = directory.read_dir().unwrap().flatten();
     files.any(|it| is_wanted(&it.file_name().to_string_lossy()))
 }
 
@@ -101,7 +101,7 @@ async fn expect_all_writes(mut cluster: Cluster) {
     cluster.lead(1);
     for node in cluster.nodes.values_mut() {
         node.shut_down().await.unwrap();
-        let numbers = inspect(node.folder(), false).unwrap();
+        let numbers = inspect(node.directory(), false).unwrap();
         assert_eq!(numbers, Vec::from_iter(1..=cluster.written));
     }
 }

@@ -19,7 +19,7 @@ pub(crate) fn choose(key: impl Hash, end: usize) -> usize {
 
 #[derive(Default)]
 pub(crate) struct Image<'a> {
-    folders: BTreeMap<usize, BTreeMap<&'a str, usize>>,
+    directories: BTreeMap<usize, BTreeMap<&'a str, usize>>,
     files: BTreeMap<usize, Vec<u8>>,
 }
 
@@ -53,17 +53,17 @@ impl<'a> Image<'a> {
 
     fn apply(&mut self, event: &Event<'a>) {
         match event.change {
-            Change::Create { file, is_folder } => {
-                if is_folder {
-                    self.folder(file);
+            Change::Create { file, is_directory } => {
+                if is_directory {
+                    self.directory(file);
                 }
-                self.folder(event.target).insert(event.name, file);
+                self.directory(event.target).insert(event.name, file);
             }
             Change::Rename { file, from } => {
-                self.folder(event.target).remove(from);
-                self.folder(event.target).insert(event.name, file);
+                self.directory(event.target).remove(from);
+                self.directory(event.target).insert(event.name, file);
             }
-            Change::Remove => drop(self.folder(event.target).remove(event.name)),
+            Change::Remove => drop(self.directory(event.target).remove(event.name)),
             Change::Write { offset, bytes } => self.write(event.target, offset, bytes),
             Change::SetLen(len) => self.set_len(event.target, len),
             Change::Sync => {}
@@ -89,14 +89,14 @@ impl<'a> Image<'a> {
             Change::SetLen(_) if time < fate.length_time => self.apply(event),
             Change::SetLen(_) => {}
             _ if choose((fate.key, time), 2) == 0 => self.apply(event),
-            // It stays a folder, for a later rename.
-            Change::Create { file, is_folder } if is_folder => drop(self.folder(file)),
+            // It stays a directory, for a later rename.
+            Change::Create { file, is_directory } if is_directory => drop(self.directory(file)),
             _ => {}
         }
     }
 
-    fn folder(&mut self, folder: usize) -> &mut BTreeMap<&'a str, usize> {
-        self.folders.entry(folder).or_default()
+    fn directory(&mut self, directory: usize) -> &mut BTreeMap<&'a str, usize> {
+        self.directories.entry(directory).or_default()
     }
 
     fn set_len(&mut self, file: usize, len: usize) {
@@ -118,13 +118,13 @@ impl<'a> Image<'a> {
         self.files.get(&file).map_or(&[], Vec::as_slice)
     }
 
-    /// Writes the image into an empty folder.
+    /// Writes the image into an empty directory.
     pub(crate) fn save(&self, path: &Path) {
         self.save_as(ROOT, path);
     }
 
     fn save_as(&self, file: usize, path: &Path) {
-        let Some(names) = self.folders.get(&file) else {
+        let Some(names) = self.directories.get(&file) else {
             if file != ROOT {
                 fs::write(path, self.content(file)).unwrap();
             }
@@ -136,13 +136,13 @@ impl<'a> Image<'a> {
         }
     }
 
-    /// Panics unless a real folder has the same names and bytes.
+    /// Panics unless a real directory has the same names and bytes.
     pub(crate) fn assert_equals(&self, path: &Path) {
         self.compare(ROOT, path);
     }
 
     fn compare(&self, file: usize, path: &Path) {
-        if let Some(names) = self.folders.get(&file) {
+        if let Some(names) = self.directories.get(&file) {
             let count = fs::read_dir(path).unwrap().count();
             assert_eq!(names.len(), count, "{path:?} has other files: {names:?}");
             for (name, &file) in names {

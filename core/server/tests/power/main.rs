@@ -1,6 +1,6 @@
 //! Power failures and failing disks under a node with SQLite.
 //!
-//! A real process works while `shim.c` records its file operations. From the record, the tests make images of its whole folder,
+//! A real process works while `shim.c` records its file operations. From the record, the tests make images of its whole directory,
 //! with the log and the database, as a power failure can leave them. A node must start from each image, and have every
 //! acknowledged write once.
 //!

@@ -23,20 +23,20 @@ const HOST: &str = "no_image_of_a_lone_node_loses_a_write";
 
 /// The compiled `shim.c`. Rust needs `cc` to link, so it is there.
 static SHIM: LazyLock<PathBuf> = LazyLock::new(|| {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR"));
-    let new = folder.join(format!("power-{}.so", std::process::id()));
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR"));
+    let new = directory.join(format!("power-{}.so", std::process::id()));
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/power/shim.c");
     let mut cc = std::process::Command::new("cc");
     cc.args(["-shared", "-fPIC", "-o"]).args([&new, &source]);
     assert!(cc.arg("-ldl").status().unwrap().success());
-    fs::rename(new, folder.join("power.so")).unwrap();
-    folder.join("power.so")
+    fs::rename(new, directory.join("power.so")).unwrap();
+    directory.join("power.so")
 });
 
 #[derive(Serialize, Deserialize)]
 struct Settings {
     id: u64,
-    folder: PathBuf,
+    directory: PathBuf,
     nodes: BTreeMap<u64, String>,
     is_new: bool,
 }
@@ -58,7 +58,7 @@ impl Node {
         fs::create_dir(home.path().join("disk")).unwrap();
         let settings = Settings {
             id,
-            folder: home.path().join("disk/node"),
+            directory: home.path().join("disk/node"),
             nodes,
             is_new: false,
         };
@@ -74,8 +74,8 @@ impl Node {
         self.home.path().join("disk")
     }
 
-    pub(crate) fn folder(&self) -> &Path {
-        &self.settings.folder
+    pub(crate) fn directory(&self) -> &Path {
+        &self.settings.directory
     }
 
     /// If this file exists at a start, the process appends its file operations.
@@ -174,7 +174,7 @@ pub(crate) async fn run_if_child() {
 /// Each line of the input is a node ID. The node prints a line when that node leads, and it has all acknowledged writes. If it
 /// leads itself, it hands over. It shuts down when the input ends.
 async fn run<D: Database>(it: Settings) -> Result<(), Stop> {
-    let builder = Service::<Sqlite<D>>::builder(it.id, it.folder);
+    let builder = Service::<Sqlite<D>>::builder(it.id, it.directory);
     let service = builder.first_nodes(it.nodes).start().await?;
     let mut lines = stdin_lines();
     let serve = async {

@@ -58,8 +58,8 @@ fn blob(number: u32, len: u32) -> Vec<u8> {
 }
 
 /// Checks the database of a stopped node. Returns the numbers of its commands, in their order.
-pub(crate) fn inspect(folder: &Path, is_new: bool) -> Result<Vec<u32>, Box<dyn Error>> {
-    let file = folder.join("state.sqlite");
+pub(crate) fn inspect(directory: &Path, is_new: bool) -> Result<Vec<u32>, Box<dyn Error>> {
+    let file = directory.join("state.sqlite");
     let tables = Connection::open_with_flags(file, OpenFlags::SQLITE_OPEN_READ_ONLY)?;
     let verdict: String = tables.query_row("PRAGMA integrity_check", [], |row| row.get(0))?;
     if verdict != "ok" {

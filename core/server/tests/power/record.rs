@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-/// The number of the folder that stands for the disk. Files and folders are numbered in the order of their creation.
+/// The number of the directory that stands for the disk. Files and directories are numbered in the order of their creation.
 pub(crate) const ROOT: usize = 0;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Event<'a> {
     /// Number of bytes in the record before this event.
     pub(crate) place: u64,
-    /// The file or folder that changes. Its next sync makes the change durable.
+    /// The file or directory that changes. Its next sync makes the change durable.
     pub(crate) target: usize,
     /// The name of the file that this is about, at that time.
     pub(crate) name: &'a str,
@@ -18,7 +18,7 @@ pub(crate) struct Event<'a> {
 
 #[derive(Clone, Copy)]
 pub(crate) enum Change<'a> {
-    Create { file: usize, is_folder: bool },
+    Create { file: usize, is_directory: bool },
     Rename { file: usize, from: &'a str },
     Remove,
     Write { offset: usize, bytes: &'a [u8] },
@@ -47,7 +47,7 @@ impl Event<'_> {
     }
 }
 
-/// Reads a record. `root` is the inode of the folder that stands for the disk.
+/// Reads a record. `root` is the inode of the directory that stands for the disk.
 pub(crate) fn events(record: &[u8], root: u64) -> Vec<Event<'_>> {
     // The system uses the inode of a removed file again.
     let mut by_inode = BTreeMap::from([(root, ROOT)]);
@@ -63,14 +63,14 @@ pub(crate) fn events(record: &[u8], root: u64) -> Vec<Event<'_>> {
         let (target, offset) = (by_inode[&first], second as usize);
         let (name, change) = match kind as u8 {
             kind @ (b'F' | b'D') => {
-                let (file, is_folder) = (names.len(), kind == b'D');
+                let (file, is_directory) = (names.len(), kind == b'D');
                 names.push(text());
                 by_inode.insert(second, file);
                 by_name.insert((target, text()), file);
-                (text(), Change::Create { file, is_folder })
+                (text(), Change::Create { file, is_directory })
             }
             b'R' => {
-                assert_eq!(first, second, "a file has moved to another folder");
+                assert_eq!(first, second, "a file has moved to another directory");
                 let (from, to) = text().split_once('/').unwrap();
                 let file = by_name.remove(&(target, from)).unwrap();
                 by_name.insert((target, to), file);

@@ -1,4 +1,4 @@
-// Preloaded into a node. It records the changes below the folder POWER_DISK in the file POWER_RECORD, and lets calls fail.
+// Preloaded into a node. It records the changes below the directory POWER_DISK in the file POWER_RECORD, and lets calls fail.
 //
 // No fsync reaches the real disk: the record says what is durable. `record.rs` reads it, and notices if a change is missing.
 // The symbolic link POWER_FAULT can point to "ERRNO KIND PATTERN". Calls of this kind then fail for the files whose names
@@ -24,7 +24,7 @@
 
 #define REAL(name) ((__typeof__(&name))dlsym(RTLD_NEXT, #name))
 
-enum { NEW_FILE = 'F', NEW_FOLDER = 'D', RENAME = 'R', REMOVE = 'U', WRITE = 'W', SET_LEN = 'L', SYNC = 'S', READ = 'G' };
+enum { NEW_FILE = 'F', NEW_DIRECTORY = 'D', RENAME = 'R', REMOVE = 'U', WRITE = 'W', SET_LEN = 'L', SYNC = 'S', READ = 'G' };
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static const char *disk, *fault;
@@ -112,7 +112,7 @@ int mkdir(const char *path, mode_t mode) {
     if (!is_on_disk(path)) return REAL(mkdir)(path, mode);
     lock();
     int result = REAL(mkdir)(path, mode);
-    if (!result) note_name(NEW_FOLDER, path);
+    if (!result) note_name(NEW_DIRECTORY, path);
     return unlock(result);
 }
 

@@ -21,7 +21,7 @@ pub(crate) async fn alone() -> Cluster {
     cluster.write(6, FOR_LOG).await;
 
     cluster.chapter("a checkpoint");
-    let wal = cluster.node(1).folder().join("state.sqlite-wal");
+    let wal = cluster.node(1).directory().join("state.sqlite-wal");
     let first = header_of(&wal);
     while header_of(&wal) == first {
         assert!(cluster.written < 500, "the WAL is never reused");

@@ -83,7 +83,7 @@ impl<'a> Trial<'a> {
         let count = answer.map_err(|it| format!("no write: {it}\n{}", node.output()))?;
         node.shut_down().await?;
 
-        let numbers = inspect(node.folder(), true)?;
+        let numbers = inspect(node.directory(), true)?;
         let promised = self.mark(moment).map_or(0, |it| it.promised);
         if count <= promised || !(1..count).chain([AFTERWARDS]).eq(numbers.iter().copied()) {
             return Err(format!("{promised} writes were acknowledged; found {numbers:?}").into());
@@ -94,7 +94,7 @@ impl<'a> Trial<'a> {
 
 /// Makes a member the only node, so that no other one can replace what it has lost.
 fn leave_cluster(id: u64, node: &Node, others: &[u64]) -> Result<(), Box<dyn Error>> {
-    match recover(id, node.folder(), others) {
+    match recover(id, node.directory(), others) {
         // The database is ahead of the log.
         Err(stop) if stop.to_string().contains("newer than its log") => {
             let restore = match stop.to_string().contains("call `restore_unsealed`") {
@@ -102,8 +102,8 @@ fn leave_cluster(id: u64, node: &Node, others: &[u64]) -> Result<(), Box<dyn Err
                 false => restore,
             };
             let old = node.disk().join("old");
-            fs::rename(node.folder(), &old)?;
-            Ok(restore(old.join("state.sqlite"), id, node.folder())?)
+            fs::rename(node.directory(), &old)?;
+            Ok(restore(old.join("state.sqlite"), id, node.directory())?)
         }
         result => Ok(result?),
     }

@@ -66,13 +66,13 @@ async fn a_backup_under_load_begins_another_cluster() {
         cluster[3].backup(&file).await.unwrap();
         let after = numbers(&cluster[1]).await;
 
-        let folder = cluster.path("restored");
-        restore(&file, 1, &folder).unwrap();
+        let directory = cluster.path("restored");
+        restore(&file, 1, &directory).unwrap();
         let restored = node_in(&cluster, "restored").start().await.unwrap();
         let state = numbers(&restored).await;
         assert!(state.starts_with(&before) && after.starts_with(&state));
         restored.shutdown().await.unwrap();
-        fs::remove_dir_all(folder).unwrap();
+        fs::remove_dir_all(directory).unwrap();
     }
     is_over.store(true, Ordering::SeqCst);
     for writer in writers {
@@ -99,29 +99,29 @@ async fn a_backup_under_load_begins_another_cluster() {
 }
 
 /// Returns why a backup cannot be restored, and checks that nothing has changed.
-fn refusal(file: &Path, folder: &Path) -> (StopKind, String) {
-    let existed = folder.exists();
-    let stop = restore(file, 1, folder).expect_err("this cannot be restored");
+fn refusal(file: &Path, directory: &Path) -> (StopKind, String) {
+    let existed = directory.exists();
+    let stop = restore(file, 1, directory).expect_err("this cannot be restored");
     assert_eq!(stop.exit_code(), 3);
-    assert_eq!(folder.exists(), existed);
+    assert_eq!(directory.exists(), existed);
     (stop.kind(), stop.to_string())
 }
 
 #[tokio::test]
 async fn damaged_backups_are_refused() {
     let cluster = running().await;
-    let (file, folder) = (cluster.path("backup"), cluster.path("new"));
+    let (file, directory) = (cluster.path("backup"), cluster.path("new"));
     cluster[1].backup(&file).await.unwrap();
     let whole = fs::read(&file).unwrap();
     for len in 0..whole.len() {
         fs::write(&file, &whole[..len]).unwrap();
-        refusal(&file, &folder);
+        refusal(&file, &directory);
     }
     for place in 0..whole.len() {
         let mut damaged = whole.clone();
         damaged[place] ^= 4;
         fs::write(&file, &damaged).unwrap();
-        let (kind, text) = refusal(&file, &folder);
+        let (kind, text) = refusal(&file, &directory);
         let (expected_kind, expected) = match place {
             0..15 => (StopKind::WrongData, "it is not a backup"),
             15 => (StopKind::WrongData, "a newer version of this program"),
@@ -134,10 +134,10 @@ async fn damaged_backups_are_refused() {
     let (kind, text) = refusal(&file, &cluster.path("1"));
     assert_eq!(kind, StopKind::InvalidSettings);
     assert!(text.contains("choose an empty data directory"), "{text}");
-    restore(&file, 1, &folder).unwrap();
+    restore(&file, 1, &directory).unwrap();
 
-    let error = cluster[1].backup(cluster.path("no folder").join("backup"));
-    let error = error.await.expect_err("there is no such folder");
+    let error = cluster[1].backup(cluster.path("no directory").join("backup"));
+    let error = error.await.expect_err("there is no such directory");
     assert_eq!(error.kind(), std::io::ErrorKind::NotFound);
     assert_eq!(cluster[1].write(1).await, Ok(2));
 }
@@ -170,9 +170,9 @@ async fn a_node_that_sends_a_damaged_snapshot_stops_and_says_why() {
 #[tokio::test]
 async fn one_of_three_nodes_goes_on_alone() {
     let mut cluster = running().await;
-    let folder = cluster.path("1");
+    let directory = cluster.path("1");
     let recover = |others: &[u64]| {
-        let result = recover(1, &folder, others);
+        let result = recover(1, &directory, others);
         result.map_err(|stop| (stop.kind(), stop.to_string()))
     };
     let (kind, text) = recover(&[2, 3]).unwrap_err();
@@ -186,7 +186,7 @@ async fn one_of_three_nodes_goes_on_alone() {
         cluster.stop(id).await;
     }
 
-    let last = last_entry(1, &folder).unwrap();
+    let last = last_entry(1, &directory).unwrap();
     assert!(last.0 > 0 && last.1 > 100, "{last:?}");
     let (kind, text) = recover(&[2]).unwrap_err();
     assert_eq!(kind, StopKind::InvalidSettings);
@@ -194,7 +194,7 @@ async fn one_of_three_nodes_goes_on_alone() {
     let (kind, text) = recover(&[2, 3, 4]).unwrap_err();
     assert_eq!(kind, StopKind::InvalidSettings);
     assert!(text.contains("node 4 is not another member"), "{text}");
-    assert_eq!(last_entry(1, &folder).unwrap(), last);
+    assert_eq!(last_entry(1, &directory).unwrap(), last);
     recover(&[2, 3]).unwrap();
     let stop = last_entry(1, cluster.path("nothing")).unwrap_err();
     assert_eq!(stop.kind(), StopKind::MissingData);

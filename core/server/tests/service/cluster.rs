@@ -241,8 +241,8 @@ async fn a_taken_port_is_named() {
 #[tokio::test]
 async fn a_store_that_cannot_be_used_is_left_alone() {
     let cluster = Cluster::new(2);
-    let folder = cluster.path(1);
-    let store = folder.join("store");
+    let directory = cluster.path(1);
+    let store = directory.join("store");
     let service = cluster.builder(1).start().await.unwrap();
     let (code, text) = refusal(cluster.builder(1), StopKind::Locked).await;
     assert_eq!(code, 3);
@@ -250,7 +250,7 @@ async fn a_store_that_cannot_be_used_is_left_alone() {
     assert!(text.contains(&store.display().to_string()), "{text}");
     service.shutdown().await.unwrap();
 
-    let other = Service::<Texts>::builder(2, &folder)
+    let other = Service::<Texts>::builder(2, &directory)
         .first_nodes([1, 2].map(|id| (id, cluster.address(id))));
     let (code, text) = refusal(other, StopKind::WrongData).await;
     assert_eq!(code, 3);

@@ -94,7 +94,7 @@ impl StateMachine for InMemory {
 }
 
 #[tokio::test]
-async fn a_folder_that_is_not_whole_or_of_another_kind_is_refused() {
+async fn a_directory_that_is_not_whole_or_of_another_kind_is_refused() {
     let (cluster, [node]) = running().await;
     compact(&cluster, &node, &[1]).await;
     node.shutdown().await.unwrap();

@@ -25,7 +25,7 @@ impl<const VERSION: usize> Database for Scripts<VERSION> {
     const SCHEMA: &[&str] = STEPS.split_at(VERSION).0;
 
     fn apply(tables: &Connection, script: Vec<String>, _: &Context) -> Result<u64> {
-        // The name of a node's thread ends with its number.
+        // The name of a node's thread ends with its node ID.
         let thread = std::thread::current();
         let is_here = |nodes: &str| {
             thread

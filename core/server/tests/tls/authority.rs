@@ -6,23 +6,23 @@ use std::path::{Path, PathBuf};
 use raftbare_server::Tls;
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, date_time_ymd};
 
-/// Makes certificates, in a folder with its own.
+/// Makes certificates, in a directory with its own.
 pub(crate) struct Authority {
-    folder: PathBuf,
+    directory: PathBuf,
     issuer: Issuer<'static, KeyPair>,
 }
 
 impl Authority {
-    pub(crate) fn new(folder: &Path, name: &str) -> Self {
+    pub(crate) fn new(directory: &Path, name: &str) -> Self {
         let key = KeyPair::generate().unwrap();
         let mut params = CertificateParams::default();
         params.distinguished_name.push(DnType::CommonName, name);
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        fs::create_dir_all(folder).unwrap();
+        fs::create_dir_all(directory).unwrap();
         let certificate = params.self_signed(&key).unwrap();
-        fs::write(folder.join("ca.pem"), certificate.pem()).unwrap();
+        fs::write(directory.join("ca.pem"), certificate.pem()).unwrap();
         Self {
-            folder: folder.to_owned(),
+            directory: directory.to_owned(),
             issuer: Issuer::new(params, key),
         }
     }
@@ -34,9 +34,9 @@ impl Authority {
         let key = KeyPair::generate().unwrap();
         let certificate = params.signed_by(&key, &self.issuer).unwrap();
         let tls = Tls {
-            ca: self.folder.join("ca.pem"),
-            certificate: self.folder.join(format!("{program}.pem")),
-            key: self.folder.join(format!("{program}.key")),
+            ca: self.directory.join("ca.pem"),
+            certificate: self.directory.join(format!("{program}.pem")),
+            key: self.directory.join(format!("{program}.key")),
         };
         fs::write(&tls.certificate, certificate.pem()).unwrap();
         fs::write(&tls.key, key.serialize_pem()).unwrap();

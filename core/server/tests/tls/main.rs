@@ -146,8 +146,8 @@ async fn clients_without_a_good_certificate_are_refused() {
     logged("the certificate of the other end has expired").await;
 
     for (number, name) in ["our authority", "another authority"].iter().enumerate() {
-        let folder = cluster.path(format!("foreign-{number}"));
-        let mut foreign = Authority::new(&folder, name).certify("foreign", "client.test", 2999);
+        let directory = cluster.path(format!("foreign-{number}"));
+        let mut foreign = Authority::new(&directory, name).certify("foreign", "client.test", 2999);
         let text = reason(connect(&cluster, foreign.clone()).await);
         assert!(text.contains("is not from the authority in"), "{text}");
         foreign.ca.clone_from(&ca);

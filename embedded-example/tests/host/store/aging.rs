@@ -180,7 +180,7 @@ fn an_interrupted_erase_leaves_all_data_or_none() {
 /// `raftbare-released` compares the content with what the release has read.
 #[test]
 fn the_power_can_fail_at_any_step_of_a_conversion() {
-    let folder = concat!(
+    let directory = concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/../tests/released/0.1.0/boards"
     );
@@ -190,7 +190,7 @@ fn the_power_can_fail_at_any_step_of_a_conversion() {
             start: image.len() as u32,
             ..layout(4096, 4, 1)
         };
-        let file = std::fs::File::open(format!("{folder}/nrf-{name}.bin.gz")).unwrap();
+        let file = std::fs::File::open(format!("{directory}/nrf-{name}.bin.gz")).unwrap();
         flate2::read::GzDecoder::new(file)
             .read_to_end(&mut image)
             .unwrap();

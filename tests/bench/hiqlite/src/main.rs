@@ -62,8 +62,8 @@ impl Store for Rows {
 #[tokio::main]
 async fn main() -> Result<()> {
     let Options { fsync, place } = Options::parse();
-    let is_new = !place.folder.exists();
-    std::fs::create_dir_all(&place.folder)?;
+    let is_new = !place.directory.exists();
+    std::fs::create_dir_all(&place.directory)?;
     let node = |id| Node {
         id,
         addr_raft: address(place.port, id),
@@ -74,7 +74,7 @@ async fn main() -> Result<()> {
         nodes: (1..=place.id.max(3)).map(node).collect(),
         listen_addr_api: "127.0.0.1".into(),
         listen_addr_raft: "127.0.0.1".into(),
-        data_dir: place.folder.display().to_string().into(),
+        data_dir: place.directory.display().to_string().into(),
         secret_raft: "only for a benchmark".into(),
         secret_api: "only for a benchmark".into(),
         ..NodeConfig::default()

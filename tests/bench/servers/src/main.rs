@@ -31,7 +31,7 @@ struct Options {
     /// The lengths of the values to write, in bytes
     #[arg(long, value_delimiter = ',', default_value = "100,10240")]
     sizes: Vec<usize>,
-    /// A folder on the disk to measure. The stores are removed afterwards [default: the system's temporary folder]
+    /// A directory on the disk to measure. The stores are removed afterwards [default: the system's temporary directory]
     #[arg(long)]
     dir: Option<PathBuf>,
     /// The program `raftbare-kv`. Repeat this to compare it with another build
@@ -54,8 +54,8 @@ struct Program {
 impl Program {
     async fn measure(&self, work: Work, options: &Options) -> Result<Measured> {
         let dir = options.dir.clone().unwrap_or_else(std::env::temp_dir);
-        let folder = tempfile::tempdir_in(&dir).with_context(|| dir.display().to_string())?;
-        let servers = match Servers::start(self.kind, &self.file, folder.path()).await {
+        let directory = tempfile::tempdir_in(&dir).with_context(|| dir.display().to_string())?;
+        let servers = match Servers::start(self.kind, &self.file, directory.path()).await {
             etcd if self.kind == Kind::Etcd => {
                 etcd.context("etcd must be installed: `apt install etcd-server` on Debian")?
             }

@@ -43,7 +43,7 @@ pub(crate) struct Servers {
 
 impl Servers {
     /// Starts three nodes with new stores, and waits for their leader.
-    pub(crate) async fn start(kind: Kind, program: &Path, folder: &Path) -> Result<Self> {
+    pub(crate) async fn start(kind: Kind, program: &Path, directory: &Path) -> Result<Self> {
         let ports = free_ports(6).map_err(|error| anyhow!("{error}"))?;
         let ports: Vec<_> = ports
             .iter()
@@ -52,17 +52,17 @@ impl Servers {
         let (addresses, for_nodes) = ports.split_at(3);
         let mut children = Vec::new();
         for node in 0..3 {
-            let folder = folder.join(format!("{}", node + 1));
+            let directory = directory.join(format!("{}", node + 1));
             let mut command = Command::new(program);
             match kind {
                 Kind::Etcd => etcd_arguments(&mut command, node, addresses, for_nodes),
                 Kind::Raftbare => raftbare_arguments(&mut command, node, addresses),
                 Kind::Locks => _ = command.arg((node + 1).to_string()),
             }
-            fs::create_dir_all(&folder)?;
-            let log = fs::File::create(folder.join("log"))?;
+            fs::create_dir_all(&directory)?;
+            let log = fs::File::create(directory.join("log"))?;
             command
-                .current_dir(folder)
+                .current_dir(directory)
                 .stdin(Stdio::piped())
                 .stdout(Stdio::null())
                 .stderr(log);

@@ -23,7 +23,7 @@ pub(crate) struct Cluster {
     /// The program and its first arguments. The place of the node follows.
     command: Vec<OsString>,
     port: u64,
-    folder: PathBuf,
+    directory: PathBuf,
     nodes: BTreeMap<u64, Node>,
 }
 
@@ -34,11 +34,11 @@ struct Node {
 }
 
 impl Cluster {
-    pub(crate) fn new(command: Vec<OsString>, port: u64, folder: &Path) -> Self {
+    pub(crate) fn new(command: Vec<OsString>, port: u64, directory: &Path) -> Self {
         Self {
             command,
             port,
-            folder: folder.to_owned(),
+            directory: directory.to_owned(),
             nodes: BTreeMap::new(),
         }
     }
@@ -47,12 +47,12 @@ impl Cluster {
         self.nodes.keys().copied().collect()
     }
 
-    pub(crate) fn folder_of(&self, id: u64) -> PathBuf {
-        self.folder.join(id.to_string())
+    pub(crate) fn directory_of(&self, id: u64) -> PathBuf {
+        self.directory.join(id.to_string())
     }
 
     fn log_of(&self, id: u64) -> PathBuf {
-        self.folder_of(id).with_extension("log")
+        self.directory_of(id).with_extension("log")
     }
 
     pub(crate) fn start(&mut self, id: u64) -> Result<()> {
@@ -63,7 +63,7 @@ impl Cluster {
         let mut process = Command::new(&self.command[0])
             .args(&self.command[1..])
             .args([id.to_string(), self.port.to_string()])
-            .arg(self.folder_of(id))
+            .arg(self.directory_of(id))
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(log?)

@@ -47,8 +47,8 @@ pub(crate) async fn run(options: &Options, port: u64, dir: &Path) -> Result<()> 
         for place in (0..servers.len()).map(|it| (it + round) % servers.len()) {
             let (name, command) = &servers[place];
             eprint!("round {} of {}, {name}:", round + 1, options.rounds);
-            let folder = tempfile::tempdir_in(dir)?;
-            let mut cluster = Cluster::new(command.clone(), port, folder.path());
+            let directory = tempfile::tempdir_in(dir)?;
+            let mut cluster = Cluster::new(command.clone(), port, directory.path());
             let figures = measure(&mut cluster, options).await;
             cluster.kill_all().await?;
             eprintln!();

@@ -8,7 +8,7 @@ use std::time::Instant;
 use anyhow::Result;
 use rustix::fs::{Advice, fadvise};
 
-/// Drops a file from the page cache, or all files of a folder.
+/// Drops a file from the page cache, or all files of a directory.
 pub(crate) fn evict(path: &Path) -> Result<()> {
     if path.is_dir() {
         return fs::read_dir(path)?.try_for_each(|it| evict(&it?.path()));

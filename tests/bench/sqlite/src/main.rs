@@ -24,7 +24,7 @@ use orders::Place;
 struct Options {
     #[command(subcommand)]
     task: Task,
-    /// A folder on the disk to measure. The nodes are removed afterwards [default: the system's temporary folder]
+    /// A directory on the disk to measure. The nodes are removed afterwards [default: the system's temporary directory]
     #[arg(long, global = true)]
     dir: Option<PathBuf>,
     /// The nodes listen on 127.0.0.1, at the 20 ports after this one
@@ -48,7 +48,7 @@ enum Task {
 async fn main() -> Result<()> {
     let Options { task, dir, ports } = Options::parse();
     let dir = dir.unwrap_or_else(std::env::temp_dir);
-    ensure!(dir.is_dir(), "{} is no folder", dir.display());
+    ensure!(dir.is_dir(), "{} is no directory", dir.display());
     tracing_subscriber::fmt()
         .with_writer(std::io::stderr)
         .init();

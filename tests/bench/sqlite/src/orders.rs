@@ -17,7 +17,7 @@ pub(crate) struct Place {
     pub(crate) id: u64,
     /// Node N listens at this port plus N
     pub(crate) port: u64,
-    pub(crate) folder: PathBuf,
+    pub(crate) directory: PathBuf,
 }
 
 pub(crate) fn address(port: u64, id: u64) -> String {

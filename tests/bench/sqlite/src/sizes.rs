@@ -26,7 +26,7 @@ pub(crate) struct Options {
     /// How often the leader is killed
     #[arg(long, default_value_t = 5)]
     kills: usize,
-    /// Keep the nodes in this folder. A later run with it continues with the jobs of node 1
+    /// Keep the nodes in this directory. A later run with it continues with the jobs of node 1
     #[arg(long)]
     keep: Option<PathBuf>,
     /// End when node 1 has its jobs
@@ -42,8 +42,8 @@ struct Run {
 
 pub(crate) async fn run(options: &Options, port: u64, dir: &Path) -> Result<()> {
     let temporary = tempfile::tempdir_in(dir)?;
-    let folder = options.keep.as_deref().unwrap_or(temporary.path());
-    let next = leave_one_node(folder).with_context(|| folder.display().to_string())?;
+    let directory = options.keep.as_deref().unwrap_or(temporary.path());
+    let next = leave_one_node(directory).with_context(|| directory.display().to_string())?;
     // Each arena of glibc's allocator reserves 64 MB of address space, and there are up to eight for each core.
     let limit = options.memory * 1_000_000 / 1_024;
     let limited = format!(r#"ulimit -v {limit} && MALLOC_ARENA_MAX=4 exec "$0" jobs-node "$@""#);
@@ -53,7 +53,7 @@ pub(crate) async fn run(options: &Options, port: u64, dir: &Path) -> Result<()> 
         limited.into(),
         std::env::current_exe()?.into(),
     ];
-    let cluster = Cluster::new(command, port, folder);
+    let cluster = Cluster::new(command, port, directory);
     let mut run = Run { cluster, peak: 0.0 };
     println!("| | |\n|---|---|");
     let jobs = run.fill(options.jobs, &address(port, 1)).await?;
@@ -62,12 +62,12 @@ pub(crate) async fn run(options: &Options, port: u64, dir: &Path) -> Result<()> 
         let file = run.database(1);
         let megabytes = fs::metadata(&file)?.len() as f64 / 1e6;
         println!("| the database | {jobs} jobs, {megabytes:.0} MB |");
-        let speed = copy(&file, folder, || ())?;
+        let speed = copy(&file, directory, || ())?;
         println!("| a plain copy with fsync | {speed} |");
         run.restart_cold("the only node", 1).await?;
 
         let mut traffic = Traffic::start(&address(port, 1)).await?;
-        let speed = block_in_place(|| copy(&file, folder, || drop(traffic.lap())))?;
+        let speed = block_in_place(|| copy(&file, directory, || drop(traffic.lap())))?;
         println!("| the same under load | {speed}; {} |", traffic.lap());
         run.join(next, &mut traffic).await?;
         run.join(next + 1, &mut traffic).await?;
@@ -95,22 +95,22 @@ pub(crate) async fn run(options: &Options, port: u64, dir: &Path) -> Result<()> 
 }
 
 /// Removes the nodes that have joined in an earlier run. Returns the number for the next node.
-fn leave_one_node(folder: &Path) -> Result<u64> {
-    fs::create_dir_all(folder)?;
-    let ids = fs::read_dir(folder)?.filter_map(|it| it.ok()?.file_name().to_str()?.parse().ok());
+fn leave_one_node(directory: &Path) -> Result<u64> {
+    fs::create_dir_all(directory)?;
+    let ids = fs::read_dir(directory)?.filter_map(|it| it.ok()?.file_name().to_str()?.parse().ok());
     let others: Vec<u64> = ids.filter(|&id| id != 1).collect();
     if !others.is_empty() {
-        raftbare_server::recover(1, folder.join("1"), &others)?;
+        raftbare_server::recover(1, directory.join("1"), &others)?;
     }
     for id in &others {
-        fs::remove_dir_all(folder.join(id.to_string()))?;
+        fs::remove_dir_all(directory.join(id.to_string()))?;
     }
     Ok(others.into_iter().max().unwrap_or(1) + 1)
 }
 
 impl Run {
     fn database(&self, id: u64) -> PathBuf {
-        self.cluster.folder_of(id).join("state.sqlite")
+        self.cluster.directory_of(id).join("state.sqlite")
     }
 
     async fn kill(&mut self, id: u64) -> Result<()> {
@@ -150,7 +150,7 @@ impl Run {
     }
 
     async fn restart_cold(&mut self, name: &str, id: u64) -> Result<()> {
-        evict(&self.cluster.folder_of(id))?;
+        evict(&self.cluster.directory_of(id))?;
         let seconds = self.cluster.start_and_read(id, 0).await?;
         println!("| restart of {name}, empty page cache | first fresh read after {seconds:.2} s |");
         Ok(())

@@ -13,8 +13,14 @@ use crate::table;
 use crate::tables::JobTables;
 
 /// Runs one of the first three nodes of the comparison, or one that joins them.
-pub(crate) async fn run_rows(Place { id, port, folder }: Place) -> Result<()> {
-    let builder = Service::<Sqlite<Rows>>::builder(id, folder).queries();
+pub(crate) async fn run_rows(
+    Place {
+        id,
+        port,
+        directory,
+    }: Place,
+) -> Result<()> {
+    let builder = Service::<Sqlite<Rows>>::builder(id, directory).queries();
     let builder = match id {
         ..=3 => builder.first_nodes((1..=3).map(|id| (id, address(port, id)))),
         _ => builder.address(address(port, id)).join(address(port, 1)),
@@ -23,8 +29,14 @@ pub(crate) async fn run_rows(Place { id, port, folder }: Place) -> Result<()> {
 }
 
 /// Runs node 1 of the job queue, which begins alone, or one that joins it.
-pub(crate) async fn run_jobs(Place { id, port, folder }: Place) -> Result<()> {
-    let builder = Service::<Sqlite<JobTables>>::builder(id, folder).queries();
+pub(crate) async fn run_jobs(
+    Place {
+        id,
+        port,
+        directory,
+    }: Place,
+) -> Result<()> {
+    let builder = Service::<Sqlite<JobTables>>::builder(id, directory).queries();
     let builder = match builder.address(address(port, id)) {
         first if id == 1 => first,
         later => later.join(address(port, 1)),

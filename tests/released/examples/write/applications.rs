@@ -8,7 +8,7 @@ use raftbare_released::applications::{describe, erased, run};
 use raftbare_released::files;
 
 /// A board alone: with a few commands, and after its first snapshots.
-pub(crate) fn write(folder: &Path) -> Result<()> {
+pub(crate) fn write(directory: &Path) -> Result<()> {
     for (name, commands) in [("plain", 5), ("snapshot", 150)] {
         let (_, image) = run(erased(), async |service| {
             for number in 0..commands {
@@ -16,7 +16,7 @@ pub(crate) fn write(folder: &Path) -> Result<()> {
             }
             Ok(())
         })?;
-        let path = folder.join("applications").join(name);
+        let path = directory.join("applications").join(name);
         files::pack(&path.with_extension("bin.gz"), &image)?;
         fs::write(path.with_extension("txt"), describe(image)?)?;
     }

@@ -16,12 +16,12 @@ mod nor;
 use cluster::Boards;
 use nor::{Nor, Step};
 
-pub(crate) fn write(programs: &Programs, folder: &Path) -> Result<()> {
-    let to = folder.join("boards");
+pub(crate) fn write(programs: &Programs, directory: &Path) -> Result<()> {
+    let to = directory.join("boards");
     // Words as on a Pico, and as on an nRF52840-DK.
     images::<1>(&to, "pico")?;
     let wires = images::<4>(&to, "nrf")?;
-    wires.decode(programs, &folder.join("recordings/wires.jsonl"))
+    wires.decode(programs, &directory.join("recordings/wires.jsonl"))
 }
 
 fn images<const WORD: usize>(to: &Path, name: &str) -> Result<Wires> {

@@ -35,34 +35,35 @@ const KINDS: [&str; 9] = [
 
 fn main() -> Result<()> {
     let mut arguments = std::env::args().skip(1);
-    let folder = arguments.next();
-    let folder = folder.context("usage: write FOLDER [KIND ...], such as tests/released/0.1.1")?;
-    let folder = Path::new(&folder);
+    let directory = arguments.next();
+    let directory =
+        directory.context("usage: write DIRECTORY [KIND ...], such as tests/released/0.1.1")?;
+    let directory = Path::new(&directory);
     let kinds: Vec<_> = arguments.collect();
     if let Some(other) = kinds.iter().find(|it| !KINDS.contains(&it.as_str())) {
         bail!("there is no kind {other}: choose from {}", KINDS.join(", "));
     }
     let is_wanted = |kind: &str| kinds.is_empty() || kinds.iter().any(|it| it == kind);
     for kind in KINDS.into_iter().filter(|it| is_wanted(it)) {
-        fs::create_dir_all(folder.join(kind))?;
+        fs::create_dir_all(directory.join(kind))?;
     }
     if is_wanted("applications") {
-        applications::write(folder)?;
+        applications::write(directory)?;
     }
     if is_wanted("witness-board") {
-        witness_board::write(folder)?;
+        witness_board::write(directory)?;
     }
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
     if is_wanted("service") {
-        runtime.block_on(service::write(folder))?;
+        runtime.block_on(service::write(directory))?;
     }
     if is_wanted("sqlite") {
-        runtime.block_on(sqlite::write(folder))?;
+        runtime.block_on(sqlite::write(directory))?;
     }
     if is_wanted("witness") {
-        runtime.block_on(witness::write(folder))?;
+        runtime.block_on(witness::write(directory))?;
     }
     if !["boards", "recordings", "scenarios", "server"]
         .into_iter()
@@ -72,16 +73,16 @@ fn main() -> Result<()> {
     }
     let programs = programs::build()?;
     if is_wanted("scenarios") {
-        scenarios::write(&programs, folder)?;
+        scenarios::write(&programs, directory)?;
     }
     if is_wanted("boards") {
-        boards::write(&programs, folder)?;
+        boards::write(&programs, directory)?;
     }
     if is_wanted("server") {
-        runtime.block_on(server::write(&programs, folder))?;
+        runtime.block_on(server::write(&programs, directory))?;
     }
     if is_wanted("recordings") {
-        runtime.block_on(server::record(&programs, folder))?;
+        runtime.block_on(server::record(&programs, directory))?;
     }
     Ok(())
 }

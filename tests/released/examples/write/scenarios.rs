@@ -13,9 +13,9 @@ use crate::programs::Programs;
 /// Every verb, in each of its forms.
 const EVERY_VERB: &str = include_str!("every-verb.txt");
 
-/// Plays and records each scenario of the folder. The scenarios that the visualizer has saved are there already.
-pub(crate) fn write(programs: &Programs, folder: &Path) -> Result<()> {
-    let scenarios = folder.join("scenarios");
+/// Plays and records each scenario of the directory. The scenarios that the visualizer has saved are there already.
+pub(crate) fn write(programs: &Programs, directory: &Path) -> Result<()> {
+    let scenarios = directory.join("scenarios");
     fs::write(scenarios.join("every-verb.txt"), EVERY_VERB)?;
     for file in fs::read_dir(&scenarios)? {
         let path = file?.path();
@@ -28,7 +28,7 @@ pub(crate) fn write(programs: &Programs, folder: &Path) -> Result<()> {
         let played = script.play();
         let played = played.map_err(|failure| anyhow!("{name}: {failure}\n{}", failure.text))?;
         fs::write(scenarios.join(format!("{name}.played.txt")), played)?;
-        let recording = folder.join("recordings").join(format!("{name}.jsonl"));
+        let recording = directory.join("recordings").join(format!("{name}.jsonl"));
         let mut play = Command::new(&programs.play);
         play.arg("--record").arg(recording).arg(&path);
         ensure!(play.status()?.success(), "{name} cannot be recorded");

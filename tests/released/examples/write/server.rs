@@ -14,8 +14,8 @@ use tokio::task::LocalSet;
 
 use crate::programs::Programs;
 
-pub(crate) async fn write(programs: &Programs, folder: &Path) -> Result<()> {
-    let to = &folder.join("server");
+pub(crate) async fn write(programs: &Programs, directory: &Path) -> Result<()> {
+    let to = &directory.join("server");
     alone(programs, to).await?;
     alone_under_load(programs, to).await?;
     members(programs, to).await
@@ -27,7 +27,7 @@ async fn alone(programs: &Programs, to: &Path) -> Result<()> {
     nodes.start(1, &["--found", "1"]);
     let [mut one, mut two, mut three] = [nodes.client(), nodes.client(), nodes.client()];
     one.write(put("color", "red")).await?;
-    nodes.wait_for_roster().await?;
+    nodes.wait_for_membership().await?;
     one.write(put("size", "large")).await?;
     one.write(cas("color", Some("red"), "blue")).await?;
     two.write(cas("größe", None, "5 µm\n")).await?;
@@ -43,7 +43,7 @@ async fn alone(programs: &Programs, to: &Path) -> Result<()> {
 async fn alone_under_load(programs: &Programs, to: &Path) -> Result<()> {
     let mut nodes = Nodes::new(programs, 1, &["--snapshot-after", "60"]);
     nodes.start(1, &["--found", "1"]);
-    nodes.wait_for_roster().await?;
+    nodes.wait_for_membership().await?;
     nodes.kill_under_load(1).await?;
     nodes.keep(1, to, "alone-killed")
 }
@@ -59,7 +59,7 @@ async fn members(programs: &Programs, to: &Path) -> Result<()> {
         let value = letter.to_string().repeat(1_500);
         client.write(put(&format!("long {number}"), &value)).await?;
     }
-    nodes.wait_for_roster().await?;
+    nodes.wait_for_membership().await?;
     for number in 0..40 {
         client.write(put("count", &number.to_string())).await?;
     }
@@ -89,8 +89,8 @@ async fn members(programs: &Programs, to: &Path) -> Result<()> {
 }
 
 /// Three nodes elect one, write, lose it and elect another one.
-pub(crate) async fn record(programs: &Programs, folder: &Path) -> Result<()> {
-    let file = folder.join("recordings/server.jsonl");
+pub(crate) async fn record(programs: &Programs, directory: &Path) -> Result<()> {
+    let file = directory.join("recordings/server.jsonl");
     let mut nodes = Nodes::new(programs, 3, &["--record"]);
     for id in [3, 2] {
         nodes.start(id, &[]);
@@ -133,7 +133,7 @@ impl<'a> Nodes<'a> {
     }
 
     /// Only a cluster whose members are listed serves the client of a service.
-    async fn wait_for_roster(&self) -> Result<()> {
+    async fn wait_for_membership(&self) -> Result<()> {
         Ok(
             raftbare_server::Client::<Pairs>::connect(self.processes.addresses.values())
                 .await

@@ -11,14 +11,14 @@ use raftbare_server::Service;
 use tempfile::TempDir;
 use tokio::task::JoinSet;
 
-pub(crate) async fn write(folder: &Path) -> Result<()> {
-    alone(folder).await?;
-    versioned(folder).await
+pub(crate) async fn write(directory: &Path) -> Result<()> {
+    alone(directory).await?;
+    versioned(directory).await
 }
 
 /// A node with a name, a version and a skipped command, and its backup.
-async fn versioned(folder: &Path) -> Result<()> {
-    let (to, dir) = (folder.join("service/versioned"), TempDir::new()?);
+async fn versioned(directory: &Path) -> Result<()> {
+    let (to, dir) = (directory.join("service/versioned"), TempDir::new()?);
     let service = Service::<Versioned>::builder(1, dir.path()).start().await?;
     for number in (0..20).map(|it| (it + 18) % 20) {
         ensure!(service.write(number).await.is_ok() == (number != 0));
@@ -27,14 +27,14 @@ async fn versioned(folder: &Path) -> Result<()> {
     service.backup(&backup).await?;
     service.shutdown().await?;
     files::pack(&to.with_extension("backup.gz"), &fs::read(backup)?)?;
-    files::pack_folder(&dir.path().join("store"), &to.with_extension("store"))?;
+    files::pack_directory(&dir.path().join("store"), &to.with_extension("store"))?;
     let text = describe::<Versioned>(dir.path()).await?;
     Ok(fs::write(to.with_extension("txt"), text)?)
 }
 
 /// A node alone, with many writers at once.
-async fn alone(folder: &Path) -> Result<()> {
-    let to = folder.join("service/alone");
+async fn alone(directory: &Path) -> Result<()> {
+    let to = directory.join("service/alone");
     let dir = TempDir::new()?;
     let service = Arc::new(Service::<Numbers>::builder(1, dir.path()).start().await?);
     let mut writers = JoinSet::new();
@@ -55,7 +55,7 @@ async fn alone(folder: &Path) -> Result<()> {
     }
     service.shutdown().await?;
     let store = dir.path().join("store");
-    files::pack_folder(&store, &to.with_extension("store"))?;
+    files::pack_directory(&store, &to.with_extension("store"))?;
     Ok(fs::write(
         to.with_extension("txt"),
         describe::<Numbers>(dir.path()).await?,

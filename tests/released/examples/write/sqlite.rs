@@ -1,4 +1,4 @@
-//! The folder of a service with a state in SQLite, and its backup.
+//! The directory of a service with a state in SQLite, and its backup.
 
 use std::fs;
 use std::path::Path;
@@ -12,8 +12,8 @@ use tempfile::TempDir;
 
 /// A node with two steps, a failed command and a skipped one. Its files are taken while it runs, as a kill leaves them, and
 /// again after a shutdown, which seals the database.
-pub(crate) async fn write(folder: &Path) -> Result<()> {
-    let (to, dir) = (folder.join("sqlite/killed"), TempDir::new()?);
+pub(crate) async fn write(directory: &Path) -> Result<()> {
+    let (to, dir) = (directory.join("sqlite/killed"), TempDir::new()?);
     let service = Service::<Sqlite<Rows>>::builder(1, dir.path())
         .start()
         .await?;
@@ -24,7 +24,7 @@ pub(crate) async fn write(folder: &Path) -> Result<()> {
     let backup = dir.path().join("backup");
     service.backup(&backup).await?;
     files::pack(&to.with_extension("backup.gz"), &fs::read(backup)?)?;
-    files::pack_folder(&dir.path().join("store"), &to.with_extension("store"))?;
+    files::pack_directory(&dir.path().join("store"), &to.with_extension("store"))?;
     for ending in ["sqlite", "sqlite-wal"] {
         let bytes = fs::read(dir.path().join("state").with_extension(ending))?;
         files::pack(&to.with_extension(format!("{ending}.gz")), &bytes)?;
@@ -32,7 +32,7 @@ pub(crate) async fn write(folder: &Path) -> Result<()> {
     service.shutdown().await?;
 
     let sealed = to.with_file_name("sealed");
-    files::pack_folder(&dir.path().join("store"), &sealed.with_extension("store"))?;
+    files::pack_directory(&dir.path().join("store"), &sealed.with_extension("store"))?;
     let database = fs::read(dir.path().join("state.sqlite"))?;
     files::pack(&sealed.with_extension("sqlite.gz"), &database)?;
 

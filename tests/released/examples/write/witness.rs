@@ -4,15 +4,15 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Result;
-use raftbare_released::files::pack_folder;
+use raftbare_released::files::pack_directory;
 use raftbare_released::witness::Cluster;
 use tempfile::TempDir;
 
 /// The stores keep these addresses, so they are below the ports that tests choose.
 const PORTS: [u16; 3] = [7301, 7302, 7303];
 
-pub(crate) async fn write(folder: &Path) -> Result<()> {
-    let to = folder.join("witness");
+pub(crate) async fn write(directory: &Path) -> Result<()> {
+    let to = directory.join("witness");
     granted(&to).await?;
     dismissed(&to).await
 }
@@ -30,7 +30,7 @@ async fn granted(to: &Path) -> Result<()> {
     }
     for (from, name) in [("1/store", "1"), ("2/store", "2"), ("witness", "3")] {
         let to = to.join(format!("granted.store/{name}"));
-        pack_folder(&dir.path().join(from), &to)?;
+        pack_directory(&dir.path().join(from), &to)?;
     }
     witness.shutdown().await;
     one.shutdown().await?;
@@ -50,5 +50,5 @@ async fn dismissed(to: &Path) -> Result<()> {
     }
     cluster.server(1).recover(&[2, 3]).await?;
     witness.shutdown().await;
-    pack_folder(&dir.path().join("witness"), &to.join("dismissed.store"))
+    pack_directory(&dir.path().join("witness"), &to.join("dismissed.store"))
 }

@@ -109,10 +109,10 @@ fn exit_codes_are_the_released_ones() {
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let taken = format!("1={}", taken.local_addr().unwrap());
     let free = format!("1={}", ports::address());
-    let folder = dir.path().to_str().unwrap();
+    let directory = dir.path().to_str().unwrap();
     std::fs::write(dir.path().join("node-1.redb"), "no store").unwrap();
     let status = |peers| vec!["status", "--peers", peers];
-    let serve = |peers| vec!["serve", "--id", "1", "--dir", folder, "--peers", peers];
+    let serve = |peers| vec!["serve", "--id", "1", "--dir", directory, "--peers", peers];
     for (arguments, code) in [
         (vec!["--help"], 0),
         (status(&free), 1),
@@ -137,8 +137,8 @@ fn a_released_server_refuses_the_log_of_todays() {
     drop(store::open(&file, NodeId::new(1), Form::Log, true).unwrap());
     let before = std::fs::read(&file).unwrap();
     let peers = format!("1={}", ports::address());
-    let folder = dir.path().to_str().unwrap();
-    let serve = ["serve", "--id", "1", "--dir", folder, "--peers", &peers];
+    let directory = dir.path().to_str().unwrap();
+    let serve = ["serve", "--id", "1", "--dir", directory, "--peers", &peers];
     assert_eq!(Released.run(&serve).status.code(), Some(3));
     assert_eq!(std::fs::read(&file).unwrap(), before);
 }

@@ -29,11 +29,11 @@ impl Version {
     }
 }
 
-/// The folder and the addresses for the nodes 1 to 3, and the sum that they must have.
+/// The directory and the addresses for the nodes 1 to 3, and the sum that they must have.
 pub(crate) struct Cluster {
     /// `SUM` or `SUM_SQLITE`.
     program: &'static str,
-    folder: TempDir,
+    directory: TempDir,
     addresses: Vec<String>,
     sum: u64,
 }
@@ -42,7 +42,7 @@ impl Cluster {
     pub(crate) fn new() -> Self {
         Self {
             program: "SUM",
-            folder: tempfile::tempdir().unwrap(),
+            directory: tempfile::tempdir().unwrap(),
             addresses: ports::addresses(3).into_values().collect(),
             sum: 0,
         }
@@ -72,8 +72,8 @@ impl Cluster {
 
     /// Lets a new witness ask a node to add it as node 3.
     pub(crate) async fn witness(&self, member: usize, timeout: Duration) -> Result<Witness, Stop> {
-        let folder = tempfile::tempdir_in(&self.folder).unwrap().keep();
-        let witness = Witness::builder(&self.addresses[2], folder);
+        let directory = tempfile::tempdir_in(&self.directory).unwrap().keep();
+        let witness = Witness::builder(&self.addresses[2], directory);
         witness
             .join(3, &self.addresses[member - 1])
             .timeout(timeout)
@@ -87,7 +87,7 @@ impl Cluster {
         command
             .args(["--id", "3", "--dir", "3", "--address", &self.addresses[2]])
             .args(["--join", &self.addresses[member - 1]])
-            .current_dir(&self.folder);
+            .current_dir(&self.directory);
         Process::start(&mut command)
     }
 
@@ -106,7 +106,7 @@ impl Cluster {
         command
             .args(role.split(' '))
             .args(nodes.into_iter().map(|id| &self.addresses[id - 1]))
-            .current_dir(&self.folder);
+            .current_dir(&self.directory);
         Process::start(&mut command)
     }
 

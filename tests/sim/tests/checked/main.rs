@@ -133,9 +133,9 @@ const GUILTY: [(&str, Rule); 5] = [
 
 #[test]
 fn scenarios_raise_no_false_alarm() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios");
+    let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios");
     let mut alarms = Vec::new();
-    for file in std::fs::read_dir(folder)
+    for file in std::fs::read_dir(directory)
         .unwrap()
         .map(|it| it.unwrap().path())
     {

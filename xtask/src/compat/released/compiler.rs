@@ -100,9 +100,9 @@ impl Compiler {
             Output::Program => ("--crate-type=bin", format!("{name}{EXE_SUFFIX}")),
             Output::Tests => ("--test", format!("{name}{EXE_SUFFIX}")),
         };
-        let folder = release.folder().join(self.variant);
-        fs::create_dir_all(&folder)?;
-        let (stamp, file) = (folder.join(format!("{file}.done")), folder.join(file));
+        let directory = release.directory().join(self.variant);
+        fs::create_dir_all(&directory)?;
+        let (stamp, file) = (directory.join(format!("{file}.done")), directory.join(file));
         let code = code(source)?;
         let mut rustc = self.command(&code);
         // Warnings are allowed: released programs can use deprecated names.

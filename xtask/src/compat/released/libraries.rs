@@ -65,7 +65,7 @@ impl Libraries {
     }
 
     fn search_beside(&mut self, file: &Path) {
-        let search = |folder: &Path| format!("dependency={}", folder.display());
+        let search = |directory: &Path| format!("dependency={}", directory.display());
         self.search.extend(file.parent().map(search));
     }
 }
@@ -104,16 +104,16 @@ mod tests {
 
     #[test]
     fn the_newest_library_for_the_target_is_chosen() {
-        let message = |version: &str, folder: &str| {
+        let message = |version: &str, directory: &str| {
             let message = json!({
                 "package_id": format!("source#list@{version}"),
                 "target": { "name": "list" },
-                "filenames": [format!("{folder}/list.rlib"), format!("{folder}/deps/{version}.rmeta")],
+                "filenames": [format!("{directory}/list.rlib"), format!("{directory}/deps/{version}.rmeta")],
             });
             format!("{message}\n")
         };
         let messages = [("0.10.0", "arm"), ("0.9.1", "arm"), ("1.0.0", "host")];
-        let messages = messages.map(|(version, folder)| message(version, folder));
+        let messages = messages.map(|(version, directory)| message(version, directory));
         let libraries = Libraries::parse(&messages.concat(), Some("arm")).unwrap();
         assert_eq!(libraries.files["list"], Path::new("arm/deps/0.10.0.rlib"));
         assert!(libraries.search.contains("dependency=host/deps"));

@@ -81,8 +81,8 @@ pub(crate) fn test() -> Result<()> {
     tests_of_new_examples(&root(), &mut seen);
     for release in RELEASES.into_iter().rev() {
         let sources = release.sources()?;
-        let folder = install(release, &packed)?;
-        let mut node = node_tests(&folder, &packed, &browser);
+        let directory = install(release, &packed)?;
+        let mut node = node_tests(&directory, &packed, &browser);
         if sources.join(JS).join("examples").exists() {
             node.arg(README_TEST);
             let mut tests = tests_of_new_examples(&sources, &mut seen);
@@ -91,11 +91,11 @@ pub(crate) fn test() -> Result<()> {
             }
             node.args(tests);
         } else {
-            adapt_first_tests(&folder)?;
+            adapt_first_tests(&directory)?;
         }
         if sources.join(JS).join("src/service/lock.ts").exists() {
             let test = "released-lock.test.mjs";
-            fs::copy(root().join(LOCK_TEST), folder.join(test))?;
+            fs::copy(root().join(LOCK_TEST), directory.join(test))?;
             node.arg(test);
         }
         node.env("RAFTBARE_JS", sources.join(JS))
@@ -121,16 +121,20 @@ fn tests_of_new_examples(tree: &Path, seen: &mut HashSet<Vec<Vec<u8>>>) -> BTree
 /// Returns a directory with the released tests and today's package, whose pages and examples are the released ones.
 fn install(release: Release, packed: &Path) -> Result<PathBuf> {
     let js = release.sources()?.join(JS);
-    let folder = emptied(release.folder().join("npm"))?;
-    copy(&js.join("test"), &folder)?;
+    let directory = emptied(release.directory().join("npm"))?;
+    copy(&js.join("test"), &directory)?;
     // Only today's tree has the development dependencies.
-    change(&folder.join("tools.mjs"), "RAFTBARE_JS", "RAFTBARE_TOOLS")?;
-    let service = folder.join("service-node.test.mjs");
+    change(
+        &directory.join("tools.mjs"),
+        "RAFTBARE_JS",
+        "RAFTBARE_TOOLS",
+    )?;
+    let service = directory.join("service-node.test.mjs");
     if service.exists() && read(&service)?.contains(PID_LOCK_TEST) {
         remove_test(&service, PID_LOCK_TEST)?;
     }
-    install_packed(packed, &folder)?;
-    let installed = folder.join("node_modules/raftbare");
+    install_packed(packed, &directory)?;
+    let installed = directory.join("node_modules/raftbare");
     fs::copy(js.join("README.md"), installed.join("README.md"))?;
     if js.join("examples").exists() {
         // Versions up to 0.1.4 pack their guides. Later tests read the manual below `RAFTBARE_ROOT`.
@@ -141,7 +145,7 @@ fn install(release: Release, packed: &Path) -> Result<PathBuf> {
         }
         copy(&js.join("examples"), &emptied(installed.join("examples"))?)?;
     }
-    Ok(folder)
+    Ok(directory)
 }
 
 /// Version 0.1.0 has no examples, so its test suite runs. This removes long tests, and checks of details that can change.

@@ -32,7 +32,7 @@ const EXAMPLES: [(&str, &str, Check); 19] = [
     ("grow", "core/server/examples/grow.rs", |it| run(it.args(["1", "8"]))),
     ("jobs", "core/server/examples/jobs/main.rs", jobs),
     ("poll", "core/server/examples/poll.rs", readme::start_poll),
-    ("shop", "core/server/examples/shop/main.rs", |it| shop::test(it.get_program().as_ref(), working_folder(it)?)),
+    ("shop", "core/server/examples/shop/main.rs", |it| shop::test(it.get_program().as_ref(), working_directory(it)?)),
     ("witness", "core/witness/src/main.rs", witness),
     ("decode", "embedded-example/examples/decode.rs", decode),
     ("junction", "embedded-example/examples/junction/main.rs", run),
@@ -169,18 +169,22 @@ impl Programs<'_> {
     }
 
     fn run(&self, name: &str, built: &Path, check: Check) -> Result<()> {
-        let folder = emptied(self.release.folder().join("run"))?;
-        check(program(built).current_dir(&folder).env("TMPDIR", &folder))
-            .with_context(|| format!("`{name}` of version {} fails", self.release.version))
+        let directory = emptied(self.release.directory().join("run"))?;
+        check(
+            program(built)
+                .current_dir(&directory)
+                .env("TMPDIR", &directory),
+        )
+        .with_context(|| format!("`{name}` of version {} fails", self.release.version))
     }
 }
 
-fn working_folder(command: &Command) -> Result<&Path> {
-    command.get_current_dir().context("no working folder")
+fn working_directory(command: &Command) -> Result<&Path> {
+    command.get_current_dir().context("no working directory")
 }
 
 fn three_servers(command: &mut Command) -> Result<()> {
-    readme::run(command.get_program().as_ref(), working_folder(command)?)
+    readme::run(command.get_program().as_ref(), working_directory(command)?)
 }
 
 /// Simulations are slow without optimisation.
@@ -189,7 +193,7 @@ fn one_seed(command: &mut Command) -> Result<()> {
 }
 
 fn decode(command: &mut Command) -> Result<()> {
-    let wires = working_folder(command)?.join("wires.txt");
+    let wires = working_directory(command)?.join("wires.txt");
     fs::write(&wires, "10 power 1 on\n20 wire 1 2 00\n30 power 1 off\n")?;
     let events = run_and_read(command.stdin(File::open(wires)?))?;
     ensure!(!events.is_empty(), "no event was decoded");
@@ -199,7 +203,9 @@ fn decode(command: &mut Command) -> Result<()> {
 /// Another command for the same program, in the same working directory.
 fn again(command: &Command, arguments: &[&str]) -> Result<Command> {
     let mut again = program(command.get_program());
-    again.args(arguments).current_dir(working_folder(command)?);
+    again
+        .args(arguments)
+        .current_dir(working_directory(command)?);
     Ok(again)
 }
 

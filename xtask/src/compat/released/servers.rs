@@ -116,7 +116,7 @@ fn later_servers(today: &Compiler, release: Release) -> Result<Vec<(String, Path
 
 /// Copies the sources of the key-value server without the page of `--watch`. It needed a web framework, and no test opens it.
 fn kv_without_site(release: Release) -> Result<PathBuf> {
-    let sources = release.folder().join("kv");
+    let sources = release.directory().join("kv");
     copy(&release.sources()?.join(KV).join("src"), &sources)?;
     change(&sources.join("watch.rs"), "mod site;", NO_SITE)?;
     Ok(sources)

@@ -10,14 +10,14 @@ use std::{
 
 impl Release {
     /// The directory for everything that is made from this release.
-    pub(super) fn folder(self) -> PathBuf {
+    pub(super) fn directory(self) -> PathBuf {
         target_dir().join("released").join(self.version)
     }
 
     /// The root of the released tree. It is unpacked once, and never changed.
     pub(super) fn sources(self) -> Result<PathBuf> {
         let Self { version, commit } = self;
-        let sources = self.folder().join(&commit[..7]);
+        let sources = self.directory().join(&commit[..7]);
         if sources.exists() {
             return Ok(sources);
         }
@@ -38,19 +38,19 @@ impl Release {
 
     /// Writes a source that the release does not have as a file, such as a program from a README.
     pub(super) fn write(self, name: &str, text: &str) -> Result<PathBuf> {
-        let file = self.folder().join(format!("{name}.rs"));
+        let file = self.directory().join(format!("{name}.rs"));
         fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))?;
         Ok(file)
     }
 }
 
 /// Creates a directory, or removes everything in it.
-pub(super) fn emptied(folder: PathBuf) -> Result<PathBuf> {
-    if folder.exists() {
-        fs::remove_dir_all(&folder)?;
+pub(super) fn emptied(directory: PathBuf) -> Result<PathBuf> {
+    if directory.exists() {
+        fs::remove_dir_all(&directory)?;
     }
-    fs::create_dir_all(&folder)?;
-    Ok(folder)
+    fs::create_dir_all(&directory)?;
+    Ok(directory)
 }
 
 pub(super) fn read(file: &Path) -> Result<String> {
@@ -67,11 +67,11 @@ pub(super) fn change(file: &Path, from: &str, to: &str) -> Result<()> {
 /// The code of a crate with all its modules, without empty lines and lines of comments. Two programs with the same code
 /// need only one test.
 pub(super) fn code(root: &Path) -> Result<String> {
-    module(root, root.parent().context("a crate is in a folder")?)
+    module(root, root.parent().context("a crate is in a directory")?)
 }
 
-/// The code of a file whose modules are in `folder`.
-fn module(file: &Path, folder: &Path) -> Result<String> {
+/// The code of a file whose modules are in `directory`.
+fn module(file: &Path, directory: &Path) -> Result<String> {
     let mut code = String::new();
     let mut path = None;
     for line in read(file)?.lines() {
@@ -82,7 +82,7 @@ fn module(file: &Path, folder: &Path) -> Result<String> {
         if let Some(rest) = line.strip_prefix("#[path = \"") {
             path = rest.strip_suffix("\"]");
         } else if let Some(name) = declared_module(line) {
-            let inner = folder.join(name);
+            let inner = directory.join(name);
             code += &match path.take() {
                 Some(path) => self::code(&file.with_file_name(path)),
                 None => module(&inner.with_extension("rs"), &inner),
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn code_has_modules_from_other_folders() {
+    fn code_has_modules_from_other_directories() {
         let code = |path| code(&root().join("embedded-example").join(path)).unwrap();
         assert!(code("boards/pico-pump/src/main.rs").contains(&code("examples/pump/pump.rs")));
     }

@@ -10,10 +10,10 @@ pub(crate) const WINDOWS: &str = "x86_64-pc-windows-msvc";
 
 /// Returns a sysroot with the library of this version. `None`: there is no `micromamba`, or it cannot install that.
 pub(super) fn sysroot(version: &str) -> Option<PathBuf> {
-    let folder = target_dir().join("library").join(version);
-    let done = folder.join("installed");
+    let directory = target_dir().join("library").join(version);
+    let done = directory.join("installed");
     if done.exists() {
-        return Some(folder);
+        return Some(directory);
     }
     if !is_installed("micromamba") {
         return None;
@@ -29,11 +29,11 @@ pub(super) fn sysroot(version: &str) -> Option<PathBuf> {
             "--channel=conda-forge",
             "--prefix",
         ])
-        .arg(&folder)
+        .arg(&directory)
         .args([
             format!("rust-src={version}"),
             format!("rust-std-{WINDOWS}={version}"),
         ]);
     run(&mut install).ok()?;
-    fs::write(done, "").ok().map(|()| folder)
+    fs::write(done, "").ok().map(|()| directory)
 }

@@ -1,4 +1,4 @@
-//! The folder of a store: a power failure leaves a new one in place, and users learn when a restart would empty it.
+//! The directory of a store: a power failure leaves a new one in place, and users learn when a restart would empty it.
 #![cfg(target_os = "linux")]
 
 use std::mem::MaybeUninit;
@@ -14,7 +14,7 @@ fn kv(arguments: &[&str]) -> Command {
     command
 }
 
-/// Starts a node with its store in this folder, and returns its log. The node stops at once, because its standard input
+/// Starts a node with its store in this directory, and returns its log. The node stops at once, because its standard input
 /// is closed.
 fn start_and_stop(dir: &Path) -> String {
     let peers = format!("1={}", ports::address());
@@ -25,22 +25,22 @@ fn start_and_stop(dir: &Path) -> String {
     log
 }
 
-/// The name of a new folder is an entry of the folder above it. The node opens that one only to sync it.
+/// The name of a new directory is an entry of the directory above it. The node opens that one only to sync it.
 #[test]
-fn a_new_folder_is_synced_with_the_one_above() {
+fn a_new_directory_is_synced_with_the_one_above() {
     let above = tempfile::tempdir().unwrap();
     let events = inotify::init(CreateFlags::NONBLOCK).unwrap();
     inotify::add_watch(&events, above.path(), WatchFlags::OPEN).unwrap();
     start_and_stop(&above.path().join("new"));
     let mut buffer = [MaybeUninit::uninit(); 4_096];
     let mut events = inotify::Reader::new(events, &mut buffer);
-    // An event has a name if it is about an entry of the folder.
+    // An event has a name if it is about an entry of the directory.
     let next = || Some(events.next().ok()?.file_name().is_none());
     let is_opened = std::iter::from_fn(next).any(|is_above| is_above);
-    assert!(is_opened, "the node has not opened the folder above");
+    assert!(is_opened, "the node has not opened the directory above");
 }
 
-/// `/dev/shm` is in memory on every Linux. On many, so is the temporary folder, where `cluster` and `bench` put stores.
+/// `/dev/shm` is in memory on every Linux. On many, so is the temporary directory, where `cluster` and `bench` put stores.
 #[test]
 fn users_learn_that_a_store_is_in_memory() {
     let dir = tempfile::tempdir_in("/dev/shm").unwrap();
