@@ -11,7 +11,7 @@ use raftbare_kv::v1::Machine;
 use raftbare_server::internal::disk::Payload;
 use raftbare_server::internal::store::Store;
 use raftbare_service::driver::ReplicatedState as _;
-use raftbare_service::engine::{Member, MemberState, Replicated, member_entry};
+use raftbare_service::engine::{self, Member, Replicated};
 
 use crate::cluster::{Cluster, Service};
 use crate::text;
@@ -42,6 +42,7 @@ impl Service<Payload> for Server {
 }
 
 /// Describes the state that the service makes of the whole store in this file. An old one is converted, as by its leader.
+#[expect(deprecated, reason = "the names of 0.1.4 must keep working")]
 pub fn describe_as_service(path: &Path, id: u64) -> Result<String> {
     let (store, loaded) = store::open(path, NodeId::new(id), Form::Log, false)?;
     let replica = Replica::restart(NodeId::new(id), ReplicaOptions::default(), loaded.stored)?;
@@ -64,15 +65,15 @@ pub fn describe_as_service(path: &Path, id: u64) -> Result<String> {
     if state.is_inherited() {
         state.apply(
             u64::MAX,
-            &member_entry(Member {
+            &engine::entry_of(Member {
                 id,
                 address: String::new(),
                 store: 1,
-                standing: MemberState::Member,
+                standing: engine::Standing::Member,
             })?,
         )?;
     }
-    text += &format!("roster {}\n", serde_json::to_string(state.membership())?);
+    text += &format!("roster {}\n", serde_json::to_string(state.roster())?);
     for (key, value) in &state.machine().as_ref().0 {
         text += &format!("  pairs \"{key}\": \"{}\"\n", text::bytes(value.as_bytes()));
     }
