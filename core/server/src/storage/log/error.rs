@@ -35,6 +35,15 @@ impl StoreError {
         Self { cause, stop }
     }
 
+    /// Returns the error for a store that lacks this part.
+    pub(crate) fn missing(what: &str) -> Self {
+        let text = format!(
+            "{what} is missing or incomplete. If a file was moved or not copied, put it back"
+        );
+        let (cause, stop) = (Cause::Damaged, Stop::store(StopKind::MissingData, text));
+        Self { cause, stop }
+    }
+
     /// Returns an error for which no standard remedy exists.
     pub fn other(text: impl Into<String>) -> Self {
         Self::new(Stop::store(StopKind::Other, text))

@@ -3,6 +3,7 @@
 //! | File | Content |
 //! |---|---|
 //! | `log-*` | the log: one [record] for each batch, with its [rows] |
+//! | `newest-segment-NUMBER` | a marker that the log has reached this segment |
 //! | `snapshot-INDEX-CHECKSUM` | the snapshot up to this index |
 //! | `own.new`, `received.new` | an incomplete snapshot that this node is writing or receiving |
 //! | `service`, `database`, `joined` | markers: the service's name, that the state is a database, and that this node has begun to join |
@@ -267,7 +268,8 @@ impl LogStore {
         match len {
             Ok(len) if len == snapshot.len() => Ok(()),
             Err(error) if error.kind() != ErrorKind::NotFound => Err(error.into()),
-            _ => Err(StoreError::damaged("the snapshot is missing or incomplete")),
+            Err(_) => Err(StoreError::missing("the snapshot")),
+            Ok(_) => Err(StoreError::damaged("the snapshot has the wrong length")),
         }
     }
 }

@@ -11,11 +11,13 @@ use super::files::Directory;
 use super::record::{self, Chain, HEADER};
 
 mod file;
+mod marker;
 mod scan;
 #[cfg(test)]
 mod tests;
 
 use file::SegmentFile;
+use marker::NewestMarker;
 use scan::{expect_end, expect_not_truncated, first_needed, next};
 
 /// The prefix of the segment files' names. A recycled file keeps its name, so the suffix need not be its segment number.
@@ -53,6 +55,8 @@ pub(super) struct Segments {
     tail: Range<usize>,
     /// The checksum of the last record.
     last_checksum: u32,
+    /// The evidence of the last segment, in case its file is lost.
+    marker: NewestMarker,
 }
 
 #[derive(Debug)]
@@ -81,6 +85,7 @@ impl Segments {
             free: Vec::new(),
             tail: 0..0,
             last_checksum: 0,
+            marker: NewestMarker::default(),
         }
     }
 
@@ -91,13 +96,17 @@ impl Segments {
         mut read: impl FnMut(&[u8]) -> Result<u64, StoreError>,
     ) -> Result<Self, StoreError> {
         let (mut files, mut free) = (BTreeMap::new(), Vec::new());
-        let names = dir.names()?.into_iter();
-        for name in names.filter(|name| name.starts_with(FILE_PREFIX)) {
+        let names = dir.names()?;
+        let marker = NewestMarker::find(&names);
+        for name in names.into_iter().filter(|it| it.starts_with(FILE_PREFIX)) {
             let mut file = SegmentFile::open(dir, name)?;
             match file.number()? {
                 Some(number) => drop(files.insert(number, file)),
                 None => free.push(file),
             }
+        }
+        if files.is_empty() && free.is_empty() {
+            return Err(StoreError::missing("the log"));
         }
         let newest = files.last_entry();
         let mut newest =
@@ -108,11 +117,15 @@ impl Segments {
             // A file without a valid first record must be a torn start of the next segment, and not corruption.
             expect_end(&file.read()?, 0, last.wrapping_add(1))?;
         }
+        if last < marker.segment() {
+            return Err(StoreError::missing("the newest file of the log"));
+        }
         let needed = files.split_off(&first);
         free.extend(files.into_values());
 
         let mut segments = Self::new(sizes);
         segments.free = free;
+        segments.marker = marker;
         let mut previous = None;
         for (expected, (number, mut file)) in (first..).zip(needed) {
             let bytes = file.read()?;
@@ -122,7 +135,10 @@ impl Segments {
                 segments.tail = end..record.end;
                 (end, previous) = (record.end, Some(record.checksum));
             }
-            if number != expected || end == 0 {
+            if number != expected {
+                return Err(StoreError::missing("a file of the log"));
+            }
+            if end == 0 {
                 return Err(StoreError::damaged("a part of the log is missing"));
             }
             expect_end(&bytes, end, number)?;
@@ -148,7 +164,8 @@ impl Segments {
             last.file.rewrite(self.tail.clone())?;
         }
         self.used.iter_mut().try_for_each(|it| it.file.sync())?;
-        Ok(dir.sync()?)
+        dir.sync()?;
+        self.advance_marker(dir)
     }
 
     /// Appends a record that was prepared with [`record::begin`], and fsyncs it. If the record starts a new segment, `head`
@@ -201,6 +218,14 @@ impl Segments {
         self.free.extend(dropped);
         if let Some(last) = self.used.back_mut() {
             last.highest = last.highest.max(keys.highest);
+        }
+        self.advance_marker(dir)
+    }
+
+    /// Marks the last segment as the newest. Its first record must be durable.
+    fn advance_marker(&mut self, dir: &dyn Directory) -> Result<(), StoreError> {
+        if let Some(last) = self.used.back() {
+            self.marker.advance(dir, last.number)?;
         }
         Ok(())
     }

@@ -1,4 +1,5 @@
 use super::*;
+use crate::StopKind;
 use crate::storage::log::DiskDirectory;
 
 const SIZES: Sizes = Sizes {
@@ -16,6 +17,12 @@ fn keys(dir: &dyn Directory) -> Vec<u64> {
     });
     opened.unwrap();
     keys
+}
+
+fn files(dir: &dyn Directory, prefix: &str) -> Vec<String> {
+    let mut names = dir.names().unwrap();
+    names.retain(|it| it.starts_with(prefix));
+    names
 }
 
 fn append(segments: &mut Segments, dir: &dyn Directory, key: u64, len: usize, dropped: u64) {
@@ -39,7 +46,7 @@ fn files_are_recycled() {
         append(&mut segments, &dir, key, 1_000, key.saturating_sub(30));
     }
     // 30 records fill two files; one grows, and one is free.
-    assert!(dir.names().unwrap().len() <= 5);
+    assert!(files(&dir, FILE_PREFIX).len() <= 5);
     let keys = keys(&dir);
     assert!(keys[0] <= 971, "{}", keys[0]);
     assert_eq!(keys, (keys[0]..=1_000).collect::<Vec<_>>());
@@ -66,8 +73,50 @@ fn only_a_few_free_files_are_kept() {
     }
     append(&mut segments, &dir, 201, 1_000, 200);
     while segments.clean(&dir).unwrap() {}
-    assert_eq!(dir.names().unwrap().len(), 1 + MAX_FREE);
+    assert_eq!(files(&dir, FILE_PREFIX).len(), 1 + MAX_FREE);
     assert_eq!(keys(&dir).last(), Some(&201));
+}
+
+/// Checks that the log does not open without this file.
+fn assert_needed(dir: &dyn Directory, name: &str) {
+    dir.rename(name, "aside").unwrap();
+    let error = Segments::open(dir, SIZES, |_| Ok(0)).expect_err(name);
+    assert_eq!(error.into_stop().kind(), StopKind::MissingData, "{name}");
+    dir.rename("aside", name).unwrap();
+}
+
+#[test]
+fn the_loss_of_any_live_file_is_noticed_at_every_length() {
+    let path = tempfile::tempdir().unwrap();
+    let dir = DiskDirectory::open(path.path(), false).unwrap();
+    let mut segments = Segments::new(SIZES);
+    for key in 1..=40 {
+        append(&mut segments, &dir, key, 4_000, key.saturating_sub(9));
+        for segment in &segments.used {
+            assert_needed(&dir, &segment.file.name);
+        }
+        assert_eq!(keys(&dir).last(), Some(&key));
+    }
+    assert_eq!(files(&dir, "newest"), ["newest-segment-10"]);
+}
+
+/// Versions before 0.1.5 write no marker, and leave an existing marker behind.
+#[test]
+fn an_absent_or_lagging_marker_catches_up_at_the_next_start() {
+    for lagging in [None, Some("newest-segment-2")] {
+        let path = tempfile::tempdir().unwrap();
+        let dir = DiskDirectory::open(path.path(), false).unwrap();
+        let mut segments = Segments::new(SIZES);
+        for key in 1..=3 {
+            append(&mut segments, &dir, key, 10_000, 0);
+        }
+        dir.remove("newest-segment-3").unwrap();
+        lagging.map(|it| dir.create(it).unwrap());
+        let mut segments = Segments::open(&dir, SIZES, |_| Ok(0)).unwrap();
+        segments.make_durable(&dir).unwrap();
+        assert_eq!(files(&dir, "newest"), ["newest-segment-3"]);
+        assert_needed(&dir, "log-3");
+    }
 }
 
 /// Opens a log of twelve records of 1,000 bytes, after its file was truncated to this length.
