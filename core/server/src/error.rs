@@ -144,11 +144,12 @@ pub enum StopKind {
     WrongData,
     /// The state machine cannot decode a command or a snapshot, or cannot encode its state.
     UnreadableData,
-    /// The cluster refuses this node's ID, or its request to join. A removal during the join can also end this way.
+    /// The cluster refuses this node's request to join, or its node ID, as after the loss of its data directory. A removal
+    /// during the join can also end this way.
     Refused,
     /// The node was removed from the cluster, or the cluster was recovered without it.
     Removed,
-    /// The member to join, or the witness that a recovery needs, has not responded at its address.
+    /// The member to join, its leader, or the witness that a recovery needs, has not responded. A retry can succeed.
     Unreachable,
     /// The state machine or a thread of the node has panicked.
     Panic,
@@ -169,8 +170,8 @@ impl Stop {
     /// |---|---|
     /// | 0 | [`Service::shutdown`](crate::Service::shutdown) |
     /// | 1 | the port cannot be opened, or the node cannot continue |
-    /// | 2 | the settings are wrong |
-    /// | 3 | the store cannot be used, or the cluster refuses this node permanently |
+    /// | 2 | the settings are wrong, or the cluster has not granted the request to join |
+    /// | 3 | the store cannot be used, or the cluster refuses a former member permanently |
     #[must_use]
     pub fn exit_code(&self) -> u8 {
         self.code

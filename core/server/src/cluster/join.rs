@@ -126,7 +126,17 @@ async fn request_join(
         }
     };
     let joined = read_result(&mut stream, silence, on_wait).await?;
-    Ok(joined.map_err(|reason| Stop::failed(StopKind::Refused, reason)))
+    Ok(joined.map_err(failure))
+}
+
+/// Classifies the error in a [`JoinResult`]. The wire format has only its text, which for a timeout begins alike in all
+/// versions.
+pub(crate) fn failure(reason: String) -> Stop {
+    let kind = match reason.starts_with("no answer in time") {
+        true => StopKind::Unreachable,
+        false => StopKind::Refused,
+    };
+    Stop::failed(kind, reason)
 }
 
 /// Echoes keepalives until the result arrives. After each wait, calls `on_wait` with whether a frame has arrived.

@@ -57,6 +57,9 @@ pub(crate) fn read(bytes: &[u8]) -> Result<(LogPosition, &[u8], &str), Stop> {
         )
     };
     let wrong = |text| Stop::store(StopKind::WrongData, text);
+    if MAGIC.starts_with(bytes) {
+        return Err(damaged());
+    }
     let format = bytes
         .strip_prefix(MAGIC)
         .ok_or_else(|| wrong("it is not a backup"))?;

@@ -1,5 +1,7 @@
 //! [`open`]: opens a node's store, and explains its failures to the operator.
 
+use std::error::Error as _;
+use std::io;
 use std::path::Path;
 
 use raftbare::NodeId;
@@ -68,7 +70,11 @@ pub(crate) fn owner(id: u64) -> Owner {
 
 /// Describes the failure of a running node's store, and what the operator must do.
 pub(crate) fn failure(error: impl Into<StoreError>) -> Stop {
-    let error = error.into();
+    let mut error = error.into();
+    let source = error.source().and_then(|it| it.downcast_ref::<io::Error>());
+    if source.is_some_and(|it| it.kind() == io::ErrorKind::NotFound) {
+        error = error.into_missing("the data directory");
+    }
     // After a failed fsync, the kernel may evict the data from the page cache at any time. Until then, reads still return
     // the data, so a restarted process would trust data that is not on disk.
     let advice = remedy(error.cause()).unwrap_or(
@@ -101,14 +107,17 @@ mod tests {
     #[cfg(unix)]
     #[test]
     fn the_advice_fits_the_cause() {
+        use crate::StopKind::{Io, MissingData};
         use rustix::io::Errno;
-        for (error, advice) in [
-            (Errno::MFILE, "`ulimit -n`"),
-            (Errno::ACCESS, "read and write the data directory"),
-            (Errno::IO, "restart the machine"),
+        for (error, kind, advice) in [
+            (Errno::MFILE, Io, "`ulimit -n`"),
+            (Errno::ACCESS, Io, "read and write the data directory"),
+            (Errno::IO, Io, "restart the machine"),
+            (Errno::NOENT, MissingData, "put it back"),
         ] {
-            let stop = failure(std::io::Error::from(error));
-            assert_eq!(stop.kind(), crate::StopKind::Io);
+            let stop = failure(io::Error::from(error));
+            assert_eq!(stop.kind(), kind);
+            assert!(stop.source().is_some());
             let text = stop.to_string();
             assert!(text.contains(advice), "{text}");
         }

@@ -10,7 +10,7 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::voter::Voter;
-use crate::cluster::join::{KEEPALIVE_TIMEOUT, read_result};
+use crate::cluster::join::{KEEPALIVE_TIMEOUT, failure, read_result};
 use crate::cluster::witness_links::WitnessEndpoint;
 use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, dial};
 use crate::net::tls::Tls;
@@ -115,7 +115,9 @@ impl Joiner<'_> {
         })?;
         let info = welcome.map_err(|it| io::Error::other(it.to_stop()))?;
         let unknown = || {
-            refused("the server has no working cluster: start the other servers, or read its log")
+            let text =
+                "the server has no working cluster: start the other servers, or read its log";
+            io::Error::other(Stop::failed(StopKind::Unreachable, text))
         };
         info.cluster.ok_or_else(unknown)
     }
@@ -138,10 +140,6 @@ impl Joiner<'_> {
             return Ok(Err(refusal));
         }
         let joined = read_result(&mut stream, KEEPALIVE_TIMEOUT, |_| {}).await?;
-        joined.map(Ok).map_err(refused)
+        joined.map(Ok).map_err(|it| io::Error::other(failure(it)))
     }
-}
-
-fn refused(reason: impl Into<String>) -> io::Error {
-    io::Error::other(Stop::failed(StopKind::Refused, reason))
 }

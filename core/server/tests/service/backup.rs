@@ -115,7 +115,7 @@ async fn damaged_backups_are_refused() {
     let whole = fs::read(&file).unwrap();
     for len in 0..whole.len() {
         fs::write(&file, &whole[..len]).unwrap();
-        refusal(&file, &directory);
+        assert_eq!(refusal(&file, &directory).0, StopKind::Damaged);
     }
     for place in 0..whole.len() {
         let mut damaged = whole.clone();

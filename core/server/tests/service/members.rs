@@ -110,6 +110,21 @@ async fn a_number_belongs_to_one_node_forever() {
 }
 
 #[tokio::test]
+async fn a_join_without_a_quorum_can_be_retried() {
+    let mut cluster = running().await;
+    cluster.kill_all().await;
+    let impatient = cluster.builder(1).timeout(Duration::from_millis(200));
+    cluster.start_with(1, impatient).await;
+    let stop = cluster.builder(4).start().await.expect_err("no leader");
+    assert_eq!((stop.kind(), stop.exit_code()), (StopKind::Unreachable, 2));
+
+    cluster.kill(1).await;
+    cluster.start_all().await;
+    cluster.start(4).await;
+    assert_eq!(cluster[4].write(1).await, Ok(2));
+}
+
+#[tokio::test]
 async fn clusters_that_meet_do_not_mix() {
     let (mut first, second) = (running().await, running().await);
     // A node only knows its cluster when it has applied the first entries.

@@ -65,6 +65,16 @@ impl StoreError {
         Self { cause, stop }
     }
 
+    /// Like [`missing`](Self::missing), but keeps the source of this error.
+    pub(crate) fn into_missing(self, what: &str) -> Self {
+        let Self { cause, stop } = Self::missing(what);
+        let stop = self
+            .stop
+            .with_kind(stop.kind())
+            .map_text(|_| stop.to_string());
+        Self { cause, stop }
+    }
+
     pub(crate) fn with_kind(self, kind: StopKind) -> Self {
         let stop = self.stop.with_kind(kind);
         Self { stop, ..self }
