@@ -170,6 +170,11 @@ impl Identity {
         }
         match view.membership.get(other.id) {
             Some(it) if it.standing == MemberState::Removed => Err(Refusal::Removed(other.id)),
+            // A peer that knows its cluster has not lost its data. This node may be the one with the wrong data directory,
+            // and then never learns its own cluster ID.
+            Some(it) if it.store != other.store && cluster.is_none() && other.cluster.is_some() => {
+                Err(Refusal::OtherCluster(other.id))
+            }
             Some(it) if it.store != other.store => Err(Refusal::IdUsed(other.id)),
             _ => match (&view.first_nodes, &other.first_nodes) {
                 (Some(own), Some(others)) if own != others => {
@@ -260,5 +265,28 @@ impl Handshaker for Identity {
 impl fmt::Debug for Identity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.info().fmt(f)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_member_of_another_cluster_is_not_mistaken_for_a_node_that_has_lost_its_data() {
+        // As after a start: node 1 is known from the log, but the cluster ID is not.
+        let member = (1_u64, "", 11_u64, MemberState::Member);
+        let membership = postcard::from_bytes(&encode(&(0_u64, vec![member]))).unwrap();
+        let identity = Identity::new((3, String::new(), 13), "", membership, None, drop);
+        let check = |store, cluster| {
+            identity.check(&PeerInfo {
+                store,
+                cluster,
+                ..PeerInfo::legacy(1)
+            })
+        };
+        assert_eq!(check(11, Some(11)), Ok(()));
+        assert_eq!(check(21, None), Err(Refusal::IdUsed(1)));
+        assert_eq!(check(21, Some(21)), Err(Refusal::OtherCluster(1)));
     }
 }
