@@ -15,6 +15,8 @@ use crate::cluster::bootstrap;
 use crate::inbox::{Call, Exported, Input, Inside, export, visit};
 use crate::net::handshake::Refusal;
 use crate::storage::backup;
+use crate::storage::log::LogStore;
+use crate::storage::open::STORE;
 use crate::telemetry::metrics::render_stopped;
 use crate::util::tasks::job;
 use crate::{Error, Status};
@@ -42,8 +44,8 @@ impl<M: StateMachine + Send> Service<M> {
     /// this name is replaced only then. [`restore`](crate::restore) bootstraps a new cluster from the file.
     ///
     /// An error of the file system keeps its [`io::ErrorKind`], such as `StorageFull`. If the cluster is unavailable or this
-    /// node has stopped, [`io::Error::downcast`] returns an [`Error`]. With the feature `sqlite`, the kind is `InvalidData` if
-    /// the copy of the database is damaged, and `InvalidInput` if `file` belongs to the database.
+    /// node has stopped, [`io::Error::downcast`] returns an [`Error`]. The kind is `InvalidInput` if `file` belongs to a
+    /// store or to this node's database, and `InvalidData` if the copy of the database is damaged.
     ///
     /// ```no_run
     /// # use raftbare_server::{Context, Service, StateMachine};
@@ -62,6 +64,13 @@ impl<M: StateMachine + Send> Service<M> {
     #[doc(alias = "snapshot_save")]
     pub async fn backup(&self, file: impl Into<PathBuf>) -> io::Result<()> {
         let file = file.into();
+        if LogStore::is_reserved(&file, STORE) {
+            let text = format!(
+                "cannot write a backup to {}, which belongs to the store of a node: choose another directory",
+                file.display()
+            );
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, text));
+        }
         self.read(|_| ()).await.map_err(io::Error::other)?;
         if bootstrap::may_lack_volume(&self.status()) && file.exists() {
             return Err(io::Error::other(format!(

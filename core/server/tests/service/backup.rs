@@ -108,6 +108,17 @@ fn refusal(file: &Path, directory: &Path) -> (StopKind, String) {
 }
 
 #[tokio::test]
+async fn a_backup_takes_no_name_that_the_store_uses() {
+    let cluster = running().await;
+    for name in ["log-1", "snapshot-monday"] {
+        let inside = cluster.path(1).join("store").join(name);
+        let error = cluster[1].backup(inside).await.unwrap_err();
+        assert_eq!(error.kind(), std::io::ErrorKind::InvalidInput);
+        cluster[1].backup(cluster.path(1).join(name)).await.unwrap();
+    }
+}
+
+#[tokio::test]
 async fn damaged_backups_are_refused() {
     let cluster = running().await;
     let (file, directory) = (cluster.path("backup"), cluster.path("new"));

@@ -55,7 +55,7 @@ pub struct DiskDirectory {
 }
 
 /// The name of the lock file, which keeps a second process out of the store.
-const LOCK: &str = "lock";
+pub(super) const LOCK: &str = "lock";
 
 impl DiskDirectory {
     /// Opens and locks a directory. Fails if another process holds the lock.

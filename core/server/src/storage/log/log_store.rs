@@ -18,10 +18,10 @@ use std::path::{Path, PathBuf};
 use raftbare::replica::{Batch, STATE_KEY, Snapshot, Stored};
 use tracing::info;
 
-use super::files::{Directory, DiskDirectory, StoreFile};
+use super::files::{Directory, DiskDirectory, LOCK, StoreFile};
 use super::record::{self, HEADER};
 use super::rows::{self, Table};
-use super::segments::{Keys, Segments, Sizes};
+use super::segments::{FILE_PREFIX, Keys, Segments, Sizes};
 use super::{Owner, Payload, ReadSnapshot, Store, StoreError, new_identity};
 use crate::storage::data_dir;
 use crate::{Stop, StopKind};
@@ -61,6 +61,14 @@ impl LogStore {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
             Err(error) => Err(cannot_open(error)),
         }
+    }
+
+    /// Returns whether `file` is in a store named `store_name`, and has the name of a log file or a snapshot.
+    pub(crate) fn is_reserved(file: &Path, store_name: &str) -> bool {
+        let name = file.file_name().unwrap_or_default().to_string_lossy();
+        let lock = file.with_file_name(LOCK).canonicalize();
+        let is_in_store = lock.is_ok_and(|it| it.ends_with(Path::new(store_name).join(LOCK)));
+        is_in_store && (name.starts_with(FILE_PREFIX) || is_snapshot(&name))
     }
 
     /// Opens the store at `path`. Without `syncs`, nothing is fsynced, and a power failure can lose all data.
@@ -171,10 +179,7 @@ impl LogStore {
         store.segments.make_durable(&*store.dir)?;
         let in_use = store.snapshot.as_ref().map(file_name);
         for name in store.dir.names()? {
-            let is_snapshot = name.starts_with(SNAPSHOT_PREFIX)
-                || name == OWN_SNAPSHOT
-                || name == RECEIVED_SNAPSHOT;
-            if is_snapshot && Some(&name) != in_use.as_ref() {
+            if is_snapshot(&name) && Some(&name) != in_use.as_ref() {
                 store.dir.remove(&name)?;
             }
         }
@@ -342,6 +347,10 @@ fn read(dir: &dyn Directory, sizes: Sizes) -> Result<(Segments, Table), StoreErr
 fn file_name(snapshot: &Snapshot) -> String {
     let (index, checksum) = (snapshot.position().index, snapshot.checksum());
     format!("{SNAPSHOT_PREFIX}{index}-{checksum:08x}")
+}
+
+fn is_snapshot(name: &str) -> bool {
+    name.starts_with(SNAPSHOT_PREFIX) || name == OWN_SNAPSHOT || name == RECEIVED_SNAPSHOT
 }
 
 fn cannot_open(error: std::io::Error) -> StoreError {

@@ -21,7 +21,7 @@ use marker::NewestMarker;
 use scan::{expect_end, expect_not_truncated, first_needed, next};
 
 /// The prefix of the segment files' names. A recycled file keeps its name, so the suffix need not be its segment number.
-const FILE_PREFIX: &str = "log-";
+pub(super) const FILE_PREFIX: &str = "log-";
 /// The most free files that are kept for reuse.
 const MAX_FREE: usize = 4;
 
