@@ -199,7 +199,7 @@ impl fmt::Display for Problem {
             ),
             Self::MemberLostData(id) => write!(
                 f,
-                "node {id} has lost data: remove it, then add it with an empty store and a new number"
+                "node {id} has lost data: remove it, then add it with an empty store and a new node ID"
             ),
             Self::MemberSilent(id) => write!(
                 f,
@@ -219,7 +219,7 @@ impl fmt::Display for Problem {
                  let another node lead, then replace the former leader, and keep its data",
             ),
             Self::LostData => f.write_str(
-                "this node has lost data and is excluded: remove it, then add it with an empty store and a new number",
+                "this node has lost data and is excluded: remove it, then add it with an empty store and a new node ID",
             ),
             Self::Unreachable { node } => write!(
                 f,
@@ -239,11 +239,11 @@ impl fmt::Display for Problem {
             ),
             Self::Outdated { version } => write!(
                 f,
-                "this node votes, but has no state: upgrade its program to version {version}"
+                "this node votes, but has no state: upgrade its binary to version {version}"
             ),
             Self::CommandUnreadable { index } => write!(
                 f,
-                "this node votes, but cannot read command {index}: run the program that has written it, or a newer one"
+                "this node votes, but cannot read command {index}: run the binary that has written it, or a newer one"
             ),
             Self::CommandPanicked { index } => write!(
                 f,

@@ -68,7 +68,7 @@ pub(crate) fn read(bytes: &[u8]) -> Result<(LogPosition, &[u8], &str), Stop> {
         .is_some_and(|it| ![UNNAMED, NAMED].contains(it))
     {
         return Err(wrong(
-            "a newer version of this program has written it: use that version",
+            "a newer version of this binary has written it: use that version",
         ));
     }
     let (content, expected) = bytes.split_last_chunk::<CHECKSUM>().ok_or_else(damaged)?;

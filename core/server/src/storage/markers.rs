@@ -33,7 +33,7 @@ pub(crate) fn check_kind(store: &Path, needs_database: bool, is_empty: bool) -> 
     Err(Stop::store(
         StopKind::WrongData,
         format!(
-            "the store {} belongs to a service with its state in {found}, but this program has it in {own}: choose another \
+            "the store {} belongs to a service with its state in {found}, but this binary has it in {own}: choose another \
              data directory. To move the data, send it to a new cluster as commands",
             store.display()
         ),

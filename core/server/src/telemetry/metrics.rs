@@ -79,7 +79,7 @@ fn write_health<M: StateMachine>(
     );
     text.gauge(
         "program_version",
-        "Version of the state machine in this program.",
+        "Version of the state machine in this binary.",
         M::VERSION,
     );
     text.gauge(

@@ -135,7 +135,7 @@ async fn damaged_backups_are_refused() {
         let (kind, text) = refusal(&file, &directory);
         let (expected_kind, expected) = match place {
             0..15 => (StopKind::WrongData, "it is not a backup"),
-            15 => (StopKind::WrongData, "a newer version of this program"),
+            15 => (StopKind::WrongData, "a newer version of this binary"),
             _ => (StopKind::Damaged, "it is damaged or not complete"),
         };
         assert_eq!(kind, expected_kind);

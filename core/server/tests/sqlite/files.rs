@@ -107,7 +107,7 @@ async fn a_directory_that_is_not_whole_or_of_another_kind_is_refused() {
         &stop,
         StopKind::WrongData,
         3,
-        "its state in a database, but this program has it in memory",
+        "its state in a database, but this binary has it in memory",
     );
 
     let whole = cluster.path("whole");
@@ -148,7 +148,7 @@ async fn a_directory_that_is_not_whole_or_of_another_kind_is_refused() {
         &refusal::<Scripts>(&cluster, 1).await,
         StopKind::WrongData,
         3,
-        "its state in memory, but this program has it in a database",
+        "its state in memory, but this binary has it in a database",
     );
 }
 

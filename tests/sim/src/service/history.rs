@@ -247,7 +247,7 @@ impl<'a, M: StateMachine> History<'a, M> {
 
 pub(super) fn command_text<M: StateMachine>(payload: &[u8]) -> String {
     let command = command_in(payload).and_then(|it| read_command::<M>(it).ok());
-    command.map_or_else(|| "the time".into(), |it| describe(&it))
+    command.map_or_else(|| "a timer or an internal entry".into(), |it| describe(&it))
 }
 
 fn digest_of<M: StateMachine>(state: &Replicated<M>) -> u64 {
