@@ -70,7 +70,7 @@ struct Node {
 }
 
 impl Node {
-    /// A real runtime takes `seed` from the operating system, at each start.
+    /// `seed` must differ at each start, or writes are lost. A real runtime takes it from the operating system.
     fn start(id: NodeId, store: Store, seed: u64, now_ms: u64) -> Result<Self> {
         let mut stored = Stored::default();
         for (&key, row) in &store.rows {

@@ -32,6 +32,8 @@
 //!   snapshot is durable.
 //! - Restart a node only with everything that it has reported as stored. A node that has lost its store has forgotten its
 //!   votes: remove it from the cluster, and add it with a node ID that was never used.
+//! - Pass a fresh random seed to [`Options::new`] at each start. A repeated seed repeats the session ID, so new writes count as
+//!   duplicates: they can be acknowledged without being applied.
 //!
 //! The state machine itself need not be durable. After a restart, the engine loads the snapshot and replays the log.
 //!

@@ -26,6 +26,9 @@ impl<M: StateMachine + Send> Service<M> {
     ///
     /// Returns when the removed node can be switched off. If it is running, it stops with
     /// [`StopKind::Removed`](crate::StopKind::Removed). Its node ID can never be used again.
+    ///
+    /// **Remove dead nodes first.** The removal needs a majority of the remaining voters. Without that majority, this call
+    /// times out and the cluster is unavailable until you start the missing voters. The removal can then still complete.
     #[doc(alias("remove_member", "change_membership"))]
     pub async fn remove_node(&self, id: u64) -> Result<(), Error> {
         if self.status().members.iter().all(|it| it.id != id) {
