@@ -11,6 +11,7 @@ mod elf;
 mod emulate;
 mod emulator;
 mod hex;
+mod link_check;
 mod linker_scripts;
 pub(crate) mod pico;
 mod sizes;

@@ -20,6 +20,8 @@ pub(crate) struct Board {
     pub(crate) target: &'static str,
     /// The name of the chip for debug probes; `None` for an emulator.
     pub(crate) chip: Option<&'static str>,
+    /// The start and the end of the addresses at which an image can have its code.
+    pub(crate) code: (u32, u32),
     /// The image format that users install; `None` for an emulator.
     pub(crate) form: Option<Form>,
     /// The limits for the firmware. They are about 2 % above the present sizes, so that growth is noticed.
@@ -50,6 +52,7 @@ const PICO: Board = Board {
     features: &[],
     target: "thumbv6m-none-eabi",
     chip: Some("RP2040"),
+    code: (0x1000_0000, 0x2010_0000),
     form: Some(Form::Uf2(Family::Rp2040)),
     most: Sizes::new(207_000, 72_800),
 };
@@ -72,6 +75,7 @@ const QEMU: Board = Board {
     features: &[],
     target: "thumbv7m-none-eabi",
     chip: None,
+    code: (0, 0x40_0000),
     form: None,
     most: Sizes::new(187_000, 74_500),
 };
@@ -84,6 +88,7 @@ const ESP: Board = Board {
     features: &[],
     target: "riscv32imc-unknown-none-elf",
     chip: Some("esp32c3"),
+    code: (0x4000_0000, 0x4280_0000),
     form: Some(Form::Elf),
     most: Sizes::new(234_000, 69_500),
 };
@@ -96,6 +101,7 @@ const NRF: Board = Board {
     features: &[],
     target: "thumbv7em-none-eabihf",
     chip: Some("nRF52840_xxAA"),
+    code: (0, 0x10_0000),
     form: Some(Form::Hex),
     most: Sizes::new(204_000, 72_900),
 };
@@ -108,6 +114,7 @@ const NUCLEO: Board = Board {
     features: &[],
     target: "thumbv7em-none-eabihf",
     chip: Some("STM32G474RETx"),
+    code: (0x0800_0000, 0x0808_0000),
     form: Some(Form::Hex),
     most: Sizes::new(197_000, 70_800),
 };
@@ -188,11 +195,17 @@ pub(crate) enum Form {
 impl Form {
     /// Returns the path of the image in this format, beside the ELF file.
     pub(crate) fn file(self, elf: &Path) -> PathBuf {
-        elf.with_extension(match self {
+        let extension = match self {
             Self::Elf => "elf",
             Self::Hex => "hex",
             Self::Uf2(_) => "uf2",
-        })
+        };
+        let old = elf.extension().unwrap_or_default().to_string_lossy();
+        // The end of a version number is no extension: `fw-1.2` and `fw-1.3` need different images.
+        match old.starts_with(|it: char| it.is_ascii_digit()) {
+            true => elf.with_extension(format!("{old}.{extension}")),
+            false => elf.with_extension(extension),
+        }
     }
 
     /// Returns the content of the image in this format.
@@ -234,4 +247,20 @@ pub(crate) fn groups() -> impl Iterator<Item = &'static [Board]> {
 pub(crate) fn find(name: &str) -> Result<&'static Board> {
     let board = BOARDS.iter().find(|board| board.name == name);
     board.with_context(|| format!("there is no board {name}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_image_keeps_the_version_in_its_name() {
+        for (elf, image) in [
+            ("fw", "fw.hex"),
+            ("fw-1.2", "fw-1.2.hex"),
+            ("fw-1.2.elf", "fw-1.2.hex"),
+        ] {
+            assert_eq!(Form::Hex.file(Path::new(elf)), Path::new(image));
+        }
+    }
 }

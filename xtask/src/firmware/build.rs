@@ -3,6 +3,7 @@
 use super::boards::{self, Board, Form, find};
 use super::dist;
 use super::elf;
+use super::link_check;
 use super::sizes::Sizes;
 use crate::{
     setup::toolchain::{Toolchain, remapped_paths},
@@ -90,11 +91,21 @@ pub(crate) fn fast_board(name: &str) -> Result<PathBuf> {
 
 /// Converts a user's ELF file to the format that a board accepts without a debug probe. Returns the path of the result.
 pub(crate) fn convert(name: &str, program: &Path) -> Result<PathBuf> {
-    let Some(form) = find(name)?.form else {
+    let board = find(name)?;
+    let Some(form) = board.form else {
         bail!("{name} is an emulator: it runs the program as it is");
     };
     let shown = program.display();
     let elf = fs::read(program).with_context(|| format!("cannot read {shown}"))?;
+    if let Err(reason) = link_check::check(board, &elf) {
+        let Board {
+            target, package, ..
+        } = board;
+        bail!(
+            "{shown} cannot run on the board {name}: {reason}. Check the board's name. Build with the target {target}, and \
+             with the linker arguments in embedded-example/boards/{package}/build.rs"
+        );
+    }
     let file = form.file(program);
     fs::write(&file, form.bytes(&elf).context(shown.to_string())?)
         .with_context(|| format!("cannot write {}", file.display()))?;

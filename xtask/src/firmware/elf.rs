@@ -17,6 +17,12 @@ pub(crate) struct Segment<'a> {
     pub(crate) is_writable: bool,
 }
 
+/// Returns the address of the first instruction, or `None` if this is not a 32-bit ELF file.
+pub(crate) fn entry(elf: &[u8]) -> Option<u32> {
+    let file = FileHeader32::<LittleEndian>::parse(elf).ok()?;
+    Some(file.e_entry(LittleEndian))
+}
+
 /// Returns the loadable segments, or `None` if this is not a 32-bit ELF file.
 pub(crate) fn segments(elf: &[u8]) -> Option<Vec<Segment<'_>>> {
     let file = FileHeader32::<LittleEndian>::parse(elf).ok()?;

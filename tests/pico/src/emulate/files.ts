@@ -23,7 +23,10 @@ export function readProgram(path: string): Page[] {
     return image;
   } catch (error) {
     const reason = error instanceof RangeError ? "the file is truncated" : messageOf(error);
-    throw new Error(`cannot run ${path}: ${reason}. Build it for the Pico, with the target thumbv6m-none-eabi`);
+    throw new Error(
+      `cannot run ${path}: ${reason}. Build it for the Pico, with the target thumbv6m-none-eabi and the linker ` +
+        "arguments in embedded-example/boards/pico-pump/build.rs, and pass the ELF file",
+    );
   }
 }
 
