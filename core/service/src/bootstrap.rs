@@ -56,6 +56,8 @@
 //!   cluster, and at once if it has no transport. Node IDs and cluster IDs are random. So a member that has lost its data
 //!   joins as another node, and two clusters never mix.
 
+// This module imports no other module of the crate.
+
 /// Returns whether node `id` must bootstrap the cluster now.
 ///
 /// `initial_cluster` has the node IDs in ascending order. `is_new` returns whether one of these nodes is known to be

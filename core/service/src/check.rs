@@ -1,5 +1,7 @@
 //! [`check`]: tests whether a state machine is deterministic.
 
+// This module may import only `codec`, `random` and the state machine traits.
+
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;

@@ -1,5 +1,7 @@
 //! [`StateMachine`] and [`Queries`]: the traits that you implement.
 
+// This module may import only `codec` and `predecessor`.
+
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::any::Any;

@@ -1,5 +1,7 @@
 //! [`Predecessor`]: the formats of an older application whose cluster a service takes over. Unstable.
 
+// This module may import only `codec`.
+
 use alloc::vec::Vec;
 
 use crate::codec::format::FormatError;

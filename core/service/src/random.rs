@@ -1,5 +1,7 @@
 //! [`Random`]: a seeded pseudorandom number generator.
 
+// This module imports no other module of the crate.
+
 /// The `SplitMix64` generator.
 #[derive(Debug, Clone)]
 pub(crate) struct Random(u64);

@@ -1,5 +1,7 @@
 //! [`RawMachine`]: a state machine that works on bytes.
 
+// This module may import only `codec`, `predecessor` and `machine`.
+
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
