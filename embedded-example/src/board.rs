@@ -31,7 +31,8 @@ pub trait Board {
         0
     }
 
-    /// The reset reason: `power`, `watchdog`, `hardfault`, a text that begins with `panic`, or any other text.
+    /// The reset reason: `power`, `watchdog`, `lockup`, `stack-overflow`, a text that begins with `hardfault` or `panic`,
+    /// or any other text.
     #[doc(alias = "reset_reason")]
     fn start_reason(&self) -> &'static str {
         "power"

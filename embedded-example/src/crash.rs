@@ -1,4 +1,4 @@
-//! [`Crash`]: a panic, a HardFault or a hang that has reset the board. Imports only `board`.
+//! [`Crash`]: a panic, a HardFault, a stack overflow or a hang that has reset the board. Imports only `board`.
 
 use core::fmt;
 
@@ -17,8 +17,9 @@ impl Crash {
     /// Returns the crash that caused the last reset, if any.
     pub(crate) fn of(board: &impl Board) -> Option<Self> {
         let reason = board.start_reason();
-        let is_crash =
-            reason.starts_with("panic") || matches!(reason, "hardfault" | "lockup" | "watchdog");
+        let is_crash = reason.starts_with("panic")
+            || reason.starts_with("hardfault")
+            || matches!(reason, "lockup" | "stack-overflow" | "watchdog");
         is_crash.then_some(Self(reason))
     }
 }

@@ -8,3 +8,4 @@ MEMORY
 
 _store_before = 384K;
 INCLUDE store.x
+INCLUDE stack.x

@@ -10,3 +10,4 @@ _store_sector_len = 2K;
 _store_snapshot_len = 4K;
 _store_after = 212K;
 INCLUDE store.x
+INCLUDE stack.x

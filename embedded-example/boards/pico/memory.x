@@ -9,3 +9,4 @@ MEMORY
 
 _store_before = 1024K;
 INCLUDE store.x
+INCLUDE stack.x

@@ -8,6 +8,7 @@ MEMORY
 
 _store_before = 1536K;
 INCLUDE store.x
+INCLUDE stack.x
 
 SECTIONS
 {

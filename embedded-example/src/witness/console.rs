@@ -83,7 +83,8 @@ async fn answer(shared: &Shared<impl NorFlash>, console: &Console, board: &impl 
                 if let Some(error) = voter.error() {
                     console.say(format_args!("* stopped: {error}"));
                 }
-                console.answer(format_args!("ok {} start {}", *voter, board.start_reason()));
+                let (start, stack) = (board.start_reason(), board.stack_free());
+                console.answer(format_args!("ok {} start {start} stack {stack}", *voter));
             }
             Ok(Request::Format { is_certain, voters }) if is_certain && voters.is_empty() => {
                 let mut voter = shared.lock().await;

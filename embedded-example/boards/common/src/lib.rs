@@ -3,18 +3,18 @@
 #![no_std]
 
 mod heap;
+mod reset;
 mod rest;
 
-use core::fmt::{self, Write as _};
 use core::mem::MaybeUninit;
 use core::ops::Range;
-use core::panic::PanicInfo;
 use core::ptr;
 
 use embedded_alloc::LlffHeap;
 use raftbare_embedded::store::Layout;
 
 pub use heap::HEAP_LEN;
+pub use reset::restart;
 pub use rest::{Rest, Watchdog};
 
 /// The baud rate of the serial links, the same on all boards of a cluster. At 115,200 baud a frame takes about 10 ms,
@@ -28,19 +28,6 @@ pub const BAUD: u32 = if cfg!(feature = "fast-links") {
 #[global_allocator]
 static HEAP: LlffHeap = LlffHeap::empty();
 
-/// The reason for the last reset. It survives a reset; after a power cut it contains random bytes.
-struct ResetRecord {
-    mark: u32,
-    len: usize,
-    text: [u8; 64],
-}
-
-#[unsafe(link_section = ".uninit.note")]
-static mut RESET_RECORD: MaybeUninit<ResetRecord> = MaybeUninit::uninit();
-
-/// The value of `mark` while the record is valid.
-const VALID: u32 = 0x7061_6e21;
-
 /// Initializes the heap, and returns the reset reason. Call this once, before anything else.
 ///
 /// # Panics
@@ -50,14 +37,7 @@ pub fn start() -> &'static str {
     static mut MEMORY: [MaybeUninit<u8>; HEAP_LEN] = [const { MaybeUninit::uninit() }; HEAP_LEN];
     // SAFETY: nothing else uses this memory, and a second call panics.
     unsafe { HEAP.init((&raw mut MEMORY).expose_provenance(), HEAP_LEN) };
-    let record: *mut ResetRecord = (&raw mut RESET_RECORD).cast();
-    // SAFETY: only this function and the panic handler, which runs alone, use the record. Any bytes are a valid value.
-    let record = unsafe { &mut *record };
-    if core::mem::take(&mut record.mark) != VALID {
-        return "power";
-    }
-    let text = record.text.get(..record.len).unwrap_or_default();
-    str::from_utf8(text).unwrap_or("panic")
+    reset::take_reason()
 }
 
 /// Returns the node ID from its three strap pins. They encode the ID minus one, lowest bit first; a grounded pin is a
@@ -156,49 +136,4 @@ pub fn stack_free() -> usize {
         word == cortex_m_rt::STACK_PAINT_VALUE
     };
     (0..words).take_while(is_painted).count() * size_of::<u32>()
-}
-
-/// Resets the board. The next boot reports `reason`.
-pub fn restart(reason: fmt::Arguments<'_>) -> ! {
-    cortex_m::interrupt::disable();
-    // SAFETY: interrupts are off, so nothing else runs.
-    let record = unsafe { &mut *(&raw mut RESET_RECORD).cast::<ResetRecord>() };
-    record.mark = VALID;
-    record.len = 0;
-    // A text that is too long is truncated.
-    let _ = record.write_fmt(reason);
-    cortex_m::peripheral::SCB::sys_reset()
-}
-
-/// `fault.x` installs this, unless the firmware has its own handler.
-#[unsafe(no_mangle)]
-extern "C" fn board_hard_fault() -> ! {
-    restart(format_args!("hardfault"))
-}
-
-#[panic_handler]
-fn panic(info: &PanicInfo<'_>) -> ! {
-    match info.location() {
-        Some(location) => restart(format_args!(
-            "panic:{}:{}",
-            file_name(location.file()),
-            location.line()
-        )),
-        None => restart(format_args!("panic")),
-    }
-}
-
-/// Returns the last component of a path.
-fn file_name(path: &str) -> &str {
-    path.rsplit('/').next().unwrap_or(path)
-}
-
-impl fmt::Write for ResetRecord {
-    fn write_str(&mut self, text: &str) -> fmt::Result {
-        for &byte in text.as_bytes() {
-            *self.text.get_mut(self.len).ok_or(fmt::Error)? = byte;
-            self.len += 1;
-        }
-        Ok(())
-    }
 }
