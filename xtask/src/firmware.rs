@@ -6,6 +6,7 @@ mod applications;
 mod boards;
 mod build;
 mod checks;
+pub(crate) mod chips;
 mod dist;
 mod elf;
 mod emulate;

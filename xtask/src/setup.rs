@@ -4,5 +4,6 @@
 
 pub(crate) mod debian;
 pub(crate) mod javascript;
+pub(crate) mod python;
 pub(crate) mod toolchain;
 pub(crate) mod tools;

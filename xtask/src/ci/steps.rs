@@ -3,7 +3,7 @@
 use crate::{
     checks::{examples, host, lint, targets, tutorials, windows},
     compat::{released, upstream},
-    firmware::{self, pico},
+    firmware::{self, chips, pico},
     measure::{bench, failover, panics},
     npm,
     setup::tools::Tool::{self, *},
@@ -37,6 +37,7 @@ pub(super) const CROSS: &[Step] = &[
     step("targets", "the core with defmt, and the simulator, for a Cortex-M0", targets::strictest, &[Cross]),
     step("panics", "panics, code size and stack of the core on a microcontroller", panics::run_all, &[Cross]),
     step("pico", "Pico firmware on emulated chips", pico::tests, &[Cross, Node]),
+    step("chips", "firmware of the other boards on models of their chips", chips::tests, &[Cross, Python]),
 ];
 
 /// Steps that run in real time on the results of both other lists. They run last, in order, with nothing beside them.
@@ -55,10 +56,9 @@ pub(super) const REAL_TIME: &[Step] = &[
 ];
 
 /// Deprecated names that are still accepted, and the step that includes each.
-pub(super) const ALIASES: [(&str, &str); 14] = [
+pub(super) const ALIASES: [(&str, &str); 13] = [
     ("boards", "firmware-test"),
     ("build", "rust"),
-    ("chips", "images"),
     ("documented", "compat"),
     ("e2e-live", "e2e"),
     ("embedded", "rust"),

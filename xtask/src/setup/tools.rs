@@ -3,7 +3,7 @@
 use crate::{
     setup::{
         debian::{Found, has_package, install, is_debian_root},
-        javascript, toolchain,
+        javascript, python, toolchain,
     },
     util::process::{ask, cargo, is_installed, program},
 };
@@ -24,6 +24,7 @@ pub(crate) enum Tool {
     /// Network namespaces, in which WebRTC is tested.
     Namespaces,
     Node,
+    Python,
     /// The emulator of the boards.
     Qemu,
     Rustfmt,
@@ -85,6 +86,7 @@ impl Tool {
                 Ok(()) => Found::Ready,
                 Err(error) => Found::Missing(error.to_string()),
             },
+            Self::Python => by_package(python::is_ready(), "python3-venv", python::MISSING),
             Self::Qemu => by_package(
                 is_installed("qemu-system-arm"),
                 "qemu-system-arm",

@@ -1,0 +1,35 @@
+//! `cargo xtask chips`: runs unchanged images on the models in `tests/chips`.
+
+use super::build;
+use crate::{
+    setup::python,
+    util::process::{program, root, run, target_dir},
+};
+use anyhow::Result;
+use std::fs;
+
+const CHECKS: [&[&str]; 4] = [
+    &["ruff", "format", "--check"],
+    &["ruff", "check"],
+    &["mypy"],
+    &["pytest", "--verbose"],
+];
+
+pub(crate) fn tests() -> Result<()> {
+    // This comes first, because the normal image then takes its path.
+    let fast = build::fast_board("nucleo-g474re")?;
+    fs::copy(&fast, fast.with_file_name("nucleo-g474re-fast.elf"))?;
+    super::build_all()?;
+    let directory = root().join("tests/chips");
+    let python = python::environment(
+        &target_dir().join("chips/venv"),
+        &directory.join("requirements.txt"),
+    )?;
+    CHECKS.iter().try_for_each(|check| {
+        run(program(&python)
+            .current_dir(&directory)
+            .env("RAFTBARE_FIRMWARE", target_dir().join("firmware"))
+            .arg("-m")
+            .args(*check))
+    })
+}
