@@ -25,7 +25,10 @@ test("an exception in apply stops the nodes, and a corrected program goes on", a
   const stopped = () => services.filter(({ status }) => status.role === "stopped");
   await until(() => stopped().length >= 2);
   for (const service of stopped()) {
-    assert.match(service.status.error.message, /`apply` has failed at command \d+: Error: no second one\. Correct it/);
+    assert.match(
+      service.status.error.message,
+      /`apply` has failed at command \d+: Error: no second one\..* Correct it/,
+    );
     assert.equal(service.status.error.cause.message, "no second one");
     assert.deepEqual(service.status.problems, [service.status.error.message]);
     await assert.rejects(service.write("more"), { code: "stopped" });

@@ -1,7 +1,7 @@
 import { describe, object } from "../check.js";
 import { addresses } from "../service/transports/address.js";
-import { ServiceError } from "../service/error.js";
-import { freezeJson } from "../service/json.js";
+import { Rejection, ServiceError } from "../service/error.js";
+import { copyJson } from "../service/json.js";
 import type { QueryResult, ClientRequest, SocketClass, ReadMode } from "./connection.js";
 import { Endpoints, ATTEMPT_MS, WATCH_MS, sleep } from "./endpoints.js";
 import { Session } from "./session.js";
@@ -61,6 +61,13 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
       },
     );
     this.#hasState = hasState;
+    this.subscribe = this.subscribe.bind(this);
+    this.watchStatus = this.watchStatus.bind(this);
+  }
+
+  /** Vue wraps no object with a tag of its own in a proxy, through which private fields would be unreachable. @internal */
+  get [Symbol.toStringTag](): string {
+    return "Client";
   }
 
   /**
@@ -131,8 +138,8 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
    *
    * Rejects with a {@link ServiceError}: its `code` says whether the command can have been applied. If the cluster no
    * longer knows this client's session, writes in flight fail with `timed-out`, and the next write opens a new session.
-   * If `apply` throws on a server in Node.js, the code is `invalid`, or `timed-out` if an earlier attempt got no
-   * response.
+   * A `Rejection` from `apply` on a server in Node.js arrives as such. After any other exception, the code is `invalid`,
+   * or `timed-out` if an earlier attempt got no response.
    */
   async write(command: Command): Promise<Answer> {
     const sent = sendable(command, "the command");
@@ -144,7 +151,8 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
       const response = await this.#endpoints.request(() => ({
         write: { session: session.id, number: seq, openFrom: session.openFrom, command: sent },
       }));
-      hasResponse = "written" in response;
+      hasResponse = !("failed" in response);
+      if ("invalid" in response) throw new Rejection(response.invalid);
       if ("written" in response) {
         session.hasLargeResponses ||= JSON.stringify(response.written).length > 64;
         return response.written as Answer;
@@ -166,7 +174,7 @@ export class Client<State, Command, Answer = unknown, Query = unknown, Found = u
    * Calls `listener` now, and with each new state. Returns a function that unsubscribes.
    *
    * `state` stays the same object while nothing changes. So this is a Svelte store, and in React you can write
-   * `useSyncExternalStore((listener) => client.subscribe(listener), () => client.state)`.
+   * `useSyncExternalStore(client.subscribe, () => client.state)`.
    */
   subscribe(listener: (state: State) => void): () => void {
     const own = (state: State): void => listener(state); // The same function can be subscribed twice.
@@ -284,7 +292,13 @@ function notify<T>(listener: (value: T) => void, value: T): void {
 }
 
 function sendable<T>(value: T, name: string): T {
-  return freezeJson(structuredClone(value), name, "send what serde reads");
+  let plain = value;
+  try {
+    plain = structuredClone(value); // Turns instances of classes into plain objects.
+  } catch {
+    // A reactive proxy cannot be cloned. `copyJson` reports every other cause.
+  }
+  return copyJson(plain, name, "send what serde reads");
 }
 
 function unknownSession(): ServiceError {

@@ -41,15 +41,15 @@ export interface QueryResult {
 
 /**
  * A response. `failed` means that the client should try another node, unless the session of a write is unknown.
- * `isLocal` means that the rejection depends on this node's state or version, so another node may have accepted the
- * same command.
+ * `isLocal` means that the error depends on this node's state or version, so another node may have accepted the
+ * same command. `isRejection` means that `apply` has thrown a `Rejection` at the committed command.
  */
 export type ClientResponse =
   | { readonly written: unknown }
   | { readonly known: null }
   | { readonly state: { readonly index: number; readonly value: unknown } }
   | { readonly found: QueryResult }
-  | { readonly invalid: string; readonly isLocal?: true }
+  | { readonly invalid: string; readonly isLocal?: true; readonly isRejection?: true }
   | { readonly failed: null | "unknownSession" | { readonly excluded: string } };
 
 const OPEN = 1;

@@ -72,7 +72,7 @@ export class Endpoints {
       const rounds = Math.floor(silences / this.#urls.length);
       const sent = makeRequest(connection.known);
       const response = await connection.request(sent, Math.min(attemptMs * 2 ** rounds, WATCH_MS), end);
-      if ("invalid" in response) {
+      if ("invalid" in response && response.isRejection !== true) {
         throw response.isLocal === true && wasSent
           ? refusedRepeat(response.invalid)
           : new ServiceError("invalid", response.invalid);

@@ -18,7 +18,7 @@
 // No other of these directories imports a sibling.
 
 export { broadcastChannel } from "./transports/broadcast-channel.js";
-export { ServiceError, type ServiceErrorCode, type ServiceErrorDetail } from "./error.js";
+export { Rejection, ServiceError, type ServiceErrorCode, type ServiceErrorDetail } from "./error.js";
 export { indexedDb } from "./stores/indexed-db.js";
 export type { Context, Machine } from "./machine.js";
 export { memory } from "./stores/memory.js";

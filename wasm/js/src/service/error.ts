@@ -15,6 +15,7 @@ export type ServiceErrorCode = "invalid" | "busy" | "timed-out" | "stopped";
  *
  * | Detail | Code | Meaning, and what you can do |
  * |---|---|---|
+ * | `rejected` | `invalid` | `apply` has thrown a {@link Rejection}: show its message |
  * | `outdated` | `stopped` | load the new version, for example by reloading the page |
  * | `needs-version` | `invalid` | send the command again when all nodes run the new version |
  * | `discarded` | `busy` | the command was withdrawn, and will never be applied |
@@ -25,7 +26,15 @@ export type ServiceErrorCode = "invalid" | "busy" | "timed-out" | "stopped";
  * | `in-use` | `stopped` | close or reload the other tab that uses the store |
  */
 export type ServiceErrorDetail =
-  "outdated" | "needs-version" | "discarded" | "pending" | "unknown" | "storage-full" | "storage-forbidden" | "in-use";
+  | "rejected"
+  | "outdated"
+  | "needs-version"
+  | "discarded"
+  | "pending"
+  | "unknown"
+  | "storage-full"
+  | "storage-forbidden"
+  | "in-use";
 
 /** The error of a {@link Service}. If your own code has thrown, `cause` is that exception. */
 export class ServiceError extends Error {
@@ -38,6 +47,30 @@ export class ServiceError extends Error {
     this.code = code;
     if (detail !== undefined) this.detail = detail;
   }
+}
+
+/**
+ * Throw this from `apply` to reject a command. The state stays as it is, all nodes continue, and the `write` of that
+ * command rejects with a `Rejection`. Only the message reaches the writer, up to 1,000 characters.
+ *
+ * ```ts
+ * if (seats.includes(seat)) throw new Rejection(`${seat} is taken`);
+ * ```
+ */
+export class Rejection extends ServiceError {
+  constructor(message: string) {
+    super("invalid", message, undefined, "rejected");
+  }
+}
+
+/**
+ * Unlike `instanceof`, this also recognizes a rejection from another tab, or from a second copy of this package.
+ *
+ * @internal
+ */
+export function isRejection(error: unknown): boolean {
+  const { code, detail } = Object(error) as Partial<Failure>;
+  return code === "invalid" && detail === "rejected";
 }
 
 /** Describes an exception in one line. */
@@ -60,4 +93,10 @@ export interface Failure {
 export function failureOf(error: unknown): Failure {
   const { code, message, detail } = error instanceof ServiceError ? error : new ServiceError("invalid", reason(error));
   return { code, message, detail };
+}
+
+/** @internal */
+export function errorOf(failure: Failure): ServiceError {
+  const { code, message, detail } = failure;
+  return isRejection(failure) ? new Rejection(message) : new ServiceError(code, message, undefined, detail);
 }

@@ -4,14 +4,16 @@ import { ServiceError, reason } from "./error.js";
 import { callError, stopError, storeError } from "./failures.js";
 import type { Changes, Item, Outcome } from "./items.js";
 import type { Encoded, MachineState } from "./machine.js";
+import { UNTAGGED } from "./rejections.js";
 import type { Status } from "./status.js";
 import type { Store } from "./store.js";
 import { Timer } from "./timer.js";
 import type { Transport } from "./transport.js";
 
 /** The caller of a request that is in flight. */
-interface Waiter<State> {
-  resolve(state: State): void;
+interface Waiter {
+  /** Called when the entry at this index is applied. */
+  complete(index: number): void;
   reject(error: ServiceError): void;
 }
 
@@ -45,9 +47,9 @@ export class EventLoop<State, Command> {
   readonly #hooks: LoopHooks;
   readonly #startedMs = performance.now();
   /** The requests that have no response yet, by request ID. */
-  readonly #requests = new Map<number, Waiter<State>>();
+  readonly #requests = new Map<number, Waiter>();
   /** The requests that have succeeded, by the index that must be applied before they resolve. */
-  readonly #awaitingApply = new Map<number, Waiter<State>[]>();
+  readonly #awaitingApply = new Map<number, Waiter[]>();
   #applied = 0;
   /** The end of the queue of writes to the store. */
   #lastWrite: Promise<void> = Promise.resolve();
@@ -179,7 +181,12 @@ export class EventLoop<State, Command> {
       if (this.#closed !== undefined || this.#leavingMs !== undefined) return reject(this.#stoppedError());
       const id = this.#engine.request(command, this.#now(), client);
       if (typeof id !== "number") return reject(callError(id as Exclude<Outcome, "done">));
-      this.#requests.set(id, { resolve, reject });
+      const complete = (index: number): void => {
+        const error = command && this.#machine.rejections.errorOf(UNTAGGED, index);
+        if (error === undefined) resolve(this.#machine.state);
+        else reject(error);
+      };
+      this.#requests.set(id, { complete, reject });
       this.wake();
     });
   }
@@ -189,7 +196,7 @@ export class EventLoop<State, Command> {
     this.#requests.delete(id);
     if (waiter === undefined) return;
     if (outcome !== "done") return waiter.reject(callError(outcome, this.#statusAt(this.#now()).problems));
-    if (index <= this.#applied) return waiter.resolve(this.#machine.state);
+    if (index <= this.#applied) return waiter.complete(index);
     const others = this.#awaitingApply.get(index) ?? [];
     this.#awaitingApply.set(index, [...others, waiter]);
   }
@@ -200,7 +207,7 @@ export class EventLoop<State, Command> {
     for (const [index, waiters] of this.#awaitingApply) {
       if (index > applied) continue;
       this.#awaitingApply.delete(index);
-      for (const waiter of waiters) waiter.resolve(this.#machine.state);
+      for (const waiter of waiters) waiter.complete(index);
     }
   }
 

@@ -49,8 +49,30 @@ export function callError(outcome: Exclude<Outcome, "done">, problems: readonly 
 }
 
 /** Returns the error of a command that cannot be written as JSON, or at which `apply` has thrown. */
-export function invalidCommand(error: unknown): ServiceError {
-  return new ServiceError("invalid", `the command was not sent: ${reason(error)}`, error);
+export function invalidCommand(error: unknown, advice = ""): ServiceError {
+  if (advice === "" && error instanceof ServiceError && error.code === "invalid") return error;
+  return new ServiceError("invalid", `the command was not sent: ${reason(error)}${advice}`, error);
+}
+
+/** How the JavaScript engines report a change to a frozen object. */
+const FROZEN = /read.?only|not extensible|non-(writable|configurable)|(cannot|unable to) delete/i;
+const MAX_SHOWN_LENGTH = 200;
+
+/** Returns the sentence to append to an exception of `apply`. */
+export function applyAdvice(error: unknown): string {
+  return error instanceof TypeError && FROZEN.test(error.message)
+    ? ". `apply` must not mutate the state: return a changed copy, such as `[...items, item]`"
+    : ". To reject a command, `apply` must throw a `Rejection`";
+}
+
+/** Returns the error with which a node stops when `apply` has thrown at a committed command. */
+export function applyError(index: number, command: unknown, error: unknown): ServiceError {
+  const text = JSON.stringify(command);
+  const shown = text.length > MAX_SHOWN_LENGTH ? `${text.slice(0, MAX_SHOWN_LENGTH)}…` : text;
+  const message =
+    `\`apply\` has failed at command ${index}: ${reason(error)}${applyAdvice(error)}. ` +
+    `Correct it, then start this node again with its data. The command is ${shown}`;
+  return new ServiceError("stopped", message, error);
 }
 
 /** Returns the error with which a node stops when its store has thrown. A store's own `ServiceError` is kept. */

@@ -12,18 +12,18 @@ function classOf(value: object): string {
   return typeof Class === "function" && Class.name !== "" ? `a ${Class.name}` : describe(value);
 }
 
-/** Whether a value needs no further check: a JSON primitive, or a frozen array or plain object. */
-function isChecked(value: unknown): boolean {
+/** Whether a value needs no further check: a JSON primitive or, with `trustsFrozen`, a frozen array or plain object. */
+function isChecked(value: unknown, trustsFrozen: boolean): boolean {
   if (typeof value !== "object")
     return typeof value === "string" || typeof value === "boolean" || Number.isFinite(value);
-  return value === null || (Object.isFrozen(value) && (Array.isArray(value) || isPlainObject(value)));
+  return value === null || (trustsFrozen && Object.isFrozen(value) && (Array.isArray(value) || isPlainObject(value)));
 }
 
 /** An array or object whose parts are being checked. An array has no `keys`. */
 interface Level {
   readonly object: object;
   readonly keys: readonly string[] | undefined;
-  readonly parts: readonly unknown[];
+  readonly parts: unknown[];
   next: number;
 }
 
@@ -34,6 +34,21 @@ interface Level {
  * stack. A loaded state is checked as a whole, so this function must not be recursive.
  */
 export function freezeJson<T>(value: T, name: string, advice: string): T {
+  return walk(value, name, advice, false);
+}
+
+/** Checks all parts of a caller's value, which can be a reactive proxy, and returns a deeply frozen copy. */
+export function copyJson<T>(value: T, name: string, advice: string): T {
+  return walk(value, name, advice, true);
+}
+
+function copyOf({ object, keys, parts }: Level): object {
+  if (keys === undefined) return parts;
+  const copy = Object.fromEntries(keys.map((key, at) => [key, parts[at]]));
+  return Object.setPrototypeOf(copy, Object.getPrototypeOf(object));
+}
+
+function walk<T>(value: T, name: string, advice: string, copies: boolean): T {
   /** The objects from `value` down to the part that is being checked. */
   const path: Level[] = [];
   const ancestors = new Set<object>();
@@ -47,21 +62,26 @@ export function freezeJson<T>(value: T, name: string, advice: string): T {
     if (ancestors.has(object)) return refuse("a circular reference");
     ancestors.add(object);
     const [keys, parts] = Array.isArray(object) ? [undefined, object] : [Object.keys(object), Object.values(object)];
-    path.push({ object, keys, parts, next: 0 });
+    path.push({ object, keys, parts: copies ? [...parts] : parts, next: 0 });
   };
-  if (!isChecked(value)) enter(value);
+  if (!isChecked(value, !copies)) enter(value);
   for (let level = path.at(-1); level !== undefined; level = path.at(-1)) {
     const { object, keys, parts } = level;
     let at = level.next;
     // JSON leaves out a property that is `undefined`, but would change such an element.
-    while (at < parts.length && (isChecked(parts[at]) || (keys !== undefined && parts[at] === undefined))) at += 1;
+    while (at < parts.length && (isChecked(parts[at], !copies) || (keys !== undefined && parts[at] === undefined)))
+      at += 1;
     level.next = at + 1;
     if (at < parts.length) {
       enter(parts[at]);
-    } else {
-      ancestors.delete(Object.freeze(object));
-      path.pop();
+      continue;
     }
+    const frozen = Object.freeze(copies ? copyOf(level) : object);
+    ancestors.delete(object);
+    path.pop();
+    const parent = path.at(-1);
+    if (parent === undefined) return frozen as T;
+    if (copies) parent.parts[parent.next - 1] = frozen;
   }
   return value;
 }

@@ -1,6 +1,8 @@
 import { describe } from "../check.js";
-import { ServiceError, reason } from "./error.js";
-import { freezeJson } from "./json.js";
+import { type Rejection, ServiceError, isRejection, reason } from "./error.js";
+import { applyAdvice, applyError, invalidCommand } from "./failures.js";
+import { copyJson, freezeJson } from "./json.js";
+import { Rejections } from "./rejections.js";
 import { type CommandTag, Serials } from "./serials.js";
 import { Versions, checkVersions, versionUpTo } from "./versions.js";
 
@@ -35,6 +37,9 @@ export interface Machine<State, Command, Saved = unknown> {
   /**
    * Returns the state after a command, without mutating the old state. If nothing changes, return the old state: then
    * no listener is notified.
+   *
+   * To reject the command, throw a {@link Rejection}. Any other exception at a committed command stops every node, until
+   * you correct `apply`.
    */
   readonly apply: (state: State, command: Command, context: Context) => State;
   /**
@@ -77,6 +82,8 @@ export interface Encoded {
 const IS_BYTES = 1;
 const HAS_CURRENT = 2;
 const HAS_SERIALS = 4;
+const HAS_REJECTIONS = 8;
+const REJECTIONS_HEADER_BYTES = 9;
 
 const ADVICE = "use plain objects, arrays, strings, numbers and booleans";
 const SAVE_ADVICE = `${ADVICE}, or give the machine \`save\` and \`load\``;
@@ -92,6 +99,7 @@ export function checkNotApplying(): void {
 export class MachineState<State, Command> {
   readonly #machine: Machine<State, Command>;
   readonly versions: Versions;
+  readonly rejections = new Rejections();
   #state: State;
   #serials = new Serials();
   readonly #onApplied: (writer: number) => void;
@@ -119,13 +127,18 @@ export class MachineState<State, Command> {
    * version of the application that created the command.
    */
   encode(command: Command, written = this.versions.own): Encoded {
-    const list = JSON.stringify([freezeJson(command, "the command", ADVICE)]);
+    const list = JSON.stringify([copyJson(command, "the command", ADVICE)]);
     const [copy] = JSON.parse(list) as [Command];
     const { needsVersion } = this.#machine;
     const { own, current } = this.versions;
     const needs = needsVersion === undefined ? 0 : versionUpTo(own, needsVersion(copy), "the result of `needsVersion`");
     const version = needsVersion === undefined ? Math.min(written, own) : Math.max(current, needs);
-    this.#run(copy, { ...this.#last, version });
+    try {
+      this.#run(copy, { ...this.#last, version });
+    } catch (error) {
+      // This state can be stale, and lacks the commands in flight. Only the command's place in the log decides.
+      if (!isRejection(error)) throw invalidCommand(error, applyAdvice(error));
+    }
     return { bytes: new TextEncoder().encode(`[${version},${list.slice(1)}`), needs: needs > current ? needs : 0 };
   }
 
@@ -138,8 +151,8 @@ export class MachineState<State, Command> {
     try {
       this.#state = this.#run(command, { index, timeMs, version });
     } catch (error) {
-      const message = `\`apply\` has failed at command ${index}: ${reason(error)}. Correct it, then start this node again`;
-      throw new ServiceError("stopped", message, error);
+      if (!isRejection(error)) throw applyError(index, command, error);
+      this.rejections.record(index, tag, String((error as Rejection).message));
     }
     if (tag === undefined) return;
     this.#serials.record(tag);
@@ -165,10 +178,22 @@ export class MachineState<State, Command> {
   }
 
   /**
-   * Encodes a snapshot: flags, the application's version, the current version (with `needsVersion`), the serials (if
-   * any), and the state.
+   * Encodes a snapshot. Rejections, if there are any, precede the state: their flag, the highest version, their length
+   * and their table. Releases up to 0.1.4 ignore unknown flags, but that version makes them stop as outdated.
    */
   save(): Uint8Array<ArrayBuffer> {
+    const [rejections, state] = [this.rejections.save(), this.#saveState()];
+    if (rejections.length === 0) return state;
+    const bytes = new Uint8Array(REJECTIONS_HEADER_BYTES + rejections.length + state.length);
+    bytes.set([HAS_REJECTIONS, 0xff, 0xff, 0xff, 0xff]);
+    new DataView(bytes.buffer).setUint32(5, rejections.length);
+    bytes.set(rejections, REJECTIONS_HEADER_BYTES);
+    bytes.set(state, REJECTIONS_HEADER_BYTES + rejections.length);
+    return bytes;
+  }
+
+  /** Encodes flags, the application's version, the current version (with `needsVersion`), any serials, and the state. */
+  #saveState(): Uint8Array<ArrayBuffer> {
     const { save, needsVersion } = this.#machine;
     try {
       const saved = save === undefined ? this.#state : save(this.#state);
@@ -198,6 +223,13 @@ export class MachineState<State, Command> {
   /** Replaces the state by one that {@link save} has written. */
   load(bytes: Uint8Array): void {
     const header = new DataView(bytes.buffer, bytes.byteOffset);
+    const stateAt = bytes[0] === HAS_REJECTIONS ? REJECTIONS_HEADER_BYTES + header.getUint32(5) : 0;
+    this.rejections.load(bytes.subarray(REJECTIONS_HEADER_BYTES, stateAt));
+    this.#loadState(bytes.subarray(stateAt));
+  }
+
+  #loadState(bytes: Uint8Array): void {
+    const header = new DataView(bytes.buffer, bytes.byteOffset);
     const [flags, version] = [header.getUint8(0), header.getUint32(1)];
     const current = flags & HAS_CURRENT ? header.getUint32(5) : version;
     this.versions.check("the state", version, current);
@@ -215,11 +247,11 @@ export class MachineState<State, Command> {
   }
 }
 
-/** Checks a machine. */
-export function checkMachine(machine: Record<string, unknown>): void {
+/** Checks a machine. Returns a copy, so that the caller's `initial` is not frozen. */
+export function checkMachine(machine: Record<string, unknown>): Machine<unknown, unknown> {
   if (!("initial" in machine))
     throw new TypeError("machine.initial is missing: it is the state before the first command");
-  const { apply, save, load } = machine;
+  const { apply, save, load, version, needsVersion, oldestVersion } = machine;
   if (typeof apply !== "function") {
     throw new TypeError(`machine.apply must be a function (state, command) => state, got ${describe(apply)}`);
   }
@@ -227,4 +259,6 @@ export function checkMachine(machine: Record<string, unknown>): void {
     throw new TypeError("machine.save and machine.load must be two functions, or both missing");
   }
   checkVersions(machine);
+  const initial = save === undefined ? copyJson(machine.initial, "`initial`", SAVE_ADVICE) : machine.initial;
+  return { initial, apply, save, load, version, needsVersion, oldestVersion } as Machine<unknown, unknown>;
 }

@@ -5,7 +5,7 @@ import { type ClusterIdentity, newCluster } from "./members/cluster-identity.js"
 import { Supervisor, type MemberOptions } from "./members/supervisor.js";
 import { inspect } from "./members/bootstrap.js";
 import type { Node } from "./members/node.js";
-import { Outbox, type CommandId, type WriteResult } from "./members/outbox.js";
+import { Outbox, type CommandId, type WriteResult, resultIn } from "./members/outbox.js";
 import type { MemberStatus } from "./members/status.js";
 import type { Rows } from "./members/member-store.js";
 
@@ -65,9 +65,9 @@ export class Member<State, Command> {
     return this.#supervisor.node.loop.applied;
   }
 
-  /** Returns the serial of a writer's last applied command. */
-  lastSerial(writer: number): number {
-    return this.#supervisor.node.machine.lastSerial(writer);
+  /** Returns the result of a command, if this member has applied or rejected it. */
+  resultOf(commandId: CommandId): ReturnType<typeof resultIn<State, Command>> {
+    return resultIn(this.#supervisor.node.machine, commandId);
   }
 
   /** Returns the state as bytes, for `MachineState.load` in another tab. */

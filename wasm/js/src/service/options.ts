@@ -86,8 +86,11 @@ export function checkOptions(options: unknown): ServiceOptions<unknown, unknown>
   const isFixed = given.id !== undefined || firstNodes !== undefined;
   if (isFixed) checkFixed(given);
   else checkNamed(named);
-  checkMachine(object(given.machine, "machine"));
-  return (isFixed ? options : named) as ServiceOptions<unknown, unknown> | NamedOptions<unknown, unknown>;
+  const machine = checkMachine(object(given.machine, "machine"));
+  const { id, store, transport } = given;
+  return { ...(isFixed ? { id, firstNodes, store, transport } : named), machine } as
+    | ServiceOptions<unknown, unknown>
+    | NamedOptions<unknown, unknown>;
 }
 
 function checkNamed(given: Record<string, unknown>): void {

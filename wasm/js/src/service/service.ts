@@ -27,7 +27,7 @@ import { startGuest } from "./tabs/start.js";
  * console.log(await counter.write(2));
  * ```
  */
-export class Service<State, Command, Shown extends Status = Status> {
+export class Service<State, Command, Shown extends Status = Status & Partial<Omit<MemberStatus, keyof Status>>> {
   readonly #backend: Backend<State, Command>;
   readonly #listeners = new Set<(state: State) => void>();
   #published: readonly unknown[];
@@ -35,6 +35,12 @@ export class Service<State, Command, Shown extends Status = Status> {
   private constructor(backend: Backend<State, Command>) {
     this.#backend = backend;
     this.#published = [backend.state, backend.status, backend.pending];
+    this.subscribe = this.subscribe.bind(this);
+  }
+
+  /** Vue wraps no object with a tag of its own in a proxy, through which private fields would be unreachable. @internal */
+  get [Symbol.toStringTag](): string {
+    return "Service";
   }
 
   /**
@@ -97,6 +103,9 @@ export class Service<State, Command, Shown extends Status = Status> {
    *
    * Resolves to the state after this command. With a `name`, it waits as long as the page runs, and the command is in
    * {@link pending} meanwhile. Rejects with a {@link ServiceError}: its `code` says whether the command can have been applied.
+   * If `apply` rejects the command, that error is a `Rejection`.
+   *
+   * The service copies the command, so you can pass reactive data, and change it afterwards.
    */
   write(command: Command): Promise<State>;
   /** Writes a command, and tries to withdraw it when the signal is aborted. */
@@ -160,7 +169,7 @@ export class Service<State, Command, Shown extends Status = Status> {
    * that unsubscribes.
    *
    * Each of them stays the same object while nothing changes. So this is a Svelte store, and in React you can write
-   * `useSyncExternalStore((listener) => service.subscribe(listener), () => service.state)`.
+   * `useSyncExternalStore(service.subscribe, () => service.state)`.
    */
   subscribe(listener: (state: State) => void): () => void {
     checkNotApplying();

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { QueryResult, ClientRequest, ClientResponse, ReadMode } from "../../client/connection.js";
-import { ServiceError, reason } from "../error.js";
+import { ServiceError, isRejection, reason } from "../error.js";
 import { freezeJson } from "../json.js";
 import type { Service } from "../service.js";
 
@@ -31,6 +31,7 @@ export class RequestHandler<State, Command, Query> {
       return await this.#handle(request);
     } catch (error) {
       if (!(error instanceof ServiceError)) return { invalid: reason(error) };
+      if (isRejection(error)) return { invalid: error.message, isRejection: true };
       if (error.code === "invalid") return { invalid: error.message, isLocal: true };
       return { failed: error.detail === "unknown" ? "unknownSession" : null };
     }

@@ -1,4 +1,4 @@
-import { ServiceError } from "../error.js";
+import { ServiceError, isRejection } from "../error.js";
 import { callError, invalidCommand } from "../failures.js";
 import type { Encoded, MachineState } from "../machine.js";
 import { withTag } from "../serials.js";
@@ -48,6 +48,17 @@ function failed(error: ServiceError, mayBeSent: boolean): WriteResult<never> {
   return { outcome: "unknown", error: new ServiceError("timed-out", message, error.cause, "unknown") };
 }
 
+/** Returns the result of a command, if `machine` has applied or rejected it. */
+export function resultIn<State, Command>(
+  machine: MachineState<State, Command>,
+  { writer, serial }: CommandId,
+): Exclude<WriteResult<State>, { outcome: "withdrawn" }> | undefined {
+  if (serial > machine.lastSerial(writer)) return undefined;
+  const error = machine.rejections.errorOf(writer, serial);
+  if (error === undefined) return { outcome: "done", state: machine.state };
+  return { outcome: isRejection(error) ? "refused" : "unknown", error };
+}
+
 /**
  * Retries commands until they are applied. The state machine drops duplicates and commands that arrive out of order.
  */
@@ -62,7 +73,8 @@ export class Outbox<State, Command> {
 
   add(command: Command, { writer, serial, isRepeat = false, version }: CommandId): Promise<WriteResult<State>> {
     const { machine } = this.#activeNode();
-    if (serial <= machine.lastSerial(writer)) return Promise.resolve({ outcome: "done", state: machine.state });
+    const known = resultIn(machine, { writer, serial });
+    if (known !== undefined) return Promise.resolve(known);
     const queue = this.#queues.get(writer) ?? [];
     if (serial <= (queue.at(-1)?.serial ?? 0)) {
       const same = queue.find((entry) => entry.serial === serial);
@@ -95,8 +107,10 @@ export class Outbox<State, Command> {
   /** Completes the writes of a writer that `machine` has applied. */
   settle(writer: number, machine: MachineState<State, Command>): void {
     const queue = this.#queues.get(writer) ?? [];
-    while (queue[0] !== undefined && queue[0].serial <= machine.lastSerial(writer)) {
-      this.#finish(writer, queue[0], { outcome: "done", state: machine.state });
+    while (queue[0] !== undefined) {
+      const result = resultIn(machine, { writer, serial: queue[0].serial });
+      if (result === undefined) return;
+      this.#finish(writer, queue[0], result);
     }
   }
 

@@ -1,4 +1,4 @@
-import { ServiceError } from "../error.js";
+import { type ServiceError, errorOf } from "../error.js";
 import type { CallResult, Call, Request } from "./protocol.js";
 
 type WithoutId<T> = T extends unknown ? Omit<T, "id"> : never;
@@ -71,7 +71,7 @@ export class Calls<State, Command> {
     for (const result of answers) {
       const { id, failure } = result;
       if (failure === undefined) this.#take(id)?.resolve(result);
-      else this.reject(id, new ServiceError(failure.code, failure.message, undefined, failure.detail));
+      else this.reject(id, errorOf(failure));
     }
     this.#enqueue({ type: "poll", acknowledged });
     return acknowledged;

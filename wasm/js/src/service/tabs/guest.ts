@@ -2,7 +2,7 @@ import type { ClusterOperation, Backend } from "../backend.js";
 import type { ClientWrite } from "../engine.js";
 import { ServiceError } from "../error.js";
 import { callError, invalidCommand } from "../failures.js";
-import { freezeJson } from "../json.js";
+import { copyJson, freezeJson } from "../json.js";
 import type { Machine } from "../machine.js";
 import type { MemberStatus } from "../members/status.js";
 import type { WriteOptions } from "../options.js";
@@ -191,12 +191,12 @@ export class Guest<State, Command> implements Backend<State, Command> {
 function jsonCopy<Command>(command: Command): Command {
   let text: string;
   try {
-    text = JSON.stringify(freezeJson(command, "the command", ADVICE));
+    text = JSON.stringify(copyJson(command, "the command", ADVICE));
   } catch (error) {
     throw invalidCommand(error);
   }
   if (new TextEncoder().encode(text).length > MAX_BYTES) throw callError("too-long");
-  return JSON.parse(text) as Command;
+  return freezeJson(JSON.parse(text) as Command, "the command", ADVICE);
 }
 
 function abortError(isDiscarded: boolean): ServiceError {

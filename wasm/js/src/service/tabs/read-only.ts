@@ -1,4 +1,4 @@
-import type { Failure } from "../error.js";
+import { type Failure, failureOf } from "../error.js";
 import { Member } from "../member.js";
 import { Journal, pendingOf } from "../pending/journal.js";
 import { openSplit } from "../pending/split-store.js";
@@ -26,8 +26,8 @@ interface Stored<State, Command> {
   readonly view: ServiceView<State, Command>;
   readonly applied: number;
   readonly journal: Journal<Command>;
-  /** The serial of this browser's last applied command. */
-  readonly lastSerial: number;
+  /** The IDs of the journal's commands that the state includes. */
+  readonly inState: ReadonlySet<string>;
   /** Whether this node is the only voter, so that no confirmed command can be missing from the state. */
   readonly isOnlyVoter: boolean;
 }
@@ -71,11 +71,15 @@ async function load<State, Command>(options: HostSession<State, Command>["option
     onChange() {},
   });
   const { state, status, applied } = member;
-  const lastSerial = member.lastSerial(journal.writer);
+  const inState = new Set<string>();
+  // The journal can lag behind the log. These changes stay in memory.
+  for (const entry of journal.entries.values()) {
+    if (entry.failure !== undefined) continue;
+    const result = member.resultOf({ writer: journal.writer, serial: entry.serial });
+    if (result?.outcome === "done") inState.add(journal.put({ ...entry, status: "done" }).id);
+    else if (result !== undefined) journal.put({ ...entry, status: result.outcome, failure: failureOf(result.error) });
+  }
   await member.abort();
-  const open = [...journal.entries.values()].filter(
-    ({ status, serial }) => status !== "waiting" || serial > lastSerial,
-  );
   const view: ServiceView<State, Command> = {
     state,
     status: {
@@ -85,9 +89,9 @@ async function load<State, Command>(options: HostSession<State, Command>["option
       condition: "storage-full",
       problems: [`${FULL} to make changes.`],
     },
-    pending: open.flatMap((entry) => pendingOf(entry) ?? []),
+    pending: [...journal.entries.values()].flatMap((entry) => pendingOf(entry) ?? []),
   };
-  return { view, applied, journal, lastSerial, isOnlyVoter: status.role === "leader" };
+  return { view, applied, journal, inState, isOnlyVoter: status.role === "leader" };
 }
 
 function respond<State, Command>(call: Call<Command>, stored: Stored<State, Command>): CallResult<State> {
@@ -99,5 +103,5 @@ function respond<State, Command>(call: Call<Command>, stored: Stored<State, Comm
   // A full store cannot record a new epoch, so a frozen tab that has received the command can still store it later.
   if (entry === undefined) return { id, failure: call.wasStored || call.wasElsewhere ? UNKNOWN : REFUSED };
   if (entry.failure !== undefined) return { id, failure: entry.failure };
-  return entry.serial <= stored.lastSerial ? { id, state } : { id, failure: STILL_PENDING };
+  return stored.inState.has(id) ? { id, state } : { id, failure: STILL_PENDING };
 }

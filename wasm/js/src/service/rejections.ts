@@ -1,0 +1,51 @@
+import { Rejection, ServiceError } from "./error.js";
+import type { CommandTag } from "./serials.js";
+
+/** As many as a node can have requests in flight. */
+const MAX_REJECTIONS = 4_096;
+const MAX_MESSAGE_LENGTH = 1_000;
+
+/** The writer of commands without a tag. The engine deduplicates them, and their log index serves as their serial. */
+export const UNTAGGED = 0;
+
+/**
+ * The most recent rejections. This table is part of the replicated state, because a writer can learn from a snapshot
+ * that its command is done, and must not mistake a rejection for a success.
+ */
+export class Rejections {
+  /** The messages by `writer:serial`, the oldest first. */
+  #messages = new Map<string, string>();
+  /** The serial of each writer's last evicted rejection. The outcomes up to that serial are unknown. */
+  #evicted = new Map<number, number>();
+
+  record(index: number, tag: CommandTag | undefined, message: string): void {
+    const [writer, serial] = tag ?? [UNTAGGED, index];
+    this.#messages.set(`${writer}:${serial}`, message.slice(0, MAX_MESSAGE_LENGTH));
+    if (this.#messages.size <= MAX_REJECTIONS) return;
+    const oldest = this.#messages.keys().next().value!;
+    this.#messages.delete(oldest);
+    this.#evicted.set(...(oldest.split(":").map(Number) as [number, number]));
+  }
+
+  /** Returns the error of a command that is done, or `undefined` if the command was applied. */
+  errorOf(writer: number, serial: number): ServiceError | undefined {
+    const message = this.#messages.get(`${writer}:${serial}`);
+    if (message !== undefined) return new Rejection(message);
+    if (serial > (this.#evicted.get(writer) ?? 0)) return undefined;
+    const unknown = "the cluster no longer knows whether the command was applied or rejected: look at the state";
+    return new ServiceError("timed-out", unknown, undefined, "unknown");
+  }
+
+  /** Encodes the table as JSON. Without rejections, the result is empty. */
+  save(): Uint8Array {
+    if (this.#messages.size === 0) return new Uint8Array();
+    return new TextEncoder().encode(JSON.stringify([[...this.#messages], [...this.#evicted]]));
+  }
+
+  load(bytes: Uint8Array): void {
+    const [messages, evicted]: [[string, string][]?, [number, number][]?] =
+      bytes.length === 0 ? [] : JSON.parse(new TextDecoder().decode(bytes));
+    this.#messages = new Map(messages);
+    this.#evicted = new Map(evicted);
+  }
+}

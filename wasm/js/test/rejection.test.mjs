@@ -1,0 +1,122 @@
+// Commands that `apply` rejects, and its other exceptions, in simulated time.
+import { Network, ended, randomFrom, seedNodes, start, stop, until } from "./simulated.mjs";
+import assert from "node:assert/strict";
+import test from "node:test";
+import { Rejection, Service, memory } from "raftbare/service";
+import { World, pass } from "./members.mjs";
+
+/** A text books a seat, and `{ free }` frees one. */
+const seatsWith = (Refusal) => ({
+  initial: [],
+  apply(seats, seat) {
+    if (seat.free) return seats.filter((it) => it !== seat.free);
+    if (seats.includes(seat)) throw new Refusal(`${seat} is taken`);
+    return [...seats, seat];
+  },
+});
+const machine = seatsWith(Rejection);
+const outcomes = (writes) =>
+  ended(
+    Promise.all(writes.map((write) => write.catch((error) => (error instanceof Rejection ? error.message : error)))),
+  );
+const alone = (options) => ended(Service.start({ name: "seats", store: memory(), machine, ...options }));
+
+async function repeat(writer, count, command) {
+  for (let done = 0; done < count; done += 100)
+    await outcomes(Array.from({ length: 100 }, () => writer.write(command)));
+}
+
+test("of two bookings one is rejected, and the service continues, also after a restart", async () => {
+  const store = memory();
+  const service = await alone({ store });
+  assert.deepEqual(await outcomes(["a", "a", "b"].map(service.write, service)), [["a"], "a is taken", ["a", "b"]]);
+  await assert.rejects(ended(service.write("b")), { name: "ServiceError", code: "invalid", detail: "rejected" });
+  assert.deepEqual(service.pending, []);
+  await stop([service]);
+  const again = await alone({ store });
+  assert.deepEqual([again.state, again.pending], [["a", "b"], []]);
+  await stop([again]);
+});
+
+test("the dry run does not reject a command that is valid at its place in the log", async () => {
+  const service = await alone();
+  await ended(service.write("a"));
+  assert.deepEqual(await outcomes([service.write({ free: "a" }), service.write("a")]), [[], ["a"]]);
+  await stop([service]);
+});
+
+test("on a lossy network, exactly one of three static nodes gets each seat, and reads succeed", async (t) => {
+  seedNodes(t, 1);
+  const { services } = await start({ machine, network: new Network(randomFrom(1)) });
+  for (const seat of "abcdefghij") {
+    const results = await outcomes(services.map((service) => service.write(seat)));
+    assert.deepEqual(
+      results.filter((it) => !Array.isArray(it)),
+      [`${seat} is taken`, `${seat} is taken`],
+    );
+    assert.equal((await ended(services[0].read())).at(-1), seat);
+  }
+  await stop(services);
+});
+
+test("a client's retry gets the same rejection from a node that has only a snapshot", async () => {
+  const { services, network } = await start({ machine });
+  const book = (at, number) => services[at].writeForClient("a", { session: 7, number, openFrom: 1 });
+  await ended(book(2, 1));
+  network.cut.add(3);
+  assert.deepEqual(await outcomes([book(0, 2)]), ["a is taken"]);
+  await repeat(services[0], 2_500, { free: "a", padding: "x".repeat(1_000) });
+  network.cut.delete(3);
+  await until(() => services[2].state.length === 0);
+  assert.deepEqual(await outcomes([book(2, 1), book(2, 2)]), [[], "a is taken"]);
+  await stop(services);
+});
+
+for (const [name, count, command, expected] of [
+  ["gets its rejection from a snapshot", 2_500, { free: "a", padding: "x".repeat(1_000) }, ["refused", "rejected"]],
+  ["is never told that an evicted rejection was a success", 5_500, "a".repeat(500), ["unknown", "unknown"]],
+]) {
+  test(`a member that was away ${name}`, async (t) => {
+    const [server, laptop] = await new World(t, { machine, voters: ["server"] }).begin("server", "laptop");
+    await ended(laptop.write("a"));
+    const book = (seat, serial, isRepeat) => laptop.member.write(seat, { writer: 99, serial, isRepeat });
+    laptop.receive = undefined;
+    void Promise.allSettled([book("a", 1), book("b", 2)]);
+    await until(() => server.state.includes("b"));
+    await laptop.close();
+    await pass(10_000);
+    await repeat(server, count, command);
+    await laptop.open();
+    const [first, second] = await ended(Promise.all([book("a", 1, true), book("b", 2, true)]));
+    assert.deepEqual([first.outcome, first.error?.detail, second.outcome], [...expected, "done"]);
+    assert.deepEqual(await ended(laptop.member.read()), server.state);
+  });
+}
+
+test("another exception stops the service and names `Rejection`, and the corrected service continues", async (t) => {
+  t.mock.method(console, "error", () => {});
+  const options = { store: memory(), machine: seatsWith(Error) };
+  const service = await alone(options);
+  await ended(service.write("a"));
+  await assert.rejects(ended(service.write("a")), { code: "invalid", message: /a is taken.*`Rejection`/ });
+  await outcomes(["b", "b", "c"].map(service.write, service));
+  assert.match(service.status.error.message, /b is taken.*`Rejection`.*The command is "b"$/);
+  await stop([service]);
+  await assert.rejects(alone(options), { code: "stopped", message: /`Rejection`/ });
+
+  const corrected = await alone({ ...options, machine });
+  assert.deepEqual(await ended(corrected.write("d")), ["a", "b", "c", "d"]);
+  assert.deepEqual(
+    corrected.pending.map(({ status, problem }) => [status, problem]),
+    [["refused", "b is taken"]],
+  );
+  await stop([corrected]);
+});
+
+test("an `apply` that mutates the state is told so", async () => {
+  for (const apply of [(all) => all.push(1), (all) => all.pop(), (all) => all.fill(1)]) {
+    const service = await alone({ machine: { initial: [0], apply } });
+    await assert.rejects(ended(service.write(1)), { code: "invalid", message: /must not mutate the state/ });
+    await stop([service]);
+  }
+});
