@@ -13,9 +13,10 @@
 
 #[macro_use]
 mod free;
+mod reset;
+mod stack;
 
 use core::cell::RefCell;
-use core::panic::PanicInfo;
 
 use embassy_embedded_hal::adapter::BlockingAsync;
 use embassy_time::Timer;
@@ -24,8 +25,6 @@ use esp_hal::Async;
 use esp_hal::gpio::{Input, InputConfig, Level, Output, OutputConfig, Pull};
 use esp_hal::peripherals::{GPIO0, GPIO1, GPIO2, GPIO8, GPIO9, TIMG0, USB_DEVICE};
 use esp_hal::rng::{Trng, TrngSource};
-use esp_hal::rtc_cntl::SocResetReason;
-use esp_hal::system::{reset_reason, software_reset};
 use esp_hal::time::Duration;
 use esp_hal::timer::timg::{MwdtStage, TimerGroup, Wdt};
 use esp_hal::uart::{self, Uart, UartRx, UartTx};
@@ -107,6 +106,7 @@ impl Esp {
             timer0, mut wdt, ..
         } = TimerGroup::new(parts.TIMG0);
         esp_rtos::start(timer0, parts.FROM_CPU_INTR0);
+        stack::guard(parts.ASSIST_DEBUG, reset::on_stack_overflow);
         let period = Duration::from_millis(checked_ms::<MS>().into());
         wdt.set_timeout(MwdtStage::Stage0, period);
         wdt.enable();
@@ -163,6 +163,7 @@ impl Esp {
                     OutputConfig::default(),
                 )),
                 watchdog: RefCell::new(wdt),
+                start_reason: reset::take_reason(),
             },
         };
         (board, free_peripherals!(parts))
@@ -200,6 +201,7 @@ static mut WORK: [u8; size_of::<Note>()] = Note::EMPTY.0;
 pub struct Rest {
     led: RefCell<Output<'static>>,
     watchdog: RefCell<Wdt<TIMG0<'static>>>,
+    start_reason: &'static str,
 }
 
 impl Board for Rest {
@@ -215,13 +217,12 @@ impl Board for Rest {
         esp_alloc::HEAP.free()
     }
 
+    fn stack_free(&self) -> usize {
+        stack::free()
+    }
+
     fn start_reason(&self) -> &'static str {
-        match reset_reason() {
-            Some(SocResetReason::ChipPowerOn) => "power",
-            Some(SocResetReason::CoreSw) => "panic",
-            Some(SocResetReason::CoreMwdt0) => "watchdog",
-            _ => "reset",
-        }
+        self.start_reason
     }
 
     fn leave_note(note: &Note) {
@@ -233,10 +234,4 @@ impl Board for Rest {
         // SAFETY: as above.
         Note(unsafe { (&raw const WORK).read_volatile() })
     }
-}
-
-/// esp-hal turns each CPU exception into a panic, so those also reset the chip at once.
-#[panic_handler]
-fn panic(_: &PanicInfo<'_>) -> ! {
-    software_reset()
 }
