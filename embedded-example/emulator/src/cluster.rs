@@ -1,22 +1,25 @@
-//! A cluster of emulated microcontrollers.
+//! [`Cluster`]: the consoles of all nodes, emulated or physical.
 
 use anyhow::{Context, Result, bail, ensure};
 use std::{
-    fs,
-    path::PathBuf,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
-        mpsc::{self, Receiver, RecvTimeoutError, Sender},
+        mpsc::TryRecvError,
     },
+    thread,
     time::{Duration, Instant},
 };
 
-use crate::machine::{ConsoleLine, Machine, connect, flash, link};
-use crate::wires::Wires;
+use crate::console::{Console, Line};
+use crate::node::{Fault, Node, applied_index};
+use crate::status::Status;
 
 /// The timeout of every wait. It is generous, because the host may be busy.
-const TIMEOUT: Duration = Duration::from_secs(90);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(90);
+
+/// How often a wait looks for new output.
+const POLL: Duration = Duration::from_millis(5);
 
 /// An event to display.
 #[derive(Debug, Clone, Copy)]
@@ -41,64 +44,29 @@ pub(crate) enum Event<'a> {
 /// Displays events.
 pub(crate) type Show = Box<dyn FnMut(Event<'_>)>;
 
-/// A node, powered on or off.
-#[derive(Debug, Default)]
-struct Node {
-    machine: Option<Machine>,
-    /// Counts the boots, so that late output of an earlier boot is recognized.
-    boot: u32,
-    /// All lines that the node has printed, also before its restarts.
-    lines: Vec<String>,
-    /// Number of lines that were already matched or skipped.
-    seen: usize,
-    /// The term in which the node leads, according to its console.
-    leads: Option<u64>,
-}
-
-/// All nodes, and the wires between them.
 pub(crate) struct Cluster {
-    dir: PathBuf,
-    firmware: PathBuf,
     nodes: Vec<Node>,
-    pub(crate) wires: Wires,
     /// The node that `strand` has partitioned last.
     pub(crate) stranded: Option<usize>,
-    output: (Sender<ConsoleLine>, Receiver<ConsoleLine>),
     start: Instant,
     show: Show,
     /// Set to abort all waits.
-    is_over: Arc<AtomicBool>,
+    pub(crate) is_over: Arc<AtomicBool>,
+    /// Whether a [`Fault`] of any node fails all waits.
+    pub(crate) is_strict: bool,
 }
 
 impl Cluster {
-    /// Starts a number of nodes with new flashes.
-    pub(crate) fn start(
-        dir: PathBuf,
-        firmware: PathBuf,
-        count: usize,
-        wires: Wires,
-        is_over: Arc<AtomicBool>,
-        show: Show,
-    ) -> Result<Self> {
-        if dir.exists() {
-            fs::remove_dir_all(&dir)?;
-        }
-        fs::create_dir_all(&dir)?;
-        let mut cluster = Self {
-            dir,
-            firmware,
+    /// Creates a strict cluster of nodes without power.
+    pub(crate) fn new(count: usize, show: Show) -> Self {
+        Self {
             nodes: (0..count).map(|_| Node::default()).collect(),
-            wires,
             stranded: None,
-            output: mpsc::channel(),
             start: Instant::now(),
             show,
-            is_over,
-        };
-        for id in 1..=count {
-            cluster.power_on(id)?;
+            is_over: Arc::default(),
+            is_strict: true,
         }
-        Ok(cluster)
     }
 
     pub(crate) fn ids(&self) -> impl Iterator<Item = usize> + use<> {
@@ -106,84 +74,120 @@ impl Cluster {
     }
 
     pub(crate) fn has_power(&self, id: usize) -> bool {
-        self.node(id).is_ok_and(|node| node.machine.is_some())
+        self.node(id).is_ok_and(|node| node.console.is_some())
     }
 
-    pub(crate) fn power_on(&mut self, id: usize) -> Result<()> {
-        ensure!(!self.has_power(id), "node {id} has power already");
-        let count = self.nodes.len();
-        let sender = self.output.0.clone();
-        let (dir, firmware) = (self.dir.clone(), self.firmware.clone());
+    pub(crate) fn fault(&self, id: usize) -> Option<&Fault> {
+        self.node(id).ok()?.fault.as_ref()
+    }
+
+    pub(crate) fn show(&mut self, event: Event<'_>) {
+        (self.show)(event);
+    }
+
+    /// Connects the console of a node that is about to boot.
+    pub(crate) fn attach(&mut self, id: usize, console: Console) -> Result<()> {
         let node = self.node_mut(id)?;
-        node.boot += 1;
-        node.leads = None;
-        node.machine = Some(Machine::start(
-            &dir, &firmware, id, count, node.boot, sender,
-        )?);
-        self.wires.record(&format!("power {id} on"));
-        (self.show)(Event::Power {
+        (node.console, node.opens_due, node.uptime) = (Some(console), 1, Duration::ZERO);
+        self.show(Event::Power {
             node: id,
             is_on: true,
         });
-        for peer in self.ids().filter(|&peer| peer != id) {
-            self.wires.plug(id, peer, connect(&link(&dir, id, peer))?)?;
-        }
         Ok(())
     }
 
-    pub(crate) fn power_off(&mut self, id: usize) -> Result<()> {
+    /// Connects the console of a node that has booted earlier. `lines` is the part of its output that was not lost.
+    pub(crate) fn attach_running(
+        &mut self,
+        console: Console,
+        lines: Vec<Line>,
+        status: &Status,
+    ) -> Result<()> {
+        self.attach(status.id, console)?;
+        for line in lines {
+            self.on_line(status.id, line)?;
+        }
+        let node = self.node_mut(status.id)?;
+        (node.opens_due, node.fault) = (0, None);
+        node.applied_unseen = status.applied();
+        Ok(())
+    }
+
+    /// Disconnects the console of a node that loses its power.
+    pub(crate) fn detach(&mut self, id: usize) -> Result<()> {
+        self.receive(id)?;
         let node = self.node_mut(id)?;
-        ensure!(node.machine.take().is_some(), "node {id} has no power");
-        self.wires.record(&format!("power {id} off"));
-        let node = self.node_mut(id)?;
-        node.leads = None;
-        (self.show)(Event::Power {
+        (node.console, node.leads, node.fault) = (None, None, None);
+        self.show(Event::Power {
             node: id,
             is_on: false,
         });
         Ok(())
     }
 
-    /// Cuts or reconnects the wire between two nodes.
-    pub(crate) fn set_cut(&mut self, one: usize, other: usize, is_cut: bool) -> Result<()> {
-        self.node(one)?;
-        self.node(other)?;
-        let ends = (one.min(other), one.max(other));
-        self.wires.set_cut(ends, is_cut);
-        (self.show)(Event::Wire { ends, is_cut });
-        Ok(())
-    }
-
-    /// Processor time of each running emulator, if the system reports it.
-    pub(crate) fn cpu_ticks(&self) -> Vec<u64> {
-        let machines = self.nodes.iter().filter_map(|node| node.machine.as_ref());
-        machines.filter_map(Machine::cpu_ticks).collect()
-    }
-
-    pub(crate) fn flash_of(&self, id: usize) -> PathBuf {
-        flash(&self.dir, id)
-    }
-
     pub(crate) fn say(&mut self, id: usize, line: &str) -> Result<()> {
         let node = self.node_mut(id)?;
-        let machine = node.machine.as_mut();
-        machine
+        let console = node.console.as_mut();
+        let sent = console
             .with_context(|| format!("node {id} has no power"))?
-            .say(line)
+            .say(line);
+        sent.with_context(|| {
+            format!(
+                "node {id} {}",
+                node.fault.get_or_insert(Fault::Disconnected)
+            )
+        })
     }
 
     /// Receives console lines for this long.
     pub(crate) fn listen(&mut self, time: Duration) -> Result<()> {
-        let end = Instant::now() + time;
+        let start = Instant::now();
         loop {
             ensure!(!self.is_over.load(Ordering::Relaxed), "the user has quit");
-            let rest = end.saturating_duration_since(Instant::now());
-            match self.output.1.recv_timeout(rest) {
-                Ok(output) => self.on_output(output)?,
-                Err(RecvTimeoutError::Timeout) => return Ok(()),
-                Err(RecvTimeoutError::Disconnected) => bail!("all consoles are gone"),
+            self.ids().try_for_each(|id| self.receive(id))?;
+            match time.checked_sub(start.elapsed()) {
+                Some(rest) => thread::sleep(rest.min(POLL)),
+                None => return Ok(()),
             }
         }
+    }
+
+    /// Asks a node for its status. Fails if that node has a fault.
+    pub(crate) fn status(&mut self, id: usize, timeout: Duration) -> Result<Status> {
+        self.receive(id)?;
+        let (start, from) = (Instant::now(), self.node(id)?.lines.len());
+        self.say(id, "status")?;
+        while start.elapsed() < timeout {
+            self.listen(POLL)?;
+            if let Some(fault) = self.fault(id) {
+                bail!("node {id} {fault}");
+            }
+            if let Some(status) = self.node(id)?.lines[from..]
+                .iter()
+                .find_map(|line| Status::parse(line))
+            {
+                return Ok(status);
+            }
+        }
+        bail!(
+            "node {id} has not responded to `status` within {} s",
+            timeout.as_secs()
+        )
+    }
+
+    /// Checks that each node with power still responds, and has no fault.
+    pub(crate) fn check_nodes(&mut self) -> Result<()> {
+        for id in self.ids() {
+            // A restart shows only when the node has opened its store again.
+            let start = Instant::now();
+            while self.has_power(id) && self.status(id, TIMEOUT)?.is_opening() {
+                ensure!(
+                    start.elapsed() < TIMEOUT,
+                    "node {id} does not open its store"
+                );
+            }
+        }
+        Ok(())
     }
 
     /// Waits until `find` returns a value. `what` describes that value in the timeout error.
@@ -202,7 +206,7 @@ impl Cluster {
                 "timed out after {} s, waiting for {what}",
                 TIMEOUT.as_secs()
             );
-            self.listen(Duration::from_millis(5))?;
+            self.listen(POLL)?;
         }
     }
 
@@ -216,11 +220,19 @@ impl Cluster {
         self.node(id)?;
         self.wait_for(&format!("{what} from node {id}"), |cluster| {
             let node = cluster.node_mut(id).ok()?;
-            let at = node
-                .lines
+            let Some(at) = node.lines[node.seen..]
                 .iter()
-                .skip(node.seen)
-                .position(|line| matches(line))?;
+                .position(|line| matches(line))
+            else {
+                // An entry that the node applied before its console was connected has the same event at other nodes.
+                let unseen = 1..=node.applied_unseen;
+                let is_unseen =
+                    |line| applied_index(line).is_some_and(|index| unseen.contains(&index));
+                let mut lines = cluster.nodes.iter().flat_map(|node| &node.lines);
+                return lines
+                    .find(|&line| is_unseen(line) && matches(line))
+                    .cloned();
+            };
             node.seen += at + 1;
             node.lines.get(node.seen - 1).cloned()
         })
@@ -236,7 +248,7 @@ impl Cluster {
                 let lines = cluster.node(id).ok()?.lines.iter().skip(from);
                 lines
                     .into_iter()
-                    .find(|line| !line.starts_with('*'))
+                    .find(|line| line.starts_with("ok ") || line.starts_with("error "))
                     .cloned()
             },
         )
@@ -250,8 +262,15 @@ impl Cluster {
     /// Skips all lines that the node has printed so far.
     pub(crate) fn forget(&mut self, id: usize) -> Result<()> {
         let node = self.node_mut(id)?;
-        node.seen = node.lines.len();
+        (node.seen, node.applied_unseen) = (node.lines.len(), 0);
         Ok(())
+    }
+
+    /// Discards all output, for the next script.
+    pub(crate) fn clear_output(&mut self) {
+        for node in &mut self.nodes {
+            (node.lines, node.seen, node.applied_unseen) = (Vec::new(), 0, 0);
+        }
     }
 
     /// Returns the leader of the highest term, according to the consoles.
@@ -264,30 +283,35 @@ impl Cluster {
         term.map(|_| id)
     }
 
-    fn on_output(&mut self, output: ConsoleLine) -> Result<()> {
-        let time = self.start.elapsed().as_secs_f64();
-        self.wires
-            .record(&format!("said {} {}", output.node, output.line));
-        (self.show)(Event::Output {
-            time,
-            node: output.node,
-            line: &output.line,
-        });
-        let node = self.node_mut(output.node)?;
-        if output.boot == node.boot {
-            if let Some(term) = output.line.strip_prefix("* leader of term ") {
-                node.leads = term.parse().ok();
-            } else if output.line.starts_with("* follower")
-                || output.line.starts_with("* candidate")
-            {
-                node.leads = None;
+    /// Takes the lines that have arrived from a node.
+    fn receive(&mut self, id: usize) -> Result<()> {
+        while let Some(console) = &self.node(id)?.console {
+            match console.lines.try_recv() {
+                Ok(line) => self.on_line(id, line)?,
+                Err(TryRecvError::Empty) => break,
+                Err(TryRecvError::Disconnected) => {
+                    self.node_mut(id)?.fault.get_or_insert(Fault::Disconnected);
+                    break;
+                }
             }
         }
-        node.lines.push(output.line);
+        match self.fault(id) {
+            Some(fault) if self.is_strict => bail!("node {id} {fault}"),
+            _ => Ok(()),
+        }
+    }
+
+    fn on_line(&mut self, id: usize, line: Line) -> Result<()> {
+        self.show(Event::Output {
+            time: line.received.duration_since(self.start).as_secs_f64(),
+            node: id,
+            line: &line.text,
+        });
+        self.node_mut(id)?.on_line(line.text);
         Ok(())
     }
 
-    fn node(&self, id: usize) -> Result<&Node> {
+    pub(crate) fn node(&self, id: usize) -> Result<&Node> {
         let node = id.checked_sub(1).and_then(|at| self.nodes.get(at));
         node.with_context(|| format!("there is no node {id}"))
     }
@@ -295,12 +319,5 @@ impl Cluster {
     fn node_mut(&mut self, id: usize) -> Result<&mut Node> {
         let node = id.checked_sub(1).and_then(|at| self.nodes.get_mut(at));
         node.with_context(|| format!("there is no node {id}"))
-    }
-}
-
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        self.nodes.clear();
-        let _ = fs::remove_dir_all(&self.dir);
     }
 }

@@ -5,23 +5,55 @@ use std::time::{Duration, Instant};
 
 use crate::cluster::Cluster;
 use crate::command::{Command, HELP, Target};
-use crate::tear::tear;
 
 /// How often a request is tried at the current leader.
 const TRIES: u32 = 30;
 
+/// The IDs of two nodes that a link connects. The lower ID comes first.
+pub(crate) type Link = (usize, usize);
+
+/// Controls the power and the links of a cluster. All node IDs are valid.
+pub(crate) trait Rig {
+    /// Starts nodes that are off, and attaches their consoles.
+    fn power_on(&mut self, cluster: &mut Cluster, ids: &[usize]) -> Result<()>;
+
+    /// Cuts the power of nodes that are on, and detaches their consoles.
+    fn power_off(&mut self, cluster: &mut Cluster, ids: &[usize]) -> Result<()>;
+
+    fn set_cut(&mut self, cluster: &mut Cluster, links: &[Link], is_cut: bool) -> Result<()>;
+
+    /// Leaves a torn item in the flash of a node that is off.
+    fn tear(&mut self, _id: usize) -> Result<()> {
+        bail!("only an emulator can tear a write")
+    }
+
+    /// Number of bytes that all links have sent, if it is known.
+    fn bytes(&self) -> Option<u64> {
+        None
+    }
+
+    /// Processor time of each running emulator, if the system reports it.
+    fn cpu_ticks(&self) -> Vec<u64> {
+        Vec::new()
+    }
+}
+
 /// Executes a command, and waits until it is done. Returns its output.
-pub(crate) fn perform(cluster: &mut Cluster, command: &Command) -> Result<String> {
+pub(crate) fn perform(
+    cluster: &mut Cluster,
+    rig: &mut impl Rig,
+    command: &Command,
+) -> Result<String> {
     match command {
-        Command::Bench(commits) => return bench(cluster, *commits),
-        Command::Idle(ms) => return idle(cluster, Duration::from_millis(*ms)),
+        Command::Bench(commits) => return bench(cluster, rig, *commits),
+        Command::Idle(ms) => return idle(cluster, rig, Duration::from_millis(*ms)),
         Command::Help => return Ok(HELP.to_owned()),
-        other => execute(cluster, other)?,
+        other => execute(cluster, rig, other)?,
     }
     Ok(String::new())
 }
 
-fn execute(cluster: &mut Cluster, command: &Command) -> Result<()> {
+fn execute(cluster: &mut Cluster, rig: &mut impl Rig, command: &Command) -> Result<()> {
     match command {
         Command::Type(target, line) => each(cluster, *target, |cluster, id| cluster.say(id, line)),
         Command::Expect(target, text) => each(cluster, *target, |cluster, id| {
@@ -35,7 +67,7 @@ fn execute(cluster: &mut Cluster, command: &Command) -> Result<()> {
             );
             Ok(())
         }),
-        Command::Strand(rest) => strand(cluster, &format!("put {rest}")),
+        Command::Strand(rest) => strand(cluster, rig, &format!("put {rest}")),
         Command::Forget => each(cluster, Target::All, Cluster::forget),
         Command::Elect => leader(cluster).map(drop),
         Command::Put(rest) => at_leader(cluster, &format!("put {rest}"), |response| {
@@ -47,27 +79,32 @@ fn execute(cluster: &mut Cluster, command: &Command) -> Result<()> {
                 response.starts_with(&expected)
             })
         }
-        Command::Kill(target) => each(cluster, *target, Cluster::power_off),
-        Command::Start(target) => each(cluster, *target, |cluster, id| {
-            match cluster.has_power(id) {
-                true => Ok(()),
-                false => cluster.power_on(id),
-            }
-        }),
-        Command::Cycle(target) => {
+        Command::Kill(target) | Command::Cycle(target) => {
             let ids = ids(cluster, *target)?;
-            ids.iter().try_for_each(|&id| cluster.power_off(id))?;
-            ids.iter().try_for_each(|&id| cluster.power_on(id))
+            for &id in &ids {
+                ensure!(cluster.has_power(id), "node {id} has no power");
+            }
+            rig.power_off(cluster, &ids)?;
+            match command {
+                Command::Cycle(_) => rig.power_on(cluster, &ids),
+                _ => Ok(()),
+            }
+        }
+        Command::Start(target) => {
+            let mut ids = ids(cluster, *target)?;
+            ids.retain(|&id| !cluster.has_power(id));
+            rig.power_on(cluster, &ids)
         }
         Command::Tear(id) => {
             ensure!(
                 !cluster.has_power(*id),
                 "node {id} has power: `kill` it first"
             );
-            tear(&cluster.flash_of(*id))
+            cluster.node(*id)?;
+            rig.tear(*id)
         }
-        Command::Cut(target, peer) => cut(cluster, *target, *peer, true),
-        Command::Mend(target, peer) => cut(cluster, *target, *peer, false),
+        Command::Cut(target, peer) => cut(cluster, rig, *target, *peer, true),
+        Command::Mend(target, peer) => cut(cluster, rig, *target, *peer, false),
         Command::Wait(ms) => cluster.listen(Duration::from_millis(*ms)),
         Command::Bench(_) | Command::Idle(_) | Command::Help | Command::Quit => Ok(()),
     }
@@ -75,7 +112,7 @@ fn execute(cluster: &mut Cluster, command: &Command) -> Result<()> {
 
 fn ids(cluster: &mut Cluster, target: Target) -> Result<Vec<usize>> {
     Ok(match target {
-        Target::Node(id) => vec![id],
+        Target::Node(id) => cluster.node(id).map(|_| vec![id])?,
         Target::Leader => vec![leader(cluster)?],
         Target::Stranded => vec![cluster.stranded.context("no node was stranded")?],
         Target::Other => {
@@ -98,7 +135,7 @@ fn each(
 }
 
 /// Waits for a node that leads, and still does 150 ms later.
-fn leader(cluster: &mut Cluster) -> Result<usize> {
+pub(crate) fn leader(cluster: &mut Cluster) -> Result<usize> {
     loop {
         let leader = cluster.wait_for("a leader", |cluster| cluster.leader())?;
         cluster.listen(Duration::from_millis(150))?;
@@ -123,10 +160,10 @@ fn at_leader(cluster: &mut Cluster, line: &str, matches: impl Fn(&str) -> bool) 
 }
 
 /// Partitions the leader with an uncommitted command in its log, and waits until another node leads.
-fn strand(cluster: &mut Cluster, line: &str) -> Result<()> {
+fn strand(cluster: &mut Cluster, rig: &mut impl Rig, line: &str) -> Result<()> {
     for _ in 0..TRIES {
         let leader = leader(cluster)?;
-        cut(cluster, Target::Node(leader), None, true)?;
+        cut(cluster, rig, Target::Node(leader), None, true)?;
         cluster.say(leader, line)?;
         // If the node has stepped down already, its error for the `put` comes before this response.
         let response = cluster.ask(leader, "status")?;
@@ -136,52 +173,78 @@ fn strand(cluster: &mut Cluster, line: &str) -> Result<()> {
                 cluster.leader().filter(|&other| other != leader).map(drop)
             });
         }
-        cut(cluster, Target::Node(leader), None, false)?;
+        cut(cluster, rig, Target::Node(leader), None, false)?;
     }
     bail!("the leader never took `{line}`")
 }
 
-fn cut(cluster: &mut Cluster, target: Target, peer: Option<usize>, is_cut: bool) -> Result<()> {
-    each(cluster, target, |cluster, id| {
-        let mut others = cluster.ids().filter(|&other| other != id);
-        match peer {
-            Some(peer) => cluster.set_cut(id, peer, is_cut),
-            None => others.try_for_each(|other| cluster.set_cut(id, other, is_cut)),
-        }
-    })
+/// Cuts or reconnects the links of the target: to `peer`, or to all other nodes.
+pub(crate) fn cut(
+    cluster: &mut Cluster,
+    rig: &mut impl Rig,
+    target: Target,
+    peer: Option<usize>,
+    is_cut: bool,
+) -> Result<()> {
+    let peers = ids(cluster, peer.map_or(Target::All, Target::Node))?;
+    let mut links = Vec::new();
+    for id in ids(cluster, target)? {
+        let others = peers.iter().filter(|&&peer| peer != id);
+        links.extend(others.map(|&peer| (id.min(peer), id.max(peer))));
+    }
+    rig.set_cut(cluster, &links, is_cut)
 }
 
 /// Measures the throughput and the latency of sequential commits.
-fn bench(cluster: &mut Cluster, commits: usize) -> Result<String> {
+fn bench(cluster: &mut Cluster, rig: &impl Rig, commits: usize) -> Result<String> {
     ensure!(commits > 0, "`bench` needs at least one commit");
-    let leader = leader(cluster)?;
-    let (start, bytes) = (Instant::now(), cluster.wires.bytes());
-    let mut times = Vec::with_capacity(commits);
-    for number in 0..commits {
+    let mut node = leader(cluster)?;
+    let (start, before) = (Instant::now(), rig.bytes());
+    let (mut times, mut retries) = (Vec::with_capacity(commits), 0);
+    while times.len() < commits {
         let since = Instant::now();
-        let response = cluster.ask(leader, &format!("put bench {number}"))?;
-        ensure!(response.starts_with("ok "), "the response was: {response}");
-        times.push(since.elapsed());
+        let response = cluster.ask(node, &format!("put bench {}", times.len()))?;
+        if response.starts_with("ok ") {
+            times.push(since.elapsed());
+        } else {
+            // A busy host can cause an election. Any other error is a failure.
+            let is_election = response.contains("lead") || cluster.leader() != Some(node);
+            ensure!(
+                is_election && retries < TRIES,
+                "the response was: {response}"
+            );
+            retries += 1;
+            node = leader(cluster)?;
+        }
     }
-    let seconds = start.elapsed().as_secs_f64();
-    let bytes = cluster.wires.bytes() - bytes;
+    let rate = commits as f64 / start.elapsed().as_secs_f64();
     times.sort_unstable();
-    let rate = commits as f64 / seconds;
     let median = times[commits / 2].as_secs_f64() * 1e3;
-    Ok(format!(
-        "{commits} commits, one after the other: {rate:.0} a second, half of them within {median:.1} ms, \
-         {} bytes on all wires for each",
-        bytes / commits as u64
-    ))
+    let mut text = format!(
+        "{commits} commits, one after the other: {rate:.0} a second, half of them within {median:.1} ms"
+    );
+    if let Some((before, after)) = before.zip(rig.bytes()) {
+        text += &format!(
+            ", {} bytes on all wires for each",
+            (after - before) / commits as u64
+        );
+    }
+    if retries > 0 {
+        text += &format!(", {retries} retried after an election");
+    }
+    Ok(text)
 }
 
-/// Measures the CPU use and the traffic of an idle cluster.
-fn idle(cluster: &mut Cluster, time: Duration) -> Result<String> {
-    let (ticks, bytes) = (cluster.cpu_ticks(), cluster.wires.bytes());
+/// Measures the CPU use and the traffic of an idle cluster, if the rig knows them.
+fn idle(cluster: &mut Cluster, rig: &impl Rig, time: Duration) -> Result<String> {
+    let (ticks, before) = (rig.cpu_ticks(), rig.bytes());
     cluster.listen(time)?;
+    let Some((before, after)) = before.zip(rig.bytes()) else {
+        return Ok(String::new());
+    };
     let seconds = time.as_secs_f64();
-    let bytes = (cluster.wires.bytes() - bytes) as f64 / seconds;
-    let later = cluster.cpu_ticks();
+    let bytes = (after - before) as f64 / seconds;
+    let later = rig.cpu_ticks();
     // A tick is a hundredth of a second.
     let percent = later.iter().zip(ticks).map(|(later, before)| {
         let ticks = later.saturating_sub(before);

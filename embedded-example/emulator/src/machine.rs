@@ -3,11 +3,9 @@
 use anyhow::{Context, Result, bail};
 use std::{
     fs::{self, File},
-    io::{BufRead, BufReader, Write},
     os::unix::net::UnixStream,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
-    sync::mpsc::Sender,
     thread,
     time::{Duration, Instant},
 };
@@ -19,46 +17,32 @@ const STRAPS: u32 = 0x2010_0000;
 pub(crate) const WITNESS: usize = 3;
 pub(crate) const SERVERS: [usize; 2] = [1, 2];
 
-/// A line of console output, with the node and the boot that it comes from.
-#[derive(Debug)]
-pub(crate) struct ConsoleLine {
-    pub(crate) node: usize,
-    pub(crate) boot: u32,
-    pub(crate) line: String,
-}
-
 /// A microcontroller that has power.
 #[derive(Debug)]
 pub(crate) struct Machine {
     process: Child,
-    console: UnixStream,
 }
 
 impl Machine {
-    /// Starts a node. Its serial links are the sockets at [`link`], and its console output goes to `output`.
+    /// Starts a node, and also returns its console. Its serial links are the sockets at [`link`].
     pub(crate) fn start(
         dir: &Path,
         firmware: &Path,
         node: usize,
         nodes: usize,
         boot: u32,
-        output: Sender<ConsoleLine>,
-    ) -> Result<Self> {
+    ) -> Result<(Self, UnixStream)> {
         let peers: Vec<usize> = (1..=nodes).filter(|&peer| peer != node).collect();
         let command = command(dir, firmware, node, &peers, boot, "");
-        Self::run(command, dir, node, &peers, boot, output)
+        Self::run(command, dir, node, &peers)
     }
 
     /// Starts a witness, whose links have a FIFO. Without it, each byte waits twice for the scheduler of the host.
-    pub(crate) fn start_witness(
-        dir: &Path,
-        firmware: &Path,
-        output: Sender<ConsoleLine>,
-    ) -> Result<Self> {
+    pub(crate) fn start_witness(dir: &Path, firmware: &Path) -> Result<(Self, UnixStream)> {
         let mut command = command(dir, firmware, WITNESS, &SERVERS, 0, ",mux=on");
         // The FIFO is that of QEMU's multiplexer. No byte is its escape character.
         command.args(["-echr", "256"]);
-        Self::run(command, dir, WITNESS, &SERVERS, 0, output)
+        Self::run(command, dir, WITNESS, &SERVERS)
     }
 
     fn run(
@@ -66,9 +50,7 @@ impl Machine {
         dir: &Path,
         node: usize,
         peers: &[usize],
-        boot: u32,
-        output: Sender<ConsoleLine>,
-    ) -> Result<Self> {
+    ) -> Result<(Self, UnixStream)> {
         for &peer in peers {
             remove(&link(dir, node, peer))?;
         }
@@ -92,24 +74,7 @@ impl Machine {
                 );
             }
         };
-        let reader = BufReader::new(console.try_clone()?);
-        thread::spawn(move || {
-            // The console echoes its input.
-            let lines = reader.lines().map_while(Result::ok);
-            for line in lines.filter(|line| !line.starts_with("* > ")) {
-                let line = line.trim_end().to_owned();
-                if output.send(ConsoleLine { node, boot, line }).is_err() {
-                    return;
-                }
-            }
-        });
-        Ok(Self { process, console })
-    }
-
-    /// Types a line at the console.
-    pub(crate) fn say(&mut self, line: &str) -> Result<()> {
-        self.console.write_all(format!("{line}\n").as_bytes())?;
-        Ok(())
+        Ok((Self { process }, console))
     }
 
     /// Processor time of the emulator, if the system reports it.

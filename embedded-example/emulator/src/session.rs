@@ -1,11 +1,9 @@
-//! Runs a cluster from a script, or interactively.
+//! Runs an emulated cluster from a script, or interactively.
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use std::{
-    env, fs,
     io::{self, BufRead, IsTerminal},
     path::Path,
-    process,
     sync::{
         Arc, Mutex,
         atomic::{AtomicBool, Ordering},
@@ -16,8 +14,10 @@ use std::{
 };
 
 use crate::cluster::{Cluster, Event, Show};
-use crate::command::{Command, HELP};
+use crate::command::{Command, HELP, Target};
 use crate::execute::perform;
+use crate::qemu::Qemu;
+use crate::script::Script;
 use crate::terminal::{Terminal, lock};
 use crate::view::View;
 use crate::wires::Wires;
@@ -28,12 +28,20 @@ fn boot(
     count: usize,
     wires: Option<&Path>,
     is_over: Arc<AtomicBool>,
-    show: Show,
-) -> Result<Cluster> {
+    mut show: Show,
+) -> Result<(Cluster, Qemu)> {
     let wires = wires.map_or_else(|| Ok(Wires::default()), Wires::tapped)?;
-    // The path of a Unix socket must be short, and that of a directory in the workspace may be long.
-    let dir = env::temp_dir().join(format!("raftbare-{}", process::id()));
-    Cluster::start(dir, firmware.to_owned(), count, wires, is_over, show)
+    let mut qemu = Qemu::new(firmware, count, wires.clone())?;
+    let record_and_show = move |event: Event<'_>| {
+        if let Event::Output { node, line, .. } = event {
+            wires.record(&format!("said {node} {line}"));
+        }
+        show(event);
+    };
+    let mut cluster = Cluster::new(count, Box::new(record_and_show));
+    cluster.is_over = is_over;
+    perform(&mut cluster, &mut qemu, &Command::Start(Target::All))?;
+    Ok((cluster, qemu))
 }
 
 /// Prints a line of console output. On a terminal, each node has its own colour.
@@ -48,25 +56,25 @@ fn print(event: Event<'_>) {
     }
 }
 
-/// Runs a script. Its first command sets the number of nodes: `nodes 3`.
+/// Runs a script. It fails if a node restarts or stops by itself.
 pub(crate) fn script(firmware: &Path, path: &Path, wires: Option<&Path>) -> Result<()> {
-    let name = path
-        .file_stem()
-        .unwrap_or_default()
-        .to_string_lossy()
-        .into_owned();
-    let text =
-        fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
-    let (count, commands) = read(&text).with_context(|| format!("in {}", path.display()))?;
+    let Script {
+        name,
+        nodes: count,
+        steps,
+    } = Script::read(path)?;
     let start = Instant::now();
-    let mut cluster = boot(firmware, count, wires, Arc::default(), Box::new(print))?;
-    for (line, command) in commands {
-        let output = perform(&mut cluster, &command)
-            .with_context(|| format!("{}:{line}: {command:?}", path.display()))?;
+    let (mut cluster, mut qemu) = boot(firmware, count, wires, Arc::default(), Box::new(print))?;
+    for step in steps {
+        let output = perform(&mut cluster, &mut qemu, &step.command)
+            .with_context(|| format!("{}:{}: {}", path.display(), step.line, step.text))?;
         if !output.is_empty() {
             println!("{output}");
         }
     }
+    cluster
+        .check_nodes()
+        .with_context(|| format!("at the end of {}", path.display()))?;
     let seconds = start.elapsed().as_secs_f64();
     eprintln!("script {name}: {count} nodes, {seconds:.1} s");
     Ok(())
@@ -85,20 +93,21 @@ fn on_screen(firmware: &Path, count: usize, wires: Option<&Path>) -> Result<()> 
     let is_over = Arc::new(AtomicBool::new(false));
     let (terminal, lines) = Terminal::open(view.clone(), is_over.clone());
     let show = Box::new(move |event: Event<'_>| lock(&view).apply(&event));
-    let ended = boot(firmware, count, wires, is_over.clone(), show).and_then(|mut cluster| {
-        let ended = serve(&mut cluster, &lines, |text| terminal.say(text));
-        match is_over.load(Ordering::Relaxed) {
-            // The user has quit, which aborts any wait.
-            true => Ok(()),
-            false => ended,
-        }
-    });
+    let ended =
+        boot(firmware, count, wires, is_over.clone(), show).and_then(|(mut cluster, mut qemu)| {
+            let ended = serve(&mut cluster, &mut qemu, &lines, |text| terminal.say(text));
+            match is_over.load(Ordering::Relaxed) {
+                // The user has quit, which aborts any wait.
+                true => Ok(()),
+                false => ended,
+            }
+        });
     terminal.close()?;
     ended
 }
 
 fn on_lines(firmware: &Path, count: usize, wires: Option<&Path>) -> Result<()> {
-    let mut cluster = boot(firmware, count, wires, Arc::default(), Box::new(print))?;
+    let (mut cluster, mut qemu) = boot(firmware, count, wires, Arc::default(), Box::new(print))?;
     println!("{HELP}");
     let (sender, lines) = mpsc::channel();
     thread::spawn(move || {
@@ -108,7 +117,7 @@ fn on_lines(firmware: &Path, count: usize, wires: Option<&Path>) -> Result<()> {
             }
         }
     });
-    serve(&mut cluster, &lines, |text| {
+    serve(&mut cluster, &mut qemu, &lines, |text| {
         if !text.is_empty() {
             println!("{text}");
         }
@@ -118,9 +127,12 @@ fn on_lines(firmware: &Path, count: usize, wires: Option<&Path>) -> Result<()> {
 /// Bootstraps a cluster of all nodes, and executes commands until the input ends.
 fn serve(
     cluster: &mut Cluster,
+    qemu: &mut Qemu,
     lines: &Receiver<String>,
     mut say: impl FnMut(String),
 ) -> Result<()> {
+    // The user sees a restart at the console, and may want to continue.
+    cluster.is_strict = false;
     let ids: Vec<String> = cluster.ids().map(|id| id.to_string()).collect();
     for id in cluster.ids().skip(1) {
         cluster.ask(id, "format")?;
@@ -138,44 +150,10 @@ fn serve(
             Ok(None) => continue,
             Ok(Some(command)) => {
                 say(format!("{line} ..."));
-                perform(cluster, &command)
+                perform(cluster, qemu, &command)
             }
             Err(error) => Err(error),
         };
         say(output.unwrap_or_else(|error| format!("error: {error:#}")));
-    }
-}
-
-/// Parses a script. Returns the number of nodes, and the commands with their line numbers.
-fn read(text: &str) -> Result<(usize, Vec<(usize, Command)>)> {
-    let mut count = None;
-    let mut commands = Vec::new();
-    for (number, line) in (1..).zip(text.lines()) {
-        match line.strip_prefix("nodes ") {
-            Some(nodes) => count = Some(nodes.trim().parse()?),
-            None => commands.extend(Command::parse(line)?.map(|command| (number, command))),
-        }
-    }
-    let count = count.context("`nodes N` is missing")?;
-    ensure!((2..=5).contains(&count), "there can be 2 to 5 nodes");
-    Ok((count, commands))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_script_can_be_read() {
-        let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts");
-        let mut seen = 0;
-        for file in fs::read_dir(dir).unwrap() {
-            let path = file.unwrap().path();
-            let text = fs::read_to_string(&path).unwrap();
-            let (_, commands) = read(&text).unwrap();
-            assert!(!commands.is_empty(), "{}", path.display());
-            seen += 1;
-        }
-        assert!(seen >= 4, "{seen} scripts");
     }
 }

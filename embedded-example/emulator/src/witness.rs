@@ -1,18 +1,17 @@
 //! [`Witness`]: a witness on an emulated board, with a serial device for each of two servers.
 
 mod interactive;
-mod serial;
 
 use anyhow::{Context, Result, bail};
 use std::{
     fs,
     path::{Path, PathBuf},
-    sync::mpsc::{self, Receiver},
     time::Duration,
 };
 
-use crate::machine::{self, ConsoleLine, Machine, SERVERS, WITNESS};
-use serial::SerialLink;
+use crate::console::Console;
+use crate::machine::{self, Machine, SERVERS, WITNESS};
+use crate::pty::SerialLink;
 
 pub(crate) use interactive::run;
 
@@ -25,7 +24,7 @@ pub struct Witness {
     firmware: PathBuf,
     dir: PathBuf,
     /// `None` without power.
-    board: Option<(Machine, Receiver<ConsoleLine>)>,
+    board: Option<(Machine, Console)>,
     links: [SerialLink; 2],
 }
 
@@ -72,9 +71,8 @@ impl Witness {
         if self.board.is_some() {
             return Ok(());
         }
-        let (output, receiver) = mpsc::channel();
-        let machine = Machine::start_witness(&self.dir, &self.firmware, output)?;
-        self.board = Some((machine, receiver));
+        let (machine, console) = Machine::start_witness(&self.dir, &self.firmware)?;
+        self.board = Some((machine, Console::on_socket(console)?));
         self.ask("echo off")?;
         for (server, link) in SERVERS.into_iter().zip(&self.links) {
             link.plug(machine::connect(&machine::link(
@@ -93,16 +91,16 @@ impl Witness {
 
     /// Types a line at the console. Returns the events, then the response, which begins with `ok` or `error`.
     pub fn ask(&mut self, line: &str) -> Result<String> {
-        let Some((machine, receiver)) = &mut self.board else {
+        let Some((_, console)) = &mut self.board else {
             bail!("the witness has no power");
         };
-        machine.say(line)?;
+        console.say(line)?;
         let mut text = String::new();
         loop {
-            let output = receiver.recv_timeout(TIMEOUT);
+            let output = console.lines.recv_timeout(TIMEOUT);
             let output = output.with_context(|| format!("the witness does not answer `{line}`"))?;
-            text += &output.line;
-            if output.line.starts_with("ok ") || output.line.starts_with("error ") {
+            text += &output.text;
+            if output.text.starts_with("ok ") || output.text.starts_with("error ") {
                 return Ok(text);
             }
             text.push('\n');

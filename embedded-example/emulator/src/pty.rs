@@ -11,8 +11,12 @@ use rustix::{
 use std::{
     fs::File,
     io::{Read, Write},
-    os::{fd::OwnedFd, unix::net::UnixStream},
+    os::{
+        fd::{AsRawFd, OwnedFd},
+        unix::net::UnixStream,
+    },
     path::{Path, PathBuf},
+    process,
     sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
     thread,
     time::Duration,
@@ -31,7 +35,7 @@ const TICK: Timespec = Timespec {
 };
 
 #[derive(Debug)]
-pub(super) struct SerialLink {
+pub(crate) struct SerialLink {
     device: PathBuf,
     ends: Arc<Ends>,
 }
@@ -45,7 +49,7 @@ struct Ends {
 }
 
 impl SerialLink {
-    pub(super) fn new() -> Result<Self> {
+    pub(crate) fn new() -> Result<Self> {
         let master = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY);
         let master = master.context("cannot create a pseudo-terminal")?;
         fcntl_setfd(&master, FdFlags::CLOEXEC)?;
@@ -68,12 +72,26 @@ impl SerialLink {
         Ok(Self { device: path, ends })
     }
 
-    pub(super) fn device(&self) -> &Path {
+    pub(crate) fn device(&self) -> &Path {
         &self.device
     }
 
+    /// A target for symbolic links to the device. On Linux it ends with this process, whereas the name of the device
+    /// passes to the next terminal that somebody opens.
+    pub(crate) fn link_target(&self) -> PathBuf {
+        match cfg!(target_os = "linux") {
+            true => format!(
+                "/proc/{}/fd/{}",
+                process::id(),
+                self.ends.device.as_raw_fd()
+            )
+            .into(),
+            false => self.device.clone(),
+        }
+    }
+
     /// Connects the link to a UART of the board, until that board loses its power.
-    pub(super) fn plug(&self, board: UnixStream) -> Result<()> {
+    pub(crate) fn plug(&self, board: UnixStream) -> Result<()> {
         board.set_write_timeout(Some(Duration::from_millis(100)))?;
         *self.ends.board() = Some(board.try_clone()?);
         let weak = Arc::downgrade(&self.ends);

@@ -1,0 +1,6 @@
+//! The self-test on pseudo-terminals, and restarts during scripts.
+#![cfg(unix)]
+
+mod emulated;
+mod process;
+mod refusals;
