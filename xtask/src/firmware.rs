@@ -15,24 +15,24 @@ mod hex;
 mod link_check;
 mod linker_scripts;
 pub(crate) mod pico;
+mod self_test;
 mod sizes;
 mod uf2;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 pub(crate) use applications::{TUTORIAL, images as applications, tutorial_cargo};
 pub(crate) use build::{board_build, cargo_like_boards, convert, fmt, image, images};
 use clap::{Args, Subcommand, builder::PossibleValuesParser};
 pub(crate) use emulate::emulator as pico_emulator;
 use std::{
     fs::{self, File},
-    io,
     path::{Path, PathBuf},
     process::Command,
 };
 
 use crate::util::{
     console,
-    process::{cargo, program, root, run as run_command, target_dir},
+    process::{cargo, program, run as run_command, target_dir},
     recordings, workspace,
 };
 
@@ -50,6 +50,9 @@ pub(crate) struct Options {
     /// Record the traffic on the wires to this file, for the visualizer
     #[arg(long, value_name = "FILE")]
     record: Option<PathBuf>,
+    /// Offer the consoles as serial devices in this directory, to try `self-test` without boards
+    #[arg(long, value_name = "DIRECTORY", conflicts_with_all = ["script", "record"])]
+    devices: Option<PathBuf>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -81,6 +84,8 @@ enum Task {
         #[arg(value_parser = PossibleValuesParser::new(boards::names()))]
         board: String,
     },
+    /// Test three flashed boards through their serial consoles, and print a report
+    SelfTest(self_test::Options),
     /// Run a witness on an emulated board, and print its serial devices for two servers
     Witness {
         /// Directory for its flash [default: target/witness]
@@ -104,6 +109,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         Some(Task::Check) => checks::all(),
         Some(Task::Emulate(options)) => emulate::run(options),
         Some(Task::Flash { board }) => build::flash(board),
+        Some(Task::SelfTest(options)) => self_test::run(options),
         Some(Task::Witness { dir }) => {
             let directory = dir.clone().unwrap_or_else(|| target_dir().join("witness"));
             run_command(&mut emulator::witness(&directory)?)
@@ -117,6 +123,9 @@ fn emulate(options: &Options) -> Result<()> {
     cluster.arg(format!("--nodes={}", options.nodes));
     if let Some(script) = &options.script {
         cluster.arg("--script").arg(script);
+    }
+    if let Some(directory) = &options.devices {
+        cluster.arg("--devices").arg(directory);
     }
     let Some(recording) = &options.record else {
         return run_command(&mut cluster);
@@ -157,16 +166,14 @@ pub(crate) fn clippy_commands() -> Result<Vec<Command>> {
     Ok(commands)
 }
 
-/// Checks the core on an emulated microcontroller, and runs every script.
+/// Checks the core on an emulated microcontroller, and runs every script, also through the self-test.
 pub(crate) fn tests() -> Result<()> {
     linker_scripts::check()?;
     checks::all()?;
-    let directory = root().join("embedded-example/scripts");
-    let files = fs::read_dir(&directory)?.collect::<io::Result<Vec<_>>>()?;
-    let mut files: Vec<PathBuf> = files.into_iter().map(|file| file.path()).collect();
-    files.sort();
-    ensure!(!files.is_empty(), "there are no scripts");
-    files.iter().try_for_each(|script| play_and_check(script))
+    for script in self_test::scripts()? {
+        play_and_check(&script)?;
+    }
+    self_test::test()
 }
 
 /// Runs a script, and checks the traffic on its wires against the rules of the paper.
