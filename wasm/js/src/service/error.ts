@@ -23,6 +23,8 @@ export type ServiceErrorCode = "invalid" | "busy" | "timed-out" | "stopped";
  * | `unknown` | `timed-out` | the cluster no longer knows whether it has applied the command: look at the state |
  * | `storage-full` | `busy`, `stopped` | free some space, then try again; after `stopped`, start again |
  * | `storage-forbidden` | `stopped` | the browser does not let this page store data |
+ * | `storage-lost` | `stopped` | the browser has cut this page off from its storage: reload the page |
+ * | `deleted` | `stopped` | a tab has called `Service.delete` |
  * | `in-use` | `stopped` | close or reload the other tab that uses the store |
  */
 export type ServiceErrorDetail =
@@ -34,6 +36,8 @@ export type ServiceErrorDetail =
   | "unknown"
   | "storage-full"
   | "storage-forbidden"
+  | "storage-lost"
+  | "deleted"
   | "in-use";
 
 /** The error of a {@link Service}. If your own code has thrown, `cause` is that exception. */

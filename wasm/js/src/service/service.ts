@@ -1,3 +1,4 @@
+import { text } from "../check.js";
 import type { Backend } from "./backend.js";
 import type { ClientWrite } from "./engine.js";
 import { FixedNode } from "./fixed-node.js";
@@ -12,7 +13,7 @@ import {
 } from "./options.js";
 import type { Pending } from "./pending/pending.js";
 import type { Status } from "./status.js";
-import { startGuest } from "./tabs/start.js";
+import { deleteState, startGuest } from "./tabs/start.js";
 
 /**
  * A state that all tabs of a browser share, and with a transport also other machines.
@@ -65,6 +66,17 @@ export class Service<State, Command, Shown extends Status = Status & Partial<Omi
   static start(options: unknown): Promise<Service<unknown, unknown>> {
     checkNotApplying();
     return Service.#start(options);
+  }
+
+  /**
+   * Deletes this browser's replica of a state and its pending commands, as at a logout. Its services stop in all tabs,
+   * with the detail `deleted`. Other machines keep their replicas.
+   *
+   * **Without another member, the state is gone for good.** If this browser is a voter, its cluster loses that vote.
+   */
+  static async delete(name: string): Promise<void> {
+    checkNotApplying();
+    await deleteState(text(name, "name"));
   }
 
   static async #start(given: unknown): Promise<Service<unknown, unknown>> {

@@ -26,5 +26,9 @@ export function storageError(error: unknown): ServiceError {
       "storage-forbidden",
     );
   }
+  if (name === "UnknownError") {
+    const message = `This page has lost the connection to its storage. Reload it. (${reason(error)})`;
+    return new ServiceError("stopped", message, error, "storage-lost");
+  }
   return storeError(error);
 }

@@ -7,7 +7,7 @@ export const BROADCAST = 0;
  * | Code | Meaning |
  * |---|---|
  * | `no-network` | the browser says that this device has no network |
- * | `unreachable` | no connection can be made: the address is wrong, or the server is down |
+ * | `unreachable` | no connection can be made: the address is wrong, or the server is down or refuses it |
  * | `lost` | there was a connection, and it has ended or no longer answers |
  */
 export interface Offline {
@@ -23,6 +23,8 @@ export interface Offline {
  * pass an object with these methods.
  */
 export interface Transport {
+  /** Lets tabs compare their transports. @internal */
+  readonly address?: string | undefined;
   /**
    * Sends a packet to the node with this ID, or to all nodes. Must not block.
    *

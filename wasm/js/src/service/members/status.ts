@@ -11,7 +11,7 @@ import type { Discovery, NodeState } from "./discovery.js";
  * |---|---|
  * | `ready` | it has a leader |
  * | `no-cluster` | it has discovered no cluster yet: wait, or call `create()` |
- * | `joining` | it waits to be admitted, or for an election |
+ * | `joining` | it waits to be admitted, or for an election, or this tab is catching up with the others |
  * | `refused` | the cluster is full, or `admit` has refused it: start again with another `ticket` |
  * | `offline` | its transport reaches nobody |
  * | `no-majority` | too many voters are away: wait, or call `recover()` |

@@ -127,7 +127,10 @@ export class CommandQueue<State, Command> {
       if (!this.#member.withdraw({ writer: this.#journal.writer, serial: entry.serial })) return false;
       this.#journal.put({ ...entry, status: "discarded", failure: DISCARDED });
     } else if (entry.status !== "discarded") {
-      this.#journal.remove(entry);
+      // The tab that wrote the command may not know the outcome yet, and resubmit it.
+      this.#journal.put({ ...entry, status: "discarded" });
+    } else if (entry.failure?.detail !== "discarded") {
+      return false;
     }
     await this.#journal.save();
     this.#hide(id);

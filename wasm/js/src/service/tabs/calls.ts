@@ -10,12 +10,14 @@ interface OpenCall<State, Command> {
   reject(error: ServiceError): void;
 }
 
-/** The calls of a guest that have no result yet. They are resent to each new host. */
+/** The calls of a guest that have no result yet. They are resent on each new connection. */
 export class Calls<State, Command> {
   readonly guest = crypto.getRandomValues(new BigUint64Array(1))[0]!.toString(36);
   readonly #open = new Map<string, OpenCall<State, Command>>();
   #count = 0;
   #tab: string | undefined;
+  /** The IDs in the last poll, which can be lost until a frame follows. */
+  #acknowledged: string[] = [];
   #queue: Request<Command>[] = [];
   #send: (requests: readonly Request<Command>[]) => void = () => {};
 
@@ -31,7 +33,7 @@ export class Calls<State, Command> {
     this.#tab = tab;
     this.#send = send;
     this.#queue = [];
-    this.#enqueue({ type: "poll", acknowledged: [] });
+    this.#enqueue({ type: "poll", acknowledged: this.#acknowledged });
     for (const { call } of this.#open.values()) this.#enqueue(call);
   }
 
@@ -73,6 +75,7 @@ export class Calls<State, Command> {
       if (failure === undefined) this.#take(id)?.resolve(result);
       else this.reject(id, errorOf(failure));
     }
+    this.#acknowledged = acknowledged;
     this.#enqueue({ type: "poll", acknowledged });
     return acknowledged;
   }

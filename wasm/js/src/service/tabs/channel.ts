@@ -1,7 +1,9 @@
 import type { Frame, Request } from "./protocol.js";
+import type { OptionsSummary } from "./takeover.js";
 
 /**
- * Increase this with each change to the messages. `format`, `version`, `from` and the type `hello` must never change.
+ * Increase this with each change to the messages that older tabs cannot ignore.
+ * `format`, `version`, `from` and the type `hello` must never change.
  */
 const FORMAT = 1;
 
@@ -9,12 +11,25 @@ const FORMAT = 1;
 export const ALL = "all";
 export const HOST = "host";
 
-export type Message<Command> =
-  | { readonly type: "hello" | "ping" | "bye" }
-  /** Sent by the tab that holds the lock. The epoch is 0 while its node starts. */
-  | { readonly type: "here"; readonly epoch: number }
+/** The number of a guest's connection, and of the messages that one end has sent on it. See `connection.ts`. */
+export type Count = readonly [connection: number, messages: number];
+
+/** Sent by the tab that holds the lock. The epoch is 0 while its node starts. */
+export interface Here {
+  readonly type: "here";
+  readonly epoch: number;
+  /** The epoch in which the state was last deleted. */
+  readonly deletedEpoch?: number | undefined;
+  readonly options?: OptionsSummary;
+  readonly count?: Count | undefined;
+}
+
+export type Message<Command> = { readonly count?: Count | undefined } & (
+  | { readonly type: "hello" | "ping" | "bye"; readonly epoch?: number }
+  | Here
   | { readonly type: "requests"; readonly epoch: number; readonly requests: readonly Request<Command>[] }
-  | { readonly type: "frame"; readonly epoch: number; readonly frame: Frame<unknown, Command> };
+  | { readonly type: "frame"; readonly epoch: number; readonly frame: Frame<unknown, Command> }
+);
 
 type Envelope<Command> = Message<Command> & {
   readonly format: number;

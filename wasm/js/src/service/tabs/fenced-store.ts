@@ -1,3 +1,4 @@
+import { ServiceError } from "../error.js";
 import { ROWS, commit, openDatabase, putRows, readRows, result } from "../stores/database.js";
 import type { Changes } from "../items.js";
 import { FIRST_KEY } from "../pending/split-store.js";
@@ -6,12 +7,20 @@ import type { Store } from "../store.js";
 /** The object store that holds the newest epoch under the key `NEWEST`, and each ended epoch as a key. */
 const FENCE = "fence";
 const NEWEST = "newest";
+/** The key of the epoch in which the state was last deleted. */
+const DELETED = "deleted";
 /** How long ended epochs are remembered. No tab stays frozen for a year. */
 const RETENTION_MS = 365 * 24 * 60 * 60 * 1_000;
 /** The key under which {@link FencedStore.hasSpace} tries a write. */
 const PROBE = "probe";
 /** The most bytes that `getRandomValues` fills at once. */
 const MAX_RANDOM_BYTES = 65_536;
+
+/** Returns the error of a tab that has used the state before its deletion. Such a tab must not bring the state back. */
+export function deletionError(knownEpoch: number, deletedEpoch = 0): ServiceError | undefined {
+  if (knownEpoch === 0 || knownEpoch >= deletedEpoch) return undefined;
+  return new ServiceError("stopped", "The data was deleted from this browser.", undefined, "deleted");
+}
 
 /**
  * The store that the tabs of a browser share. Each tab that opens it starts a new epoch, which fences the previous tab:
@@ -29,6 +38,8 @@ export class FencedStore implements Store {
   readonly #isReadOnly: boolean;
   /** The size of the node's rows in the last failed write. The node needs this much space to continue. */
   failedBytes = 0;
+  /** The epoch in which the state was last deleted. Known once the store is open. */
+  deletedEpoch: number | undefined;
 
   /**
    * The epoch will be above `knownEpoch`. `onLost` is called when another tab has the store, or the data is cleared.
@@ -47,6 +58,7 @@ export class FencedStore implements Store {
   }
 
   async open(): Promise<Map<number, Uint8Array>> {
+    const knownEpoch = this.#epoch;
     const database = await openDatabase(this.#name, [ROWS, FENCE]);
     this.#database = database;
     database.onversionchange = this.#onLost;
@@ -58,11 +70,22 @@ export class FencedStore implements Store {
       await this.#whileOpen(
         commit(database, [FENCE], (transaction) => this.#beginEpoch(transaction.objectStore(FENCE))),
       );
+      const deleted = deletionError(knownEpoch, this.deletedEpoch);
+      if (deleted !== undefined) throw deleted;
       return await this.#whileOpen(readRows(database));
     } catch (error) {
       database.close();
       throw error;
     }
+  }
+
+  /** Deletes all rows of a store that is not open, and fences its holder in the same transaction. */
+  async erase(): Promise<void> {
+    const database = await openDatabase(this.#name, [ROWS, FENCE]);
+    await commit(database, [ROWS, FENCE], (transaction) => {
+      transaction.objectStore(ROWS).clear();
+      this.#beginEpoch(transaction.objectStore(FENCE), [NEWEST, DELETED]);
+    }).finally(() => database.close());
   }
 
   /** Rejects when the data is cleared. Chromium never ends a transaction that has begun while it closes the database. */
@@ -73,15 +96,18 @@ export class FencedStore implements Store {
     });
   }
 
-  #beginEpoch(fence: IDBObjectStore): void {
+  /** Stores the new epoch under these keys. */
+  #beginEpoch(fence: IDBObjectStore, keys = [NEWEST]): void {
+    const deleted: IDBRequest<number | undefined> = fence.get(DELETED);
     const request: IDBRequest<number | undefined> = fence.get(NEWEST);
     request.onsuccess = () => {
+      this.deletedEpoch = deleted.result;
       const last = request.result ?? 0;
       this.#epoch = Math.max(last + 1, this.#epoch + 1, Date.now());
       if (!this.#isReadOnly) {
         fence.delete(IDBKeyRange.upperBound(last - RETENTION_MS));
         fence.put(true, last);
-        fence.put(this.#epoch, NEWEST);
+        for (const key of keys) fence.put(this.#epoch, key);
       }
       fence.transaction.commit();
     };

@@ -12,6 +12,7 @@ import { Calls } from "./calls.js";
 import type { Frame, Request } from "./protocol.js";
 
 const ADVICE = "use plain objects, arrays, strings, numbers and booleans";
+const CATCHING_UP = "this tab is catching up with the other tabs";
 const MAX_BYTES = 1 << 20;
 
 /** The connection from a guest to whichever host runs the node. */
@@ -33,6 +34,8 @@ export class Guest<State, Command> implements Backend<State, Command> {
   /** The last state that a host has sent. It can be older than `#state`, which never goes back. */
   #hostState!: State;
   #status: MemberStatus | undefined;
+  /** Replaces a status that is `ready` while this guest may lack changes. */
+  #staleStatus: MemberStatus | undefined;
   #pending: readonly Pending<Command>[] = [];
   #stopped: Promise<void> | undefined;
   #start!: { resolve(): void; reject(error: unknown): void };
@@ -56,7 +59,7 @@ export class Guest<State, Command> implements Backend<State, Command> {
   }
 
   get status(): MemberStatus {
-    return this.#status!;
+    return this.#staleStatus ?? this.#status!;
   }
 
   get pending(): readonly Pending<Command>[] {
@@ -71,9 +74,18 @@ export class Guest<State, Command> implements Backend<State, Command> {
   /** Switches to a new host, which runs in the tab of the guest `tab`. */
   connect(tab: string, send: (requests: readonly Request<Command>[]) => void): void {
     this.#calls.connect(tab, send);
+    this.setCurrent(false);
   }
 
-  receive({ state = this.#hostState, status = this.status, pending, applied, answers }: Frame<State, Command>): void {
+  /** Records whether this guest is known to have its host's view. Each frame makes it current. */
+  setCurrent(isCurrent: boolean): void {
+    if (this.#status?.condition !== "ready") return;
+    if (isCurrent) this.#staleStatus = undefined;
+    else this.#staleStatus ??= { ...this.#status, condition: "joining", problems: [CATCHING_UP] };
+    this.#publish();
+  }
+
+  receive({ state = this.#hostState, status = this.#status!, pending, applied, answers }: Frame<State, Command>): void {
     if (this.#status?.role === "stopped") return;
     // A new host starts from its stored commit index, which can be behind what the previous host has shown.
     if (applied >= this.#applied || status.id !== this.#status?.id || status.cluster !== this.#status.cluster) {
@@ -82,6 +94,7 @@ export class Guest<State, Command> implements Backend<State, Command> {
     }
     this.#hostState = state;
     this.#status = status;
+    this.#staleStatus = undefined;
     if (pending !== undefined) this.#calls.markStored(pending);
     const acknowledged = this.#calls.settle(answers);
     if (pending !== undefined) {
@@ -146,8 +159,9 @@ export class Guest<State, Command> implements Backend<State, Command> {
   /** Stops because of an error. */
   fail(error: ServiceError): void {
     if (this.#status?.role === "stopped") return;
+    if (error.detail === "deleted") [this.#state, this.#pending] = [this.#machine.initial, []];
     // A page that only shows the state would not notice.
-    if (this.#status !== undefined) console.error(error);
+    else if (this.#status !== undefined) console.error(error);
     const closed = this.#close(error).catch(() => {}); // The first error is the one to report.
     this.#stopped ??= closed;
     void closed.then(() => this.#start.reject(error));
@@ -158,6 +172,7 @@ export class Guest<State, Command> implements Backend<State, Command> {
     if (last !== undefined && last.role !== "stopped") {
       const isOutdated = last.isOutdated === true || error?.detail === "outdated";
       const [problems, version] = [error === undefined ? [] : [error.message], isOutdated ? undefined : last.version];
+      this.#staleStatus = undefined;
       this.#status = {
         ...last,
         role: "stopped",

@@ -28,6 +28,8 @@ export class Host<State, Command> {
   readonly #queue: CommandQueue<State, Command>;
   readonly #events: HostEvents<State, Command>;
   readonly #guests = new Map<string, GuestState<State>>();
+  /** The unacknowledged calls that must not run again if their guest resends them, by ID. */
+  readonly #operations = new Map<string, Promise<CallResult<State>>>();
   #view: ServiceView<State, Command> | undefined;
   #revision = 0;
   /** The revision in which each part of the view has last changed. */
@@ -51,7 +53,10 @@ export class Host<State, Command> {
     this.#guests.set(guest, guestState);
     for (const request of requests) {
       if (request.type === "poll") {
-        request.acknowledged.forEach((id) => this.#queue.acknowledge(id));
+        for (const id of request.acknowledged) {
+          this.#operations.delete(id);
+          this.#queue.acknowledge(id);
+        }
         guestState.isPolling = true;
         this.wake();
       } else if (request.type === "write") {
@@ -59,7 +64,9 @@ export class Host<State, Command> {
         this.#queue.submit(submission);
       } else {
         const { id } = request;
-        this.#execute(request).then(
+        const operation = this.#operations.get(id) ?? this.#execute(request);
+        if (request.type !== "read") this.#operations.set(id, operation);
+        operation.then(
           (result) => this.#respond(result),
           (error) => this.#respond({ id, failure: failureOf(error) }),
         );

@@ -7,6 +7,8 @@ import { type HostSession, runHostSession } from "./host-session.js";
 const SPARE_BYTES = 16_384;
 /** The interval between two probes of a full store. Each megabyte of a probe adds the same time again. */
 const RETRY_MS = 1_000;
+/** How often a store is reopened after the browser has lost its storage process. */
+const MAX_REOPENS = 3;
 
 /**
  * Runs host sessions on the store `name` until `holding` is aborted. While the storage is full, the session is
@@ -23,6 +25,7 @@ export async function runRestartLoop<State, Command>(
   const { signal } = holding;
   /** The free space to wait for. Defined only while the storage is full. */
   let neededBytes: number | undefined;
+  let reopens = 0;
   while (!signal.aborted) {
     const controller = new AbortController();
     signal.addEventListener("abort", () => controller.abort(signal.reason), { signal: controller.signal });
@@ -34,8 +37,17 @@ export async function runRestartLoop<State, Command>(
         : runReadOnly(untilSpace(session, store, neededBytes)));
       neededBytes = undefined;
     } catch (error) {
-      if (neededBytes !== undefined || storageError(error).detail !== "storage-full") throw error;
-      neededBytes = store.failedBytes + SPARE_BYTES;
+      const { detail } = storageError(error);
+      if (detail === "storage-lost" && reopens < MAX_REOPENS) {
+        await new Promise((resolve) => {
+          setTimeout(resolve, reopens * RETRY_MS);
+        });
+        reopens += 1;
+      } else if (detail === "storage-full" && neededBytes === undefined) {
+        neededBytes = store.failedBytes + SPARE_BYTES;
+      } else {
+        throw error;
+      }
     } finally {
       controller.abort();
       await store.close();

@@ -1,9 +1,11 @@
 import { ServiceError } from "../error.js";
 import { MachineState } from "../machine.js";
 import type { NamedOptions } from "../options.js";
+import { storageError } from "../storage-error.js";
 import { directLink } from "./direct.js";
+import { FencedStore } from "./fenced-store.js";
 import { Guest, type HostLink } from "./guest.js";
-import { Tab } from "./tab.js";
+import { Tab, sharedName } from "./tab.js";
 
 /** Starts a service with a name: among the tabs of a browser, or on its own if it has a store. */
 export async function startGuest<State, Command>(
@@ -15,9 +17,27 @@ export async function startGuest<State, Command>(
   if (store === undefined) checkTabs();
   const link = (guest: Guest<State, Command>): HostLink =>
     store ? directLink({ ...options, store }, guest) : new Tab(options, guest);
-  const guest = new Guest(machine, link, publish);
-  await guest.started;
-  return guest;
+  try {
+    const guest = new Guest(machine, link, publish);
+    await guest.started;
+    return guest;
+  } catch (error) {
+    throw storageError(error); // With blocked cookies, Firefox refuses even a `BroadcastChannel`.
+  }
+}
+
+/** Deletes the state that the tabs of this browser share. */
+export async function deleteState(name: string): Promise<void> {
+  if (globalThis.isSecureContext === undefined)
+    throw new TypeError("Service.delete works only in a browser: elsewhere, the data is in the `store` that you pass");
+  checkTabs();
+  try {
+    await new FencedStore(sharedName(name), 0, () => {}).erase();
+  } catch (error) {
+    throw storageError(error);
+  }
+  // Each tab now gets the lock in turn, and finds the deletion. The request fails if another tab steals the lock too.
+  await navigator.locks.request(sharedName(name), { steal: true }, () => {}).catch(() => {});
 }
 
 /** Throws if this is no page or worker that can share a store with other tabs. */

@@ -1,23 +1,36 @@
 import { ServiceError, reason } from "../error.js";
 import { freezeJson } from "../json.js";
 import type { NamedOptions } from "../options.js";
+import { onPageCache } from "../page-lifecycle.js";
 import { storageError } from "../storage-error.js";
-import type { FencedStore } from "./fenced-store.js";
+import { GuestConnections, HostConnection } from "./connection.js";
+import { type FencedStore, deletionError } from "./fenced-store.js";
 import { findFormerStores } from "./former-stores.js";
 import type { Guest, HostLink } from "./guest.js";
 import { TabLock } from "./lock.js";
-import { ALL, HOST, type Message, TabChannel } from "./channel.js";
+import { ALL, HOST, type Count, type Here, type Message, TabChannel } from "./channel.js";
 import { type Frame, mapStates } from "./protocol.js";
 import { runRestartLoop } from "./restart-loop.js";
 import { type HostHandle, STOP, type HostSession } from "./host-session.js";
+import { type OptionsSummary, summarize, supersedes } from "./takeover.js";
 import { Watchdog, whenAwake } from "./watchdog.js";
 
 const OUTDATED = "Another tab runs a newer version of this page. Reload this one.";
 
+/** Returns the name of a state's lock, database and channels. */
+export const sharedName = (name: string): string => `raftbare-tabs:${name}`;
+
+/** A running host. */
+interface Hosted<State, Command> {
+  readonly host: HostHandle<State, Command>;
+  readonly store: FencedStore;
+  readonly guests: GuestConnections;
+}
+
 /** Links a guest to the tab that holds the lock of its name, and runs the node while this tab holds it. */
 export class Tab<State, Command> implements HostLink {
   readonly #options: NamedOptions<State, Command>;
-  /** The name of the lock, the database and the channels. */
+  readonly #summary: OptionsSummary;
   readonly #name: string;
   readonly #guest: Guest<State, Command>;
   readonly #channel: TabChannel<Command>;
@@ -29,12 +42,17 @@ export class Tab<State, Command> implements HostLink {
   /** Defined while this tab holds the lock. Aborting the controller releases the lock. */
   #holding: AbortController | undefined;
   /** The host in this tab, while it runs. */
-  #hosted: { readonly host: HostHandle<State, Command>; readonly epoch: number } | undefined;
-  #isEnded = false;
+  #hosted: Hosted<State, Command> | undefined;
+  /** Defined while the newest host is in another tab. */
+  #connection: HostConnection<State, Command> | undefined;
+  /** The tabs whose options this tab has replaced. It does so only once, or a slow tab would never keep the node. */
+  readonly #superseded = new Set<string>();
+  readonly #ended = new AbortController();
 
   constructor(options: NamedOptions<State, Command>, guest: Guest<State, Command>) {
     this.#options = options;
-    this.#name = `raftbare-tabs:${options.name}`;
+    this.#name = sharedName(options.name);
+    this.#summary = summarize(options);
     this.#guest = guest;
     this.#channel = new TabChannel(this.#name, options.machine.version ?? 1, guest.id, {
       onMessage: (from, message) => this.#receive(from, message),
@@ -46,43 +64,97 @@ export class Tab<State, Command> implements HostLink {
     this.#lock.released.catch((error: unknown) => this.#fail(error));
     this.#watchdog = new Watchdog(
       () => this.#ping(),
-      () => this.#lock.steal().catch((error: unknown) => this.#fail(error)),
+      () => this.#steal(),
+    );
+    const { signal } = this.#ended;
+    onPageCache("pagehide", () => guest.setCurrent(false), signal);
+    onPageCache("pageshow", () => this.#onResume(), signal);
+    globalThis.document?.addEventListener("resume", () => this.#onResume(), { signal });
+  }
+
+  /** Whether this tab is visible, or a call is waiting. Only then does it take the node from another tab. */
+  get #needsHost(): boolean {
+    return globalThis.document?.hidden !== true || this.#guest.isWaiting;
+  }
+
+  #steal(): void {
+    this.#lock.steal().catch((error: unknown) => this.#fail(error));
+  }
+
+  /** Pings the host. Returns whether this tab depends on a response. */
+  #ping(): boolean {
+    if (this.#lock.isHeld) return false;
+    if (this.#connection === undefined) this.#channel.send(HOST, { type: "ping" });
+    else this.#connection.ping();
+    return this.#needsHost;
+  }
+
+  /** While this page was suspended, it may have missed frames, or lost the node. */
+  #onResume(): void {
+    const hosted = this.#hosted;
+    this.#guest.setCurrent(false);
+    this.#connection?.open();
+    hosted?.store.check().then(
+      () => hosted === this.#hosted && this.#guest.setCurrent(true),
+      () => {}, // The check has ended the session.
     );
   }
 
-  /** Pings the host if this tab is visible or a call is waiting. Returns whether it did. */
-  #ping(): boolean {
-    const needsHost = globalThis.document?.hidden !== true || this.#guest.isWaiting;
-    if (this.#lock.isHeld || !needsHost) return false;
-    this.#channel.send(HOST, { type: "ping" });
-    return true;
-  }
-
   #receive(from: string, message: Message<Command>): void {
-    const hosted = this.#hosted;
+    const { count } = message;
+    const hosted = message.epoch === this.#hosted?.store.epoch ? this.#hosted : undefined;
     switch (message.type) {
       case "hello":
       case "ping":
         return whenAwake(() => {
-          if (this.#lock.isHeld) this.#channel.send(from, { type: "here", epoch: this.#hosted?.epoch ?? 0 });
+          if (this.#lock.isHeld) this.#announce(from, count && hosted?.guests.compare(from, count));
         });
       case "bye":
-        return hosted?.host.removeGuest(from);
+        return this.#hosted?.host.removeGuest(from);
       case "requests":
-        if (message.epoch === hosted?.epoch) hosted.host.receive(from, message.requests);
+        if (hosted?.guests.accept(from, count, () => hosted.host.removeGuest(from)))
+          hosted.host.receive(from, message.requests);
         return;
       case "here":
-        return this.#onHostAlive(from, message.epoch);
+        return this.#onHostAlive(from, message);
       case "frame":
-        if (message.epoch === this.#epoch) this.#show(message.frame);
+        if (message.epoch === this.#epoch && this.#connection?.accept(count)) this.#show(message.frame);
     }
   }
 
-  #onHostAlive(from: string, epoch: number): void {
+  #announce(to: string, count?: Count): void {
+    const { epoch = 0, deletedEpoch } = this.#hosted?.store ?? {};
+    this.#channel.send(to, { type: "here", epoch, deletedEpoch, options: this.#summary, count });
+  }
+
+  #onHostAlive(from: string, { epoch, deletedEpoch, options, count }: Here): void {
     if (epoch === 0 || epoch >= this.#epoch) this.#watchdog.onAlive();
-    if (epoch <= this.#epoch) return;
+    if (epoch === 0 || epoch < this.#epoch) return;
+    const deleted = deletionError(this.#epoch, deletedEpoch);
+    if (deleted !== undefined) return this.#fail(deleted);
+    if (options !== undefined && this.#takeOver(from, options)) return;
+    if (epoch === this.#epoch) return this.#connection?.onAlive(count);
     this.#epoch = epoch;
-    this.#guest.connect(from, (requests) => this.#channel.send(HOST, { type: "requests", epoch, requests }));
+    this.#connection = new HostConnection(this.#guest, from, epoch, (message) => this.#channel.send(HOST, message));
+    this.#connection.open();
+    // The store is fenced, even if the browser has not reported the loss of the lock.
+    if (this.#hosted !== undefined) this.#holding?.abort();
+  }
+
+  /** Takes the node from a host whose options this tab supersedes. Returns whether it does. */
+  #takeOver(host: string, options: OptionsSummary): boolean {
+    const own = this.#summary;
+    if (this.#superseded.has(host) || !(this.#needsHost || own.page === options.page)) return false;
+    if (!supersedes(own, options, this.#guest.status?.condition)) return false;
+    if (own.applySource !== options.applySource) {
+      console.warn(
+        `raftbare: "${this.#options.name}" has another \`apply\` with the same \`version\`, which now replays the log. ` +
+          "Raise `version` before you deploy a change.",
+      );
+    }
+    this.#superseded.add(host);
+    this.#steal();
+    return true;
   }
 
   #show(frame: Frame<unknown, Command>): void {
@@ -101,6 +173,7 @@ export class Tab<State, Command> implements HostLink {
   async #hold(holding: AbortController): Promise<void> {
     const unlisten = this.#channel.listen(HOST);
     this.#holding = holding;
+    this.#guest.setCurrent(false);
     try {
       await runRestartLoop(
         this.#name,
@@ -123,23 +196,39 @@ export class Tab<State, Command> implements HostLink {
     const guest = this.#guest;
     controller.signal.addEventListener("abort", () => {
       this.#hosted = undefined;
+      if (this.#connection === undefined) guest.setCurrent(false);
     });
+    const guests = new GuestConnections();
+    const formerStores = this.#options.formerStores ?? (await findFormerStores(name));
     return {
-      options: { ...this.#options, store, formerStores: this.#options.formerStores ?? (await findFormerStores(name)) },
+      options: {
+        ...this.#options,
+        store,
+        // Read once the store is open. A deleted state must not return from the stores that it was copied from.
+        get formerStores() {
+          return store.deletedEpoch === undefined ? formerStores : [];
+        },
+      },
       controller,
       fence: () => store.check(),
       send: (to, frame) => {
         const { epoch } = store;
         if (to !== guest.id)
-          this.#channel.send(to, { type: "frame", epoch, frame: mapStates(frame, machine.save ?? ((it) => it)) });
+          this.#channel.send(to, {
+            type: "frame",
+            epoch,
+            count: guests.countFrame(to),
+            frame: mapStates(frame, machine.save ?? ((it) => it)),
+          });
         else if (epoch === this.#epoch) guest.receive(frame);
       },
       onReady: (host) => {
-        this.#hosted = { host, epoch: store.epoch };
+        this.#hosted = { host, store, guests };
         this.#watchdog.reset();
-        this.#channel.send(ALL, { type: "here", epoch: store.epoch });
+        this.#announce(ALL);
         if (store.epoch < this.#epoch) return holding.abort();
         this.#epoch = store.epoch;
+        this.#connection = undefined;
         return guest.connect(guest.id, (requests) => host.receive(guest.id, requests));
       },
     };
@@ -150,8 +239,8 @@ export class Tab<State, Command> implements HostLink {
   }
 
   end(): Promise<void> {
-    if (!this.#isEnded) {
-      this.#isEnded = true;
+    if (!this.#ended.signal.aborted) {
+      this.#ended.abort();
       this.#watchdog.end();
       this.#unlisten.forEach((end) => end());
       this.#channel.send(HOST, { type: "bye" });

@@ -12,7 +12,7 @@ export class Watchdog {
   #unanswered = 0;
   #allowedMisses = INITIAL_MISSED_PINGS;
 
-  /** `ping` returns whether it has sent a ping. */
+  /** `ping` returns whether it needs a response. */
   constructor(ping: () => boolean, onSilence: () => void) {
     this.#timer = setInterval(() => {
       if (this.#unanswered >= this.#allowedMisses) {

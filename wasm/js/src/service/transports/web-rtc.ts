@@ -58,6 +58,7 @@ export function webRtc(
   const configuration = { iceServers: object(options, "the second argument").iceServers ?? [] } as RTCConfiguration;
   let mesh: Mesh | undefined;
   const transport: Transport = {
+    address: typeof signal === "function" ? undefined : signal.address,
     send: (to, packet) => mesh?.send(to, packet),
     listen(receive, report = () => {}) {
       if (mesh !== undefined) throw new Error("this transport is in use: call webRtc() for each node");

@@ -69,6 +69,7 @@ export function webSocket(url: string | readonly string[], options: WebSocketOpt
   let routes = new Routes();
   let dialers: Dialer[] = [];
   return {
+    address: urls.join(),
     send(to, packet) {
       for (const link of routes.choose(to, dialers)) link.send(packet);
     },

@@ -1,0 +1,146 @@
+// Tabs heal after lost messages and lost storage, and do not claim to be ready meanwhile.
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { TIMEOUT } from "./chromium.mjs";
+import { Browser, hide, read, show, write } from "./tabs.mjs";
+import { until } from "./tools.mjs";
+
+const reach = (tab, condition) => until(async () => (await tab.evaluate(() => list.status.condition)) === condition);
+
+/**
+ * Opens a tab whose `apply` rejects duplicates, and which drops each message of its own for which `drops(message)` holds.
+ * Unless it `steals`, a takeover cannot hide that a connection stays broken.
+ */
+async function lossyTab(browser, steals = false) {
+  const tab = await browser.blankTab();
+  await tab.evaluate((maySteal) => {
+    const { postMessage } = BroadcastChannel.prototype;
+    globalThis.dropped = 0;
+    BroadcastChannel.prototype.postMessage = function (message) {
+      if (globalThis.drops?.(message)) globalThis.dropped += 1;
+      else postMessage.call(this, message);
+    };
+    if (!maySteal) navigator.locks.query = async () => ({ held: [] });
+    machine.apply = (items, text) => {
+      if (items.includes(text)) throw new Rejection("taken");
+      return [...items, text];
+    };
+  }, steals);
+  return browser.start(tab);
+}
+
+async function pair(t) {
+  const browser = await Browser.open(t);
+  return [await lossyTab(browser), await lossyTab(browser)];
+}
+
+const drop = (tab, ...all) =>
+  tab.evaluate((types) => {
+    globalThis.drops = ({ type }) => types.includes(type);
+  }, all);
+
+/** In a page, drops any message by chance, and books 12 seats. Returns the seats that it got. */
+async function bookAmidLosses(seed) {
+  let random = seed;
+  globalThis.drops = () => {
+    random = (Math.imul(random, 1_664_525) + 1_013_904_223) >>> 0;
+    return random / 2 ** 32 < 0.25;
+  };
+  const book = (seat) =>
+    list.write(seat).then(
+      () => [seat],
+      (error) => (error instanceof Rejection ? [] : Promise.reject(error)),
+    );
+  const won = [];
+  for (let at = 0; at < 6; at += 1) won.push(await Promise.all([book(`shared ${at}`), book(`${seed} ${at}`)]));
+  return won.flat(2);
+}
+
+describe("healing", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
+  for (const seed of [1, 2, 3]) {
+    test(`with a quarter of all messages lost, each write ends once and in order (seed ${seed})`, async (t) => {
+      const browser = await Browser.open(t);
+      const tabs = [];
+      for (let at = 0; at < 3; at += 1) tabs.push(await lossyTab(browser, seed === 3));
+      const won = await Promise.all(tabs.map((tab, at) => tab.evaluate(bookAmidLosses, 1_000 * seed + at)));
+      const items = await read(tabs[0]);
+      assert.equal(items.length, 24);
+      assert.deepEqual(won.flat().sort(), items.toSorted());
+      for (const own of won)
+        assert.deepEqual(
+          items.filter((item) => own.includes(item)),
+          own,
+        );
+      await show(tabs, ...items);
+      for (const tab of tabs) await drop(tab);
+      // A takeover can lose an acknowledgment, and then shows that rejection once more.
+      const left = (tab) => tab.evaluate(() => list.pending.map(({ status }) => status));
+      for (const tab of tabs) await until(async () => (await left(tab)).every((it) => seed === 3 && it === "refused"));
+      assert.ok(await tabs[0].evaluate(() => dropped > 0));
+    });
+  }
+
+  for (const types of [["frame"], ["frame", "here"]]) {
+    test(`an idle, hidden tab that gets no ${types.join(" or ")} is not ready until it has caught up`, async (t) => {
+      const [host, guest] = await pair(t);
+      await hide(guest);
+      await drop(host, ...types);
+      await write(host, "milk");
+      await reach(guest, "joining");
+      await drop(host);
+      await reach(guest, "ready");
+      assert.deepEqual(await guest.evaluate(() => list.state), ["milk"]);
+    });
+  }
+
+  test("a tab that returns from the back-forward cache is not ready until it has checked", async (t) => {
+    for (const tab of await pair(t)) {
+      const condition = await tab.evaluate(() => {
+        dispatchEvent(new PageTransitionEvent("pageshow", { persisted: true }));
+        return list.status.condition;
+      });
+      assert.equal(condition, "joining");
+      await reach(tab, "ready");
+    }
+  });
+
+  test("a rejection whose response was lost survives `discard` and a takeover", async (t) => {
+    const [host, guest] = await pair(t);
+    await write(guest, "milk");
+    await drop(host, "frame");
+    await guest.evaluate(() => {
+      globalThis.second = outcome(list.write("milk"));
+      globalThis.drops = ({ type }) => type === "ping"; // So the guest does not resubmit early.
+    });
+    await until(() => host.evaluate(() => list.pending[0]?.status === "refused"));
+    assert.ok(await host.evaluate(() => list.discard(list.pending[0].id)));
+    await guest.evaluate(() => {
+      list.subscribe(() => {
+        globalThis.wasResent ||= list.pending.some(({ status }) => status === "waiting");
+      });
+    });
+    await host.close();
+    assert.deepEqual(await guest.evaluate(() => second), { code: "invalid", detail: "rejected", message: "taken" });
+    assert.equal(await guest.evaluate(() => wasResent), false);
+  });
+
+  test("a tab reopens lost storage, and asks for a reload if that fails", async (t) => {
+    const browser = await Browser.open(t);
+    const tab = await browser.tab();
+    const lose = (count) =>
+      tab.evaluate((failures) => {
+        const { transaction } = IDBDatabase.prototype;
+        let left = failures;
+        IDBDatabase.prototype.transaction = function (...all) {
+          left -= 1;
+          if (left >= 0) throw new DOMException("Connection to Indexed Database server lost", "UnknownError");
+          return transaction.apply(this, all);
+        };
+      }, count);
+    await lose(3);
+    assert.deepEqual(await write(tab, "milk"), ["milk"]);
+    await lose(1_000);
+    assert.equal((await write(tab, "eggs")).detail, "storage-lost");
+    assert.deepEqual(await read(await browser.reload(tab)), ["milk"]);
+  });
+});
