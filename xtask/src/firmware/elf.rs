@@ -3,7 +3,7 @@
 use object::{
     LittleEndian,
     elf::{FileHeader32, PF_W, PT_LOAD, ProgramHeader32},
-    read::elf::{FileHeader, ProgramHeader},
+    read::elf::{FileHeader, ProgramHeader, SectionHeader},
 };
 
 /// A loadable segment.
@@ -12,7 +12,7 @@ pub(crate) struct Segment<'a> {
     /// The segment's address in flash.
     pub(crate) address: u32,
     pub(crate) bytes: &'a [u8],
-    /// The segment's size in memory.
+    /// The segment's size in memory, without the stack.
     pub(crate) memory: u32,
     pub(crate) is_writable: bool,
 }
@@ -26,11 +26,16 @@ pub(crate) fn entry(elf: &[u8]) -> Option<u32> {
 /// Returns the loadable segments, or `None` if this is not a 32-bit ELF file.
 pub(crate) fn segments(elf: &[u8]) -> Option<Vec<Segment<'_>>> {
     let file = FileHeader32::<LittleEndian>::parse(elf).ok()?;
+    // esp-hal gives all remaining RAM to this section.
+    let sections = file.sections(LittleEndian, elf).ok()?;
+    let stack = sections.section_by_name(LittleEndian, b".stack");
     let segment = |header: &ProgramHeader32<LittleEndian>| {
+        let (start, len) = (header.p_vaddr(LittleEndian), header.p_memsz(LittleEndian));
+        let before_stack = stack.and_then(|(_, it)| it.sh_addr(LittleEndian).checked_sub(start));
         Some(Segment {
             address: header.p_paddr(LittleEndian),
             bytes: header.data(LittleEndian, elf).ok()?,
-            memory: header.p_memsz(LittleEndian),
+            memory: len.min(before_stack.unwrap_or(len)),
             is_writable: header.p_flags(LittleEndian) & PF_W != 0,
         })
     };
