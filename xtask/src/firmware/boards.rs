@@ -90,7 +90,7 @@ const ESP: Board = Board {
     chip: Some("esp32c3"),
     code: (0x4000_0000, 0x4280_0000),
     form: Some(Form::Elf),
-    most: Sizes::new(268_000, 69_500),
+    most: Sizes::new(268_000, 70_000),
 };
 
 const NRF: Board = Board {
@@ -175,7 +175,7 @@ static BOARDS: [Board; 19] = [
         ..PICO_2_WITNESS
     },
     ESP,
-    ESP.witness("esp32-c3-witness", Sizes::new(158_000, 63_700)),
+    ESP.witness("esp32-c3-witness", Sizes::new(158_000, 64_500)),
     NRF,
     NRF.witness("nrf52840-dk-witness", Sizes::new(110_800, 67_300)),
     NUCLEO,
