@@ -1,9 +1,14 @@
 // Two members in one program. In a page, leave `store` out, and use a transport that reaches other machines.
 import { Service, broadcastChannel, memory } from "raftbare/service";
 
+/**
+ * @param {string} label
+ * @param {string} [ticket]
+ */
 const open = (label, ticket) =>
   Service.start({
     name: "list",
+    /** @type {import("raftbare/service").Machine<string[], string>} */
     machine: { initial: [], apply: (items, text) => [...items, text] },
     store: memory(),
     transport: broadcastChannel("list"),

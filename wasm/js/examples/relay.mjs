@@ -12,8 +12,11 @@ const list = await Service.start({
   voters: ["server"], // Browsers have copies, and can come and go.
   store: folder("list"),
   transport,
+  /** @type {import("raftbare/service").Machine<string[], string>} */
   machine: { initial: [], apply: (items, text) => [...items, text] },
 });
 // Only at the first start: without its data directory, the server must not create a second cluster.
 if (process.argv.includes("--create")) await list.create();
-list.subscribe((items) => console.log(items.join(", ")));
+else if (list.status.cluster === undefined)
+  console.error("no data in ./list: mount it, or pass --create for a new list");
+list.subscribe((items) => console.log(items.join(", "), ...list.status.problems));

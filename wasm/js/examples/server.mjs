@@ -25,10 +25,11 @@ import {
 const addresses = (process.env.SERVERS ?? "127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003").split(" ");
 const servers = new Map(addresses.map((address, at) => [BigInt(at + 1), address]));
 const id = BigInt(process.argv[2] ?? 0);
-if (!servers.has(id)) throw new Error(`usage: node server.mjs ID, with an ID from 1 to ${servers.size}`);
+const address = servers.get(id);
+if (address === undefined) throw new Error(`usage: node server.mjs ID, with an ID from 1 to ${servers.size}`);
 
 // Listen first: a second process with the same ID ends here, before it touches the file.
-const [host, port] = servers.get(id).split(":");
+const [host, port] = address.split(":");
 const server = createServer().listen(Number(port), host);
 await once(server, "listening");
 
@@ -52,13 +53,22 @@ const stored = new Map(
     .flatMap((line) => JSON.parse(line)),
 );
 
-/** Returns when the pairs are on the disk. An error ends the program, so it never sends what it did not store. */
+/**
+ * Returns when the pairs are on the disk. An error ends the program, so it never sends what it did not store.
+ * @param {string[][]} pairs
+ */
 function save(pairs) {
   writeFileSync(file, `${JSON.stringify(pairs)}\n`); // writes all bytes or throws; `writeSync` can write fewer
   fsyncSync(file);
 }
 
-/** Decodes what is stored under a key, or returns what a new node starts with. */
+/**
+ * Decodes what is stored under a key, or returns what a new node starts with.
+ * @template T
+ * @param {string} key
+ * @param {(bytes: Uint8Array, limits: object) => T} decode
+ * @param {T} start
+ */
 function load(key, decode, start) {
   const noLimits = { bytes: Infinity, entries: Infinity, termsAndConfigs: Infinity };
   return stored.has(key) ? decode(Buffer.from(stored.get(key), "base64"), noLimits) : start;
@@ -72,6 +82,7 @@ node.setOptions({ stableLeadership: { silentTimeouts: 20 } }); // a leader witho
 const list = new Map(); // what the servers agree on: texts by the keys of their commands
 const waiting = new Map(); // the commands of our clients that are not applied yet, and the responses
 let applied = 0n;
+/** @type {ReturnType<typeof setTimeout> | undefined} */
 let timer;
 
 /** Does what the node asks for, in its order, then applies the commands that are committed. */
@@ -109,7 +120,7 @@ function execute() {
   }
   while (applied < node.commitIndex) {
     applied += 1n;
-    const command = stored.get(formatPosition({ term: entries.getTerm(applied), index: applied }));
+    const command = stored.get(formatPosition({ term: entries.getTerm(applied) ?? 0n, index: applied }));
     if (command === undefined) continue; // an entry of Raft itself
     const key = command.slice(0, 36);
     list.set(key, command.slice(36)); // a command that was offered twice changes nothing the second time
@@ -118,12 +129,19 @@ function execute() {
   }
 }
 
-/** The positions of the commands among these entries: the keys of their texts, which the node does not know. */
+/**
+ * The positions of the commands among these entries: the keys of their texts, which the node does not know.
+ * @param {LogEntries} entries
+ */
 function commandsAmong(entries) {
   const commands = [...entries.iterWithPositions()].filter(([, entry]) => entry.type === "command");
   return commands.map(([position]) => formatPosition(position));
 }
 
+/**
+ * @param {bigint} to
+ * @param {import("raftbare").Message} message
+ */
 function send(to, message) {
   if (message.type !== "appendEntriesCall") return post(to, "/raft", encodeEnvelope(message));
   message.entries.truncate(1000); // the leader sends the rest when these have arrived
@@ -131,6 +149,7 @@ function send(to, message) {
   post(to, "/raft", encodeEnvelope(message, texts));
 }
 
+/** @param {ReturnType<typeof decodeEnvelope>} envelope */
 function receive({ message, payloads }) {
   if (message.type === "appendEntriesCall") {
     const texts = payloads.map((payload) => Buffer.from(payload).toString());
@@ -140,18 +159,27 @@ function receive({ message, payloads }) {
   execute();
 }
 
-/** Sends and does not wait. A request can be lost: the node and `offer` repeat what matters. */
+/**
+ * Sends and does not wait. A request can be lost: the node and `offer` repeat what matters.
+ * @param {bigint} to
+ * @param {string} path
+ * @param {string | Uint8Array} body
+ */
 function post(to, path, body) {
   const signal = AbortSignal.timeout(1000);
-  fetch(`http://${servers.get(to)}${path}`, { method: "POST", body, signal }).catch(() => {});
+  fetch(`http://${servers.get(to)}${path}`, { method: "POST", body: Buffer.from(body), signal }).catch(() => {});
 }
 
-/** Hands a command to the leader, on whichever server that is. */
+/**
+ * Hands a command to the leader, on whichever server that is.
+ * @param {{ command: string }} request
+ */
 function offer({ command }) {
   if (node.leaderId === id) propose(command);
   else if (node.leaderId !== undefined) post(node.leaderId, "/propose", command);
 }
 
+/** @param {string} command */
 function propose(command) {
   const position = node.proposeCommand();
   if (LogPosition.isInvalid(position)) return; // no longer the leader: the command will be offered again
@@ -179,7 +207,7 @@ server.on("request", async (request, response) => {
       propose(`${body}`);
       break;
     case "POST /raft":
-      receive(envelope);
+      if (envelope) receive(envelope);
       break;
     default:
       response.statusCode = 404;

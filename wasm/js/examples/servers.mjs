@@ -4,6 +4,7 @@ import { clients, folder, relay } from "raftbare/service/node";
 import { WebSocket, WebSocketServer } from "ws";
 
 const id = Number(process.argv[2]);
+/** @type {Record<number, number>} */
 const ports = { 1: 8081, 2: 8082, 3: 8083 };
 const others = [1, 2, 3].filter((other) => other !== id).map((other) => `ws://127.0.0.1:${ports[other]}/nodes`);
 
@@ -13,9 +14,12 @@ const list = await Service.start({
   firstNodes: [1, 2, 3],
   store: folder(`list-${id}`),
   transport: nodes,
+  /** @type {import("raftbare/service").Machine<string[], string>} */
   machine: { initial: [], apply: (items, text) => [...items, text] },
 });
-const pages = clients(list, { query: (items, word) => items.filter((text) => text.includes(word)) });
+const pages = clients(list, {
+  query: (items, /** @type {string} */ word) => items.filter((text) => text.includes(word)),
+});
 
 const server = new WebSocketServer({ host: "127.0.0.1", port: ports[id], maxPayload: 2 ** 21 });
 server.on("connection", (socket, request) => (request.url === "/nodes" ? nodes : pages).connect(socket));

@@ -13,4 +13,4 @@ const node = Node.start(1n);
 node.createCluster([1n, 2n]);
 const message = node.actions.broadcastMessage;
 const nothingStored = { currentTerm: 0n, votedFor: undefined, log: Node.start(1n).log };
-console.log(checker.checkSent(2n, message, nothingStored)?.property); // Persist before send
+if (message) console.log(checker.checkSent(2n, message, nothingStored)?.property); // Persist before send

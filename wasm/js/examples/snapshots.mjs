@@ -1,5 +1,11 @@
 // Four nodes in one process that add numbers: a snapshot shortens the log, and node 4 replaces node 3.
+import { fail } from "node:assert";
 import { LogEntries, LogPosition, Node, formatPosition } from "raftbare";
+
+/**
+ * @typedef {{ position: LogPosition, config: import("raftbare").ClusterConfig, sum: number }} Snapshot
+ * @typedef {{ node: Node, entries: LogEntries, sum: number, applied: bigint, snapshot?: Snapshot }} Server
+ */
 
 const servers = new Map();
 for (const id of [1n, 2n, 3n, 4n]) {
@@ -7,17 +13,18 @@ for (const id of [1n, 2n, 3n, 4n]) {
   servers.set(id, { node: Node.start(id), entries: new LogEntries(LogPosition.ZERO), sum: 0, applied: 0n });
 }
 const commands = new Map(); // numbers by position; see `server.mjs` for how to store them and send them along
+/** @type {[bigint, import("raftbare").Message | Snapshot][]} */
 const network = [];
 
 /** Shortens the log of a server. Do this now and then, for example after every 10,000 commands. */
-function takeSnapshot(server) {
-  const { position, config } = server.node.log.getPositionAndConfig(server.applied);
+function takeSnapshot(/** @type {Server} */ server) {
+  const { position, config } = server.node.log.getPositionAndConfig(server.applied) ?? fail("not in the log");
   storeSnapshot(server, { position, config, sum: server.sum });
   server.node.handleSnapshotInstalled(position, config); // now you can delete the commands up to `position`
 }
 
 /** Takes a snapshot from a leader that no longer has the log entries which this server needs. */
-function receiveSnapshot(server, snapshot) {
+function receiveSnapshot(/** @type {Server} */ server, /** @type {Snapshot} */ snapshot) {
   const { position, config, sum } = snapshot;
   if (position.index <= server.applied) return; // it came late
   storeSnapshot(server, snapshot);
@@ -25,22 +32,22 @@ function receiveSnapshot(server, snapshot) {
 }
 
 /** Stores a snapshot and the log after it, both in one step. Sync the disk before you return. */
-function storeSnapshot(server, snapshot) {
+function storeSnapshot(/** @type {Server} */ server, /** @type {Snapshot} */ snapshot) {
   server.snapshot = snapshot;
   server.entries = server.entries.since(snapshot.position) ?? new LogEntries(snapshot.position);
 }
 
-function execute(server) {
+function execute(/** @type {Server} */ server) {
   const { node } = server;
   for (const action of node.drainActions()) {
     if (action.type === "appendLogEntries") server.entries.overwrite(action.entries);
-    if (action.type === "broadcastMessage") network.push(...node.peers.map((to) => [to, action.message]));
+    if (action.type === "broadcastMessage") for (const to of node.peers) network.push([to, action.message]);
     if (action.type === "sendMessage") network.push([action.to, action.message]);
-    if (action.type === "installSnapshot") network.push([action.to, server.snapshot]);
+    if (action.type === "installSnapshot" && server.snapshot) network.push([action.to, server.snapshot]);
   }
   while (server.applied < node.commitIndex) {
     server.applied += 1n;
-    const position = { term: server.entries.getTerm(server.applied), index: server.applied };
+    const position = { term: server.entries.getTerm(server.applied) ?? fail("not in the log"), index: server.applied };
     server.sum += commands.get(formatPosition(position)) ?? 0;
   }
 }

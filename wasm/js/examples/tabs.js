@@ -14,6 +14,8 @@ import {
   formatPosition,
 } from "raftbare";
 
+/** @typedef {{ key: string, text: string }} Command */
+
 const ids = [1n, 2n, 3n];
 
 // This tab is the first node that no other tab is. A fourth tab waits here until one of the three is closed.
@@ -38,6 +40,11 @@ const store = database.transaction("raft").objectStore("raft");
 const [keys, values] = await Promise.all([resultOf(store.getAllKeys()), resultOf(store.getAll())]);
 const stored = new Map(keys.map((key, at) => [key, values[at]]));
 
+/**
+ * @template T
+ * @param {IDBRequest<T>} request
+ * @returns {Promise<T>}
+ */
 function resultOf(request) {
   return new Promise((resolve, reject) => {
     request.onsuccess = () => resolve(request.result);
@@ -48,7 +55,11 @@ function resultOf(request) {
 let written = Promise.resolve();
 let hasFailed = false;
 
-/** Stores the pairs after those of earlier calls, then reports it to the node. An error stops the node for good. */
+/**
+ * Stores the pairs after those of earlier calls, then reports it to the node. An error stops the node for good.
+ * @param {[string, unknown][]} pairs
+ * @param {() => void} report
+ */
 function save(pairs, report) {
   written = written
     .then(
@@ -71,7 +82,13 @@ function save(pairs, report) {
     });
 }
 
-/** Decodes what is stored under a key, or returns what a new node starts with. */
+/**
+ * Decodes what is stored under a key, or returns what a new node starts with.
+ * @template T
+ * @param {string} key
+ * @param {(bytes: Uint8Array, limits: object) => T} decode
+ * @param {T} start
+ */
 function load(key, decode, start) {
   const noLimits = { bytes: Infinity, entries: Infinity, termsAndConfigs: Infinity };
   return stored.has(key) ? decode(stored.get(key), noLimits) : start;
@@ -83,12 +100,13 @@ const node = Node.restart(id, currentTerm, votedFor, new Log(new ClusterConfig()
 node.setOptions({ asynchronousStorage: true });
 
 const channel = new BroadcastChannel("raft");
-const output = document.querySelector("pre");
+const [output] = document.querySelectorAll("pre");
 const list = new Map(); // what the tabs agree on: texts by the keys of their commands
 const waiting = new Map(); // the commands of this tab that are not applied yet
 let committed = stored.get("committed") ?? 0n; // lets a tab show its list before it has found the others
 let applied = 0n;
-let offeredIn; // the term in which `waiting` was offered to the leader
+let offeredIn = 0n; // the term in which `waiting` was offered to the leader
+/** @type {ReturnType<typeof setTimeout> | undefined} */
 let timer;
 
 /** Does what the node asks for, in its order, then applies the commands that are committed. */
@@ -113,6 +131,7 @@ function execute() {
       }
       case "appendLogEntries": {
         entries.overwrite(action.entries); // drops the entries that the new ones replace
+        /** @type {[string, Command][]} */
         const commands = commandsAmong(action.entries).map((position) => [position, stored.get(position)]);
         const { lastPosition } = action.entries;
         save([["log", encodeEntries(entries)], ...commands], () => node.handleLogPersisted(lastPosition));
@@ -130,7 +149,7 @@ function execute() {
   }
   while (applied < committed || (applied < node.commitIndex && applied < node.durableIndex)) {
     applied += 1n;
-    const command = stored.get(formatPosition({ term: entries.getTerm(applied), index: applied }));
+    const command = stored.get(formatPosition({ term: entries.getTerm(applied) ?? 0n, index: applied }));
     if (command === undefined) continue; // an entry of Raft itself
     list.set(command.key, command.text); // a command that was offered twice changes nothing the second time
     waiting.delete(command.key);
@@ -153,13 +172,21 @@ function show() {
   document.title = `${node.role} ${id}`;
 }
 
-/** The positions of the commands among these entries: the keys of what they say, which the node does not know. */
+/**
+ * The positions of the commands among these entries: the keys of what they say, which the node does not know.
+ * @param {LogEntries} entries
+ */
 function commandsAmong(entries) {
   const commands = [...entries.iterWithPositions()].filter(([, entry]) => entry.type === "command");
   return commands.map(([position]) => formatPosition(position));
 }
 
+/**
+ * @param {bigint} to
+ * @param {import("raftbare").Message} message
+ */
 function send(to, message) {
+  /** @type {[string, Command][]} */
   let commands = [];
   if (message.type === "appendEntriesCall") {
     message.entries.truncate(1000); // the leader sends the rest when these have arrived
@@ -176,12 +203,16 @@ channel.onmessage = ({ data: { to, message, commands, command } }) => {
   execute();
 };
 
-/** Hands a command to the leader, in whichever tab that is. */
+/**
+ * Hands a command to the leader, in whichever tab that is.
+ * @param {Command} command
+ */
 function offer(command) {
   if (node.leaderId === id) propose(command);
   else if (node.leaderId !== undefined) channel.postMessage({ to: node.leaderId, command });
 }
 
+/** @param {Command} command */
 function propose(command) {
   const position = node.proposeCommand();
   if (LogPosition.isInvalid(position)) return; // no longer the leader: the next one will be offered the command
@@ -189,10 +220,11 @@ function propose(command) {
   execute();
 }
 
-document.querySelector("form").onsubmit = (event) => {
+const [form] = document.forms;
+form.onsubmit = (event) => {
   event.preventDefault();
-  const command = { key: crypto.randomUUID(), text: event.target.elements.text.value };
-  event.target.reset();
+  const command = { key: crypto.randomUUID(), text: form.text.value };
+  form.reset();
   waiting.set(command.key, command);
   offer(command);
   show();

@@ -2,6 +2,7 @@ import { Node } from "raftbare";
 
 const ids = [1n, 2n, 3n];
 const nodes = new Map(ids.map((id) => [id, Node.start(id)]));
+/** @type {[bigint, import("raftbare").Message][]} */
 const network = [];
 
 /** Executes the actions of all nodes and delivers their messages, until nothing is left to do. */
@@ -29,12 +30,11 @@ function run() {
         }
       }
     }
-    const [to, message] = network.shift() ?? [];
-    nodes.get(to)?.handleMessage(message);
-  } while (network.length > 0 || [...nodes.values()].some((node) => !node.actions.isEmpty));
+    for (const [to, message] of network.splice(0)) nodes.get(to)?.handleMessage(message);
+  } while ([...nodes.values()].some((node) => !node.actions.isEmpty));
 }
 
-const leader = nodes.get(1n);
+const [leader] = nodes.values();
 leader.createCluster(ids);
 run();
 const position = leader.proposeCommand();

@@ -1,5 +1,6 @@
 import { Service, broadcastChannel, memory } from "raftbare/service";
 
+/** @type {import("raftbare/service").Machine<string[], { add: string } | { clear: true }>} */
 const machine = {
   version: 2,
   needsVersion: (command) => ("clear" in command ? 2 : 1),

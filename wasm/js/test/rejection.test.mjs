@@ -1,9 +1,14 @@
 // Commands that `apply` rejects, and its other exceptions, in simulated time.
 import { Network, ended, randomFrom, seedNodes, start, stop, until } from "./simulated.mjs";
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { mkdtempSync } from "node:fs";
+import { join } from "node:path";
 import test from "node:test";
+import { pathToFileURL } from "node:url";
 import { Rejection, Service, memory } from "raftbare/service";
 import { World, pass } from "./members.mjs";
+import { here, tool } from "./tools.mjs";
 
 /** A text books a seat, and `{ free }` frees one. */
 const seatsWith = (Refusal) => ({
@@ -111,6 +116,32 @@ test("another exception stops the service and names `Rejection`, and the correct
     [["refused", "b is taken"]],
   );
   await stop([corrected]);
+});
+
+test("release 0.1.4 reads a snapshot without rejections, and stops as outdated at one with rejections", async () => {
+  const sources = mkdtempSync(join(here, "released-"));
+  const input = execFileSync("git", ["archive", "626cd8a:wasm/js/src"], {
+    cwd: process.env.RAFTBARE_ROOT,
+    maxBuffer: Infinity,
+  });
+  execFileSync("tar", ["-x"], { cwd: sources, input });
+  const outfile = join(sources, "machine.mjs");
+  (await tool("esbuild")).buildSync({
+    entryPoints: [join(sources, "service/machine.ts")],
+    bundle: true,
+    format: "esm",
+    outfile,
+  });
+  const released = new (await import(pathToFileURL(outfile))).MachineState(seatsWith(Error));
+  const today = new (await import(new URL("machine.js", import.meta.resolve("raftbare/service")))).MachineState(
+    machine,
+  );
+  const { bytes } = today.encode("a");
+  today.apply(1, 0, 0, bytes);
+  released.load(today.save());
+  assert.deepEqual(released.state, ["a"]);
+  today.apply(2, 0, 0, bytes);
+  assert.throws(() => released.load(today.save()), { code: "stopped", detail: "outdated" });
 });
 
 test("an `apply` that mutates the state is told so", async () => {

@@ -139,7 +139,7 @@ test("nodes behind a relay share a list with its server, which is killed and com
   t.after(() => Promise.all(nodes.map((node) => node.stop())));
   assert.deepEqual(await nodes[0].write("milk"), ["milk"]);
   assert.deepEqual(await nodes[1].write("eggs"), ["milk", "eggs"]);
-  await until(() => printed.endsWith("milk, eggs\n"));
+  await until(() => printed.includes("milk, eggs"));
   server.kill("SIGKILL");
   await once(server, "exit");
   printed = "";
@@ -148,7 +148,7 @@ test("nodes behind a relay share a list with its server, which is killed and com
   const written = nodes[0].write("rice");
   const restarted = start();
   await written;
-  await until(() => printed.endsWith("milk, eggs, rice\n"));
+  await until(() => printed.includes("milk, eggs, rice"));
 
   // Without its volume, the server creates no second cluster. It gets the list back after a recovery.
   restarted.kill("SIGKILL");
@@ -159,7 +159,7 @@ test("nodes behind a relay share a list with its server, which is killed and com
   await until(() => nodes[0].status.condition === "no-majority");
   assert.equal(nodes[0].status.seesOtherCluster, false);
   await nodes[0].recover();
-  await until(() => printed.endsWith("milk, eggs, rice\n"));
+  await until(() => printed.includes("milk, eggs, rice"));
 });
 
 test("ports connect nodes", { timeout: TIMEOUT }, async () => {

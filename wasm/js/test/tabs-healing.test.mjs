@@ -124,6 +124,17 @@ describe("healing", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     assert.equal(await guest.evaluate(() => wasResent), false);
   });
 
+  test("a tab stops even if the browser ignores the abort of its lock request", async (t) => {
+    const browser = await Browser.open(t);
+    await browser.tab({ version: 2 });
+    const old = await browser.blankTab();
+    const error = await old.evaluate(() => {
+      navigator.locks.request = () => new Promise(() => {});
+      return outcome(start());
+    });
+    assert.equal(error.detail, "outdated");
+  });
+
   test("a tab reopens lost storage, and asks for a reload if that fails", async (t) => {
     const browser = await Browser.open(t);
     const tab = await browser.tab();

@@ -1,6 +1,6 @@
 // The types, as a strict compiler sees them: with nodenext and with a bundler's resolution.
 import assert from "node:assert/strict";
-import { copyFileSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 import { here, installed, linkTool, run, typeRoots } from "./tools.mjs";
@@ -57,20 +57,20 @@ test("the script that packs the package compiles in strict mode", async () => {
   assert.equal(code, 0, output);
 });
 
-test("the examples use names and arguments that are there", async () => {
+test("the examples, and the scripts of their pages, compile in strict mode", async () => {
   const dom = { lib: ["es2023", "dom", "esnext.disposable"], types: ["node"], typeRoots: [typeRoots] };
   const examples = join(installed, "examples");
-  const files = readdirSync(examples).filter((name) => /\.m?js$/.test(name));
-  for (const name of files) copyFileSync(join(examples, name), join(here, "types", name));
-  assert.ok(files.length >= 5);
-  linkTool("ws");
-  // Strict types are not asked of JavaScript.
-  const options = { ...dom, allowJs: true, checkJs: true, strict: false, exactOptionalPropertyTypes: false };
-  const { output } = await compile("nodenext", files, options);
-  // The compiler does not know that the target of a form's event is the form.
-  const allowed = /^$|'(elements|reset)' does not exist on type 'EventTarget'/;
-  assert.deepEqual(
-    output.split(/\r?\n/).filter((line) => !allowed.test(line)),
-    [],
-  );
+  const names = readdirSync(examples).filter((name) => /\.(m?js|html)$/.test(name));
+  const files = names.map((name) => {
+    const text = readFileSync(join(examples, name), "utf8");
+    const scripts = [...text.matchAll(/<script type="module">(.*?)<\/script>/gs)].map(([, script]) => script);
+    const [file, code] = name.endsWith(".html") ? [`${name}.js`, scripts.join("")] : [name, text];
+    writeFileSync(join(here, "types", file), code);
+    return file;
+  });
+  assert.ok(files.length >= 20);
+  ["ws", "@types"].forEach(linkTool);
+  const options = { ...dom, allowJs: true, checkJs: true, noUncheckedIndexedAccess: false };
+  const { code, output } = await compile("nodenext", files, options);
+  assert.equal(code, 0, output);
 });

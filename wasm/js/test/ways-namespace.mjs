@@ -107,7 +107,7 @@ test("browsers connect by copied texts, and one connection leads to all", { time
   const introduce = async (host, guest) => {
     const invitation = await textAfter(host, () => host.getByRole("button", { name: "Invite" }).click());
     const answer = await textAfter(guest, () => paste(guest, invitation.replace(/.{72}/g, "$&\n")));
-    await paste(host, answer);
+    await host.evaluate((text) => transport.accept(text), answer);
     return { invitation, answer };
   };
   await ann.getByRole("button", { name: "Begin" }).click();
@@ -130,4 +130,16 @@ test("browsers connect by copied texts, and one connection leads to all", { time
   await cem.evaluate(() => void Object.defineProperty(navigator, "onLine", { value: true }));
   await ann.evaluate(() => list.stop());
   await says(cem, /have ended: exchange a new invitation/);
+});
+
+test("an answer from a browser that has given up is an error", { timeout: TIMEOUT }, async (t) => {
+  const [ann, bob] = await open(t, "invite.html");
+  const textOf = (page) => page.getByLabel("Send this text").inputValue();
+  await ann.evaluate(() => transport.invite());
+  await bob.evaluate((text) => transport.accept(text).then(() => list.stop()), await textOf(ann));
+  const message = await ann.evaluate(
+    (text) => transport.accept(text).catch((error) => error.message),
+    await textOf(bob),
+  );
+  assert.match(message, /cannot be reached: begin with a new invitation/);
 });

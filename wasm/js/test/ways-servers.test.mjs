@@ -7,7 +7,7 @@ import { join } from "node:path";
 import test from "node:test";
 import { promisify } from "node:util";
 import { Client } from "raftbare/client";
-import { Service, memory } from "raftbare/service";
+import { Rejection, Service, memory } from "raftbare/service";
 import { clients, relay } from "raftbare/service/node";
 import { here, installed, linkTool, reservePorts, tool, until } from "./tools.mjs";
 
@@ -90,6 +90,24 @@ for (const [kind, options] of [
   ["firstNodes", undefined],
   ["a name", { name: "sum" }],
 ]) {
+  test(`a client whose rejection is lost gets it again, from a node with ${kind}`, { timeout: TIMEOUT }, async (t) => {
+    const apply = (sum, add) => {
+      if (sum + add < 0) throw new Rejection(`only ${sum} left`);
+      return sum + add;
+    };
+    const service = await alone(t, { initial: 0, apply }, options);
+    const url = await listen(t, (socket) => {
+      const send = socket.send.bind(socket);
+      const lose = () => service.write(5).then(() => socket.terminate());
+      socket.send = (text) => (text.includes("left") && service.state === 0 ? lose() : send(text));
+      clients(service).connect(socket);
+    });
+    const client = await connect(t, url);
+    await assert.rejects(client.write(-1), new Rejection("only 0 left"));
+    assert.equal(await client.read(), 5);
+    await assert.rejects(client.query(new Proxy({}, {})), /answers no queries/, "a proxy reaches the server");
+  });
+
   test(`a write whose answer is lost is applied once, by a node with ${kind}`, { timeout: TIMEOUT }, async (t) => {
     const apply = (sum, add) => {
       if (sum + add > 10) throw new RangeError("too much");

@@ -1,6 +1,7 @@
 // Relays and their connections, with simulated sockets and a simulated clock.
 import assert from "node:assert/strict";
 import test from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { messagePort, webRtc, webSocket } from "raftbare/service";
 import { clients, relay } from "raftbare/service/node";
 
@@ -166,7 +167,7 @@ test("a node says why it is offline, without the secret in its address", (t) => 
   const net = simulate(t);
   const node = net.guest(2, `${A}?key=secret`);
   net.pass(20_000);
-  const message = "no server answers at 127.0.0.1:1: check the address, and that the server runs";
+  const message = "no server answers at 127.0.0.1:1: check the address, and that the server runs and admits you";
   assert.deepEqual(node.reports, [{ code: "unreachable", message }]);
   const before = Object.getOwnPropertyDescriptor(globalThis, "navigator") ?? { value: undefined };
   Object.defineProperty(globalThis, "navigator", { configurable: true, value: { onLine: false } });
@@ -175,6 +176,31 @@ test("a node says why it is offline, without the secret in its address", (t) => 
   net.servers.set(A, relay().connect);
   net.pass(5_000);
   assert.deepEqual(node.codes(), ["unreachable", "no-network", undefined]);
+});
+
+test("an address function renews a token, and a refusal is reported once, with backoff", async (t) => {
+  const net = simulate(t);
+  const { connect } = relay();
+  const refuse = (socket) => setTimeout(() => socket.other.emit("close", { code: 1008, reason: "expired" }), 1);
+  net.servers.set(A, (socket) => (socket.url.endsWith("new") ? connect : refuse)(socket));
+  let address;
+  const node = net.guest(2, () => address());
+  const aMinuteWith = async (given) => {
+    address = given;
+    for (let step = 0; step < 600; step += 1) net.pass(await nextTurn(100));
+    return node.reports.splice(0).map((offline) => offline?.message);
+  };
+  assert.deepEqual(await aMinuteWith(() => `${A}?old`), ["127.0.0.1:1 refuses the connection: expired"]);
+  assert.ok(net.sockets.length < 25, `${net.sockets.length}`);
+  assert.match(`${await aMinuteWith(() => Promise.reject(new Error("signed out")))}`, /not available.*signed out/);
+  assert.match(`${await aMinuteWith(() => "list?secret")}`, /Invalid URL "list":/);
+  assert.match(`${await aMinuteWith(() => new Promise(() => {}))}`, /does not return/);
+  assert.deepEqual(await aMinuteWith(async () => `${A}?new`), [undefined]);
+
+  const { length } = net.sockets;
+  net.guest(3, async () => A).end();
+  await nextTurn();
+  assert.equal(net.sockets.length, length, "a closed transport does not connect");
 });
 
 test("a transport can listen again, and the end of the first turn does not end the second", (t) => {

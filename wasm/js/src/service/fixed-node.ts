@@ -2,26 +2,84 @@ import type { ClusterOperation, Backend } from "./backend.js";
 import { type ClientWrite, Engine } from "./engine.js";
 import { ServiceError } from "./error.js";
 import { EventLoop } from "./event-loop.js";
-import { callError, invalidCommand } from "./failures.js";
+import { callError, invalidCommand, storeError } from "./failures.js";
 import { type Encoded, MachineState } from "./machine.js";
 import type { ServiceOptions, WriteOptions } from "./options.js";
+import { onPageCache } from "./page-lifecycle.js";
 import type { Status } from "./status.js";
 
 /** A node with static membership, from `id` and `firstNodes`. Its requests are kept in memory, and time out. */
 export class FixedNode<State, Command> implements Backend<State, Command> {
-  readonly #machine: MachineState<State, Command>;
-  readonly #loop: EventLoop<State, Command>;
+  readonly #options: ServiceOptions<State, Command>;
+  readonly #publish: () => void;
+  #machine!: MachineState<State, Command>;
+  #loop!: EventLoop<State, Command>;
+  /** Replaces the loop's status from when the page enters the back-forward cache until the node has restarted. */
+  #suspended: Status | undefined;
+  /** The end of the queue of suspensions and restarts. */
+  #lifecycle = Promise.resolve();
+  readonly #stopped = new AbortController();
   readonly pending = [];
 
-  private constructor(machine: MachineState<State, Command>, loop: EventLoop<State, Command>) {
-    this.#machine = machine;
-    this.#loop = loop;
+  private constructor(options: ServiceOptions<State, Command>, publish: () => void) {
+    this.#options = options;
+    this.#publish = publish;
   }
 
   static async start<State, Command>(
-    { id, firstNodes, store, transport, machine }: ServiceOptions<State, Command>,
+    options: ServiceOptions<State, Command>,
     publish: () => void,
   ): Promise<FixedNode<State, Command>> {
+    const node = new FixedNode(options, publish);
+    await node.#open();
+    if (options.store.hasWebLock) {
+      node.#on("pagehide", () => node.#suspend());
+      node.#on("pageshow", () => node.#resume());
+    }
+    return node;
+  }
+
+  #on(type: "pagehide" | "pageshow", step: () => Promise<void>): void {
+    const enqueue = (): void => {
+      this.#lifecycle = this.#lifecycle.then(() => (this.status.role === "stopped" ? undefined : step()));
+    };
+    onPageCache(type, enqueue, this.#stopped.signal);
+  }
+
+  /** Releases the store, whose lock would block the next page. */
+  #suspend(): Promise<void> {
+    this.#suspended = { ...this.status, role: "follower", leader: undefined, problems: ["this node restarts"] };
+    // With an error, the loop starts no last write, for which a cached page would have no time.
+    return this.#loop.end(new ServiceError("stopped", "the page was left"));
+  }
+
+  /** Restarts from the store, which another page may have changed. */
+  async #resume(): Promise<void> {
+    if (this.#suspended === undefined) return;
+    try {
+      await this.#open();
+      this.#suspended = undefined;
+    } catch (cause) {
+      const error = storeError(cause);
+      console.error(error);
+      this.#suspended = {
+        ...this.#loop.status,
+        error,
+        problems: [error.message],
+        isOutdated: error.detail === "outdated",
+      };
+    }
+    this.#publish();
+  }
+
+  /** Runs `call` after any restart. */
+  #whenResumed(call: () => Promise<State>): Promise<State> {
+    if (this.#suspended === undefined) return call();
+    return this.#lifecycle.then(() => (this.#suspended?.error ? Promise.reject(this.#suspended.error) : call()));
+  }
+
+  async #open(): Promise<void> {
+    const { id, firstNodes, store, transport, machine } = this.#options;
     const state = new MachineState(machine);
     const rows = await store.open();
     let engine: Engine;
@@ -34,9 +92,9 @@ export class FixedNode<State, Command> implements Backend<State, Command> {
       await store.close();
       throw error;
     }
-    const loop = new EventLoop(engine, state, store, transport, publish);
+    const loop = new EventLoop(engine, state, store, transport, this.#publish);
     await loop.start();
-    return new FixedNode(state, loop);
+    [this.#machine, this.#loop] = [state, loop];
   }
 
   get state(): State {
@@ -44,7 +102,7 @@ export class FixedNode<State, Command> implements Backend<State, Command> {
   }
 
   get status(): Status {
-    return this.#loop.status;
+    return this.#suspended ?? this.#loop.status;
   }
 
   write(command: Command, { signal }: WriteOptions): Promise<State> {
@@ -52,7 +110,7 @@ export class FixedNode<State, Command> implements Backend<State, Command> {
   }
 
   writeForClient(command: Command, client?: ClientWrite): Promise<State> {
-    if (this.status.role === "stopped") return this.#loop.request();
+    if (this.status.role === "stopped") return this.read();
     if (this.status.isOutdated) return Promise.reject(callError("outdated"));
     let encoded: Encoded;
     try {
@@ -60,11 +118,11 @@ export class FixedNode<State, Command> implements Backend<State, Command> {
     } catch (error) {
       return Promise.reject(invalidCommand(error));
     }
-    return this.#loop.request(encoded, client);
+    return this.#whenResumed(() => this.#loop.request(encoded, client));
   }
 
   read(): Promise<State> {
-    return this.#loop.request();
+    return this.#whenResumed(() => this.#loop.request());
   }
 
   discard(): Promise<boolean> {
@@ -75,7 +133,10 @@ export class FixedNode<State, Command> implements Backend<State, Command> {
     return needsName(`${operation}()`);
   }
 
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
+    this.#stopped.abort();
+    if (this.#suspended !== undefined) await this.#lifecycle;
+    if (this.#suspended?.error === undefined) this.#suspended = undefined;
     return this.#loop.stop();
   }
 }

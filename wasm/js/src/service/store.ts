@@ -4,6 +4,8 @@
  * `memory()`, `indexedDb()` and `folder()` are stores. To write your own, pass an object with these methods.
  */
 export interface Store {
+  /** Whether the store holds a Web Lock while it is open. @internal */
+  readonly hasWebLock?: boolean;
   /**
    * Opens the table and returns all rows. Must throw if another node uses the table, in any process: both nodes would
    * vote.

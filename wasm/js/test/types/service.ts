@@ -1,6 +1,7 @@
 // The types of a service follow from its machine.
 import {
   type Pending,
+  Rejection,
   Service,
   ServiceError,
   type Signal,
@@ -97,6 +98,8 @@ export async function named(signal: Signal): Promise<string> {
   const items: string[] = await service.write("milk", { signal });
   const pending: readonly Pending<string>[] = service.pending;
   const general: Service<string[], string> = service;
+  const released: Service<string[], string, Status> = general;
+  if ([general].concat(released).some(({ status }) => status.condition === "offline")) throw new Rejection("offline");
   await Promise.all(items.map(general.write, general));
   if (service.status.condition === "ready") return items.join();
   return pending.map(({ command, ageMs }) => command + ageMs.toFixed()).join();

@@ -13,7 +13,7 @@ const LOCK_POLLS = 3;
  * Keeps the data of a node in the browser, under a name of its own: `` indexedDb(`list-${id}`) ``.
  *
  * Only one tab at a time can use a name. If you duplicate a tab, the second tab gets an error, and the first tab keeps
- * running.
+ * running. A page in the back-forward cache releases the store, and its node restarts when the page returns.
  *
  * A browser can delete the store, and Safari does so after seven days without a visit. The cluster then refuses the
  * node.
@@ -23,6 +23,7 @@ export function indexedDb(name: string): Store {
   let database: IDBDatabase | undefined;
   let unlock = (): void => {};
   return {
+    hasWebLock: true,
     async open() {
       unlock = await lock(fullName, name);
       try {

@@ -29,10 +29,16 @@ export class TabLock {
       this.#mustSteal = false;
       let held: Promise<void> | undefined;
       try {
-        await navigator.locks.request(this.#name, options, () => {
-          this.#isHeld = !attempt.signal.aborted;
-          if (this.#isHeld) held = hold(attempt);
-          return held;
+        await new Promise((resolve, reject) => {
+          // Chromium can miss an abort that closely follows the request, and then leaves the request waiting.
+          attempt.signal.addEventListener("abort", () => held ?? resolve(undefined));
+          const onGranted = (): Promise<void> | undefined => {
+            if (attempt.signal.aborted) return undefined;
+            this.#isHeld = true;
+            held = hold(attempt);
+            return held;
+          };
+          navigator.locks.request(this.#name, options, onGranted).then(resolve, reject);
         });
       } catch (error) {
         if ((error as Error).name !== "AbortError") throw error;

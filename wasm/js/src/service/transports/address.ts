@@ -7,7 +7,7 @@ export function addresses(urls: unknown, name: string): string[] {
     const given = url instanceof URL ? String(url) : text(url, name);
     const parsed = parse(given);
     if (parsed !== undefined && /^(wss?|https?|ws\+unix):$/.test(parsed.protocol)) return String(parsed);
-    const message = `Invalid URL "${given}": use an address such as ws://localhost:8080, or one with wss://`;
+    const message = `Invalid URL "${given.split("?")[0]}": use an address such as ws://localhost:8080, or one with wss://`;
     throw Object.assign(new TypeError(message), { code: "ERR_INVALID_URL" });
   });
 }
@@ -39,6 +39,9 @@ export function offlineFrom(urls: readonly string[], wasConnected: boolean): Off
           code: "lost",
           message: `the connection to ${hosts} is lost: it comes back when the network and a server work again`,
         }
-      : { code: "unreachable", message: `no server answers at ${hosts}: check the address, and that the server runs` })
+      : {
+          code: "unreachable",
+          message: `no server answers at ${hosts}: check the address, and that the server runs and admits you`,
+        })
   );
 }

@@ -17,14 +17,18 @@ export interface Socket {
 /** The events of a {@link SocketLink}. No event follows `end`. */
 export interface SocketEvents {
   open?(): void;
+  /** Any message has arrived, including a pong. */
+  alive?(): void;
   receive(packet: Uint8Array): void;
   /** `wasSilent` means that the connection was open, and the peer stopped responding to pings. */
-  end(wasSilent: boolean): void;
+  end(wasSilent: boolean, refusal?: string): void;
 }
 
 /** Packets are dropped while this many bytes wait to be sent. Nodes retransmit what they need. */
 const MAX_BUFFERED = 1 << 24;
 const OPEN = 1;
+/** The close code with which a server refuses a connection. A page cannot see the HTTP status of a failed handshake. */
+const POLICY_VIOLATION = 1008;
 
 /** A `WebSocket` that carries packets, and closes when the peer stops responding. */
 export class SocketLink implements Link {
@@ -45,10 +49,13 @@ export class SocketLink implements Link {
     });
     socket.addEventListener("message", ({ data }) => {
       if (!(data instanceof ArrayBuffer)) return;
+      this.#events?.alive?.();
       const packet = new Uint8Array(data);
       if (!this.keepalive.handle(packet)) this.#events?.receive(packet);
     });
-    socket.addEventListener("close", () => this.#detach()?.end(false));
+    socket.addEventListener("close", (event?: { readonly code: number; readonly reason: string }) => {
+      this.#detach()?.end(false, event?.code === POLICY_VIOLATION ? event.reason : undefined);
+    });
     // A `close` event follows. Some sockets throw if `error` has no listener.
     socket.addEventListener("error", () => {});
   }

@@ -26,10 +26,11 @@ export class RtcLink implements Link {
   wasOpen = false;
   readonly #connection: RTCPeerConnection;
   readonly #channel: RTCDataChannel;
-  readonly #timeout: ReturnType<typeof setTimeout>;
+  #timeout: ReturnType<typeof setTimeout>;
   #events: RtcEvents | undefined;
   #keepalive: Keepalive | undefined;
   #parts: Uint8Array[] = [];
+  #onSettled: ((isOpen: boolean) => void) | undefined;
 
   /** The link ends if it has not opened after `timeoutMs`. */
   constructor(configuration: RTCConfiguration, peer: number | undefined, timeoutMs: number, events: RtcEvents) {
@@ -71,6 +72,16 @@ export class RtcLink implements Link {
     return this.#connection.setRemoteDescription({ type: "answer", sdp: answer });
   }
 
+  /** Resolves to whether the link opens within this time. Otherwise, the link ends. */
+  async opensWithin(timeoutMs: number): Promise<boolean> {
+    if (this.wasOpen || this.#events === undefined) return this.wasOpen;
+    clearTimeout(this.#timeout);
+    this.#timeout = setTimeout(() => this.end(), timeoutMs);
+    return new Promise((resolve) => {
+      this.#onSettled = resolve;
+    });
+  }
+
   send(packet: Uint8Array): void {
     if (!this.isOpen || this.#channel.bufferedAmount > MAX_BUFFERED) return;
     try {
@@ -89,6 +100,7 @@ export class RtcLink implements Link {
     clearTimeout(this.#timeout);
     this.#keepalive?.end();
     this.#connection.close();
+    this.#onSettled?.(false);
     events?.end();
   }
 
@@ -97,6 +109,7 @@ export class RtcLink implements Link {
     this.wasOpen = true;
     clearTimeout(this.#timeout);
     this.#keepalive = new Keepalive(this, MAX_SILENT_TICKS, () => this.end());
+    this.#onSettled?.(true);
     this.#events.open();
   }
 

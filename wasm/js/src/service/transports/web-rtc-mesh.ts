@@ -12,9 +12,10 @@ import {
 } from "./web-rtc-signaling.js";
 
 /**
- * The time within which a connection must open: with a signaling transport, and when users copy the messages by hand.
+ * The time within which a connection must open: with a signaling transport, and when users copy the messages by hand,
+ * before and after the answer.
  */
-const TIMEOUT_MS = { automatic: 15_000, manual: 900_000 };
+const TIMEOUT_MS = { automatic: 15_000, manual: 900_000, answered: 30_000 };
 
 const BLOCKED: Offline = {
   code: "unreachable",
@@ -106,6 +107,11 @@ export class Mesh {
       link.end();
       throw error;
     }
+  }
+
+  /** Resolves to whether the link of an accepted answer opens. */
+  async opens({ call }: Description): Promise<boolean> {
+    return this.#links.get(call)?.opensWithin(TIMEOUT_MS.answered) ?? false;
   }
 
   end(): void {

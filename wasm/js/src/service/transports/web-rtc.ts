@@ -22,7 +22,8 @@ export interface WebRtc extends Transport {
   /** Calls `signal` with an invitation for one other browser. It expires after 15 minutes. */
   invite(): Promise<void>;
   /**
-   * Accepts a text from another browser. For an invitation, calls `signal` with the answer, which you must carry back.
+   * Accepts a text from another browser. For an invitation, calls `signal` with the answer, which you must carry back
+   * within about three minutes: the browser then gives up. For an answer, rejects unless a connection opens in 30 seconds.
    */
   accept(text: string): Promise<void>;
 }
@@ -118,5 +119,10 @@ async function accept(mesh: Mesh, given: string): Promise<string | undefined> {
   const answer = await mesh.accept(message).catch((error: unknown) => {
     throw invalid("this text is damaged: begin with a new invitation", error);
   });
-  return answer && encodeInvitation(answer);
+  if (answer !== undefined) return encodeInvitation(answer);
+  if (await mesh.opens(message)) return undefined;
+  throw new ServiceError(
+    "timed-out",
+    "the other browser cannot be reached: begin with a new invitation, and paste its answer within three minutes",
+  );
 }

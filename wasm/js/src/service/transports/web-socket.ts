@@ -1,6 +1,6 @@
 import { object } from "../../check.js";
-import { addresses, offlineFrom } from "./address.js";
-import { Dialer, type SocketClass, socketClass } from "./dialer.js";
+import { addresses, noNetwork, offlineFrom } from "./address.js";
+import { type Address, Dialer, type SocketClass, socketClass } from "./dialer.js";
 import { Routes, readHeader } from "./routes.js";
 import type { Socket } from "./socket.js";
 import type { Offline, Transport } from "../transport.js";
@@ -17,7 +17,7 @@ export interface WebSocketOptions {
  * closes.
  */
 export function dialAll(
-  urls: readonly string[],
+  urls: readonly Address[],
   Class: SocketClass,
   routes: Routes,
   receive: (packet: Uint8Array) => void,
@@ -25,7 +25,8 @@ export function dialAll(
 ): Dialer[] {
   const dialers = urls.map((url) => {
     const dialer: Dialer = new Dialer(
-      () => new Class(url),
+      url,
+      Class,
       (packet) => {
         const header = readHeader(packet);
         if (header !== undefined) routes.learn(header.from, dialer, "relayed");
@@ -48,9 +49,22 @@ export function dialAll(
   return dialers;
 }
 
+/** Explains why all these dialers have failed. */
+function explain(dialers: readonly Dialer[], wasConnected: boolean): Offline {
+  const message = dialers.find(({ problem }) => problem !== undefined)?.problem;
+  if (message !== undefined) return noNetwork() ?? { code: "unreachable", message };
+  return offlineFrom(
+    dialers.map(({ url }) => url),
+    wasConnected,
+  );
+}
+
 /**
  * Connects a node to its peers through a server that runs a `relay()`, and reconnects if the connection closes or stops
  * responding. With a list of addresses, the node connects to all of them, and one working relay is enough.
+ *
+ * An address can be a function, also an async one. It is called before each attempt, so it can renew a token. If the
+ * server closes a connection with the code 1008, `status.problems` shows its reason.
  *
  * A connection is dropped after 10 seconds of silence. If that repeats, as with large packets on a slow link, the limit
  * doubles, up to two minutes. Reconnection backs off from 0.25 to 4 seconds. A relay of version 0.1.4 or older does not
@@ -62,8 +76,8 @@ export function dialAll(
  * const transport = webSocket("wss://example.org/list");
  * ```
  */
-export function webSocket(url: string | readonly string[], options: WebSocketOptions = {}): Transport {
-  const urls = addresses(url, "url");
+export function webSocket(url: Address | readonly Address[], options: WebSocketOptions = {}): Transport {
+  const urls = [url].flat().flatMap<Address>((it) => (typeof it === "function" ? it : addresses([it], "url")));
   if (urls.length === 0) throw new TypeError("webSocket needs the address of a relay, such as ws://localhost:8080");
   const Class = socketClass(object(options, "the second argument"), "webSocket(url, { WebSocket })");
   let routes = new Routes();
@@ -80,8 +94,8 @@ export function webSocket(url: string | readonly string[], options: WebSocketOpt
       routes = new Routes();
       dialers = dialAll(urls, Class, routes, receive, () => {
         wasConnected ||= dialers.some(({ state }) => state === "open");
-        const offline = dialers.every(({ state }) => state === "failed") ? offlineFrom(urls, wasConnected) : undefined;
-        if (offline?.code === reported?.code) return;
+        const offline = dialers.every(({ state }) => state === "failed") ? explain(dialers, wasConnected) : undefined;
+        if (offline?.message === reported?.message) return;
         reported = offline;
         report?.(offline);
       });
