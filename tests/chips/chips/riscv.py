@@ -114,7 +114,9 @@ class RiscV:
     def preempt(self) -> None:
         """Takes an interrupt within a memory access, or as soon as the program allows it."""
         self.expect_interrupt()
-        if self._take_interrupt(self.engine.reg_read(PC)):
+        if self._chip.pending_interrupt() is not None and self.engine.reg_read(MSTATUS) & MIE:
+            # `run` enters the handler: Unicorn crashes if `mstatus` changes within an access.
+            self._pc, self._is_awake = self.engine.reg_read(PC), False
             self.engine.emu_stop()
 
     def _take_interrupt(self, address: int) -> bool:

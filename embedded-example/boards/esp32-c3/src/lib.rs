@@ -28,6 +28,7 @@ use esp_hal::rng::{Trng, TrngSource};
 use esp_hal::time::Duration;
 use esp_hal::timer::timg::{MwdtStage, TimerGroup, Wdt};
 use esp_hal::uart::{self, Uart, UartRx, UartTx};
+use esp_hal::usb::usb_serial_jtag::UsbSerialJtag;
 use esp_storage::FlashStorage;
 use raftbare_embedded::Note;
 use raftbare_embedded::link::Bus;
@@ -49,6 +50,9 @@ const BAUD: u32 = if cfg!(feature = "fast-links") {
 
 /// The partition of the store, as in `partitions.csv`.
 const PARTITION: &str = "store";
+
+const NO_PARTITION: &str = "* stopped: the flash has no partition `store`: install the firmware with \
+                            `espflash flash --partition-table partitions.csv`\r\n";
 
 /// The erase size of the flash.
 const SECTOR_LEN: u32 = 4096;
@@ -84,9 +88,11 @@ pub struct Esp {
 impl Esp {
     /// Starts the heap, the clocks, the scheduler and the watchdog, and returns all parts. Call this once, before anything else.
     ///
+    /// If the flash has no partition for the store, this never returns, and names the remedy at the USB port.
+    ///
     /// # Panics
     ///
-    /// If it is called again, or if the flash has no partition for the store.
+    /// If it is called again.
     pub async fn take() -> Self {
         Self::take_all().await.0
     }
@@ -142,7 +148,14 @@ impl Esp {
         drop(noise);
         drop(source);
         let mut flash = FlashStorage::new(parts.FLASH);
-        let (layout, end) = layout(&mut flash);
+        let Some((layout, end)) = layout(&mut flash) else {
+            wdt.disable();
+            let mut console = UsbSerialJtag::new(parts.USB_DEVICE);
+            loop {
+                let Ok(()) = console.write(NO_PARTITION.as_bytes());
+                Timer::after_secs(3).await;
+            }
+        };
         let board = Self {
             id,
             seed,
@@ -171,7 +184,7 @@ impl Esp {
 }
 
 /// Finds the area of the store in the partition table, and the end of a partition `spread` right after it.
-fn layout(flash: &mut FlashStorage<'_>) -> (Layout, u32) {
+fn layout(flash: &mut FlashStorage<'_>) -> Option<(Layout, u32)> {
     let mut bytes = [0; partitions::PARTITION_TABLE_MAX_LEN];
     let table = partitions::read_partition_table(flash, &mut bytes).ok();
     let find = |label| {
@@ -181,8 +194,7 @@ fn layout(flash: &mut FlashStorage<'_>) -> (Layout, u32) {
             .find(|it| it.label_as_str() == label)?;
         Some(area.offset()..area.offset() + area.len())
     };
-    let area = find(PARTITION)
-        .expect("the flash has no partition `store`: install the firmware with partitions.csv");
+    let area = find(PARTITION)?;
     let layout = Layout {
         start: area.start,
         sector_len: SECTOR_LEN,
@@ -190,7 +202,7 @@ fn layout(flash: &mut FlashStorage<'_>) -> (Layout, u32) {
         snapshot_sectors: 1,
     };
     let spread = find("spread").filter(|it| it.start == area.end);
-    (layout, spread.unwrap_or(area).end)
+    Some((layout, spread.unwrap_or(area).end))
 }
 
 /// The node's crash note. A reset does not clear it.
