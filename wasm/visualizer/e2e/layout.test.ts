@@ -6,9 +6,9 @@ import { ALL_DRAWERS, DEVICES, IS_LONG, goTo, visit, withBrowser } from "./tools
 
 withBrowser();
 
-/** The lowest and the narrowest screen show all lessons. The others do so in a long run. */
+/** The lowest projector and the phone show all lessons. The others do so in a long run. */
 const lessonsAt = (width: number, height: number) =>
-  IS_LONG || height === 720 || width === 390 ? LESSONS : LESSONS.slice(0, 3);
+  IS_LONG || height === 720 || Math.min(width, height) === 390 ? LESSONS : LESSONS.slice(0, 3);
 
 test.each(SCREENS)(
   "at %i by %i, no step of a lesson or a lecture hides a node, the log or the sentence",
@@ -44,6 +44,31 @@ test("the measurement notices a stage that is covered, or pushed out of the wind
       expect((await hiddenAfter(page)).join()).toMatch(/is outside.*the page scrolls/);
     },
     { drawers: [] },
+  ));
+
+test("in a lecture, the log has over 40% of the width, and seven entries keep their captions", () =>
+  visit(
+    { viewport: { width: 1_920, height: 1_080 } },
+    async (page) => {
+      const log = page.locator(".node.leader .log");
+      expect(await log.evaluate((it) => it.getBoundingClientRect().width)).toBeGreaterThan(0.4 * 1_920);
+      expect((await log.locator("text").allTextContents()).join(" ")).toMatch(/^nodes 1–3 term 1 .* term 2 .* term 3$/);
+    },
+    { hash: "#lesson=witness&step=8&lecture", drawers: [] },
+  ));
+
+test("the code has room for 70 characters, and opens at its marked lines", () =>
+  visit(
+    { viewport: { width: 1_280, height: 720 } },
+    async (page) => {
+      await page.getByRole("button", { name: "The code" }).click();
+      const marks = page.locator(".code mark");
+      const boxes = await marks.evaluateAll((all) => all.map((mark) => mark.getBoundingClientRect().toJSON()));
+      expect(boxes[0].width).toBeGreaterThan(70 * 7.2);
+      expect(boxes[0].top).toBeGreaterThan(150);
+      expect(boxes.at(-1).bottom).toBeLessThan(600);
+    },
+    { hash: "#lesson=log-repair&step=3", drawers: [] },
   ));
 
 /** The positions of the page's parts. */

@@ -62,10 +62,11 @@ const SOLUTIONS: Readonly<Record<string, (page: Page) => Promise<void>>> = {
   async witness(page) {
     await open(page, ["Logs"]);
     await button(page, "Show node 3").click();
-    expect(await page.getByRole("region", { name: "Selected node" }).innerText()).toContain("position 2/6");
+    expect(await page.getByRole("region", { name: "Selected node" }).innerText()).toContain("entry 6 in term 2");
     expect(await page.locator(".stage .node.witness :is(.role, .detail)").allTextContents()).toEqual([
       "witness",
-      "position 2/6",
+      "term 3, voted for 2",
+      "has the position of entry 6 in term 2",
     ]);
     const row = page.locator(".logs tbody tr").last();
     expect([await row.locator(".position").count(), await row.locator(".entry, .snapshot").count()]).toEqual([1, 0]);
@@ -114,6 +115,12 @@ describe("on a desktop", () => {
     ),
   );
 });
+
+test("on a phone held sideways, an exercise is done in a drawer", () =>
+  visit({ ...PHONE, viewport: { width: 844, height: 390 } }, (page) => finish(page, "partition"), {
+    hash: "#lesson=partition",
+    drawers: [],
+  }));
 
 describe("on a phone", () => {
   // The exercises of these four use all the panels that any of them needs.
@@ -215,8 +222,8 @@ test("a word is explained on request, and the code is that of the core", () =>
       const { excerpt, lines } = LESSONS.find(({ name }) => name === "election")!.steps[1]!.code!;
       const code = page.locator(".code");
       expect(await code.innerText()).toContain(`${excerpt.file}, from line ${excerpt.lines[0]!.number}`);
-      const shown = await code.locator("pre").innerText();
-      expect(shown.trim()).toBe(excerpt.lines.map(({ text }) => text).join("\n"));
+      const shown = await code.locator("pre").textContent();
+      expect(shown!.trim()).toBe(excerpt.lines.map(({ text }) => text).join("\n"));
       expect(await code.locator("mark").allInnerTexts()).toEqual([expect.stringContaining(lines[0]!)]);
     },
     { hash: "#lesson=election" },

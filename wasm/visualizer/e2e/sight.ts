@@ -1,16 +1,17 @@
 import type { Page } from "playwright-core";
 
-/** Projectors, and a phone. */
+/** Projectors, and a phone held both ways. */
 export const SCREENS = [
   [1_920, 1_080],
   [1_280, 720],
   [1_024, 768],
   [390, 844],
+  [844, 390],
 ] as const;
 
 /**
  * Presses keys, and measures the page after each. Returns everything that is hidden or too small of the sentence, the
- * nodes, their logs and their values. Without keys, it measures once.
+ * nodes, their logs, their values and the messages. Without keys, it measures once.
  */
 export function hiddenAfter(page: Page, keys: readonly string[] = [""]): Promise<string[]> {
   return page.evaluate(async (keys) => {
@@ -32,15 +33,28 @@ export function hiddenAfter(page: Page, keys: readonly string[] = [""]): Promise
       return corners.every(([x, y]) => home.contains(document.elementFromPoint(x, y))) ? [] : ["is covered"];
     }
 
+    /** Whether any two parts overlap, or are less than `gap` pixels apart sideways. */
+    function collide(selector: string, gap: number): boolean {
+      const boxes = all(selector).map((part) => part.getBoundingClientRect());
+      const touch = (a: DOMRect, b: DOMRect): boolean =>
+        a.left < b.right + gap && b.left < a.right + gap && a.top < b.bottom - 1 && b.top < a.bottom - 1;
+      return boxes.some((box, at) => boxes.slice(0, at).some((other) => touch(box, other)));
+    }
+
     function measure(): string[] {
       const stage = document.querySelector<SVGSVGElement>(".stage")!;
       const says = document.querySelector(".says")!;
       const scale = stage.getScreenCTM()!.a;
       const found = flawsOf(says, says.closest(".prompter")!).map((flaw) => `the sentence ${flaw}`);
-      for (const part of all(".node :is(.shape, .log, .role, .value-box), .client")) {
+      for (const part of all(".node :is(.shape, .log, .title, .value-box), .client")) {
         found.push(...flawsOf(part, stage).map((flaw) => `${part.getAttribute("class")} ${flaw}`));
       }
-      if (all(".node").length === 0 || all(".node .cell").length === 0) found.push("there is no log");
+      for (const part of all(".majorities, .handles button, .prompter .row")) {
+        found.push(...flawsOf(part, part.parentElement!).map((flaw) => `"${part.textContent}" ${flaw}`));
+      }
+      if (collide(".flight .token rect", -2)) found.push("messages cover each other");
+      if (collide(".heads-of-stage text", 4)) found.push("indexes run together");
+      if (all(".node").length === 0 || all(".node .shelf").length === 0) found.push("there is no log");
       if (all(".node .body").some((body) => body.getBoundingClientRect().height < LEAST_NODE))
         found.push("small nodes");
       const sizes = all(".node :is(.role, .text, .value-box text)").map((text) => getComputedStyle(text).fontSize);

@@ -78,6 +78,38 @@ test("the client, the nodes and their power buttons work by keyboard", () =>
     { drawers: [] },
   ));
 
+test("the first lesson shows x and its commands, and nothing that only later lessons explain", () =>
+  visit(
+    PROJECTOR,
+    async (page) => {
+      expect(await values(page)).toEqual(Array(3).fill("x = ?"));
+      expect(await page.locator(".stage .cell").count()).toBe(0);
+      for (const _ of LESSONS[0]!.steps) {
+        await page.keyboard.press("n");
+        const texts = await page.locator(".stage text, .majorities").allTextContents();
+        expect(texts.join()).not.toMatch(/term|entr|nodes/);
+      }
+      expect(await page.locator(".leader .cell text").allTextContents()).toEqual(["x = 7", "x = 8", "x = 9"]);
+      await page.getByRole("button", { name: "Leave the lesson" }).click();
+      expect(await page.locator(".leader .cell").count()).toBe(6);
+    },
+    { hash: "#lesson=agreement", drawers: [] },
+  ));
+
+test("an entry in flight has a trail from the leader, and no line from the client", () =>
+  visit(
+    PROJECTOR,
+    async (page) => {
+      const paths = await page
+        .locator(".stage .trail")
+        .evaluateAll((all: SVGPathElement[]) => all.map((path) => path.getPointAtLength(0).y));
+      const row = await page.locator(".node.leader").evaluate((it: SVGGElement) => it.transform.baseVal[0]!.matrix.f);
+      expect(paths).toEqual(Array(4).fill(expect.closeTo(row)));
+      expect(await page.locator(".stage .line").count()).toBe(0);
+    },
+    { hash: "#lesson=replication&step=2", drawers: [] },
+  ));
+
 test("a teacher gives the first three lessons with the keys of a presenter", () =>
   visit(
     PROJECTOR,
@@ -106,7 +138,7 @@ test("a link opens a step, also in a lecture, and a wrong number the nearest one
   visit(
     PROJECTOR,
     async (page) => {
-      expect(await sentence(page)).toBe("The followers set x, too: all three agree.");
+      expect(await sentence(page)).toBe("Node 3 catches up, and the followers set x, too: all three agree.");
       expect(await values(page)).toEqual(Array(3).fill("x = 7"));
       expect(await page.getByRole("navigation", { name: "Drawers" }).count()).toBe(0);
       await goTo(page, "#lesson=agreement&step=99");

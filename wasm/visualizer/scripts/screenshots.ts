@@ -48,7 +48,7 @@ async function afterCrash(page: Page): Promise<void> {
 }
 
 picture("stage", [1_280, 720, "light"], "", afterCrash);
-picture("preview", [1_200, 630, "light"], "#lesson=replication&step=2&lecture");
+picture("preview", [1_200, 630, "light"], "#lesson=replication&step=4&lecture");
 picture("lecture", [1_280, 720, "dark"], "#lesson=partition&step=4&lecture");
 picture("phone", [390, 844, "light"], "#lesson=agreement&step=7");
 picture("lesson", [1_440, 810, "light"], "#lesson=log-repair&step=3", (page) => button(page, "The code").click());

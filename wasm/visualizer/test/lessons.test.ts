@@ -7,6 +7,7 @@ import { GLOSSARY } from "../src/lessons/glossary.js";
 import { LESSONS } from "../src/lessons/index.js";
 import { stepsOf } from "../src/lessons/lesson.js";
 import { playLesson } from "../src/lessons/play.js";
+import { questions } from "../src/model/majorities.js";
 import { stageTable } from "../src/model/stage.js";
 import { picture } from "./tools.js";
 
@@ -85,6 +86,24 @@ test.each([
     return rows.map(({ value }) => value?.replace("x = ", "") ?? "-").join(" ");
   });
   expect(shown).toEqual(values);
+});
+
+test.each([
+  ["agreement", 2, [1], [1]],
+  ["agreement", 3, [1, 2], [1]],
+  ["agreement", 4, [1, 2], [1, 2]],
+  ["agreement", 5, [1, 2, 3], [1, 2, 3]],
+  ["replication", 2, [5], [5]],
+  ["replication", 3, [3, 4, 5], [5]],
+  ["replication", 4, [3, 4, 5], [3, 4, 5]],
+])("in %s, step %i ends with x = 7 in the logs %j, and the leader knows of %j", (name, step, logs, known) => {
+  const { run, marks } = playLesson(LESSONS.find((lesson) => lesson.name === name)!);
+  run.seek(marks[step - 1]!.lines, marks[step - 1]!.time);
+  const { rows } = stageTable(run.servers, run.moment, false);
+  expect(rows.filter(({ cells }) => cells.at(-1)!.command === "x = 7").map(({ id }) => id)).toEqual(logs);
+  expect(questions(run.servers, run.moment.ballots)).toMatchObject([
+    { text: `As far as leader ${run.cluster.leader} knows, entry 3 is stored by`, majorities: [{ have: known }] },
+  ]);
 });
 
 test("the lesson on disks shows what it says: what is on disks is counted, whosever they are", () => {

@@ -8,6 +8,7 @@ import { along, arc, polygon } from "../src/model/geometry.js";
 import { cellColumns, layOut, link, rowY } from "../src/model/layout.js";
 import { situation } from "../src/model/situation.js";
 import { stageTable, stageText } from "../src/model/stage.js";
+import { spread, tokenBox } from "../src/model/tokens.js";
 import { started } from "./tools.js";
 
 function values(run: Run): (string | undefined)[] {
@@ -45,12 +46,46 @@ describe("the layout", () => {
 
   test("shows the newest entries that fit, and gives commands more room", () => {
     const layout = layOut(374, 490, 5);
-    const [plain, command] = cellColumns(layout, [0, 5]);
+    const [bare, named] = [
+      { command: 0, caption: 0 },
+      { command: 5, caption: 0 },
+    ];
+    const [plain, command] = cellColumns(layout, [bare, named]);
     expect(command!.width).toBeGreaterThan(plain!.width);
-    expect(cellColumns(layout, Array(12).fill(0))).toHaveLength(12);
-    const columns = cellColumns(layout, Array(12).fill(5));
+    expect(cellColumns(layout, Array(12).fill(bare))).toHaveLength(12);
+    const columns = cellColumns(layout, Array(12).fill(named));
     expect(columns).toHaveLength(4);
     expect(columns.at(-1)!.x + columns.at(-1)!.width).toBeCloseTo(layout.log.x + layout.log.width);
+  });
+
+  test.each(rooms)("keeps the messages of a broadcast apart and on the stage in %i by %i pixels", (width, height) => {
+    const layout = layOut(width, height, 9);
+    const rows = [...Array(9).keys()];
+    for (const from of rows) {
+      for (let share = 0; share <= 1; share += 0.125) {
+        const places = rows.filter((to) => to !== from).map((to) => along(link(layout, from, to, 9), share));
+        const boxes = spread(
+          layout,
+          places.map((place) => tokenBox(layout, "vote?", place)),
+        );
+        for (const box of boxes) {
+          const touching = boxes.filter(
+            ({ x, y }) => Math.abs(x - box.x) < box.width && Math.abs(y - box.y) < box.height,
+          );
+          expect(touching).toEqual([box]);
+          expect(box.y).toBeGreaterThan(layout.top);
+          expect(box.y).toBeLessThan(layout.height);
+        }
+      }
+    }
+  });
+
+  test("leaves messages on their links if they are apart, or too many to separate", () => {
+    const layout = layOut(1_140, 480, 5);
+    for (const heights of [[300, 100], Array<number>(60).fill(200)]) {
+      const boxes = heights.map((y) => tokenBox(layout, "yes", { x: 200, y }));
+      expect(spread(layout, boxes)).toEqual(boxes);
+    }
   });
 
   test("draws arcs and polygons", () => {

@@ -21,7 +21,7 @@ function status(run: Timeline): string {
 
 const RESTS = "Witness 3 rests: it stores no new position while the servers keep up.";
 const STANDS_IN = "Witness 3 stands in for 1: the newest entries are only on the disk of 2.";
-const WAITS = "Server 1 must wait for 2: witness 3 votes only for a server that has entry 2/6.";
+const WAITS = "Server 1 must wait for 2: witness 3 votes only for a server that has entry 6 of term 2.";
 const ALONE = "Witness 3 stands in for 1: it has let 2 go on alone, and would not vote for 1.";
 
 describe("the lesson on the witness", () => {
@@ -49,7 +49,7 @@ describe("the lesson on the witness", () => {
       [14n, ALONE],
     ]);
     expect(logTable(timeline.servers, new Map(), 24).rows[2]!.witnessed).toMatchObject({
-      label: "2 alone from 3/14",
+      label: "lets node 2 go on alone from entry 14",
       counted: [15, 16, 17],
     });
     expect(timeline.servers[1]!.node!.matchIndexes.get(3n)).toBe(17n);
@@ -117,11 +117,11 @@ describe("a leader that goes on alone", () => {
     [
       "mend\ncrash 1\n",
       "Server 2 must wait for 1: witness 3 has let 1 go on alone, and does not know",
-      "1 alone from 1/9",
+      "lets node 1 go on alone from entry 9",
     ],
-    ["crash 3\n", "Witness 3 is down: it has let 1 go on alone", "1 alone from 1/9"],
-    ["mend\ntimeout 1\nsettle\n", RESTS, "position 1/10"],
-    ["mend\ncrash 1\nrestart 1\ntimeout 1\nsettle\n", RESTS, "position 1/9"],
+    ["crash 3\n", "Witness 3 is down: it has let 1 go on alone", "lets node 1 go on alone from entry 9"],
+    ["mend\ntimeout 1\nsettle\n", RESTS, "has the position of entry 10 in term 1"],
+    ["mend\ncrash 1\nrestart 1\ntimeout 1\nsettle\n", RESTS, "has the position of entry 9 in term 1"],
   ])("has a status after the other server has passed the position, and %j", (lines, text, label) => {
     for (const timeline of played(lines)) {
       expect([status(timeline), witnessLabel(timeline.servers[2]!)]).toEqual([expect.stringContaining(text), label]);

@@ -1,46 +1,47 @@
 import commit from "core:node/leader.rs/commit_index_of";
 import propose from "core:node/leader.rs/propose";
-import { answer, cluster, crash, send, until, wait } from "./cues.js";
+import { answer, cluster, crash, delay, send, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { allAre, allHave, has, reach } from "./when.js";
+import { allAre, allHave, has, isReplicated, isSending, reach } from "./when.js";
 
 export const agreement: Lesson = {
   name: "agreement",
   title: "One value on three machines",
   section: "§2",
+  isSimplified: true,
   steps: [
     {
       says: "Three machines keep one value, x, so that it survives a crash.",
-      more: "Each machine is a [[node]]. The one with the crown is the [[leader]]: it decides the order of all changes. The others are [[followers|follower]].",
-      plot: [cluster(3, { seed: 5 }), until(has("leader", 1)), wait(145)],
+      more: "Each machine is a [[node]]. The one with the crown is the [[leader]]: it decides the order of all changes. The others are [[followers|follower]]. Nobody has set x yet.",
+      plot: [cluster(3, { seed: 1 }), until(has("leader", 1)), wait(128)],
     },
     {
       says: "A [[client]] sends the [[command]] x = 7 to the leader.",
-      more: "The leader adds the command to its [[log]], the row of cells beside it. Its value does not change yet: the command is on one machine only.",
-      plot: [send(1, "x = 7")],
+      more: "The leader adds the command to its [[log]], the row beside it. Its value does not change yet: the command is on one machine only.",
+      plot: [send(1, "x = 7"), until(isSending(1, 3)), delay(1, 3, 45), wait(5)],
       nodes: [1],
       speed: 0.01,
       code: { excerpt: propose, lines: ["self.append(entry)", "prepare_broadcast"] },
     },
     {
-      says: "The leader copies the command to the other nodes.",
-      more: "Each of them writes the command to its [[disk]], and then replies to the leader. A dashed cell is not final yet.",
-      plot: [until(reach(3, 2, 3)), wait(4)],
+      says: "The leader copies the command to the others, but the link to node 3 is slow.",
+      more: "Node 2 writes the command to its [[disk]]. The leader learns that from the reply, the dot on its way. A dashed cell is not final yet.",
+      plot: [until(reach(3, 2)), wait(6)],
       nodes: [2, 3],
       speed: 0.01,
     },
     {
       says: "When a [[majority]] has the command, the leader sets x and answers the client.",
-      more: "Two of three nodes are enough. The command is now [[committed|commit]]: no crash can take it back.",
+      more: "Two of three are enough, so nobody waits for node 3. The command is now [[committed|commit]]: no crash can take it back.",
       plot: [until(allAre("committed")), answer],
       nodes: [1],
       speed: 0.01,
       code: { excerpt: commit, lines: ["majority_index"] },
     },
     {
-      says: "The followers set x, too: all three agree.",
+      says: "Node 3 catches up, and the followers set x, too: all three agree.",
       more: "They learn from the next [[heartbeat]] of the leader that the command is committed.",
-      plot: [until(allHave("x = 7"))],
+      plot: [until(allHave("x = 7"), isReplicated(1, 3))],
       nodes: [2, 3],
       speed: 0.01,
     },

@@ -52,6 +52,8 @@ export interface Lesson {
   readonly title: string;
   /** The section of the Raft paper. */
   readonly section: string;
+  /** Whether the stage omits what later lessons explain: terms, indexes, and entries other than commands. */
+  readonly isSimplified?: boolean;
   readonly steps: readonly Step[];
   readonly exercise: Exercise;
 }

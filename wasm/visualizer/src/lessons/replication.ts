@@ -1,9 +1,9 @@
 import append from "core:node/follower.rs/append_entries";
 import commit from "core:node/leader.rs/commit_index_of";
 import propose from "core:node/leader.rs/propose";
-import { answer, cluster, crash, send, until, wait } from "./cues.js";
+import { answer, cluster, crash, delay, send, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { allAre, allHave, has, reach } from "./when.js";
+import { allAre, allHave, has, isReplicated, isSending, reach } from "./when.js";
 
 export const replication: Lesson = {
   name: "replication",
@@ -13,37 +13,37 @@ export const replication: Lesson = {
     {
       says: "Each [[node]] has a copy of the [[log]], and only the [[leader]] adds to it.",
       more: "The same commands in the same order lead to the same value. The first two cells are for Raft itself: the members, and the start of [[term]] 1.",
-      plot: [cluster(5, { seed: 11 }), until(has("leader", 5)), wait(120)],
+      plot: [cluster(5, { seed: 11 }), until(has("leader", 5)), wait(125)],
       nodes: [5],
     },
     {
       says: "The leader makes a new [[entry]] of a [[command]], and sends it to all others.",
-      more: "An entry has an index, above its column, and the term in which it was made, in its corner.",
-      plot: [send(5, "x = 7"), wait(8)],
+      more: "An entry has an index, above its column, and the term in which it was made, which gives it its colour.",
+      plot: [send(5, "x = 7"), until(isSending(5, 1)), delay(5, 1, 45), delay(5, 2, 45), wait(8)],
       nodes: [5],
       speed: 0.005,
       code: { excerpt: propose, lines: ["self.append(entry)", "prepare_broadcast"] },
     },
     {
-      says: "Each [[follower]] writes the entry to its [[disk]], and only then answers.",
-      more: "So an entry that a node has acknowledged survives the crash of that node.",
-      plot: [until(reach(3, 1, 2, 3, 4)), wait(4)],
-      nodes: [1, 2, 3, 4],
+      says: "Two [[followers|follower]] write the entry to their [[disks|disk]], and only then answer.",
+      more: "So an acknowledged entry survives a crash. The leader counts a follower when its answer arrives. The links to nodes 1 and 2 are slow.",
+      plot: [until(reach(3, 3, 4)), wait(4)],
+      nodes: [3, 4],
       speed: 0.005,
       code: { excerpt: append, lines: ["self.take_over(entries)"] },
     },
     {
       says: "A [[majority]] has the entry, so it is [[committed|commit]]: the [[client]] gets its answer.",
-      more: "A committed entry is never lost. Only now does the leader apply the command to its value.",
+      more: "Nodes 1 and 2 still lack the entry, but it can no longer be lost. Only now does the leader apply the command to its value.",
       plot: [until(allAre("committed")), answer],
       nodes: [5],
       speed: 0.005,
       code: { excerpt: commit, lines: ["majority_index"] },
     },
     {
-      says: "The followers learn that from the next [[heartbeat]], and apply the entry, too.",
+      says: "The slow nodes catch up, and a [[heartbeat]] tells all followers to apply the entry.",
       more: "A filled cell means that this node knows the entry to be committed.",
-      plot: [until(allHave("x = 7"))],
+      plot: [until(allHave("x = 7"), isReplicated(5, 3))],
       nodes: [1, 2, 3, 4],
       speed: 0.01,
       code: { excerpt: append, lines: ["self.commit_index ="] },

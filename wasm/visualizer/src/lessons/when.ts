@@ -41,6 +41,24 @@ export function follows(id: number, term: number): (moment: Moment) => boolean {
   };
 }
 
+/** Entries are on their way from one node to another. */
+export function isSending(from: number, to: number): (moment: Moment) => boolean {
+  return ({ flights }) =>
+    [...flights.values()].some(
+      ({ payload, ...ends }) =>
+        ends.from === from &&
+        ends.to === to &&
+        payload.type === "message" &&
+        payload.message.type === "appendEntriesCall" &&
+        !payload.message.entries.isEmpty,
+    );
+}
+
+/** A leader knows that all followers have stored an index. */
+export function isReplicated(leader: number, index: number): (moment: Moment) => boolean {
+  return (moment) => [...node(moment, leader)!.matchIndexes.values()].every((match) => match >= index);
+}
+
 /** The logs of these nodes end at an index, or later. */
 export function reach(index: number, ...ids: number[]): (moment: Moment) => boolean {
   return ({ outline }) => ids.every((id) => (outline.get(id)?.lastPosition.index ?? 0n) >= index);

@@ -30,7 +30,7 @@ export const witness: Lesson = {
     },
     {
       says: "The witness stores only its [[term]], its [[vote]], and the [[position]] of one [[entry]].",
-      more: "It has no [[log]] and no [[commands|command]], so a microcontroller is large enough for it.",
+      more: "So far it needs no position. It has no [[log]] and no [[commands|command]], so a microcontroller is large enough for it.",
       nodes: [3],
       drawer: "Node",
     },
@@ -80,7 +80,7 @@ export const witness: Lesson = {
       more: "After six positions, it stores that once. Then it only replies, which counts for the leader's new entries. Meanwhile, it would not vote for server 1.",
       plot: [crash(1), ...Array.from({ length: 10 }, () => [send(2, 1), until(allAre("committed"))]).flat(), answer],
       nodes: [3, 2],
-      speed: 0.15,
+      speed: 0.2,
       code: { excerpt: follow, lines: ["self.alone = "] },
     },
   ],

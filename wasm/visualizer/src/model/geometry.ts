@@ -15,6 +15,15 @@ export function along(curve: Curve, share: number): Place {
   return { x: round(sum("x")), y: round(sum("y")) };
 }
 
+/** The beginning of a curve, up to a fraction, bent so that it ends at `end`. */
+export function trail([start, first, second]: Curve, share: number, end: Place): Curve {
+  const mix = (from: Place, to: Place): Place => ({
+    x: from.x + share * (to.x - from.x),
+    y: from.y + share * (to.y - from.y),
+  });
+  return [start, mix(start, first), mix(mix(start, first), mix(first, second)), end];
+}
+
 export function curvePath(curve: Curve): string {
   const [start, ...others] = curve.map(({ x, y }) => `${round(x)} ${round(y)}`);
   return `M ${start} C ${others.join(" ")}`;

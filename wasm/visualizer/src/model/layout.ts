@@ -7,15 +7,15 @@ export interface Column {
 }
 
 /**
- * The places on the stage. Each node has a row: its shape, its role, its log, its value and its power button. Messages
- * travel on curves to the left of the nodes. All lengths are in units, of which text has 13 to 24.
+ * The places on the stage. Each node has a row: its shape, its role above its log, its value and its power button.
+ * Messages travel on curves to the left of the nodes. All lengths are in units, of which text has 13 to 24.
  */
 export interface Layout {
   /** Pixels in a unit. */
   readonly scale: number;
   readonly width: number;
   readonly height: number;
-  /** Whether the client is above the rows, and each role above its log. */
+  /** Whether the client is above the rows, and not beside them. */
   readonly isNarrow: boolean;
   readonly client: Place;
   /** The upper edge of the first row. */
@@ -23,7 +23,6 @@ export interface Layout {
   readonly rowHeight: number;
   readonly radius: number;
   readonly nodeX: number;
-  readonly roleX: number;
   readonly powerX: number;
   readonly network: Column;
   readonly log: Column;
@@ -34,11 +33,14 @@ export interface Layout {
 }
 
 /** The units that each of the two arrangements needs. */
-const WIDE = { width: 1_040, head: 30, row: 80, crowdedRow: 60, highestRow: 130 };
-const NARROW = { width: 420, head: 80, row: 68, crowdedRow: 58, highestRow: 116 };
+const WIDE = { width: 1_040, head: 30, row: 82, crowdedRow: 64, highestRow: 130 };
+const NARROW = { width: 420, head: 80, row: 60, crowdedRow: 52, highestRow: 116 };
 
 /** From this number of pixels on, the wide arrangement is readable. */
 const MIN_WIDE = 780;
+
+/** The narrow arrangement grows no further than this, and gives any other width to the logs. */
+const MAX_NARROW_SCALE = 1.15;
 
 /** Fits the rows of `count` nodes into a number of pixels. */
 export function layOut(pixelWidth: number, pixelHeight: number, count: number): Layout {
@@ -46,7 +48,7 @@ export function layOut(pixelWidth: number, pixelHeight: number, count: number): 
     Math.min(pixelWidth / width, pixelHeight / (head + Math.max(3, count) * (count > 5 ? crowdedRow : row)));
   const isNarrow = pixelWidth < MIN_WIDE && scaleOf(NARROW) > scaleOf(WIDE);
   const needs = isNarrow ? NARROW : WIDE;
-  const scale = Math.max(0.01, scaleOf(needs));
+  const scale = Math.max(0.01, Math.min(scaleOf(needs), isNarrow ? MAX_NARROW_SCALE : Infinity));
   const [width, height] = [pixelWidth / scale, pixelHeight / scale];
   const rowHeight = Math.floor(Math.min(needs.highestRow, (height - needs.head) / Math.max(1, count)));
   const top = Math.floor(needs.head + (height - needs.head - count * rowHeight) / 2);
@@ -60,19 +62,18 @@ function wide(width: number, top: number, rowHeight: number, count: number): Col
   const radius = Math.floor(Math.min(36, rowHeight * 0.33));
   const network = { x: 150, width: Math.round(width * 0.14) };
   const nodeX = network.x + network.width + radius + 10;
-  const roleX = nodeX + radius + 22;
+  const logX = nodeX + radius + 22;
   const value = { x: width - 166, width: 112 };
   return {
     client: { x: 66, y: top + (count * rowHeight) / 2 - 24 },
     radius,
     nodeX,
-    roleX,
     powerX: width - 26,
     network,
-    log: { x: roleX + 156, width: value.x - 18 - (roleX + 156) },
+    log: { x: logX, width: value.x - 14 - logX },
     value,
-    cellY: 0,
-    cellHeight: Math.min(58, rowHeight * 0.66),
+    cellY: 11,
+    cellHeight: Math.min(58, rowHeight - 31),
   };
 }
 
@@ -80,19 +81,18 @@ function narrow(width: number, top: number, rowHeight: number): Columns {
   const radius = Math.floor(Math.min(24, rowHeight * 0.31));
   const network = { x: 14, width: Math.round(width * 0.125) };
   const nodeX = network.x + network.width + radius + 8;
-  const roleX = nodeX + radius + 14;
+  const logX = nodeX + radius + 14;
   const value = { x: width - 104, width: 64 };
   return {
     client: { x: 34, y: top - 54 },
     radius,
     nodeX,
-    roleX,
     powerX: width - 20,
     network,
-    log: { x: roleX, width: value.x - 6 - roleX },
+    log: { x: logX, width: value.x - 6 - logX },
     value,
     cellY: 9,
-    cellHeight: Math.min(42, rowHeight - 28),
+    cellHeight: Math.min(42, rowHeight - 26),
   };
 }
 
@@ -125,17 +125,30 @@ export function clientLink(layout: Layout, row: number): Curve {
   return [start, { x, y: start.y }, { x, y: end.y }, end];
 }
 
-/** The least and the best width of a cell for a command with this number of characters; 0 without one. */
-function cellWidths(characters: number): readonly [number, number] {
-  const shown = Math.min(characters, 9);
-  return characters === 0 ? [13, 46] : [Math.max(37, 9.5 * shown - 10), Math.max(78, 15.5 * shown)];
+/** The longest texts in the cells of one index, in characters. A cell without a text shows only its term. */
+export interface TextLengths {
+  readonly command: number;
+  readonly caption: number;
+}
+
+/** The width that a line of a cell's caption needs. */
+export function captionWidth(characters: number): number {
+  return characters * 7 + 6;
+}
+
+/** The least and the best width of the cells of an index. */
+function cellWidths({ command, caption }: TextLengths): readonly [number, number] {
+  const shown = Math.min(command, 9);
+  const [least, best] = command === 0 ? [13, 50] : [Math.max(37, 9.5 * shown - 10), Math.max(78, 15.5 * shown)];
+  const needed = captionWidth(Math.min(caption, 9));
+  return [Math.max(least, needed), Math.max(best, needed + 8)];
 }
 
 /** More entries than this are never side by side. */
 export const MAX_CELLS = 14;
 
-/** The columns of the newest entries that fit, in the order of the log. Each index has the length of its command. */
-export function cellColumns({ log }: Layout, lengths: readonly number[]): Column[] {
+/** The columns of the newest entries that fit, in the order of the log. */
+export function cellColumns({ log }: Layout, lengths: readonly TextLengths[]): Column[] {
   const widths = lengths.map(cellWidths);
   const sum = (which: 0 | 1): number => widths.reduce((all, width) => all + width[which], 0);
   while (widths.length > 1 && sum(0) > log.width) widths.shift();

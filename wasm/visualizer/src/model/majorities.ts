@@ -30,16 +30,21 @@ function majorities(config: ClusterConfig, have: (id: number) => boolean): Major
 
 /**
  * Returns the open decisions of the candidates and the leader. For the leader, that is its election until a follower
- * has replied.
+ * has replied. With `commands`, the texts are for a simplified stage: they name commands, and no indexes or terms.
  */
-export function questions(servers: readonly ServerState[], ballots: ReadonlyMap<number, Ballot>): Question[] {
+export function questions(
+  servers: readonly ServerState[],
+  ballots: ReadonlyMap<number, Ballot>,
+  commands?: ReadonlyMap<string, string>,
+): Question[] {
+  const inTerm = (term: bigint): string => (commands ? "" : ` in term ${term}`);
   const asked: Question[] = [];
   for (const { id, node } of servers) {
     if (node?.role !== "candidate") continue;
     const ballot = ballots.get(Number(id));
     const term = node.isPreCandidate ? node.currentTerm + 1n : node.currentTerm;
     const has = (voter: number): boolean => ballot?.term === term && ballot.from.includes(voter);
-    const text = node.isPreCandidate ? `Would vote for ${id} in term ${term}` : `Votes for ${id} in term ${term}`;
+    const text = node.isPreCandidate ? `Would vote for ${id}${inTerm(term)}` : `Votes for ${id}${inTerm(term)}`;
     asked.push({ who: Number(id), text, majorities: majorities(node.log.latestConfig, has) });
   }
   const leader = presentLeader(servers);
@@ -58,13 +63,16 @@ export function questions(servers: readonly ServerState[], ballots: ReadonlyMap<
     const votes = majorities(log.latestConfig, (id) => ballot.from.includes(id));
     return [
       ...asked,
-      { who: Number(leader.id), text: `Votes for ${leader.id} in term ${currentTerm}`, majorities: votes },
+      { who: Number(leader.id), text: `Votes for ${leader.id}${inTerm(currentTerm)}`, majorities: votes },
     ];
   }
   const verb = servers.some(({ isWitness }) => isWitness) ? "acknowledged" : "stored";
-  const entry = `${last} of leader ${leader.id}`;
+  const entry = commands ? commands.get(`${log.lastPosition.term}/${last}`) : `entry ${last}`;
+  if (entry === undefined) return asked;
   const isAlone = servers.some(({ alone, disk }) => alone === leader.id && disk.log.lastPosition.term === currentTerm);
-  const text = isAlone ? `Voters that count for entry ${entry}` : `Entry ${entry} is ${verb} by`;
+  const text = isAlone
+    ? `Voters that count for ${entry} of leader ${leader.id}`
+    : `As far as leader ${leader.id} knows, ${entry} is ${verb} by`;
   asked.push({ who: Number(leader.id), text, majorities: majorities(log.latestConfig, has) });
   return asked;
 }

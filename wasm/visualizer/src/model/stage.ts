@@ -1,15 +1,17 @@
 import type { ClusterConfig, Role, ServerState } from "raftbare/simulator";
 import { valueAt } from "../engine/client.js";
 import type { Shown } from "../engine/timeline.js";
-import { MAX_CELLS } from "./layout.js";
+import { MAX_CELLS, type TextLengths } from "./layout.js";
 import { type Cell, type Row, logTable } from "./log.js";
 import { type Membership, membership, presentConfig } from "./majorities.js";
 import { refusedBy } from "./storage.js";
-import { roleName, witnessLabel } from "./words.js";
+import { roleName } from "./words.js";
 
 export interface StageCell extends Cell {
   /** The text of its command, if that is known. */
   readonly command: string | undefined;
+  /** For an entry that Raft makes for itself, its purpose in two lines. */
+  readonly caption: readonly string[];
 }
 
 /** The disk of a node, where it has something to show. */
@@ -36,7 +38,7 @@ export interface StageRow {
   readonly last: number;
   /** Of a witness: its one position, and the later indexes for which it counts. */
   readonly witnessed:
-    | { readonly term: number; readonly index: number; readonly counted: readonly number[] }
+    | { readonly term: number; readonly index: number; readonly label: string; readonly counted: readonly number[] }
     | undefined;
   /** The last command that it has applied. A recording has no commands, and shows the commit index. */
   readonly value: string | undefined;
@@ -44,12 +46,17 @@ export interface StageRow {
 
 export interface StageTable {
   readonly rows: readonly StageRow[];
-  /** The newest indexes, each with the length of the longest command that a node has there. */
-  readonly indexes: readonly { readonly index: number; readonly length: number }[];
+  /** The newest indexes. */
+  readonly indexes: readonly ({ readonly index: number } & TextLengths)[];
 }
 
-/** The nodes, each with the newest entries of its log. */
-export function stageTable(servers: readonly ServerState[], moment: Shown, isRecording: boolean): StageTable {
+/** The nodes, each with the newest entries of its log. A simplified table has only the indexes of commands. */
+export function stageTable(
+  servers: readonly ServerState[],
+  moment: Shown,
+  isRecording: boolean,
+  isSimplified = false,
+): StageTable {
   const { rows, from, to } = logTable(servers, moment.next, MAX_CELLS);
   const config = presentConfig(servers);
   const stageRows = servers.map((server, at): StageRow => {
@@ -60,7 +67,7 @@ export function stageTable(servers: readonly ServerState[], moment: Shown, isRec
       id: row.id,
       role: node?.role ?? "down",
       name: roleName(node, isWitness),
-      detail: isWitness ? witnessLabel(server) : detailOf(server, servers, config),
+      detail: detailOf(server, servers, config),
       term: Number((node ?? disk).currentTerm),
       isPreCandidate: node?.isPreCandidate ?? false,
       membership: membership(config, server.id),
@@ -68,6 +75,7 @@ export function stageTable(servers: readonly ServerState[], moment: Shown, isRec
       cells: [...row.cells.values()].map((cell) => ({
         ...cell,
         command: moment.commands.get(`${cell.term}/${cell.index}`),
+        caption: captionOf(cell),
       })),
       snapshot: row.snapshot,
       last: row.last,
@@ -76,15 +84,25 @@ export function stageTable(servers: readonly ServerState[], moment: Shown, isRec
     };
   });
   const cells = stageRows.flatMap((row) => row.cells);
-  const indexes = Array.from({ length: to - from + 1 }, (_, at) => {
-    const lengths = cells.map(({ index, command = "" }) => (index === from + at ? command.length : 0));
-    return { index: from + at, length: Math.max(0, ...lengths) };
+  // Commands without a text show their terms, as in the figures of the paper. The start of a term can then do the same.
+  const showsTerms = cells.some(({ kind, command }) => kind === "command" && command === undefined);
+  const longest = (texts: readonly string[]): number => Math.max(0, ...texts.map(({ length }) => length));
+  const indexes = Array.from({ length: to - from + 1 }, (_, at) => from + at).flatMap((index) => {
+    const column = cells.filter((cell) => cell.index === index);
+    if (isSimplified && column.length > 0 && column.every(({ kind }) => kind !== "command")) return [];
+    const captions = column.flatMap(({ kind, caption }) => (kind === "term" && showsTerms ? [] : caption));
+    return [{ index, command: longest(column.map(({ command = "" }) => command)), caption: longest(captions) }];
   });
   return { rows: stageRows, indexes };
 }
 
+function captionOf({ kind, term, voters }: Cell): string[] {
+  if (kind === "command") return [];
+  return kind === "term" ? ["term", `${term}`] : ["nodes", ...voters].slice(-2);
+}
+
 function witnessedOf({ witnessed }: Row): StageRow["witnessed"] {
-  return witnessed && { term: Number(witnessed.term), index: Number(witnessed.index), counted: witnessed.counted };
+  return witnessed && { ...witnessed, term: Number(witnessed.term), index: Number(witnessed.index) };
 }
 
 function detailOf(server: ServerState, servers: readonly ServerState[], config: ClusterConfig | undefined): string {
@@ -93,7 +111,8 @@ function detailOf(server: ServerState, servers: readonly ServerState[], config: 
   const part = membership(config, id);
   if (refusedBy(servers, id) !== undefined) return `${term}, rejected`;
   if (part !== "voter") return `${term}, ${part === "stranger" ? "no member" : part}`;
-  // A vote only matters until the term has a leader.
+  if (server.isWitness) return `${term}, ${disk.votedFor === undefined ? "no vote" : `voted for ${disk.votedFor}`}`;
+  // The vote of a server only matters until the term has a leader.
   const hasVoted = node?.role === "follower" && node.leaderId === undefined && node.votedFor !== undefined;
   return hasVoted ? `${term}, voted for ${node.votedFor}` : term;
 }

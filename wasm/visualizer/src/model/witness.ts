@@ -1,4 +1,4 @@
-import { LogPosition, type ServerState, formatPosition } from "raftbare/simulator";
+import { LogPosition, type ServerState } from "raftbare/simulator";
 import { positionFor } from "../engine/witness.js";
 import { presentConfig } from "./majorities.js";
 
@@ -48,7 +48,7 @@ function statusOf(witness: ServerState, voters: readonly ServerState[], isCut: I
     const awaited = names(ahead.length > 0 ? ahead : away, "or") || "another server";
     const why =
       alone === undefined || there.some(({ id }) => id === alone)
-        ? `witness ${witness.id} votes only for a server that has entry ${formatPosition(position)}`
+        ? `witness ${witness.id} votes only for a server that has entry ${position.index} of term ${position.term}`
         : `witness ${witness.id} has let ${alone} go on alone, and does not know where the log of ${alone} ends`;
     return { kind: "waits", text: `Server ${names(there, "and")} must wait for ${awaited}: ${why}.` };
   }

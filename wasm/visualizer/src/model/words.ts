@@ -28,14 +28,14 @@ export function roleName(
 
 /** The one position of a witness. */
 export function positionText({ term, index }: LogPosition): string {
-  return index === 0n ? "no position" : `position ${term}/${index}`;
+  return index === 0n ? "no position" : `the position of entry ${index} in term ${term}`;
 }
 
 /** The position of a witness, and the leader that it lets go on alone in its current term. */
 export function witnessLabel({ alone, disk }: ServerState): string {
   const { term, index } = disk.log.lastPosition;
   const isAlone = alone !== undefined && term === disk.currentTerm;
-  return isAlone ? `${alone} alone from ${term}/${index}` : positionText({ term, index });
+  return isAlone ? `lets node ${alone} go on alone from entry ${index}` : `has ${positionText({ term, index })}`;
 }
 
 /** A message in the notation. In the reply of a witness, the word `end` replaces the highest index. */
@@ -61,7 +61,11 @@ export function flightKind(payload: Payload): FlightKind {
 }
 
 /** A message in a word. Heartbeats and replies to them are too many to have one. */
-export function flightLabel(payload: Payload, commands: ReadonlyMap<string, string>): string | undefined {
+export function flightLabel(
+  payload: Payload,
+  commands: ReadonlyMap<string, string>,
+  isSimplified: boolean,
+): string | undefined {
   if (payload.type === "snapshot") return "snapshot";
   const { message } = payload;
   switch (message.type) {
@@ -71,8 +75,10 @@ export function flightLabel(payload: Payload, commands: ReadonlyMap<string, stri
       return message.voteGranted ? "yes" : "no";
     case "appendEntriesCall": {
       const { length, lastPosition } = message.entries;
-      if (length > 1) return `${length} entries`;
       const command = commands.get(formatPosition(lastPosition));
+      // A simplified stage shows only commands, so other entries look like heartbeats.
+      if (isSimplified && command === undefined) return undefined;
+      if (length > 1 && !isSimplified) return `${length} entries`;
       return length === 0 ? undefined : command !== undefined && command.length < 10 ? command : "entry";
     }
     case "appendEntriesReply":

@@ -1,8 +1,31 @@
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { step } from "./lesson-state.js";
+
+/** A line of Rust. If it is too long, it continues further indented, and a comment at its end moves down whole. */
+function Line({ text, matters }: { text: string; matters: boolean }) {
+  const [, code = text, comment] = /^(.*\S )(\/\/ .*)$/.exec(text) ?? [];
+  const Tag = matters ? "mark" : "span";
+  return (
+    <Tag class={/^ *\/\//.test(text) ? "line comment" : "line"} style={{ "--indent": `${text.search(/\S|$/) + 4}ch` }}>
+      {code}
+      {comment && <span class="comment">{comment}</span>}
+      {"\n"}
+    </Tag>
+  );
+}
 
 /** The function of the core that decides in this step, as it was compiled. */
 export function CodePanel() {
   const code = step.value?.code;
+  const listing = useRef<HTMLPreElement>(null);
+  useLayoutEffect(() => {
+    const pre = listing.current;
+    const marks = [...(pre?.querySelectorAll("mark") ?? [])];
+    if (!pre || marks.length === 0) return;
+    // Centres the marked lines, or begins with the first if they are too far apart.
+    const [top, bottom] = [marks[0]!.offsetTop, marks.at(-1)!.offsetTop + marks.at(-1)!.offsetHeight];
+    pre.scrollTop = Math.min(top, (top + bottom - pre.clientHeight) / 2);
+  }, [code]);
   if (code === undefined) return null;
   const { file, name, lines } = code.excerpt;
   const matters = (text: string): boolean => code.lines.some((part) => text.includes(part));
@@ -14,12 +37,9 @@ export function CodePanel() {
       <p class="faint">
         {file}, from line {lines[0]!.number}. This function runs in the page.
       </p>
-      <pre>
+      <pre ref={listing} tabIndex={0}>
         {lines.map(({ number, text }) => (
-          <span key={number} class={matters(text) ? "line matters" : /^ *\/\//.test(text) ? "line comment" : "line"}>
-            {matters(text) ? <mark>{text}</mark> : text}
-            {"\n"}
-          </span>
+          <Line key={number} text={text} matters={matters(text)} />
         ))}
       </pre>
     </section>

@@ -24,7 +24,7 @@ import {
 
 const SPEED = 0.025;
 /** In such a window, drawers are beside the stage, and take none of its height. */
-const WIDE = matchMedia("(min-width: 861px)");
+const WIDE = matchMedia("(min-width: 861px) and (min-height: 501px)");
 
 export const lesson = signal<Lesson | undefined>(undefined);
 /** The index of the lesson's current step. */
@@ -36,6 +36,7 @@ export const finished = signal<ReadonlySet<string>>(remembered());
 
 export const step = computed((): Step | undefined => lesson.value && stepsOf(lesson.value)[place.value]);
 export const isExercise = computed(() => lesson.value !== undefined && place.value === lesson.value.steps.length);
+export const isSimplified = computed(() => lesson.value?.isSimplified === true && recording.value === undefined);
 
 let played: PlayedLesson | undefined;
 

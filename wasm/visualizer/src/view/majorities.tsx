@@ -1,8 +1,12 @@
 import { questions, type Majority } from "../model/majorities.js";
+import { isSimplified } from "./lesson-state.js";
 import { steady } from "./steady.js";
 import { servers, view } from "./store.js";
 
-const asked = steady(() => questions(servers.value, view.peek().moment.ballots));
+const asked = steady(() => {
+  const { ballots, commands } = view.peek().moment;
+  return questions(servers.value, ballots, isSimplified.value ? commands : undefined);
+});
 
 function MajorityRow({ majority }: { majority: Majority }) {
   const { name, voters, have, needed } = majority;

@@ -18,7 +18,7 @@ export interface Branch {
 }
 
 /** The speed, in simulated seconds per real second. */
-export const SPEEDS: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1, 10];
+export const SPEEDS: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.2, 0.5, 1, 10];
 
 const FIRST_TIME = 1_000_000;
 

@@ -2,6 +2,7 @@ import { computed } from "@preact/signals";
 import { clientView } from "../../model/client.js";
 import { along, curvePath } from "../../model/geometry.js";
 import { clientLink } from "../../model/layout.js";
+import { tokenBox } from "../../model/tokens.js";
 import { send } from "../acts.js";
 import { steady } from "../steady.js";
 import { timeline, view } from "../store.js";
@@ -17,12 +18,8 @@ const MARKS = { waiting: "…", done: "✓", failed: "✕", unknown: "?" } as co
 /** The client, and what has become of its newest commands. A press on it sends another one. */
 export function Client() {
   const { client, isNarrow } = layout.value;
-  const waitsFor = new Set(calls.value.filter(({ outcome }) => outcome === "waiting").map(({ node }) => node));
   return (
     <g class="client">
-      {[...waitsFor].map((node) => (
-        <path key={node} class="line" d={curvePath(clientLink(layout.value, rowOf(node)))} />
-      ))}
       <g transform={`translate(${client.x} ${client.y})`}>
         <g
           class="person"
@@ -53,15 +50,19 @@ export function Client() {
   );
 }
 
-/** Commands on their way to a node, and answers on their way back. */
+/** Commands and their answers. The client's line crosses the links of the nodes, so it shows only while it is in use. */
 export function ClientTraffic() {
   return (
     <g aria-hidden="true">
-      {seen.value.travelling.map(({ node, share, text, kind }, at) => (
-        <g key={at} class={`parcel ${kind}`}>
-          <Token text={text} place={along(clientLink(layout.value, rowOf(node)), share)} />
-        </g>
-      ))}
+      {seen.value.travelling.map(({ node, share, text, kind }, at) => {
+        const curve = clientLink(layout.value, rowOf(node));
+        return (
+          <g key={at} class={`parcel ${kind}`}>
+            <path class="line" d={curvePath(curve)} />
+            <Token {...tokenBox(layout.value, text, along(curve, share))} />
+          </g>
+        );
+      })}
     </g>
   );
 }

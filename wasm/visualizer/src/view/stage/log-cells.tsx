@@ -1,7 +1,8 @@
 import { termColour } from "../../model/geometry.js";
-import type { Column } from "../../model/layout.js";
+import { type Column, captionWidth } from "../../model/layout.js";
 import { cellText } from "../../model/log.js";
 import type { StageCell, StageRow } from "../../model/stage.js";
+import { isSimplified } from "../lesson-state.js";
 import { columns, layout } from "./scene.js";
 
 const GAP = 3;
@@ -21,7 +22,7 @@ function Command({ text, width }: { text: string; width: number }) {
 
 /** The text in a cell: its command, or what Raft has the entry for. Without room for that, its term. */
 function Label({
-  cell: { kind, term, command, voters },
+  cell: { kind, term, command, caption },
   width,
   height,
 }: {
@@ -34,7 +35,7 @@ function Label({
     return (
       <>
         <Command text={command} width={width} />
-        {height >= 48 && (
+        {height >= 48 && !isSimplified.value && (
           <text class="small" x={10} y={10 - height / 2}>
             {term}
           </text>
@@ -42,8 +43,8 @@ function Label({
       </>
     );
   }
-  const [upper, lower] = kind === "term" ? ["term", `${term}`] : ["nodes", ...voters].slice(-2);
-  const fits = height >= 32 && [upper, lower].every((text) => text !== undefined && text.length * 6.6 + 5 < width);
+  const [upper, lower] = caption;
+  const fits = height >= 32 && lower !== undefined && caption.every(({ length }) => captionWidth(length) <= width);
   if (!fits) {
     return (
       <text class="digit" x={x}>
@@ -93,17 +94,20 @@ function Snapshot({ index, column }: { index: number; column: Column }) {
 }
 
 /** A witness has no entries: only a mark at its one position, and dashed marks where it counts without one. */
-function Position({ term, index, counted }: NonNullable<StageRow["witnessed"]>) {
+function Position({ term, index, label, counted }: NonNullable<StageRow["witnessed"]>) {
   const { log } = layout.value;
   const mark = (at: number, kind: string) => {
     const column = columns.value.get(at);
     return (
-      column && <rect key={at} class={kind} x={column.x + column.width / 2 - 6} y={-6} width={12} height={12} rx={2} />
+      column && <rect key={at} class={kind} x={column.x + column.width / 2 - 6} y={-15} width={12} height={12} rx={2} />
     );
   };
   return (
     <g class={`marks term-${termColour(term)}`}>
-      <line x1={log.x} x2={log.x + log.width} />
+      <line x1={log.x} x2={log.x + log.width} y1={-9} y2={-9} />
+      <text class="detail" x={log.x + 2} y={11}>
+        {label}
+      </text>
       {mark(index, "position")}
       {counted.map((at) => mark(at, "counted"))}
     </g>
@@ -112,7 +116,8 @@ function Position({ term, index, counted }: NonNullable<StageRow["witnessed"]>) 
 
 export function LogCells({ row }: { row: StageRow }) {
   const { log, cellY, cellHeight } = layout.value;
-  const snapshot = columns.value.get(row.snapshot);
+  const [, snapshot] = [...columns.value].findLast(([index]) => index <= row.snapshot) ?? [];
+  const isBehind = !row.witnessed && !isSimplified.value && row.last > 0 && !columns.value.has(row.last);
   return (
     <g class="log" transform={`translate(0 ${cellY})`}>
       {row.witnessed ? (
@@ -120,7 +125,7 @@ export function LogCells({ row }: { row: StageRow }) {
       ) : (
         <rect class="shelf" x={log.x} y={-cellHeight / 2} width={log.width} height={cellHeight} rx={7} />
       )}
-      {!row.witnessed && row.last > 0 && !columns.value.has(row.last) && (
+      {isBehind && (
         <text class="behind" x={log.x + 8}>
           ← ends at {row.last}
         </text>

@@ -3,7 +3,7 @@ import { rowY } from "../../model/layout.js";
 import type { StageRow } from "../../model/stage.js";
 import { switchPower } from "../acts.js";
 import { openDrawer } from "../drawer-state.js";
-import { step } from "../lesson-state.js";
+import { isSimplified, step } from "../lesson-state.js";
 import { recording, selectedNode } from "../store.js";
 import { LogCells } from "./log-cells.js";
 import { Drum, NodeShape } from "./node-shape.js";
@@ -13,13 +13,13 @@ import { columns, layout, table } from "./scene.js";
 /** The titles of the columns, and the index above each entry. */
 export function Heads() {
   const { top, log, value, isNarrow } = layout.value;
-  const shown = [...columns.value];
+  const shown = isSimplified.value ? [] : [...columns.value];
   const [last = 0] = shown.at(-1) ?? [];
   // Long indexes need the room of several narrow cells.
-  const every = Math.ceil((String(last).length * 9 + 3) / Math.min(99, ...shown.map(([, { width }]) => width)));
+  const every = Math.ceil((String(last).length * 9 + 8) / Math.min(99, ...shown.map(([, { width }]) => width)));
   return (
     <g class="heads-of-stage" transform={`translate(0 ${top - 7})`} aria-hidden="true">
-      <text x={log.x - (isNarrow ? 6 : 14)}>log</text>
+      <text x={log.x + (isSimplified.value ? 24 : isNarrow ? -6 : -14)}>log</text>
       {shown.map(
         ([index, { x, width }]) =>
           (last - index) % every === 0 && (
@@ -33,9 +33,10 @@ export function Heads() {
   );
 }
 
-function Value({ text }: { text: string | undefined }) {
+function Value({ row: { value: text, role } }: { row: StageRow }) {
   const { value, cellY, cellHeight, isNarrow } = layout.value;
-  const shown = text === undefined ? "–" : isNarrow ? text.replace(" = ", "=") : text;
+  const whole = text ?? (isSimplified.value && role !== "down" ? "x = ?" : "–");
+  const shown = isNarrow ? whole.replace(" = ", "=") : whole;
   return (
     <g class={text === undefined ? "value-box empty" : "value-box"} transform={`translate(${value.x} ${cellY})`}>
       {/* A new value is a new element, so that it flashes. */}
@@ -60,13 +61,13 @@ function Power({ id, isUp }: { id: number; isUp: boolean }) {
 }
 
 function Row({ row, at }: { row: StageRow; at: number }) {
-  const { width, nodeX, radius, roleX, rowHeight, cellHeight, cellY, isNarrow, value } = layout.value;
+  const { width, nodeX, radius, log, rowHeight, cellHeight, cellY, isNarrow } = layout.value;
   const classes = ["node", row.role, `term-${termColour(row.term)}`, row.membership];
   if (row.isPreCandidate) classes.push("pre-candidate");
   if (row.witnessed) classes.push("witness");
   if (step.value?.nodes?.includes(row.id)) classes.push("in-step");
   const left = nodeX - radius - 9;
-  const above = cellY - cellHeight / 2 - 9;
+  const above = cellY - cellHeight / 2 - (isNarrow ? 10 : 13);
   const select = (): void => {
     selectedNode.value = row.id;
     openDrawer("Node");
@@ -78,14 +79,16 @@ function Row({ row, at }: { row: StageRow; at: number }) {
         <NodeShape row={row} radius={radius} />
       </g>
       {row.disk && <Drum disk={row.disk} />}
-      <text class="role" x={roleX} y={isNarrow ? above : -10}>
-        {row.name}
-      </text>
-      <text class="detail" x={isNarrow ? value.x + value.width + 30 : roleX} y={isNarrow ? above : 13}>
-        {row.detail}
+      <text class="title" x={log.x + 2} y={above}>
+        <tspan class="role">{row.name}</tspan>
+        {!isSimplified.value && (
+          <tspan class="detail" dx={10}>
+            {row.detail}
+          </tspan>
+        )}
       </text>
       <LogCells row={row} />
-      {!row.witnessed && <Value text={row.value} />}
+      {!row.witnessed && <Value row={row} />}
       {recording.value === undefined && <Power id={row.id} isUp={row.role !== "down"} />}
     </g>
   );

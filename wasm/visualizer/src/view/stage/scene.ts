@@ -1,6 +1,7 @@
 import { computed, signal } from "@preact/signals";
 import { cellColumns, layOut } from "../../model/layout.js";
 import { stageTable } from "../../model/stage.js";
+import { isSimplified } from "../lesson-state.js";
 import { steady } from "../steady.js";
 import { recording, servers, view } from "../store.js";
 
@@ -11,15 +12,14 @@ export const ids = steady(() => servers.value.map(({ id }) => Number(id)));
 
 export const layout = computed(() => layOut(room.value.width, room.value.height, ids.value.length));
 
-export const table = steady(() => stageTable(servers.value, view.peek().moment, recording.value !== undefined));
+export const table = steady(() =>
+  stageTable(servers.value, view.peek().moment, recording.value !== undefined, isSimplified.value),
+);
 
 /** The place of each index that is shown. */
 export const columns = computed(() => {
   const { indexes } = table.value;
-  const places = cellColumns(
-    layout.value,
-    indexes.map(({ length }) => length),
-  );
+  const places = cellColumns(layout.value, indexes);
   return new Map(places.map((place, at) => [indexes.at(at - places.length)!.index, place]));
 });
 

@@ -35,8 +35,8 @@ export function Stage() {
       >
         <Heads />
         <Links />
-        <Rows />
         <Timers />
+        <Rows />
         {!isRecording && <Client />}
         <PointedAt />
         <FlightMarks />
