@@ -36,6 +36,7 @@ pub(crate) fn run(firmware: &Path, count: usize, dir: &Path) -> Result<()> {
         dir,
         created: 0,
     };
+    boards.qemu.has_fifo = true;
     boards.execute(&Command::Start(Target::All))?;
     println!("ok {HELP}");
     for line in io::stdin().lines() {

@@ -31,17 +31,16 @@ impl Machine {
         node: usize,
         nodes: usize,
         boot: u32,
+        has_fifo: bool,
     ) -> Result<(Self, UnixStream)> {
         let peers: Vec<usize> = (1..=nodes).filter(|&peer| peer != node).collect();
-        let command = command(dir, firmware, node, &peers, boot, "");
+        let command = command(dir, firmware, node, &peers, boot, has_fifo);
         Self::run(command, dir, node, &peers)
     }
 
-    /// Starts a witness, whose links have a FIFO. Without it, each byte waits twice for the scheduler of the host.
+    /// Starts a witness, whose links have a FIFO.
     pub(crate) fn start_witness(dir: &Path, firmware: &Path) -> Result<(Self, UnixStream)> {
-        let mut command = command(dir, firmware, WITNESS, &SERVERS, 0, ",mux=on");
-        // The FIFO is that of QEMU's multiplexer. No byte is its escape character.
-        command.args(["-echr", "256"]);
+        let command = command(dir, firmware, WITNESS, &SERVERS, 0, true);
         Self::run(command, dir, WITNESS, &SERVERS)
     }
 
@@ -132,10 +131,13 @@ fn command(
     node: usize,
     peers: &[usize],
     boot: u32,
-    link_options: &str,
+    has_fifo: bool,
 ) -> Command {
     let mut command = Command::new("qemu-system-arm");
     command.stdin(Stdio::null());
+    // The FIFO is that of QEMU's multiplexer. No byte is its escape character.
+    let link_options = if has_fifo { ",mux=on" } else { "" };
+    command.args(["-echr", "256"]);
     let memory = flash(dir, node);
     command.args(["-display", "none", "-monitor", "none", "-nodefaults"]);
     command.args(["-machine", "mps2-an385,memory-backend=flash", "-object"]);

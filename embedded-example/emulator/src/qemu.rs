@@ -22,6 +22,8 @@ pub(crate) struct Qemu {
     /// The number of boots of each node, which seeds its timeouts.
     boots: Vec<u32>,
     pub(crate) wires: Wires,
+    /// Whether the links have a FIFO. Without it, each byte waits twice for the scheduler of the host.
+    pub(crate) has_fifo: bool,
     dir: TempDir,
 }
 
@@ -33,6 +35,7 @@ impl Qemu {
             machines: BTreeMap::new(),
             boots: vec![0; count],
             wires,
+            has_fifo: false,
             // The path of a Unix socket must be short, and that of a directory in the workspace may be long.
             dir: TempDir::with_prefix("raftbare-")?,
         })
@@ -42,8 +45,14 @@ impl Qemu {
     pub(crate) fn start(&mut self, id: usize) -> Result<UnixStream> {
         let (dir, count) = (self.dir.path(), self.boots.len());
         self.boots[id - 1] += 1;
-        let (machine, console) =
-            Machine::start(dir, &self.firmware, id, count, self.boots[id - 1])?;
+        let (machine, console) = Machine::start(
+            dir,
+            &self.firmware,
+            id,
+            count,
+            self.boots[id - 1],
+            self.has_fifo,
+        )?;
         self.machines.insert(id, machine);
         self.wires.record(&format!("power {id} on"));
         for peer in (1..=count).filter(|&peer| peer != id) {

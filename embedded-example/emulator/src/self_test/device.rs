@@ -12,6 +12,7 @@ use std::{
     os::unix::fs::FileTypeExt,
     path::{Path, PathBuf},
     sync::{Arc, Weak},
+    thread,
     time::Duration,
 };
 
@@ -36,7 +37,11 @@ pub(super) fn open(path: &Path) -> Result<Console> {
     let port = Arc::new(port);
     Ok(Console::new(
         Reader(Arc::downgrade(&port)),
-        Writer { port, _lock: lock },
+        Writer {
+            _closed: Closed(Arc::downgrade(&port)),
+            port,
+            _lock: lock,
+        },
     ))
 }
 
@@ -92,6 +97,8 @@ impl Read for Reader {
 
 struct Writer {
     port: Arc<SerialPort>,
+    /// Must be dropped after `port`.
+    _closed: Closed,
     /// Holds the lock that serial terminals and servers take, too.
     _lock: File,
 }
@@ -110,6 +117,17 @@ impl Drop for Writer {
     fn drop(&mut self) {
         // Otherwise, closing waits for a board that does not read.
         let _ = self.port.discard_output_buffer();
+    }
+}
+
+/// Its drop waits for the last read of a port. That read would otherwise take bytes from the next connection.
+struct Closed(Weak<SerialPort>);
+
+impl Drop for Closed {
+    fn drop(&mut self) {
+        while self.0.strong_count() > 0 {
+            thread::sleep(Duration::from_millis(5));
+        }
     }
 }
 
