@@ -132,7 +132,12 @@ impl<M: StateMachine + Send> Connections<M> {
                         // takes effect.
                         yield_now().await;
                     }
-                    Some(Ok(Message::Close(_))) | None => return Ok(()),
+                    Some(Ok(Message::Close(_))) => {
+                        // The library only queues its Close frame. The client may be gone already.
+                        let _ = timeout(CONNECT_TIMEOUT, socket.flush()).await;
+                        return Ok(());
+                    }
+                    None => return Ok(()),
                     // Pings are answered by the library.
                     Some(Ok(_)) => {}
                     Some(Err(error)) => return Err(io::Error::other(error)),

@@ -170,3 +170,36 @@ async fn a_long_answer_comes_in_parts_only_on_request() {
     }
     assert_eq!(serde_json::from_str::<Value>(&joined).unwrap(), whole);
 }
+
+#[tokio::test]
+async fn a_close_frame_is_answered() {
+    let (_cluster, address) = serve("http://here").await;
+    let mut socket = connect(&address, "http://here").await.unwrap();
+    socket.close(None).await.unwrap();
+    assert_eq!(socket.next().await.unwrap().unwrap(), Message::Close(None));
+}
+
+#[derive(Default, Serialize, Deserialize)]
+struct Gauge(f64);
+
+impl StateMachine for Gauge {
+    type Command = f64;
+    type Answer = ();
+
+    fn apply(&mut self, value: f64, _context: &Context) {
+        self.0 = value;
+    }
+}
+
+#[tokio::test]
+async fn a_float_keeps_its_last_digit() {
+    let (mut cluster, address) = (Cluster::<Gauge>::new(1), ports::address());
+    let builder = cluster.base(1).web(&address, ["http://here"]);
+    cluster.start_with(1, builder).await;
+    let mut socket = connect(&address, "http://here").await.unwrap();
+    let value = 632.0 / 7.0;
+    let write = json!({ "session": 5, "number": 1, "openFrom": 1, "command": value });
+    send(&mut socket, 1, json!({ "write": write })).await;
+    receive(&mut socket).await;
+    assert_eq!(cluster[1].read(|gauge| gauge.0).await, Ok(value));
+}
