@@ -1,0 +1,142 @@
+// The example for React, Vue and Svelte: installed as its guide says, type-checked, built, and used in a browser.
+import assert from "node:assert/strict";
+import { exec } from "node:child_process";
+import { once } from "node:events";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import test, { before } from "node:test";
+import { pathToFileURL } from "node:url";
+import { Service, memory } from "raftbare/service";
+import { relay } from "raftbare/service/node";
+import { newContext } from "./chromium.mjs";
+import { here, installed, manual, packed, serve, tool, until } from "./tools.mjs";
+
+const COMPONENTS = { react: "react/App.tsx", vue: "vue/App.vue", svelte: "svelte/App.svelte" };
+const root = join(here, "frameworks");
+const read = (file) => readFileSync(join(root, file), "utf8");
+
+/** Runs a command in the example's directory. Rejects with its output if it fails. */
+function shell(command, variables = {}) {
+  return new Promise((resolve, reject) => {
+    exec(command, { cwd: root, env: { ...process.env, ...variables } }, (error, stdout) =>
+      error ? reject(new Error(`${error.message}${stdout}`)) : resolve(),
+    );
+  });
+}
+
+/** Replaces a text in a file of the example. */
+function edit(file, from, to) {
+  assert.ok(read(file).includes(from), `${file} lacks ${from}`);
+  writeFileSync(join(root, file), read(file).replace(from, to));
+}
+
+/** Opens the page of a framework, and collects its errors. */
+async function visit(context, url, errors) {
+  const page = await context.newPage();
+  page.on("pageerror", (error) => errors.push(String(error)));
+  await page.goto(url, { timeout: 120_000 });
+  await shows(page, "[role=status]", /^ready/);
+  return page;
+}
+
+/** Waits until the texts of the selected elements, joined by commas, match a pattern. */
+async function shows(page, selector, pattern) {
+  const texts = async () => (await page.locator(selector).allInnerTexts()).map((text) => text.trim()).join(", ");
+  await until(async () => pattern.test(await texts())).catch(async () => assert.match(await texts(), pattern));
+}
+
+async function book(page, seat) {
+  await page.getByLabel("Seat").fill(seat);
+  await page.getByLabel("Name").fill("me");
+  await page.getByRole("button", { name: "Book" }).click();
+}
+
+before(async () => {
+  cpSync(join(process.env.RAFTBARE_JS, "examples/frameworks"), root, { recursive: true });
+  await shell(`npm install --no-audit --no-fund --prefer-offline "${packed}"`);
+});
+
+test("the guide shows parts of the example", () => {
+  const squeeze = (code) => code.replaceAll(/\s+/g, " ");
+  const sources = squeeze(["seats.ts", ...Object.values(COMPONENTS)].map(read).join(""));
+  const blocks = [...manual("guides/frameworks.md").matchAll(/^```ts\n(.*?)^```$/gms)];
+  assert.ok(blocks.length >= 4);
+  for (const [, code] of blocks) assert.ok(sources.includes(squeeze(code)), code);
+});
+
+test("the example passes its strict type check", () => shell("npm run check"));
+
+test("a built page shows its status, pending writes and rejections", async (t) => {
+  const { WebSocketServer } = await tool("ws");
+  const { machine } = await import(pathToFileURL(join(installed, "examples/seats.js")));
+  const sockets = new WebSocketServer({ host: "127.0.0.1", port: 0 });
+  t.after(() => sockets.close());
+  await once(sockets, "listening");
+  let reachable;
+  sockets.on("connection", (socket) => (reachable ? reachable.connect(socket) : socket.terminate()));
+  await shell("npm run build", { VITE_RELAY: `ws://127.0.0.1:${sockets.address().port}` });
+  const address = await serve(t, join(root, "dist"));
+
+  for (const name of Object.keys(COMPONENTS)) {
+    await t.test(name, async (t) => {
+      const transport = relay();
+      const server = await Service.start({
+        name: "seats",
+        label: "server",
+        voters: ["server"],
+        store: memory(),
+        transport,
+        machine,
+      });
+      t.after(() => server.stop());
+      await server.create();
+      reachable = transport;
+      const errors = [];
+      const page = await visit(await newContext(t), `${address}/${name}/index.html`, errors);
+
+      reachable = undefined;
+      for (const socket of sockets.clients) socket.terminate();
+      await shows(page, "[role=status]", /^offline; \w/);
+      for (const seat of ["A1", "A2"]) await server.write({ seat, name: "server" });
+      await book(page, "A1");
+      await shows(page, "li", /^A1: me \(pending\)$/);
+      await page.reload();
+      await book(page, "A2");
+      await book(page, "A3");
+      await shows(page, "li", /^A1: me \(pending\), A2: me \(pending\), A3: me \(pending\)$/);
+
+      reachable = transport;
+      await shows(page, "[role=alert]", /^A2 is taken by server$/);
+      await shows(page, "li", /A1: me \(A1 is taken by server\)/);
+      await page.getByRole("button", { name: "Dismiss" }).first().click();
+      await shows(page, "li", /^A1: server, A2: server, A3: me$/);
+      assert.deepEqual(errors, []);
+    });
+  }
+});
+
+test("edits of a component and of `apply` take effect in three tabs without a reload", async (t) => {
+  const { createServer } = await import(pathToFileURL(createRequire(join(root, "package.json")).resolve("vite")));
+  const vite = await createServer({ root, logLevel: "error", server: { host: "127.0.0.1", port: 0 } });
+  t.after(() => vite.close());
+  await vite.listen();
+  const context = await newContext(t);
+  const [pages, errors] = [[], []];
+  for (const name of Object.keys(COMPONENTS))
+    pages.push(await visit(context, `${vite.resolvedUrls.local[0]}${name}/`, errors));
+  const allShow = (selector, pattern) => Promise.all(pages.map((page) => shows(page, selector, pattern)));
+  await book(pages[0], "A1");
+  await allShow("li", /^A1: me$/);
+  for (const page of pages) page.on("load", () => errors.push(`${page.url()} has reloaded`));
+
+  for (const file of Object.values(COMPONENTS)) edit(file, "Book a seat", "Choose a seat");
+  await allShow("h1", /^Choose a seat$/);
+  edit("seats.ts", "{ seat, name }]", "{ seat, name: name.toUpperCase() }]");
+  await allShow("li", /^A1: ME$/);
+  for (const [at, page] of pages.entries()) {
+    await book(page, `B${at}`);
+    await allShow("li", new RegExp(`B${at}: ME$`));
+  }
+  assert.deepEqual(errors, []);
+});
