@@ -1,4 +1,4 @@
-// Chromium for the tests of a file: starts before them, and ends after them.
+// The browser for the tests of a file: starts before them, and ends after them.
 import { after, before } from "node:test";
 import { tool, until } from "./tools.mjs";
 
@@ -6,14 +6,20 @@ import { tool, until } from "./tools.mjs";
 export const CSP = "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; worker-src 'self'";
 export const TIMEOUT = 120_000;
 
+const drivers = await tool("./browsers/launch.mjs");
+export const { ENGINE, launch } = drivers;
+
+/** The options of a test that needs features of `browsers/limits.mjs`. */
+export function needs(...features) {
+  const skip = drivers.skipReason(ENGINE, features);
+  return skip === undefined ? {} : { skip };
+}
+
 export let browser;
 
 before(
   async () => {
-    const { chromium } = await tool("playwright-core");
-    // Root may start no sandbox, and a container has little shared memory.
-    const args = ["--disable-dev-shm-usage", "--disable-gpu", ...(process.getuid?.() === 0 ? ["--no-sandbox"] : [])];
-    browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args, timeout: TIMEOUT });
+    browser = await launch();
   },
   { timeout: TIMEOUT },
 );
@@ -29,7 +35,7 @@ export async function newContext(test, options) {
 
 /** Opens a page, waits until `result` is there, and returns it; fails on any error that the page shows. */
 export async function open(url, context) {
-  const page = await (context ?? browser).newPage();
+  const page = await (context ?? (await browser.newContext())).newPage();
   const errors = [];
   page.on("pageerror", (error) => errors.push(String(error)));
   page.on("console", (message) => message.type() === "error" && errors.push(message.text()));

@@ -4,9 +4,9 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
-import { here, serve, tool } from "./tools.mjs";
+import { TIMEOUT, newContext } from "./chromium.mjs";
+import { here, serve } from "./tools.mjs";
 
-const TIMEOUT = 120_000;
 const read = (name) => readFileSync(join(process.env.RAFTBARE_JS, "examples", name), "utf8");
 const html = read("tabs.html");
 
@@ -17,12 +17,7 @@ test("the policy of the page has the hash of its import map", () => {
 });
 
 test("three tabs keep a list, whichever of them are open", { timeout: TIMEOUT }, async (t) => {
-  const { chromium } = await tool("playwright-core");
-  // Root may start no sandbox, and a container has little shared memory.
-  const args = ["--disable-dev-shm-usage", "--disable-gpu", ...(process.getuid?.() === 0 ? ["--no-sandbox"] : [])];
-  const browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args, timeout: TIMEOUT });
-  t.after(() => browser.close());
-  const context = await browser.newContext();
+  const context = await newContext(t);
   context.setDefaultTimeout(TIMEOUT);
   const pages = { "/tabs.html": html, "/tabs.js": read("tabs.js"), "/favicon.ico": "" };
   const address = await serve(t, here, { pages });

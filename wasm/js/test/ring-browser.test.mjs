@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import test, { before } from "node:test";
-import { CSP, TIMEOUT, browser } from "./chromium.mjs";
+import { CSP, TIMEOUT, newContext } from "./chromium.mjs";
 import { here, installed, linkTool, serve, tool, until } from "./tools.mjs";
 
 const FRAMEWORKS = ["react", "vue", "svelte"];
@@ -36,11 +36,11 @@ before(
 
 test("a page shows an election, and takes part", { timeout: TIMEOUT, concurrency: true }, async (t) => {
   const address = await serve(t, outDir, { csp: `${CSP}; img-src data:` });
-  await Promise.all(FRAMEWORKS.map((name) => t.test(name, () => use(`${address}/${name}.html`))));
+  await Promise.all(FRAMEWORKS.map((name) => t.test(name, (t) => use(t, `${address}/${name}.html`))));
 });
 
-async function use(url) {
-  const page = await browser.newPage();
+async function use(t, url) {
+  const page = await (await newContext(t)).newPage();
   const errors = [];
   page.on("pageerror", (error) => errors.push(String(error)));
   page.on("console", (message) => message.type() === "error" && errors.push(message.text()));
@@ -58,5 +58,4 @@ async function use(url) {
   await page.getByLabel("Time").fill("0");
   await until(async () => (await count(".down")) === 0 && (await count(".follower")) === 5);
   assert.deepEqual(errors, []);
-  await page.close();
 }

@@ -1,9 +1,9 @@
-// Several browsers in Chromium with a relay that keeps no copy: people come, go, clear their data, and are offline.
+// Several browsers with a relay that keeps no copy: people come, go, clear their data, and are offline.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { describe, test } from "node:test";
 import { relay } from "raftbare/service/node";
-import { TIMEOUT } from "./chromium.mjs";
+import { TIMEOUT, needs } from "./chromium.mjs";
 import { Browser, LONG, freeze, read, show, site, state, write } from "./tabs.mjs";
 import { tool, until } from "./tools.mjs";
 
@@ -98,7 +98,7 @@ describe("machines", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     assert.deepEqual([await read(ann.tab), await pending(second)], [["milk", "eggs", "rice", "tea"], []]);
   });
 
-  test("a browser whose storage is full shows its last state, and catches up when there is room", async (t) => {
+  test("a browser whose storage is full shows its last state, and catches up when there is room", needs("quota"), async (t) => {
     const { person } = await group(t);
     const [ann, bob] = await Promise.all([person("Ann"), person("Bob", { quota: 300_000 })]);
     await ann.tab.evaluate(() => list.create());
@@ -112,7 +112,7 @@ describe("machines", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     await until(() => bob.tab.evaluate(() => list.state.at(-1) === "eggs"));
   });
 
-  test("the visible tab takes over from a frozen leader, and the other machine goes on", LONG, async (t) => {
+  test("the visible tab takes over from a frozen leader, and the other machine goes on", { ...LONG, ...needs("freeze") }, async (t) => {
     const { person } = await group(t);
     const [ann, bob] = await Promise.all(["Ann", "Bob"].map(person));
     await ann.tab.evaluate(() => list.create());

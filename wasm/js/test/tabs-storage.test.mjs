@@ -1,10 +1,10 @@
-// The store of the tabs in Chromium: when it is full, and when a released version has written it.
+// The store of the tabs: when it is full, and when a released version has written it.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { TIMEOUT } from "./chromium.mjs";
+import { TIMEOUT, needs } from "./chromium.mjs";
 import { Browser, LONG, freeze, hide, read, show, state, write } from "./tabs.mjs";
 import { until } from "./tools.mjs";
 
@@ -56,7 +56,7 @@ function restore(json) {
 }
 
 describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
-  test("with full storage, all tabs show the state and refuse changes, and go on when there is room", async (t) => {
+  test("with full storage, all tabs show the state and refuse changes, and go on when there is room", needs("quota"), async (t) => {
     const { browser, tab } = await cramped(t);
     const other = await patientTab(browser);
     const error = await fill(browser, other);
@@ -74,14 +74,14 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     await show([tab], "milk", "rice");
   });
 
-  test("a command that is too large for the room is refused, and smaller ones follow", LONG, async (t) => {
+  test("a command that is too large for the room is refused, and smaller ones follow", { ...LONG, ...needs("quota") }, async (t) => {
     const { tab } = await cramped(t);
     assert.deepEqual(codes(await writeNoise(tab, 2 * QUOTA)), ["busy", "storage-full"]);
     await reach(tab, "ready");
     assert.deepEqual(await write(tab, "eggs"), ["milk", "eggs"]);
   });
 
-  test("a command that is stored, but does not fit into the log, is applied once when there is room", async (t) => {
+  test("a command that is stored, but does not fit into the log, is applied once when there is room", needs("quota"), async (t) => {
     // Chromium only estimates the free space, and can refuse the command itself. Then the command must never be applied.
     // Each attempt must pass its assertions, and the test goes on until an attempt has reached the case of its name.
     for (let attempt = 0; attempt < 3; attempt += 1) {
@@ -100,7 +100,7 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     assert.fail("the command was never stored");
   });
 
-  test("a command that a frozen tab can still store is not reported as refused", LONG, async (t) => {
+  test("a command that a frozen tab can still store is not reported as refused", { ...LONG, ...needs("quota", "freeze") }, async (t) => {
     const { browser, tab } = await cramped(t);
     const other = await browser.tab();
     await fill(browser, tab);

@@ -1,5 +1,5 @@
 // A site with a list, and the things that people and browsers do to its tabs.
-import { browser as chromium, newContext } from "./chromium.mjs";
+import { ENGINE, browser as chromium, newContext } from "./chromium.mjs";
 import { here, serve, tool, until } from "./tools.mjs";
 
 /** The options of a test that only a long run executes. */
@@ -87,6 +87,8 @@ export class Browser {
   }
 
   clearData(page) {
+    if (ENGINE === "webkit") return this.context.clearData();
+    if (ENGINE === "firefox") return page.evaluate(async () => void (await fetch("/clear-site-data")));
     return this.manageData(page, "Storage.clearDataForOrigin", { storageTypes: "all" });
   }
 }
@@ -134,6 +136,7 @@ export async function freeze(page) {
 
 /** Ends the process of a tab without any event, as a browser does when it discards a tab. */
 export async function discard(page) {
+  if (ENGINE === "webkit") return page.crash();
   const session = await page.context().newCDPSession(page);
   const crashed = page.waitForEvent("crash");
   session.send("Page.crash").catch(() => {}); // There is no answer.

@@ -1,7 +1,7 @@
-// A service with a name in Chromium: the tabs of one browser are one node, whatever happens to them.
+// A service with a name: the tabs of one browser are one node, whatever happens to them.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { TIMEOUT } from "./chromium.mjs";
+import { TIMEOUT, needs } from "./chromium.mjs";
 import {
   Browser,
   LONG,
@@ -76,7 +76,7 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     }
   });
 
-  test("a duplicated tab works, and its state is frozen", async (t) => {
+  test("a duplicated tab works, and its state is frozen", needs("popup"), async (t) => {
     const browser = await Browser.open(t);
     const first = await browser.tab();
     const [second] = await Promise.all([first.waitForEvent("popup"), first.evaluate(() => void open(location.href))]);
@@ -115,11 +115,11 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     await show([hidden], "milk");
   });
 
-  for (const [name, interrupt] of [
-    ["frozen", freeze],
-    ["discarded", discard],
+  for (const [name, interrupt, options] of [
+    ["frozen", freeze, needs("freeze")],
+    ["discarded", discard, needs("crash")],
   ]) {
-    test(`no command is lost or doubled when the tab with the node is ${name} amid writes`, async (t) => {
+    test(`no command is lost or doubled when the tab with the node is ${name} amid writes`, options, async (t) => {
       const browser = await Browser.open(t);
       const [host, other] = [await browser.tab(), await browser.tab()];
       const [endHost, endOther] = [await keepWriting(host, "host"), await keepWriting(other, "other")];
@@ -135,7 +135,7 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     });
   }
 
-  test("a tab that Chromium freezes amid writes loses the node, although it still gets messages", async (t) => {
+  test("a tab that Chromium freezes amid writes loses the node, although it still gets messages", needs("devtools"), async (t) => {
     const address = await site(t);
     const [host, other] = [await freezableTab(t, address), await freezableTab(t, address)];
     await host.run("start()");
@@ -154,7 +154,7 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     );
   });
 
-  test("a tab that wakes up neither reads nor writes its old state, even if it never hears of the theft", async (t) => {
+  test("a tab that wakes up neither reads nor writes its old state, even if it never hears of the theft", needs("freeze"), async (t) => {
     const browser = await Browser.open(t);
     const sleeper = await browser.blankTab();
     await sleeper.evaluate(() => {
@@ -204,7 +204,7 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     );
   });
 
-  test("on a phone, only the visible tab runs", async (t) => {
+  test("on a phone, only the visible tab runs", needs("freeze"), async (t) => {
     const browser = await Browser.open(t, {
       device: { viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true },
     });
@@ -247,7 +247,7 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     assert.equal((await write(tab, "milk")).at(-1), "milk");
   });
 
-  test("a newer program takes over, and older tabs learn that they are outdated", async (t) => {
+  test("a newer program takes over, and older tabs learn that they are outdated", needs("freeze"), async (t) => {
     const browser = await Browser.open(t);
     const old = [await browser.tab(), await browser.tab()];
     await write(old[0], "milk");
@@ -322,7 +322,7 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     );
   });
 
-  test("three tabs of a fresh browser start on a processor that is six times slower", LONG, async (t) => {
+  test("three tabs of a fresh browser start on a processor that is six times slower", { ...LONG, ...needs("devtools") }, async (t) => {
     const browser = await Browser.open(t);
     const tabs = await Promise.all(numbers(3).map(() => browser.blankTab()));
     for (const tab of tabs)

@@ -80,6 +80,7 @@ export async function serve(test, folder, { csp, pages = {} } = {}) {
     const file = join(folder, path);
     const headers = { "content-type": TYPES[extname(path)] ?? "application/octet-stream" };
     if (csp !== undefined) headers["content-security-policy"] = csp;
+    if (path === "/clear-site-data") return response.writeHead(200, { "clear-site-data": '"storage"' }).end();
     if (path in pages) return response.writeHead(200, headers).end(pages[path]);
     if (!existsSync(file) || statSync(file).isDirectory()) return response.writeHead(404).end();
     response.writeHead(200, headers);

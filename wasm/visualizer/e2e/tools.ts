@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { type Browser, type Download, type Locator, type Page, chromium } from "playwright-core";
+import type { Browser, Download, Locator, Page } from "playwright-core";
 import { afterAll, beforeAll, expect } from "vitest";
 import { type DrawerName, HANDLES } from "../src/view/drawer-state.js";
 
@@ -27,17 +27,20 @@ export const DEVICES = [
 /** Whether this is `cargo xtask test --long`. */
 export const IS_LONG = process.env.RAFTBARE_LONG !== undefined;
 
-let browser: Browser;
+/** The drivers of the npm package's tests. These sources run as a copy, so a relative import cannot reach them. */
+const drivers: {
+  ENGINE: string;
+  launch(engine: string, chromiumArgs: string[]): Promise<typeof browser>;
+} = createRequire(import.meta.url)(join(variable("RAFTBARE_ROOT"), "wasm/js/browsers/launch.mjs"));
+
+let browser: Pick<Browser, "newContext" | "close">;
 
 /** Starts the browser before the tests of a file. */
 export function withBrowser({ isOptimising = IS_LONG } = {}): void {
   beforeAll(async () => {
     // These pages live for seconds, so optimising their code takes longer than it saves.
     const quick = isOptimising ? "" : " --max-optimized-bytecode-size=0 --no-maglev --liftoff-only";
-    // Root may start no sandbox, and a container has little shared memory.
-    const args = ["--disable-dev-shm-usage", "--disable-gpu", `--js-flags=--expose-gc${quick}`];
-    if (process.getuid?.() === 0) args.push("--no-sandbox");
-    browser = await chromium.launch({ executablePath: variable("CHROMIUM"), args });
+    browser = await drivers.launch(drivers.ENGINE, [`--js-flags=--expose-gc${quick}`]);
   });
   afterAll(() => browser?.close());
 }
