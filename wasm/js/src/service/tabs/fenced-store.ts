@@ -11,7 +11,7 @@ const NEWEST = "newest";
 const DELETED = "deleted";
 /** How long ended epochs are remembered. No tab stays frozen for a year. */
 const RETENTION_MS = 365 * 24 * 60 * 60 * 1_000;
-/** The key under which {@link FencedStore.hasSpace} tries a write. */
+/** The key for trial writes. */
 const PROBE = "probe";
 /** The most bytes that `getRandomValues` fills at once. */
 const MAX_RANDOM_BYTES = 65_536;
@@ -20,6 +20,23 @@ const MAX_RANDOM_BYTES = 65_536;
 export function deletionError(knownEpoch: number, deletedEpoch = 0): ServiceError | undefined {
   if (knownEpoch === 0 || knownEpoch >= deletedEpoch) return undefined;
   return new ServiceError("stopped", "The data was deleted from this browser.", undefined, "deleted");
+}
+
+/**
+ * Returns whether a failed request aborts its transaction even after `commit()`. Firefox skips such a request and commits
+ * the others, which would let a fenced tab write.
+ */
+function abortsAfterCommit(database: IDBDatabase): Promise<boolean> {
+  return commit(database, [FENCE], (transaction) => {
+    const fence = transaction.objectStore(FENCE);
+    fence.put(true, PROBE);
+    fence.add(true, PROBE);
+    fence.delete(PROBE);
+    transaction.commit();
+  }).then(
+    () => false,
+    (error: Error) => error.name === "ConstraintError",
+  );
 }
 
 /**
@@ -36,6 +53,7 @@ export class FencedStore implements Store {
   readonly #rejecters = new Set<(error: Error) => void>();
   #epoch: number;
   readonly #isReadOnly: boolean;
+  #commitsEarly = false;
   /** The size of the node's rows in the last failed write. The node needs this much space to continue. */
   failedBytes = 0;
   /** The epoch in which the state was last deleted. Known once the store is open. */
@@ -72,6 +90,7 @@ export class FencedStore implements Store {
       );
       const deleted = deletionError(knownEpoch, this.deletedEpoch);
       if (deleted !== undefined) throw deleted;
+      if (!this.#isReadOnly) this.#commitsEarly = await this.#whileOpen(abortsAfterCommit(database));
       return await this.#whileOpen(readRows(database));
     } catch (error) {
       database.close();
@@ -120,7 +139,7 @@ export class FencedStore implements Store {
         transaction.objectStore(FENCE).add(true, this.#epoch);
         transaction.objectStore(FENCE).delete(this.#epoch);
         putRows(transaction, changes);
-        transaction.commit();
+        if (this.#commitsEarly) transaction.commit();
       }),
     ).catch(async (error: unknown) => {
       this.failedBytes = [...changes].reduce((sum, [key, row]) => sum + (key > FIRST_KEY ? (row?.length ?? 0) : 0), 0);
