@@ -9,6 +9,7 @@ export default defineConfig({
     include: ["e2e/*.test.ts", "scripts/*.ts"],
     testTimeout: 600_000,
     hookTimeout: 180_000,
+    expect: { poll: { timeout: 60_000 } },
     // A page keeps one core busy.
     maxWorkers: Math.min(availableParallelism(), 4),
     // The files share their modules, so Playwright is loaded once.

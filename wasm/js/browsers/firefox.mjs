@@ -34,7 +34,8 @@ export class Firefox {
     };
     const key = JSON.stringify(firefoxUserPrefs);
     const executablePath = process.env.FIREFOX;
-    const browser = this.#processes.get(key) ?? firefox.launch({ channel: "moz-firefox", executablePath, firefoxUserPrefs });
+    const browser =
+      this.#processes.get(key) ?? firefox.launch({ channel: "moz-firefox", executablePath, firefoxUserPrefs });
     this.#processes.set(key, browser);
     const context = await (await browser).newContext(options);
     context.setDefaultTimeout(120_000);

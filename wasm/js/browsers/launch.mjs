@@ -4,7 +4,10 @@ import { chromium } from "playwright-core";
 import { Firefox } from "./firefox.mjs";
 import { WebKit } from "./webkit.mjs";
 
-export { ENGINES, skipReason } from "./limits.mjs";
+export { skipReason } from "./limits.mjs";
+
+/** Chromium also runs on systems without network namespaces. */
+const LOOPBACK_ONLY = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost";
 
 /** The engine under test. */
 export const ENGINE = process.env.RAFTBARE_ENGINE ?? "chromium";
@@ -16,7 +19,7 @@ export const ENGINE = process.env.RAFTBARE_ENGINE ?? "chromium";
 export async function launch(engine = ENGINE, chromiumArgs = []) {
   if (engine === "chromium") {
     // A container has little shared memory.
-    const args = ["--disable-dev-shm-usage", "--disable-gpu", ...chromiumArgs];
+    const args = ["--disable-dev-shm-usage", "--disable-gpu", LOOPBACK_ONLY, ...chromiumArgs];
     return chromium.launch({ executablePath: process.env.CHROMIUM, args });
   }
   if (engine !== "firefox" && engine !== "webkit") {

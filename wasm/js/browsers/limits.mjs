@@ -1,6 +1,6 @@
 // What an engine or its driver cannot do. A test that needs such a feature is skipped there, with the reason.
 
-export const ENGINES = ["chromium", "firefox", "webkit"];
+const ENGINES = ["chromium", "firefox", "webkit"];
 
 /** @type {(engine: string, reason: string) => Record<string, string>} */
 const onlyIn = (engine, reason) => Object.fromEntries(ENGINES.filter((it) => it !== engine).map((it) => [it, reason]));

@@ -15,6 +15,8 @@ import { WebSocket } from "ws";
 
 const SHELL = fileURLToPath(new URL("webkit-shell.js", import.meta.url));
 const TIMEOUT = 120_000;
+/** The inspector closes its WebSocket at a frame of 128 KiB. */
+const FRAME_BYTES = 100_000;
 
 /** Starts an X server, which exits with its last client. Returns the name of its display. */
 async function startDisplay() {
@@ -113,14 +115,17 @@ async function attach(target) {
   /** @type {ConnectOverCDPTransport} */
   const transport = {
     open() {
-      socket = new WebSocket(target, { allowSynchronousEvents: false });
+      socket = new WebSocket(target, { allowSynchronousEvents: false, perMessageDeflate: false });
       socket.on("message", (text) => transport.onmessage?.(JSON.parse(`${text}`)));
       socket.on("close", () => transport.onclose?.());
       socket.on("error", () => {}); // `close` follows.
     },
     send(/** @type {any} */ message) {
       targetId = message.params?.targetId ?? targetId;
-      socket.send(JSON.stringify(message));
+      const bytes = Buffer.from(JSON.stringify(message));
+      for (let at = 0; at < bytes.length; at += FRAME_BYTES) {
+        socket.send(bytes.subarray(at, at + FRAME_BYTES), { binary: false, fin: at + FRAME_BYTES >= bytes.length });
+      }
     },
     close: () => socket.terminate(),
   };

@@ -98,21 +98,28 @@ describe("machines", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     assert.deepEqual([await read(ann.tab), await pending(second)], [["milk", "eggs", "rice", "tea"], []]);
   });
 
-  test("a browser whose storage is full shows its last state, and catches up when there is room", needs("quota"), async (t) => {
-    const { person } = await group(t);
-    const [ann, bob] = await Promise.all([person("Ann"), person("Bob", { quota: 300_000 })]);
-    await ann.tab.evaluate(() => list.create());
-    await write(bob.tab, "milk");
-    await ann.tab.evaluate(() => list.write(Array.from({ length: 30_000 }, Math.random)).then(() => {}));
-    await until(async () => (await status(bob.tab)).condition === "storage-full");
-    await write(ann.tab, "eggs");
-    assert.deepEqual(await state(bob.tab), ["milk"]);
-    assert.equal((await bob.tab.evaluate(() => outcome(list.read()))).detail, "storage-full");
-    await bob.browser.setQuota(bob.tab, 1e9);
-    await until(() => bob.tab.evaluate(() => list.state.at(-1) === "eggs"));
-  });
+  test(
+    "a browser whose storage is full shows its last state, and catches up when there is room",
+    needs("quota"),
+    async (t) => {
+      const { person } = await group(t);
+      const [ann, bob] = await Promise.all([person("Ann"), person("Bob", { quota: 300_000 })]);
+      await ann.tab.evaluate(() => list.create());
+      await write(bob.tab, "milk");
+      await ann.tab.evaluate(() => list.write(Array.from({ length: 30_000 }, Math.random)).then(() => {}));
+      await until(async () => (await status(bob.tab)).condition === "storage-full");
+      await write(ann.tab, "eggs");
+      assert.deepEqual(await state(bob.tab), ["milk"]);
+      assert.equal((await bob.tab.evaluate(() => outcome(list.read()))).detail, "storage-full");
+      await bob.browser.setQuota(bob.tab, 1e9);
+      await until(() => bob.tab.evaluate(() => list.state.at(-1) === "eggs"));
+    },
+  );
 
-  test("the visible tab takes over from a frozen leader, and the other machine goes on", { ...LONG, ...needs("freeze") }, async (t) => {
+  test("the visible tab takes over from a frozen leader, and the other machine goes on", {
+    ...LONG,
+    ...needs("freeze"),
+  }, async (t) => {
     const { person } = await group(t);
     const [ann, bob] = await Promise.all(["Ann", "Bob"].map(person));
     await ann.tab.evaluate(() => list.create());

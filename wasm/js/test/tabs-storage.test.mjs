@@ -56,51 +56,65 @@ function restore(json) {
 }
 
 describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
-  test("with full storage, all tabs show the state and refuse changes, and go on when there is room", needs("quota"), async (t) => {
-    const { browser, tab } = await cramped(t);
-    const other = await patientTab(browser);
-    const error = await fill(browser, other);
-    assert.deepEqual(codes(error), ["busy", "storage-full"]);
-    assert.match(error.message, /storage of this device is full/);
-    await reach(tab, "storage-full");
-    assert.match(await tab.evaluate(() => list.status.problems[0]), /Free some space/);
-    await other.close();
-    assert.deepEqual([await state(await browser.reload(tab)), await read(tab)], [["milk"], ["milk"]]);
-    const late = await patientTab(browser);
-    assert.deepEqual([await read(late), codes(await write(late, "eggs"))], [["milk"], ["busy", "storage-full"]]);
-    await browser.setQuota(tab, 1e9);
-    await reach(late, "ready");
-    assert.deepEqual(await write(late, "rice"), ["milk", "rice"]);
-    await show([tab], "milk", "rice");
-  });
+  test(
+    "with full storage, all tabs show the state and refuse changes, and go on when there is room",
+    needs("quota"),
+    async (t) => {
+      const { browser, tab } = await cramped(t);
+      const other = await patientTab(browser);
+      const error = await fill(browser, other);
+      assert.deepEqual(codes(error), ["busy", "storage-full"]);
+      assert.match(error.message, /storage of this device is full/);
+      await reach(tab, "storage-full");
+      assert.match(await tab.evaluate(() => list.status.problems[0]), /Free some space/);
+      await other.close();
+      assert.deepEqual([await state(await browser.reload(tab)), await read(tab)], [["milk"], ["milk"]]);
+      const late = await patientTab(browser);
+      assert.deepEqual([await read(late), codes(await write(late, "eggs"))], [["milk"], ["busy", "storage-full"]]);
+      await browser.setQuota(tab, 1e9);
+      await reach(late, "ready");
+      assert.deepEqual(await write(late, "rice"), ["milk", "rice"]);
+      await show([tab], "milk", "rice");
+    },
+  );
 
-  test("a command that is too large for the room is refused, and smaller ones follow", { ...LONG, ...needs("quota") }, async (t) => {
+  test("a command that is too large for the room is refused, and smaller ones follow", {
+    ...LONG,
+    ...needs("quota"),
+  }, async (t) => {
     const { tab } = await cramped(t);
     assert.deepEqual(codes(await writeNoise(tab, 2 * QUOTA)), ["busy", "storage-full"]);
     await reach(tab, "ready");
     assert.deepEqual(await write(tab, "eggs"), ["milk", "eggs"]);
   });
 
-  test("a command that is stored, but does not fit into the log, is applied once when there is room", needs("quota"), async (t) => {
-    // Chromium only estimates the free space, and can refuse the command itself. Then the command must never be applied.
-    // Each attempt must pass its assertions, and the test goes on until an attempt has reached the case of its name.
-    for (let attempt = 0; attempt < 3; attempt += 1) {
-      const { browser, tab } = await cramped(t);
-      const outcome = codes(await writeNoise(tab, 0.7 * QUOTA));
-      const kept = outcome[0] === "busy" ? 0 : 1;
-      assert.deepEqual(outcome, kept ? ["timed-out", "pending"] : ["busy", "storage-full"]);
-      assert.deepEqual(await tab.evaluate(() => [list.state, list.pending.length]), [["milk"], kept]);
-      await browser.setQuota(tab, 1e9);
-      await reach(tab, "ready");
-      const items = await write(tab, "eggs");
-      assert.deepEqual([items[0], items.length, await tab.evaluate(() => list.pending)], ["milk", 2 + kept, []]);
-      if (kept) return;
-      t.diagnostic(`attempt ${attempt + 1}: Chromium has refused the command itself`);
-    }
-    assert.fail("the command was never stored");
-  });
+  test(
+    "a command that is stored, but does not fit into the log, is applied once when there is room",
+    needs("quota"),
+    async (t) => {
+      // Chromium only estimates the free space, and can refuse the command itself. Then the command must never be applied.
+      // Each attempt must pass its assertions, and the test goes on until an attempt has reached the case of its name.
+      for (let attempt = 0; attempt < 3; attempt += 1) {
+        const { browser, tab } = await cramped(t);
+        const outcome = codes(await writeNoise(tab, 0.7 * QUOTA));
+        const kept = outcome[0] === "busy" ? 0 : 1;
+        assert.deepEqual(outcome, kept ? ["timed-out", "pending"] : ["busy", "storage-full"]);
+        assert.deepEqual(await tab.evaluate(() => [list.state, list.pending.length]), [["milk"], kept]);
+        await browser.setQuota(tab, 1e9);
+        await reach(tab, "ready");
+        const items = await write(tab, "eggs");
+        assert.deepEqual([items[0], items.length, await tab.evaluate(() => list.pending)], ["milk", 2 + kept, []]);
+        if (kept) return;
+        t.diagnostic(`attempt ${attempt + 1}: Chromium has refused the command itself`);
+      }
+      assert.fail("the command was never stored");
+    },
+  );
 
-  test("a command that a frozen tab can still store is not reported as refused", { ...LONG, ...needs("quota", "freeze") }, async (t) => {
+  test("a command that a frozen tab can still store is not reported as refused", {
+    ...LONG,
+    ...needs("quota", "freeze"),
+  }, async (t) => {
     const { browser, tab } = await cramped(t);
     const other = await browser.tab();
     await fill(browser, tab);

@@ -135,74 +135,64 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     });
   }
 
-  test("a tab that Chromium freezes amid writes loses the node, although it still gets messages", needs("devtools"), async (t) => {
-    const address = await site(t);
-    const [host, other] = [await freezableTab(t, address), await freezableTab(t, address)];
-    await host.run("start()");
-    await other.run("start()");
-    await host.run(`document.onfreeze = () => { globalThis.wasFrozen = true; };
+  test(
+    "a tab that Chromium freezes amid writes loses the node, although it still gets messages",
+    needs("devtools"),
+    async (t) => {
+      const address = await site(t);
+      const [host, other] = [await freezableTab(t, address), await freezableTab(t, address)];
+      await host.run("start()");
+      await other.run("start()");
+      await host.run(`document.onfreeze = () => { globalThis.wasFrozen = true; };
       const writing = (async () => { for (let at = 0; !globalThis.isEnough; at += 1) await list.write(at); })();
       list.read()`);
-    await host.setLifecycle("frozen");
-    await other.run(`list.write("meanwhile")`);
-    await host.setLifecycle("active");
-    assert.ok(await host.run("globalThis.isEnough = true; writing.then(() => wasFrozen)"));
-    const items = await other.run("list.read()");
-    assert.deepEqual(
-      items.filter((item) => item !== "meanwhile"),
-      numbers(items.length - 1),
-    );
-  });
+      await host.setLifecycle("frozen");
+      await other.run(`list.write("meanwhile")`);
+      await host.setLifecycle("active");
+      assert.ok(await host.run("globalThis.isEnough = true; writing.then(() => wasFrozen)"));
+      const items = await other.run("list.read()");
+      assert.deepEqual(
+        items.filter((item) => item !== "meanwhile"),
+        numbers(items.length - 1),
+      );
+    },
+  );
 
-  test("a tab that wakes up neither reads nor writes its old state, even if it never hears of the theft", needs("freeze"), async (t) => {
-    const browser = await Browser.open(t);
-    const sleeper = await browser.blankTab();
-    await sleeper.evaluate(() => {
-      const request = navigator.locks.request.bind(navigator.locks);
-      navigator.locks.request = (name, options, hold) => {
-        let held;
-        return request(name, options, () => (held = hold())).catch((error) => held ?? Promise.reject(error));
-      };
-    });
-    await browser.start(sleeper);
-    const other = await browser.tab();
-    for (const [call, text] of [
-      ["read", "milk"],
-      ["write", "eggs"],
-    ]) {
-      await sleeper.evaluate((method) => {
-        globalThis.onWake = () => {
-          globalThis.answer = list[method]("tea");
+  test(
+    "a tab that wakes up neither reads nor writes its old state, even if it never hears of the theft",
+    needs("freeze"),
+    async (t) => {
+      const browser = await Browser.open(t);
+      const sleeper = await browser.blankTab();
+      await sleeper.evaluate(() => {
+        const request = navigator.locks.request.bind(navigator.locks);
+        navigator.locks.request = (name, options, hold) => {
+          let held;
+          return request(name, options, () => (held = hold())).catch((error) => held ?? Promise.reject(error));
         };
-      }, call);
-      const wake = await freeze(sleeper);
-      const items = await write(other, text);
-      await other.evaluate(() => list.stop());
-      await wake();
-      await until(() => sleeper.evaluate(() => globalThis.answer !== undefined));
-      const answer = await sleeper.evaluate(() => answer.finally(() => delete globalThis.answer));
-      assert.deepEqual(answer, call === "read" ? items : [...items, "tea"]);
-      await browser.start(other);
-    }
-  });
-
-  test("the store itself refuses each write of an earlier holder", async (t) => {
-    const tab = await (await Browser.open(t)).blankTab();
-    assert.deepEqual(
-      await tab.evaluate(async () => {
-        const { FencedStore } = await import("/node_modules/raftbare/dist/service/tabs/fenced-store.js");
-        const lost = [];
-        const stores = [0, 1, 2].map((at) => new FencedStore("fenced", 0, () => lost.push(at)));
-        const put = (at, key) => stores[at].write(new Map([[key, new Uint8Array(1)]])).catch(() => {});
-        await stores[0].open();
-        await put(0, 1);
-        await stores[1].open();
-        await Promise.all([put(0, 2), put(1, 3)]);
-        return { keys: [...(await stores[2].open()).keys()], lost };
-      }),
-      { keys: [1, 3], lost: [0] },
-    );
-  });
+      });
+      await browser.start(sleeper);
+      const other = await browser.tab();
+      for (const [call, text] of [
+        ["read", "milk"],
+        ["write", "eggs"],
+      ]) {
+        await sleeper.evaluate((method) => {
+          globalThis.onWake = () => {
+            globalThis.answer = list[method]("tea");
+          };
+        }, call);
+        const wake = await freeze(sleeper);
+        const items = await write(other, text);
+        await other.evaluate(() => list.stop());
+        await wake();
+        await until(() => sleeper.evaluate(() => globalThis.answer !== undefined));
+        const answer = await sleeper.evaluate(() => answer.finally(() => delete globalThis.answer));
+        assert.deepEqual(answer, call === "read" ? items : [...items, "tea"]);
+        await browser.start(other);
+      }
+    },
+  );
 
   test("on a phone, only the visible tab runs", needs("freeze"), async (t) => {
     const browser = await Browser.open(t, {
@@ -322,7 +312,10 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     );
   });
 
-  test("three tabs of a fresh browser start on a processor that is six times slower", { ...LONG, ...needs("devtools") }, async (t) => {
+  test("three tabs of a fresh browser start on a processor that is six times slower", {
+    ...LONG,
+    ...needs("devtools"),
+  }, async (t) => {
     const browser = await Browser.open(t);
     const tabs = await Promise.all(numbers(3).map(() => browser.blankTab()));
     for (const tab of tabs)

@@ -74,3 +74,8 @@ test("the examples, and the scripts of their pages, compile in strict mode", asy
   const { code, output } = await compile("nodenext", files, options);
   assert.equal(code, 0, output);
 });
+
+test("the browser drivers compile", async () => {
+  const { code, output } = await run("typescript", "tsc", "--project", join(process.env.RAFTBARE_JS, "browsers"));
+  assert.equal(code, 0, output);
+});

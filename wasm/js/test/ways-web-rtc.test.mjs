@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import test from "node:test";
+import { needs } from "./chromium.mjs";
 import { here } from "./tools.mjs";
 
 const inNamespace = (...command) =>
@@ -19,7 +20,7 @@ const inNamespace = (...command) =>
     { cwd: here, encoding: "utf8", env: { ...process.env, NODE_TEST_CONTEXT: undefined } },
   );
 
-test("browsers connect by WebRTC", (t) => {
+test("browsers connect by WebRTC", needs("web-rtc"), (t) => {
   const probe = inNamespace("true");
   assert.equal(
     probe.status,

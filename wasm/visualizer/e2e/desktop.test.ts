@@ -12,6 +12,7 @@ import {
   problems,
   shownTime,
   stepUntil,
+  needs,
   visit,
   withBrowser,
 } from "./tools.js";
@@ -250,7 +251,7 @@ test("a snapshot stands for entries, and reaches who lacks them", () =>
     await save(page, "a-snapshot");
   }));
 
-test("everything goes by keyboard", () =>
+test("everything goes by keyboard", needs("native-keys"), () =>
   visit(DESKTOP, async (page) => {
     const time = await shownTime(page);
     await page.keyboard.press("ArrowRight");
@@ -270,7 +271,8 @@ test("everything goes by keyboard", () =>
     await page.keyboard.press("Space");
     await page.keyboard.press("Tab");
     expect(await page.evaluate("document.activeElement !== document.body")).toBe(true);
-  }));
+  }),
+);
 
 test.each(["light", "dark"] as const)("axe finds nothing in %s", (colorScheme) =>
   visit({ ...DESKTOP, colorScheme }, async (page) => {

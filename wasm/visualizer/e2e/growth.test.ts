@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ALL_DRAWERS, DESKTOP, IS_LONG, leader, open, visit, withBrowser } from "./tools.js";
+import { ALL_DRAWERS, DESKTOP, IS_LONG, leader, open, needs, visit, withBrowser } from "./tools.js";
 
 withBrowser({ isOptimising: true });
 
@@ -9,7 +9,7 @@ const [BEGIN, END] = [60, 60 + 60 * MINUTES];
 /** Limit for the growth of the heap. The lines of the run are in arrays outside of the heap. */
 const MAX_BYTES = IS_LONG ? 4_000_000 : 2_000_000;
 
-test(`${60 * MINUTES} simulated seconds leave no nodes, listeners or memory behind`, () =>
+test(`${60 * MINUTES} simulated seconds leave no nodes, listeners or memory behind`, needs("devtools"), () =>
   visit(DESKTOP, async (page) => {
     await open(page, ALL_DRAWERS);
     const session = await page.context().newCDPSession(page);
@@ -36,4 +36,5 @@ test(`${60 * MINUTES} simulated seconds leave no nodes, listeners or memory behi
     expect(after.listeners).toBeLessThan(before.listeners * 1.2 + 20);
     expect(after.bytes - before.bytes).toBeLessThan(MAX_BYTES);
     await leader(page);
-  }));
+  }),
+);

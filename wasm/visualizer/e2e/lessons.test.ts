@@ -1,7 +1,20 @@
 import type { Page } from "playwright-core";
 import { describe, expect, test } from "vitest";
 import { LESSONS } from "../src/lessons/index.js";
-import { DESKTOP, IS_LONG, PHONE, leader, open, roles, save, select, problems, visit, withBrowser } from "./tools.js";
+import {
+  DESKTOP,
+  IS_LONG,
+  PHONE,
+  leader,
+  open,
+  roles,
+  save,
+  select,
+  problems,
+  needs,
+  visit,
+  withBrowser,
+} from "./tools.js";
 
 withBrowser();
 
@@ -209,7 +222,7 @@ test("who begins something else has left the lesson", () =>
     { hash: "#lesson=election" },
   ));
 
-test("a word is explained on request, and the code is that of the core", () =>
+test("a word is explained on request, and the code is that of the core", needs("native-keys"), () =>
   visit(
     DESKTOP,
     async (page) => {
@@ -227,7 +240,8 @@ test("a word is explained on request, and the code is that of the core", () =>
       expect(await code.locator("mark").allInnerTexts()).toEqual([expect.stringContaining(lines[0]!)]);
     },
     { hash: "#lesson=election" },
-  ));
+  ),
+);
 
 test.each([
   ["a desktop in light", { ...DESKTOP, colorScheme: "light" }],

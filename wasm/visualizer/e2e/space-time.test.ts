@@ -132,14 +132,15 @@ test("nodes and kinds are left out", () =>
     expect(await diagram(page).locator(".heads text").allTextContents()).not.toContain(first);
   }));
 
-test("the list goes to an event, too", () =>
+test("the list goes to an event, too", needs("touch"), () =>
   visit(PHONE, async (page) => {
     await listed(page);
     const item = diagram(page).getByRole("list", { name: "Events in sight" }).getByRole("button").first();
     const wanted = Number.parseFloat(await item.innerText());
     await item.tap();
     expect(await shownTime(page)).toBeCloseTo(wanted, 3);
-  }));
+  }),
+);
 
 test("a long stretch is drawn as pixels, follows the time, and is scrolled back", () =>
   visit(DESKTOP, async (page) => {

@@ -2,7 +2,7 @@ import { statSync } from "node:fs";
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { LESSONS } from "../src/lessons/index.js";
-import { DESKTOP, DEVICES, goTo, leader, problems, roles, variable, visit, withBrowser } from "./tools.js";
+import { DESKTOP, DEVICES, goTo, leader, problems, roles, variable, needs, visit, withBrowser } from "./tools.js";
 
 withBrowser();
 
@@ -52,7 +52,7 @@ test("with reduced motion, the first view stands still, and has its value", () =
     { hash: "", isPaused: false, drawers: [] },
   ));
 
-test("the client, the nodes and their power buttons work by keyboard", () =>
+test("the client, the nodes and their power buttons work by keyboard", needs("native-keys"), () =>
   visit(
     PROJECTOR,
     async (page) => {
@@ -76,7 +76,8 @@ test("the client, the nodes and their power buttons work by keyboard", () =>
       expect(await page.locator(".drawers").count()).toBe(0);
     },
     { drawers: [] },
-  ));
+  ),
+);
 
 test("the first lesson shows x and its commands, and nothing that only later lessons explain", () =>
   visit(

@@ -3,7 +3,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Browser, Download, Locator, Page } from "playwright-core";
-import { afterAll, beforeAll, expect } from "vitest";
+import { afterAll, beforeAll, beforeEach, expect } from "vitest";
 import { type DrawerName, HANDLES } from "../src/view/drawer-state.js";
 
 export function variable(name: string): string {
@@ -30,6 +30,7 @@ export const IS_LONG = process.env.RAFTBARE_LONG !== undefined;
 /** The drivers of the npm package's tests. These sources run as a copy, so a relative import cannot reach them. */
 const drivers: {
   ENGINE: string;
+  skipReason(engine: string, features: string[]): string | undefined;
   launch(engine: string, chromiumArgs: string[]): Promise<typeof browser>;
 } = createRequire(import.meta.url)(join(variable("RAFTBARE_ROOT"), "wasm/js/browsers/launch.mjs"));
 
@@ -43,7 +44,20 @@ export function withBrowser({ isOptimising = IS_LONG } = {}): void {
     browser = await drivers.launch(drivers.ENGINE, [`--js-flags=--expose-gc${quick}`]);
   });
   afterAll(() => browser?.close());
+  beforeEach(({ task, skip }) => {
+    const reason = drivers.skipReason(drivers.ENGINE, task.meta.needs ?? []);
+    skip(reason !== undefined, reason);
+  });
 }
+
+declare module "vitest" {
+  interface TaskMeta {
+    needs?: string[];
+  }
+}
+
+/** The options of a test that needs features of `wasm/js/browsers/limits.mjs`. */
+export const needs = (...features: string[]) => ({ meta: { needs: features } });
 
 type Options = Parameters<Browser["newContext"]>[0];
 
