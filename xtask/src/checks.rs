@@ -1,8 +1,9 @@
 //! Lints and test suites that need little more than a cargo command, and runs of the examples.
 //!
-//! May import `measure`, `release`, `firmware`, `npm`, `setup` and `util`.
+//! May import `measure`, `release`, `visualizer`, `firmware`, `npm`, `setup` and `util`.
 
 pub(crate) mod chaos;
+pub(crate) mod engines;
 pub(crate) mod examples;
 pub(crate) mod faults;
 pub(crate) mod fuzz;

@@ -156,8 +156,12 @@ fn test_alone(packed: &Path) -> Result<()> {
 
 fn test_with_servers(packed: &Path) -> Result<()> {
     let (_, mut node) = consumer("clients", packed)?;
-    run(node
-        .args(CLIENT_TESTS)
+    run(with_servers(&mut node)?.args(CLIENT_TESTS))
+}
+
+/// Builds the servers that tests start, and passes their paths.
+pub(crate) fn with_servers(node: &mut Command) -> Result<&mut Command> {
+    Ok(node
         .env("RAFTBARE_POLL", workspace::example("poll")?)
         .env("RAFTBARE_SHOP", workspace::example("shop")?))
 }
@@ -212,11 +216,16 @@ pub(crate) fn pack_all() -> Result<PathBuf> {
     run(program("node")
         .arg(js().join("scripts/pack.mjs"))
         .arg(directory()))?;
-    Ok(directory().join("raftbare.tgz"))
+    Ok(packed())
+}
+
+/// The file that [`pack_all`] writes.
+pub(crate) fn packed() -> PathBuf {
+    directory().join("raftbare.tgz")
 }
 
 /// Installs the packed file beside a copy of the tests. Returns their directory, and the command that runs them.
-fn consumer(name: &str, packed: &Path) -> Result<(PathBuf, Command)> {
+pub(crate) fn consumer(name: &str, packed: &Path) -> Result<(PathBuf, Command)> {
     let browser = find_browser()?;
     let consumer = directory().join(name);
     if consumer.exists() {

@@ -3,6 +3,7 @@
 //! May import only `util`.
 
 pub(crate) mod debian;
+pub(crate) mod engines;
 pub(crate) mod javascript;
 pub(crate) mod python;
 pub(crate) mod toolchain;

@@ -121,21 +121,27 @@ fn test_alone(vitest: &mut Command) -> Result<()> {
 /// Tests the page on running servers and emulated boards.
 fn test_live(vitest: &mut Command) -> Result<()> {
     run_command(
-        vitest
+        with_servers(vitest)?
             .args(LIVE)
-            .arg("--no-file-parallelism")
-            .env("RAFTBARE_KV", workspace::kv_server()?)
-            .env("RAFTBARE_POLL", workspace::example("poll")?)
-            .env("RAFTBARE_UF2", firmware::image("pico")?)
-            .env("RAFTBARE_PICO", firmware::pico_emulator()?),
+            .arg("--no-file-parallelism"),
     )
 }
 
-fn in_browser(build: &Path, page: &Path) -> Result<Command> {
+/// Builds the servers and the firmware that tests start, and passes their paths.
+pub(crate) fn with_servers(vitest: &mut Command) -> Result<&mut Command> {
+    Ok(vitest
+        .env("RAFTBARE_KV", workspace::kv_server()?)
+        .env("RAFTBARE_POLL", workspace::example("poll")?)
+        .env("RAFTBARE_UF2", firmware::image("pico")?)
+        .env("RAFTBARE_PICO", firmware::pico_emulator()?))
+}
+
+/// The command that runs browser tests on the page.
+pub(crate) fn in_browser(build: &Path, page: &Path) -> Result<Command> {
     let browser = npm::find_browser()?;
     let mut command = tool(build, "vitest");
     command
-        .args(["run", "--config", "vitest.e2e.ts"])
+        .args(["run", "--config", "vitest.e2e.ts", "--reporter=verbose"])
         .env("RAFTBARE_ROOT", root())
         .env("RAFTBARE_PAGE", page)
         .env("CHROMIUM", browser);
@@ -143,7 +149,7 @@ fn in_browser(build: &Path, page: &Path) -> Result<Command> {
 }
 
 /// Builds the page. Returns the directory with its sources and tools, and its file.
-fn built() -> Result<(PathBuf, PathBuf)> {
+pub(crate) fn built() -> Result<(PathBuf, PathBuf)> {
     let (build, page) = (directory().join("build"), directory().join("raft.html"));
     prepare(&build, &npm::pack_all()?)?;
     make_page(&build, &page)?;

@@ -1,7 +1,7 @@
 //! The steps of `cargo xtask test`. Each is also a subcommand.
 
 use crate::{
-    checks::{examples, host, lint, targets, tutorials, windows},
+    checks::{engines, examples, host, lint, targets, tutorials, windows},
     compat::{released, upstream},
     firmware::{self, chips, pico},
     measure::{bench, failover, panics},
@@ -47,6 +47,7 @@ pub(super) const REAL_TIME: &[Step] = &[
     step("tutorials", "the commands of the tutorials", tutorials::run, &[Cross, Node]),
     step("npm", "the npm package in Node.js and Chromium, also as a client of servers", npm::test, &[Cross, Node, Browser, Namespaces]),
     step("e2e", "the visualizer in Chromium, also on servers and boards", visualizer::test, &[Cross, Node, Browser]),
+    step("engines", "the npm package and the visualizer in Firefox and WebKit", engines::test, &[Cross, Node, Browser, Engines]),
     step("firmware-test", "firmware in QEMU", firmware::tests, &[Cross, Qemu]),
     step("kv-board", "two servers with a witness in QEMU", failover::test, &[Cross, Qemu]),
     step("released", "released Rust programs, and clusters of mixed versions", released::run, &[History, Sqlite]),

@@ -40,13 +40,14 @@ fn version(text: &str) -> Option<(u32, u32)> {
 
 /// The browser that the user has named, or one that is installed.
 pub(crate) fn browser() -> Option<PathBuf> {
-    env::var_os("CHROMIUM").map_or_else(installed_browser, |path| Some(path.into()))
+    env::var_os("CHROMIUM").map_or_else(|| find_program(&BROWSERS), |path| Some(path.into()))
 }
 
-fn installed_browser() -> Option<PathBuf> {
+/// The first of these executables that is in `PATH`.
+pub(super) fn find_program(names: &[&str]) -> Option<PathBuf> {
     let path = env::var_os("PATH")?;
     let directories: Vec<_> = env::split_paths(&path).collect();
-    let candidates = BROWSERS.iter().flat_map(|name| {
+    let candidates = names.iter().flat_map(|name| {
         directories
             .iter()
             .map(move |directory| directory.join(name))

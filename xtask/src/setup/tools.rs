@@ -3,7 +3,7 @@
 use crate::{
     setup::{
         debian::{Found, has_package, install, is_debian_root},
-        javascript, python, toolchain,
+        engines, javascript, python, toolchain,
     },
     util::process::{ask, cargo, is_installed, program},
 };
@@ -17,6 +17,8 @@ pub(crate) enum Tool {
     Clippy,
     /// The standard library for microcontrollers and WebAssembly.
     Cross,
+    /// Firefox and WebKit.
+    Engines,
     /// The git history, with the released versions.
     History,
     /// The linker and C compiler for Windows.
@@ -61,6 +63,7 @@ impl Tool {
                 "Chromium is missing: install it, or say where it is with the environment variable CHROMIUM",
             ),
             Self::Cross => toolchain::find(),
+            Self::Engines => engines::find(),
             Self::History => {
                 let shallow = ask(program("git").args(["rev-parse", "--is-shallow-repository"]));
                 match shallow.as_deref() {
@@ -107,7 +110,7 @@ impl Tool {
 
     /// Returns whether steps can run without the tool, by skipping the tests that need it.
     pub(crate) fn is_optional(self) -> bool {
-        self == Self::Namespaces
+        matches!(self, Self::Engines | Self::Namespaces)
     }
 
     /// Installs the tool, or says what to do.
