@@ -94,7 +94,7 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     async (t) => {
       // Chromium only estimates the free space, and can refuse the command itself. Then the command must never be applied.
       // Each attempt must pass its assertions, and the test goes on until an attempt has reached the case of its name.
-      for (let attempt = 0; attempt < 3; attempt += 1) {
+      for (let attempt = 0; attempt < 12; attempt += 1) {
         const { browser, tab } = await cramped(t);
         const outcome = codes(await writeNoise(tab, 0.7 * QUOTA));
         const kept = outcome[0] === "busy" ? 0 : 1;
