@@ -27,6 +27,8 @@
 //! This crate is sans-io and `no_std`. A runtime connects it to a network, a store and a clock: `raftbare-server`,
 //! `raftbare-embedded` and the simulator (`raftbare_sim::simulate`) are runtimes. To write your own, start at
 //! [`engine`].
+//!
+//! The feature `defmt` implements `defmt::Format` for the public types.
 #![no_std]
 #![deny(missing_docs)]
 
@@ -47,6 +49,8 @@ pub mod bootstrap;
 mod check;
 mod codec;
 mod compat;
+#[cfg(feature = "defmt")]
+mod defmt;
 pub mod driver;
 pub mod engine;
 mod machine;

@@ -13,6 +13,7 @@ use crate::predecessor::Predecessor;
 
 /// The context in which a command is applied. It is the same on every node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
 pub struct Context {
     /// The index of the command in the log.

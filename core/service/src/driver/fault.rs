@@ -47,6 +47,7 @@ impl From<FormatError> for Fault {
 
 /// Where and why apply is halted. The node still votes and stores the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[doc(alias("Halt"))]
 pub struct Stall {
     /// The index of the entry or snapshot that was not applied.

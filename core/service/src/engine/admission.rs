@@ -19,6 +19,7 @@ use crate::state::replicated::Replicated;
 
 /// Why admission control has rejected a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub enum Rejection {
     /// The command would make the state too large.
     Full,

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// Identifies a request. Unique within the life of the process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct RequestId(pub(super) u64);
 
 /// Why a request has failed.

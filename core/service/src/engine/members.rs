@@ -14,6 +14,7 @@ use crate::state::membership::{Member, MemberState, Membership};
 
 /// The address and the store ID that a node publishes to the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct NodeInfo {
     /// The address at which the other nodes reach this node.
     pub address: String,
@@ -23,6 +24,7 @@ pub struct NodeInfo {
 
 /// A membership change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub enum Change {
     /// Adds a node, first as a learner and then as a voter, or changes the address of a member.
     Add {

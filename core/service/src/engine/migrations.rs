@@ -24,6 +24,7 @@ pub type StepHash = [u8; 4];
 
 /// The runtime's progress in finalizing the next version of a database.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub enum Finalization {
     /// There is no next version, or not all members have reported it.
     #[default]
@@ -36,6 +37,7 @@ pub enum Finalization {
 
 /// A member whose migration steps are not known to equal the steps of this node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub enum Mismatch {
     /// The member has a different step.
     Differs {

@@ -30,6 +30,7 @@ pub(crate) struct Report {
 
 /// The checksum of the state at a log index.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Checksum {
     /// The last applied index of the state, or 0 if there is no checksum yet.
     pub index: u64,

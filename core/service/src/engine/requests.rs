@@ -58,6 +58,7 @@ struct Write {
 
 /// A write of a remote client. Writes with the same session and sequence number are applied only once.
 #[derive(Debug, Clone)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct ClientWrite {
     /// The session ID, which the client chooses at random.
     pub session: u64,

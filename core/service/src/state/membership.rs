@@ -16,6 +16,7 @@ pub struct Membership {
 
 /// A node in the [`Membership`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Member {
     /// The node ID.
     pub id: u64,
@@ -40,6 +41,7 @@ impl Member {
 
 /// The state of a member. It only advances, in the order of the variants.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub enum MemberState {
     /// A learner: the node receives the log, but has no vote yet.
     #[doc(alias("Learner"))]

@@ -37,6 +37,7 @@ pub(super) struct Session {
 
 /// The outcome of a committed write.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Written {
     /// The ID of the sender's session.
     pub session: u64,

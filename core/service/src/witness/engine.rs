@@ -11,6 +11,7 @@ use super::record::{Record, Seat};
 
 /// What the runtime must do after a frame, in this order.
 #[derive(Debug, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[must_use = "store the record, then send the reply"]
 pub struct Step {
     /// Store two copies of this record. If that fails, send nothing more, and restart from the store.

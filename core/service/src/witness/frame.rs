@@ -37,6 +37,7 @@ pub enum Frame {
 
 /// The status that a witness reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[doc(alias = "Status")]
 pub struct Card {
     /// The stored record. `None` if the witness was never used.

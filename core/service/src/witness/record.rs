@@ -9,6 +9,7 @@ use crate::codec::format::{self, FormatError};
 
 /// The identity of a witness as a member of a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Seat {
     /// The cluster ID.
     pub cluster: u64,
@@ -20,6 +21,7 @@ pub struct Seat {
 
 /// The identity and the Raft state of a witness. A witness that was never used has no record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Record {
     pub seat: Seat,
     /// Whether the witness has left its cluster for good, and can join another cluster.

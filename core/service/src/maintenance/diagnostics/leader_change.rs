@@ -29,6 +29,7 @@ pub struct LeaderChange {
 
 /// The cause of a [`LeaderChange`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
 pub enum Cause {
     /// There was no former leader, because the cluster was just bootstrapped.

@@ -7,6 +7,7 @@ use super::leader_change::Cause;
 
 /// Cumulative times that a runtime measures from the start of the process. The measurements must be at most 50 ms old.
 #[derive(Debug, Clone, Copy, Default)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Times {
     /// How long the node's thread was runnable but waiting for a CPU. 0 if the operating system does not tell.
     pub queued_ms: u64,
