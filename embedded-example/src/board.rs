@@ -73,6 +73,7 @@ impl Feeder {
 
 /// The states of a node that the status LED shows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[doc(alias("led", "LedPattern"))]
 pub enum Light {
     /// There is no store: two short flashes a second.

@@ -32,6 +32,10 @@ use output::{OutputBuffer, RESERVED};
 /// If the writer has taken no line for this long, the console assumes that nobody reads, and may drop responses.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// Linux echoes output until a terminal sets raw mode, which can be in the middle of a line. After this silence, the
+/// fragment is discarded, so that it does not swallow the first command.
+const ECHO_GAP: Duration = Duration::from_millis(100);
+
 /// A console that connects a reader and a writer to the node.
 #[expect(missing_debug_implementations, reason = "channels do not implement it")]
 pub struct Console {
@@ -111,7 +115,11 @@ impl Console {
     pub async fn read_from(&self, mut reader: impl Read) -> ! {
         let mut bytes = [0; 16];
         loop {
+            let since = Instant::now();
             let len = reader.read(&mut bytes).await.unwrap_or(0);
+            if since.elapsed() > ECHO_GAP && is_own_output(self.editor.borrow().text()) {
+                self.editor.take();
+            }
             if len == 0 {
                 Timer::after(Duration::from_millis(10)).await;
             }

@@ -30,6 +30,8 @@ pub(crate) enum Job<P> {
     Replica(driver::Job<P>),
     /// Create an empty store, and open it.
     Format,
+    /// Leave the area blank.
+    Erase,
 }
 
 /// The result of a job.
@@ -44,8 +46,9 @@ pub(crate) enum Done<P> {
     Stored(Batch<P>, Result<(), StoreError>),
     Saved(NewSnapshot, Result<(), StoreError>),
     Loaded(Snapshot, Result<Vec<u8>, StoreError>),
-    /// The destination and the envelope of a snapshot chunk. The envelope is empty if reading or encoding failed.
-    Chunk(NodeId, heapless::Vec<u8, MAX_PAYLOAD>),
+    /// The destination and the envelope of a snapshot chunk. The envelope is empty if encoding failed.
+    Chunk(NodeId, Result<heapless::Vec<u8, MAX_PAYLOAD>, StoreError>),
+    Erased(Result<(), StoreError>),
 }
 
 /// Passes jobs to the flash, and results back. At most one job is in progress.
@@ -79,6 +82,17 @@ impl<P: Payload> Jobs<P> {
         self.done.receive().await
     }
 
+    /// Erases the store after the job in progress, whose result is discarded. The event loop must have ended.
+    pub(crate) async fn erase(&self) -> Result<(), StoreError> {
+        self.jobs.clear();
+        self.start(Job::Erase);
+        loop {
+            if let Done::Erased(erased) = self.done().await {
+                return erased;
+            }
+        }
+    }
+
     /// Opens the store of a node, then executes jobs one at a time, forever.
     pub(crate) async fn run<F: NorFlash>(
         &self,
@@ -98,13 +112,15 @@ impl<P: Payload> Jobs<P> {
             self.laps.set(store.laps());
             let done = match self.jobs.receive().await {
                 Job::Replica(job) => perform(&mut store, job).await,
+                Job::Erase => Done::Erased(store.erase().await),
                 Job::Format => Done::Opened(match store.format(id).await {
                     Ok(()) => open(&mut store, id).await,
                     Err(error) => Err(error.into()),
                 }),
             };
             self.done.send(done).await;
-            // Erase ahead while the peers process the response, because an erase may halt the whole chip.
+            // Erase ahead while the peers process the response, because an erase may halt the whole chip. A sector
+            // that fails is skipped, and a write reports it when none is left.
             let _ = store.tidy().await;
         }
     }
@@ -124,9 +140,7 @@ async fn perform<P: Payload, F: NorFlash>(store: &mut Store<F>, job: driver::Job
             let stored = store.save(&batch).await;
             Done::Stored(batch, stored)
         }
-        driver::Job::SendChunk(to, chunk) => {
-            Done::Chunk(to, read(store, &chunk).await.unwrap_or_default())
-        }
+        driver::Job::SendChunk(to, chunk) => Done::Chunk(to, read(store, &chunk).await),
         driver::Job::Save(mut new, bytes) => {
             new.write(&bytes);
             Done::Saved(new, store.write_snapshot(&bytes).await)

@@ -9,6 +9,8 @@
 //!
 //! A board provides byte readers and writers, a flash, a clock and an LED, and calls [`node::run`] or
 //! [`Service::run`](service::Service::run).
+//!
+//! The feature `defmt` implements `defmt::Format` for the public types, and logs starts, elections, members and stops.
 #![no_std]
 #![deny(missing_docs)]
 
@@ -18,9 +20,12 @@ pub mod app;
 mod board;
 pub mod console;
 mod crash;
+#[cfg(feature = "defmt")]
+mod defmt;
 mod exclusion;
 mod flash;
 pub mod link;
+mod log;
 pub mod node;
 mod note;
 mod options;

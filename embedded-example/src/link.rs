@@ -5,7 +5,7 @@
 //!
 //! Ethernet and Wi-Fi are a [`Network`], too: `Udp`, with the feature `udp`.
 //!
-//! This module imports no other module of this crate.
+//! This module imports only `log`.
 
 mod bus;
 mod dedup;

@@ -23,6 +23,7 @@ use crate::console::Console;
 use crate::crash::Crash;
 use crate::flash::Jobs;
 use crate::link::{Link, initial_seq};
+use crate::log::log;
 use crate::store::Store;
 
 pub use crate::board::{Board, Light};
@@ -45,6 +46,12 @@ pub async fn run<const PORTS: usize, R: Read, W: Write>(
     let link = Link::<PORTS>::new(config.address(), initial_seq(config.seed));
     let (reader, writer) = console;
     let console = Console::new();
+    log!(
+        info,
+        "node {} starts after {}",
+        config.id,
+        board.start_reason()
+    );
     let crash = Crash::of(&board);
     if let Some(crash) = crash {
         console.say(format_args!("{crash}"));

@@ -11,6 +11,7 @@ pub(crate) type Command = heapless::Vec<u8, MAX_COMMAND>;
 /// A crash record that survives a reset: see [`Board::leave_note`](crate::Board::leave_note). Any bytes are a valid
 /// note.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[repr(transparent)]
 #[doc(alias = "breadcrumb")]
 pub struct Note(pub [u8; 2 + MAX_COMMAND]);

@@ -82,30 +82,23 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use core::cell::{Cell, RefCell};
 use core::fmt;
-use core::pin::pin;
+use core::sync::atomic::AtomicBool;
 
-use embassy_futures::join::{join, join3};
-use embassy_futures::select::{Either, select};
 use embassy_sync::blocking_mutex::Mutex;
 use embassy_sync::blocking_mutex::raw::CriticalSectionRawMutex;
-use embassy_time::{Duration, Instant, Timer};
-use embedded_io_async::{Read, Write};
-use embedded_storage_async::nor_flash::NorFlash;
-use raftbare::NodeId;
+use embassy_time::{Duration, Instant};
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{Change, encode_command, read_answer};
 
-use crate::board::{Board, FEED_MS, Led, Light};
 use crate::crash::Crash;
-use crate::flash::Jobs;
-use crate::link::{Link, Network};
-use crate::store::Store;
 
 mod admission;
+mod background;
 mod bootstrap;
 mod calls;
 mod config;
 mod console;
+mod control;
 mod discovery;
 mod error;
 mod event_loop;
@@ -114,11 +107,13 @@ mod liveness;
 mod panics;
 mod presence;
 mod publish;
+mod run;
 mod start;
 mod status;
 mod versions;
 mod view;
 
+pub use background::BackgroundError;
 pub use config::Config;
 pub use error::{Error, Refused, Stop};
 pub use freshness::STALE_MS;
@@ -127,12 +122,9 @@ pub use status::{Panic, Status, Usage};
 pub use versions::VersionProblem;
 pub use view::{View, Watcher};
 
-use admission::Capacity;
 use calls::{Call, Calls, Response};
-use event_loop::NodeIo;
+use control::Control;
 use liveness::Liveness;
-use panics::fatal_work;
-use start::run_node;
 use versions::Versions;
 use view::Publisher;
 
@@ -147,6 +139,7 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Make it a `static`, and await [`run`](Self::run) in one task. See the [module](self) for an example.
 pub struct Service<M> {
     calls: Calls<M>,
+    control: Control,
     publisher: Publisher<M>,
     stop: Mutex<CriticalSectionRawMutex, Cell<Option<Stop>>>,
     crash: Mutex<CriticalSectionRawMutex, Cell<Option<Crash>>>,
@@ -154,6 +147,7 @@ pub struct Service<M> {
     status: Mutex<CriticalSectionRawMutex, RefCell<Status>>,
     /// The members that respond to heartbeats. `None` unless this node leads.
     liveness: Mutex<CriticalSectionRawMutex, Cell<Option<Liveness>>>,
+    tracks_presence: AtomicBool,
 }
 
 impl<M> Default for Service<M> {
@@ -168,16 +162,19 @@ impl<M> Service<M> {
     pub const fn new() -> Self {
         Self {
             calls: Calls::new(),
+            control: Control::new(),
             publisher: Publisher::new(),
             stop: Mutex::new(Cell::new(None)),
             crash: Mutex::new(Cell::new(None)),
             versions: Mutex::new(Cell::new(Versions::UNKNOWN)),
             status: Mutex::new(RefCell::new(Status::STARTING)),
             liveness: Mutex::new(Cell::new(None)),
+            tracks_presence: AtomicBool::new(false),
         }
     }
 
-    /// Returns the role of the node, the size of its state, the wear of its flash, and its last panic.
+    /// Returns the role of the node, the size of its state, the wear of its flash, why it has restarted, and failing
+    /// background work.
     pub fn status(&self) -> Status {
         self.status.lock(|it| it.borrow().clone())
     }
@@ -282,75 +279,6 @@ impl<M: StateMachine> Service<M> {
         M: Clone,
     {
         Watcher::new(&self.publisher)
-    }
-
-    /// Runs the node forever: on these ports, with this store and board. Call this once.
-    ///
-    /// An empty flash area is formatted automatically when all nodes of the [initial cluster](Config::first_nodes) are
-    /// running. If the node must [stop](Self::stopped), it still forwards the frames of other nodes.
-    pub async fn run<const PORTS: usize, R: Read, W: Write>(
-        &self,
-        config: Config,
-        ports: [(R, W); PORTS],
-        store: Store<impl NorFlash>,
-        board: impl Board,
-    ) -> ! {
-        let link = Link::<PORTS>::new(config.id, config.initial_seq());
-        // Pinned here, so that the futures are not moved: each move would put another copy on the stack.
-        let links = pin!(link.run(ports));
-        let node = pin!(self.run_on(config, &link, store, board));
-        join(links, node).await.1
-    }
-
-    /// Runs the node forever, as [`run`](Self::run) does, but on a [`Network`] of your own.
-    pub async fn run_on(
-        &self,
-        config: Config,
-        network: &impl Network,
-        store: Store<impl NorFlash>,
-        board: impl Board,
-    ) -> ! {
-        let (jobs, led) = (Jobs::new(), Led::new(&board));
-        let io = NodeIo {
-            service: self,
-            network,
-            flash: &jobs,
-            led: &led,
-            board: &board,
-        };
-        let id = NodeId::new(u64::from(config.id));
-        let capacity = Capacity {
-            state: store.max_state(),
-            snapshot: store.max_snapshot(),
-        };
-        // Measured before the store is opened, which loads the log into the heap.
-        let heap = board.heap_free();
-        let crash = Crash::of(&board);
-        self.crash.lock(|it| it.set(crash));
-        let fatal = fatal_work(&board);
-        // A node that knows which operation to avoid needs no backoff.
-        let unexplained = crash.filter(|_| fatal.is_none());
-        let flash = pin!(jobs.run(id, store.for_service(), unexplained));
-        let blinking = pin!(led.run());
-        let node = pin!(async {
-            let stop = run_node(io, config, capacity, heap, fatal).await;
-            led.set(Light::Stopped);
-            self.stop.lock(|it| it.set(Some(stop)));
-            self.versions.lock(|it| it.set(Versions::UNKNOWN));
-            self.status
-                .lock(|it| it.borrow_mut().light = Light::Stopped);
-            self.liveness.lock(|it| it.set(None));
-            self.publisher.mark_stale();
-            self.calls.fail_all(Error::Stopped(stop));
-            loop {
-                board.feed();
-                let pause = Timer::after_millis(FEED_MS);
-                if let Either::First((id, _)) = select(self.calls.next(), pause).await {
-                    self.calls.complete(id, Err(Error::Stopped(stop)));
-                }
-            }
-        });
-        join3(flash, blinking, node).await.2
     }
 }
 

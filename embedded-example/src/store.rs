@@ -33,6 +33,7 @@ use raftbare::NodeId;
 use raftbare::codec::Limits;
 use raftbare::replica::{Payload, Stored};
 
+pub(crate) use error::ERASE;
 pub use error::{OpenError, StoreError};
 pub use layout::Layout;
 

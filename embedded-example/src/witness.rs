@@ -10,7 +10,7 @@
 //! | two short flashes a second | the witness belongs to no cluster |
 //! | slow blinking | the store cannot be used: `status` says why |
 //!
-//! This module may import `board`, `console`, `crash` and `store`.
+//! This module may import `board`, `console`, `crash`, `log` and `store`.
 
 mod console;
 mod port;
@@ -25,6 +25,7 @@ use embedded_storage_async::nor_flash::NorFlash;
 
 use crate::board::{Board, Feeder, Led};
 use crate::crash::{Crash, back_off};
+use crate::log::log;
 use voter::Shared;
 
 pub use crate::store::witness::{WitnessError, WitnessStore};
@@ -40,6 +41,7 @@ pub async fn run<const PORTS: usize, R: Read, W: Write>(
 ) {
     let shared = Shared::new(store);
     let led = Led::new(&board);
+    log!(info, "the witness starts after {}", board.start_reason());
     let crash = Crash::of(&board);
     let opening = pin!(async {
         back_off(crash).await;

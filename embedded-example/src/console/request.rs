@@ -16,6 +16,7 @@ pub const HELP: &str = "put KEY VALUE | get KEY | del KEY | status | peers | add
 
 /// A command.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub enum Request {
     /// Set a key.
     Put {

@@ -28,6 +28,7 @@ const BULK: u8 = 0x80;
 
 /// The priority of a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[doc(alias = "priority")]
 pub enum Kind {
     /// A Raft message: elections and commits wait for it.
@@ -38,6 +39,7 @@ pub enum Kind {
 
 /// A frame with its sender, receiver and payload.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Frame {
     /// The address of the destination.
     pub to: u8,

@@ -11,6 +11,7 @@ use embedded_io_async::{Read, Write};
 use super::frame::{Frame, Kind, MAX_PAYLOAD, MAX_WIRE};
 use super::queue::FrameQueue;
 use super::router::{Counters, Router};
+use crate::log::log;
 
 /// A node's serial ports, for use within one task. Received frames wait in an inbox, outgoing frames in the router's
 /// queues.
@@ -105,7 +106,11 @@ impl<const PORTS: usize> Link<PORTS> {
                 continue;
             };
             // A frame that could not be written is lost, as on the wire.
-            let _ = writer.write_all(wire.get(..len).unwrap_or_default()).await;
+            let written = writer.write_all(wire.get(..len).unwrap_or_default()).await;
+            if written.is_err() {
+                log!(warn, "cannot write to port {}", port);
+                self.router.borrow_mut().count_dropped();
+            }
         }
     }
 

@@ -25,6 +25,7 @@ const FLOOD_EVERY: u8 = 8;
 
 /// The frame counters of a node.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Counters {
     /// Frames for this node.
     pub received: u32,
@@ -36,7 +37,7 @@ pub struct Counters {
     pub duplicates: u32,
     /// Frames that could not be decoded, or failed the checksum.
     pub damaged: u32,
-    /// Frames that were dropped because the queue of a port was full.
+    /// Frames that were dropped because the queue of a port was full, or its writer failed.
     pub dropped: u32,
 }
 
@@ -143,9 +144,17 @@ impl<const PORTS: usize> Router<PORTS> {
     pub fn counters(&self) -> Counters {
         Counters {
             damaged: self.receivers.iter().map(Receiver::damaged).sum(),
-            dropped: self.queues.iter().map(SendQueue::dropped).sum(),
+            dropped: self
+                .queues
+                .iter()
+                .map(SendQueue::dropped)
+                .fold(self.counters.dropped, u32::wrapping_add),
             ..self.counters
         }
+    }
+
+    pub(super) fn count_dropped(&mut self) {
+        self.counters.dropped = self.counters.dropped.wrapping_add(1);
     }
 
     /// Returns the port on which a node was last heard, unless that route has expired.

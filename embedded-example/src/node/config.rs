@@ -7,6 +7,7 @@ use crate::options::{OPTIONS, address};
 
 /// Configuration of a node.
 #[derive(Debug, Clone)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Config {
     /// The node ID, 1 to 15. Read it from pins, so that one image serves all nodes.
     pub id: NodeId,
@@ -42,6 +43,7 @@ impl Config {
 /// The shortest election timeout should be ten times as long as the longest interruption of a board. Erasing a flash
 /// sector takes about 50 ms.
 #[derive(Debug, Clone, Copy)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Timing {
     /// Milliseconds between heartbeats of a leader.
     pub heartbeat_ms: u64,

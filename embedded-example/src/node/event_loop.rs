@@ -18,6 +18,7 @@ use crate::board::{Board, FEED_MS, Feeder, Led, Light, now_ms};
 use crate::console::{Console, MAX_VOTERS, Request, Usage};
 use crate::flash::{Done, Job, Jobs};
 use crate::link::{Frame, Kind, Link};
+use crate::log::{ChangeLog, log};
 use crate::options::address;
 use crate::store::{OpenError, StoreError};
 
@@ -49,6 +50,7 @@ pub(super) struct EventLoop<'a, const PORTS: usize, B> {
     pub(super) board: &'a B,
     /// The role, term and leader that the console has last reported.
     reported: (Role, Term, Option<NodeId>),
+    changes: ChangeLog,
 }
 
 impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
@@ -78,6 +80,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             led,
             board,
             reported: (Role::Follower, Term::ZERO, None),
+            changes: ChangeLog::default(),
         }
     }
 
@@ -149,7 +152,9 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
         self.is_busy = false;
         let done = match done {
             Done::Opened(stored) => return self.start(stored.map(|(stored, _)| stored)),
-            Done::Chunk(to, envelope) => {
+            Done::Erased(_) => return,
+            Done::Chunk(_, Err(error)) => return self.warn("send", error),
+            Done::Chunk(to, Ok(envelope)) => {
                 if !envelope.is_empty() {
                     self.handler.link.send(address(to), Kind::Bulk, envelope);
                 }
@@ -157,6 +162,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             }
             Done::Stored(batch, Ok(())) => driver::Done::Stored(batch),
             Done::Stored(batch, Err(error)) => {
+                log!(error, "stopped: {}", error);
                 self.handler.console.say(format_args!("* stopped: {error}"));
                 driver::Done::Failed(batch)
             }
@@ -164,15 +170,29 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
                 self.handler.complete_snapshot(saved.is_ok());
                 match saved {
                     Ok(()) => driver::Done::Saved(new),
-                    Err(_) => driver::Done::NotSaved(new),
+                    Err(error) => {
+                        self.warn("save", error);
+                        driver::Done::NotSaved(new)
+                    }
                 }
             }
             Done::Loaded(snapshot, Ok(bytes)) => driver::Done::Loaded(snapshot, bytes),
-            Done::Loaded(_, Err(_)) => return self.stop(Stop::UnreadableSnapshot),
+            Done::Loaded(_, Err(error)) => {
+                self.warn("load", error);
+                return self.stop(Stop::UnreadableSnapshot);
+            }
         };
         if let Ok(driver) = &mut self.driver {
             driver.finish(done);
         }
+    }
+
+    /// Reports that a flash job for the snapshot has failed.
+    fn warn(&self, verb: &str, error: StoreError) {
+        log!(warn, "cannot {} the snapshot: {}", verb, error);
+        self.handler
+            .console
+            .say(format_args!("* cannot {verb} the snapshot: {error}"));
     }
 
     /// Starts the driver from the stored data.
@@ -194,7 +214,10 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
                     self.initial_cluster.clear();
                 }
             }
-            Err(error) => console.say(format_args!("* node {id} has no store: {error}")),
+            Err(error) => {
+                log!(error, "no store: {}", error);
+                console.say(format_args!("* node {id} has no store: {error}"));
+            }
         }
     }
 
@@ -226,7 +249,10 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
     fn stop(&mut self, stop: Stop) {
         if stop != Stop::StoreFailed {
             // The checksum was correct, so another firmware version has written the snapshot.
-            self.driver = Err(OpenError::Snapshot);
+            let error = OpenError::Snapshot;
+            log!(error, "stopped: {}", error);
+            self.handler.console.say(format_args!("* stopped: {error}"));
+            self.driver = Err(error);
         }
     }
 
@@ -237,6 +263,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             return;
         };
         let (replica, node) = (driver.replica(), driver.replica().node());
+        self.changes.observe(node);
         self.led.set(match node.role() {
             _ if replica.is_stopped() => Light::Stopped,
             Role::Follower => Light::Follower,

@@ -12,6 +12,7 @@ use raftbare_service::engine::{Admission, Proposal, Rejection, Replicated};
 use super::panics::with_note;
 use super::status::Usage;
 use crate::board::{Board, now_ms};
+use crate::link::MAX_ADDRESS;
 use crate::note::{Command, Note};
 
 /// An entry of the log.
@@ -25,6 +26,9 @@ const FRAMES: usize = 2048;
 
 /// Maximum heap bytes that the payload of an entry takes.
 const ENTRY: usize = 96;
+
+/// The most bytes that a `Presence` takes in a snapshot: a bit set, a length, and a node ID with a time for each board.
+const MAX_PRESENCE: usize = 3 + 1 + MAX_ADDRESS as usize * (1 + 10);
 
 /// A poison command is rejected for this long after the restart. With a later state, it may be harmless.
 const BAN_MS: u64 = 60_000;
@@ -52,6 +56,10 @@ pub(super) struct AdmissionControl<'a, B> {
     pub(super) max_copy: usize,
     /// Whether a watcher keeps a second copy of the state in the heap.
     pub(super) is_watched: bool,
+    /// Whether other commands must leave room in the snapshot for a presence.
+    pub(super) tracks_presence: bool,
+    /// This node's last update of the presence. Empty before the first.
+    pub(super) roll: Vec<u8>,
 }
 
 impl<'a, B: Board> AdmissionControl<'a, B> {
@@ -65,6 +73,8 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
             ban_end_ms: now_ms() + BAN_MS,
             max_copy: usize::MAX,
             is_watched: false,
+            tracks_presence: false,
+            roll: Vec::new(),
         }
     }
 
@@ -106,12 +116,12 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         free: usize,
         [present, growth]: [usize; 2],
     ) -> Usage {
-        let (bytes, mut head) = (state.state_len(), Vec::new());
-        let _ = state.save_head(false, &mut head);
+        let (bytes, head) = (state.state_len(), head_len(state));
+        let reserved = head + usize::from(self.tracks_presence) * MAX_PRESENCE;
         // The state and its view are resident. At the peak, the flash is writing one snapshot while a dry run decodes
         // its copy from another. Then a collection in the copy grows, and briefly holds both its old and its new
         // allocation.
-        let (resident, snapshot) = (1 + usize::from(self.is_watched), head.len() + bytes);
+        let (resident, snapshot) = (1 + usize::from(self.is_watched), head + bytes);
         let transient = snapshot + present + snapshot.max(2 * growth);
         let heap_bytes = resident * present + growth + transient.max(HEAP_RESERVE - FRAMES);
         let entries = replica.node().log().entries().iter_with_positions();
@@ -125,7 +135,7 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
             max_bytes: self
                 .capacity
                 .state
-                .min(self.capacity.snapshot.saturating_sub(head.len())),
+                .min(self.capacity.snapshot.saturating_sub(reserved)),
             heap_bytes,
             max_heap_bytes: unused.saturating_sub(self.full_log * ENTRY + FRAMES),
         }
@@ -144,15 +154,26 @@ impl<'a, B: Board> AdmissionControl<'a, B> {
         with_note::<B, _>(&own, || {
             let before = copy.state_len();
             copy.apply(proposal.index(), &proposal.entry()).ok()?;
-            let usage = self.usage(
-                &copy,
-                proposal.replica,
-                free,
-                [present, taken().saturating_sub(present)],
-            );
-            Some(usage.bytes > before && usage.percent() > 100)
+            let growth = taken().saturating_sub(present);
+            let usage = self.usage(&copy, proposal.replica, free, [present, growth]);
+            let is_over = match !self.roll.is_empty() && proposal.command == self.roll {
+                // A full state must not keep a failed board present, so only the physical limits apply.
+                true => {
+                    head_len(&copy) + usage.bytes > self.capacity.snapshot
+                        || (growth > 0 && usage.heap_bytes > usage.max_heap_bytes)
+                }
+                false => usage.percent() > 100,
+            };
+            Some(usage.bytes > before && is_over)
         })
     }
+}
+
+/// Returns the bytes that a snapshot has besides the state, such as the sessions.
+fn head_len<M: StateMachine>(state: &Replicated<M>) -> usize {
+    let mut head = Vec::new();
+    let _ = state.save_head(false, &mut head);
+    head.len()
 }
 
 impl<M: StateMachine, B: Board> Admission<M, Payload> for AdmissionControl<'_, B> {

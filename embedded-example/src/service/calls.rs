@@ -24,6 +24,8 @@ pub(super) const MAX_CALLS: usize = 8;
 pub(super) enum Call<M> {
     /// Apply this command.
     Write(Vec<u8>),
+    /// Apply this update of the presence, which may exceed the size limit of the state.
+    Roll(Vec<u8>),
     /// Add or remove a node.
     Change(Change),
     /// A linearizable read.

@@ -12,6 +12,7 @@ const MAX_SESSIONS: usize = 32;
 
 /// The settings of a node.
 #[derive(Debug, Clone)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Config {
     pub(super) id: u8,
     seed: u64,

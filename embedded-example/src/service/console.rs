@@ -1,4 +1,4 @@
-//! The console of a service: prints the status on request, and problems as they arise.
+//! The console of a service: prints the status on request and problems as they arise, and erases the store.
 
 use core::cell::Cell;
 use core::fmt::Debug;
@@ -10,12 +10,15 @@ use raftbare_service::StateMachine;
 
 use super::Service;
 use crate::console::{Console, Request};
+use crate::store::ERASE;
 
-const HELP: &str = "status | echo on|off | help";
+const HELP: &str = "status | format yes | echo on|off | help";
 
 impl<M: StateMachine<Command: Debug>> Service<M> {
     /// Serves a console forever. It answers `status`, and reports a crash, a state that is nearly full, and why the node
     /// has stopped or needs another firmware.
+    ///
+    /// `format yes` stops the node and [erases its store](crate::store::Store::erase), so give only trusted people access.
     pub async fn console(&self, reader: impl Read, writer: impl Write) -> ! {
         let console = Console::new();
         let answers = async {
@@ -24,12 +27,13 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
                 if let Ok(request) =
                     with_timeout(Duration::from_millis(500), console.request()).await
                 {
-                    self.answer(&console, request.ok().as_ref());
+                    self.answer(&console, request.ok().as_ref()).await;
                 }
                 let status = self.status();
                 let problems = Some((
                     self.crash.lock(Cell::get),
                     status.panic,
+                    status.background_error,
                     status.usage.is_nearly_full(),
                     self.stopped(),
                     self.version_problem(),
@@ -45,12 +49,31 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
             .0
     }
 
-    fn answer(&self, console: &Console, request: Option<&Request>) {
+    async fn answer(&self, console: &Console, request: Option<&Request>) {
         match request {
             Some(Request::Status) => {
                 self.report(console);
+                // A node that is not running yet would not respond.
+                let reason = self.status().start_reason;
+                if !reason.is_empty() {
+                    let stack = self.control.stack_free.call().await;
+                    console.say(format_args!("* start {reason} stack {stack}"));
+                }
                 console.answer(format_args!("ok {}", self.status()));
             }
+            Some(Request::Format {
+                is_certain: true,
+                voters,
+            }) if voters.is_empty() => {
+                console.say(format_args!("* erasing: keep the power on until `ok`"));
+                match self.control.erase.call().await {
+                    Ok(()) => console.answer(format_args!("ok erased")),
+                    Err(error) => console.answer(format_args!("error {error}")),
+                }
+            }
+            Some(Request::Format { .. }) => console.answer(format_args!(
+                "error this store may be the last copy: {ERASE}"
+            )),
             Some(Request::Echo(is_on)) => {
                 console.set_echo(*is_on);
                 console.answer(format_args!("ok echo"));
@@ -73,6 +96,9 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
         }
         if status.usage.is_nearly_full() {
             console.say(format_args!("* {}", status.usage));
+        }
+        if let Some(error) = status.background_error {
+            console.say(format_args!("* {error}"));
         }
         if let Some(stop) = self.stopped() {
             console.say(format_args!("* stopped: {stop}"));

@@ -4,7 +4,18 @@ use core::fmt;
 
 use raftbare_service::engine;
 
-use crate::store::{OpenError, StoreError};
+use crate::store::{ERASE, OpenError, StoreError};
+
+/// Follows `format yes` in a message, because an application need not have a console.
+const OR_TOOL: &str = " or `cargo xtask firmware erase`";
+
+/// Ends a message about data that this firmware cannot read.
+pub(super) fn advise_erase(f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    write!(
+        f,
+        ". If the data is from another application: {ERASE}{OR_TOOL}"
+    )
+}
 
 /// The reason why a call has failed.
 ///
@@ -151,6 +162,8 @@ pub enum Stop {
         /// The version of this firmware.
         program: u32,
     },
+    /// Somebody has typed `format yes` at the [console](super::Service::console).
+    Erased,
 }
 
 impl fmt::Display for Stop {
@@ -165,20 +178,40 @@ impl fmt::Display for Stop {
             ),
             Self::Forgotten(id) => write!(
                 f,
-                "node {id} belongs to an existing cluster, and the flash of this node is empty: check that this \
-                 firmware has not moved the store. A node that has lost its votes cannot return: remove it from the \
-                 cluster, and add it with a new node ID"
+                "node {id} belongs to an existing cluster, and this flash is empty: check that this firmware has not \
+                 moved the store. A node that has lost its votes cannot return: remove it, and add it with a new node \
+                 ID. To give up the cluster, erase all boards: `format yes`{OR_TOOL}"
             ),
-            Self::Open(OpenError::Foreign) => f.write_str(
-                "the flash area contains unknown data: check that no other firmware needs it before you erase it with \
-                 `Store::erase`",
-            ),
-            Self::Open(error) => error.fmt(f),
+            Self::Open(error @ (OpenError::Blank | OpenError::Store(_))) => error.fmt(f),
+            Self::Open(error) => write!(f, "{error}{OR_TOOL}"),
             Self::Flash(error) => error.fmt(f),
-            Self::Command(index) => engine::Stop::UnreadableCommand(*index).fmt(f),
-            Self::Snapshot => engine::Stop::UnreadableSnapshot.fmt(f),
-            Self::Retired(version) => engine::Stop::Retired(*version).fmt(f),
-            &Self::NoUpgrade { stored, program } => engine::Stop::NoUpgrade { stored, program }.fmt(f),
+            Self::Command(index) => {
+                write!(f, "cannot read command {index}: install the firmware that wrote it")?;
+                advise_erase(f)
+            }
+            Self::Snapshot => {
+                f.write_str(
+                    "cannot read or write a snapshot: if the type of the state has changed, raise `VERSION` and \
+                     implement `upgrade`",
+                )?;
+                advise_erase(f)
+            }
+            Self::Retired(version) => {
+                write!(
+                    f,
+                    "the data is of version {version}, below `OLDEST_VERSION`: first install a firmware that supports \
+                     it on all boards"
+                )?;
+                advise_erase(f)
+            }
+            Self::NoUpgrade { stored, program } => {
+                write!(f, "version {program} cannot read the state of version {stored}: let `upgrade` read it")?;
+                advise_erase(f)
+            }
+            Self::Erased => f.write_str(
+                "erased by `format yes`. For a new cluster, erase all boards, then restart them. To join a cluster, \
+                 restart this board with a node ID that was never used, and add it",
+            ),
         }
     }
 }

@@ -17,11 +17,12 @@ use super::calls::{Call, CallId, MAX_CALLS, Read, Response};
 use super::freshness::Freshness;
 use super::liveness::FailureDetector;
 use super::panics::with_note;
-use super::{Error, Service, Stop};
+use super::{BackgroundError, Error, Service, Stop};
 use crate::board::{Board, FEED_MS, Feeder, Led, now_ms};
 use crate::exclusion::is_excluded;
 use crate::flash::{Done, Job, Jobs};
 use crate::link::{Kind, Network, payload};
+use crate::log::ChangeLog;
 use crate::note::Note;
 use crate::options::address;
 use crate::store::StoreError;
@@ -68,6 +69,7 @@ pub(super) struct EventLoop<'a, M, N, B> {
     /// The index at which the state was last measured, and the earliest time of the next measurement.
     pub(super) measured: (u64, u64),
     pub(super) detector: FailureDetector,
+    pub(super) changes: ChangeLog,
     /// Whether a flash job is in progress.
     is_busy: bool,
     /// A snapshot that was too long for the flash, and when to discard it and try the next snapshot.
@@ -98,6 +100,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             admission,
             measured: (0, 0),
             detector,
+            changes: ChangeLog::default(),
             is_busy: false,
             too_long: None,
         }
@@ -178,10 +181,14 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             }
             _ if !has_capacity => (Err(engine::Error::Busy), None),
             _ if self.panicked_at().is_some() => (Err(engine::Error::Panics), None),
-            Call::Write(command) if self.admission.is_banned(&command) => {
+            Call::Write(command) | Call::Roll(command) if self.admission.is_banned(&command) => {
                 (Err(engine::Error::Panics), None)
             }
             Call::Write(command) => (self.engine.write(command, now_ms), None),
+            Call::Roll(command) => {
+                self.admission.roll.clone_from(&command);
+                (self.engine.write(command, now_ms), None)
+            }
             Call::Change(change) => (self.engine.change_members(change, now_ms), None),
             Call::Read(read) => (self.engine.read(now_ms), Some(read)),
         };
@@ -195,14 +202,19 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
     #[inline(never)]
     fn on_flash_done(&mut self, done: Done<Payload>) -> Result<(), Stop> {
         self.is_busy = false;
+        let service = self.io.service;
         let done = match done {
-            Done::Opened(_) => return Ok(()),
+            Done::Opened(_) | Done::Erased(_) => return Ok(()),
             Done::Stored(batch, stored) => {
                 stored?;
                 engine::Done::Stored(batch)
             }
-            Done::Saved(new, Ok(())) => engine::Done::Saved(new),
+            Done::Saved(new, Ok(())) => {
+                service.clear_error(|it| !matches!(it, BackgroundError::Presence(_)));
+                engine::Done::Saved(new)
+            }
             Done::Saved(new, Err(StoreError::SnapshotTooLong)) => {
+                service.raise_error(BackgroundError::SnapshotTooLong);
                 self.too_long = Some((new, now_ms().saturating_add(SNAPSHOT_RETRY_MS)));
                 return Ok(());
             }
@@ -216,7 +228,11 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
                 with_note::<B, _>(&Note::state(index), || self.engine.finish(done));
                 return Ok(());
             }
-            Done::Chunk(to, envelope) => {
+            Done::Chunk(_, Err(error)) => {
+                service.raise_error(BackgroundError::SendSnapshot(error));
+                return Ok(());
+            }
+            Done::Chunk(to, Ok(envelope)) => {
                 if !envelope.is_empty() {
                     self.io.network.send(address(to), Kind::Bulk, envelope);
                 }

@@ -3,15 +3,17 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::cell::Cell;
+use core::sync::atomic::Ordering::Relaxed;
 
 use embassy_time::Timer;
+use raftbare_service::engine::encode_command;
 use raftbare_service::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 
-use super::Service;
 use super::bootstrap::node_ids;
 use super::calls::Call;
 use super::config::bit;
+use super::{BackgroundError, Error, Service};
 use crate::board::now_ms;
 
 /// The boards that are alive, and since when. Put this into your state, and run [`Service::track_presence`].
@@ -54,6 +56,7 @@ use crate::board::now_ms;
 /// }
 /// ```
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[doc(alias("liveness", "failure_detector"))]
 pub struct Presence {
     /// The boards that are present, with one bit per node ID.
@@ -64,6 +67,7 @@ pub struct Presence {
 
 /// The set of boards that are present now, for [`Presence::apply`]. In tests, collect it from node IDs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Roll(u16);
 
 impl FromIterator<u8> for Roll {
@@ -120,31 +124,52 @@ impl<M: StateMachine> Service<M> {
     ///
     /// A board is absent when the leader has not heard it for four [election timeouts](super::Config::timing), by default
     /// two seconds, or when it has no state. Without a majority nothing changes, and no state is current.
+    ///
+    /// Updates may exceed the [size limit](super::Usage) of the state, as long as the store and the heap have room. An
+    /// update that fails is retried, and shown in [`Status::background_error`](super::Status::background_error).
     pub async fn track_presence(
         &self,
         presence: fn(&M) -> &Presence,
         command: fn(Roll) -> M::Command,
     ) -> ! {
+        self.tracks_presence.store(true, Relaxed);
         let mut paid_ms = 0;
         loop {
             Timer::after_millis(250).await;
-            let Some(liveness) = self.liveness.lock(Cell::get) else {
-                continue;
-            };
-            let read = Call::StaleRead(Box::new(move |state| Box::new(presence(state).present)));
-            let Ok(before) = self.read_as::<u16>(read).await else {
-                continue;
-            };
-            let (mut after, now_ms) = (before & !liveness.absent, now_ms());
-            if paid_ms < now_ms + BURST * RETURN_MS {
-                after |= liveness.present;
-            }
-            if after != before
-                && self.write(command(Roll(after))).await.is_ok()
-                && after & !before != 0
-            {
-                paid_ms = paid_ms.max(now_ms) + RETURN_MS;
+            match self.update_presence(presence, command, &mut paid_ms).await {
+                // `stopped` and `version_problem` report these two errors.
+                Ok(()) | Err(Error::Stopped(_) | Error::NeedsVersion(_)) => {
+                    self.clear_error(|it| matches!(it, BackgroundError::Presence(_)));
+                }
+                Err(error) => self.raise_error(BackgroundError::Presence(error)),
             }
         }
+    }
+
+    /// Writes the departures, or else the arrivals, if this node leads. An arrival can need heap, and its rejection must
+    /// not hold up a departure.
+    async fn update_presence(
+        &self,
+        presence: fn(&M) -> &Presence,
+        command: fn(Roll) -> M::Command,
+        paid_ms: &mut u64,
+    ) -> Result<(), Error> {
+        let Some(liveness) = self.liveness.lock(Cell::get) else {
+            return Ok(());
+        };
+        let read = Call::StaleRead(Box::new(move |state| Box::new(presence(state).present)));
+        let before: u16 = self.read_as(read).await?;
+        let (mut after, now_ms) = (before & !liveness.absent, now_ms());
+        if after == before && *paid_ms < now_ms + BURST * RETURN_MS {
+            after |= liveness.present;
+        }
+        if after != before {
+            let roll = encode_command::<M>(&command(Roll(after)))?;
+            self.call(Call::Roll(roll)).await?;
+        }
+        if after & !before != 0 {
+            *paid_ms = now_ms.max(*paid_ms) + RETURN_MS;
+        }
+        Ok(())
     }
 }

@@ -1,5 +1,7 @@
 //! The end of a turn: publishes the state to watchers, the status to tasks, and the role on the LED.
 
+use core::sync::atomic::Ordering::Relaxed;
+
 use raftbare::Role;
 use raftbare::replica::Problem;
 use raftbare_service::StateMachine;
@@ -45,7 +47,11 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             self.measured = (applied, now_ms + MEASURE_MS);
         }
         self.admission.is_watched = service.publisher.is_watched();
+        self.admission.tracks_presence = service.tracks_presence.load(Relaxed);
         let (versions, light, panic) = (Versions::of(engine), self.light(), self.panic());
+        self.changes.observe(engine.replica().node());
+        #[cfg(feature = "defmt")]
+        log_problems(service, versions, panic.as_ref());
         service.versions.lock(|it| it.set(versions));
         service.liveness.lock(|it| it.set(liveness));
         service.status.lock(|status| {
@@ -101,5 +107,20 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             index,
             command,
         })
+    }
+}
+
+/// Logs the problems that differ from those that were last published.
+#[cfg(feature = "defmt")]
+fn log_problems<M>(service: &super::Service<M>, versions: Versions, panic: Option<&Panic>) {
+    if let Some(problem) = versions.problem
+        && service.version_problem() != Some(problem)
+    {
+        defmt::warn!("{}", problem);
+    }
+    if let Some(panic) = panic
+        && service.status().panic.as_ref() != Some(panic)
+    {
+        defmt::error!("{}", panic);
     }
 }

@@ -5,6 +5,7 @@ use core::fmt;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::read_command;
 
+use super::BackgroundError;
 use crate::board::Light;
 use crate::note::Command;
 
@@ -22,8 +23,13 @@ pub struct Status {
     pub usage: Usage,
     /// How often each sector of the store was erased. A flash is rated for 10,000 or 100,000 erase cycles.
     pub erases: u32,
-    /// The panic of the application that has restarted this board.
+    /// The panic of the state machine that has restarted this board.
     pub panic: Option<Panic>,
+    /// The [reset reason](crate::Board::start_reason), such as `power`, `watchdog` or `panic:main.rs:31`. It is empty
+    /// until the node runs.
+    pub start_reason: &'static str,
+    /// Background work that is failing. This is cleared when the work succeeds, or is no longer needed.
+    pub background_error: Option<BackgroundError>,
 }
 
 impl Status {
@@ -39,6 +45,8 @@ impl Status {
         },
         erases: 0,
         panic: None,
+        start_reason: "",
+        background_error: None,
     };
 }
 

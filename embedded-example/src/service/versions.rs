@@ -6,6 +6,7 @@ use raftbare::replica::{Payload, Problem};
 use raftbare_service::StateMachine;
 use raftbare_service::engine::Engine;
 
+use super::error::advise_erase;
 use crate::options::address;
 
 /// A board needs another firmware. The text says what you can do.
@@ -31,17 +32,24 @@ impl fmt::Display for VersionProblem {
                 f,
                 "the new version waits for node {id}: install the new firmware there, switch it on, or remove it"
             ),
-            Self::Outdated(version) => write!(
-                f,
-                "this node votes, but has no state: install the firmware of version {version}"
-            ),
-            Self::Command(index) => write!(
-                f,
-                "this node votes, but cannot read command {index}: install the newest firmware"
-            ),
+            Self::Outdated(version) => {
+                write!(
+                    f,
+                    "this node votes, but has no state: install the firmware of version {version}"
+                )?;
+                advise_erase(f)
+            }
+            Self::Command(index) => {
+                write!(
+                    f,
+                    "this node votes, but cannot read command {index}: install the firmware that wrote it. A changed \
+                     command type must still read old commands"
+                )?;
+                advise_erase(f)
+            }
             Self::OtherOutdated(id) => write!(
                 f,
-                "node {id} votes, but has no state: install the newest firmware there"
+                "node {id} votes, but has no state: its firmware is outdated or has panicked, see its console"
             ),
         }
     }

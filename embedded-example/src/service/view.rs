@@ -11,6 +11,7 @@ use embassy_sync::waitqueue::MultiWakerRegistration;
 
 /// The state as this node knows it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct View<M> {
     state: M,
     is_current: bool,

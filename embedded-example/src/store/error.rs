@@ -9,6 +9,11 @@ use raftbare::replica::StoredError;
 /// The other nodes can commit a removal only if they hold every committed entry. Until then, this flash may be the last copy.
 const KEEP: &str = "keep this flash until the other nodes have committed the removal of this node";
 
+const REJOIN: &str = "then set a new node ID and erase it: `format yes`";
+
+/// How to erase a store. The condition comes first, so that a truncated line never has the command alone.
+pub(crate) const ERASE: &str = "once its node is removed from the cluster, or to give up the cluster, erase the store: `format yes`";
+
 /// Why something could not be stored or read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StoreError {
@@ -101,20 +106,12 @@ impl fmt::Display for OpenError {
             Self::Blank => f.write_str(
                 "there is no store yet: `format`. If this board replaces a member, first give it an unused node ID",
             ),
-            Self::Foreign => f.write_str(
-                "the flash area contains unknown data: check that no other firmware needs it before you erase it with \
-                 `format yes`",
-            ),
-            Self::OtherNode(id) => write!(f, "this is the store of node {id}: set the node ID of this board to {id}"),
-            Self::OtherLayout => {
-                f.write_str("this store has another layout: flash the image that made it")
-            }
-            Self::Damaged => write!(f, "the store is damaged: {KEEP}, then use a new node ID"),
-            Self::Snapshot => write!(
-                f,
-                "the snapshot is damaged, or from another firmware: {KEEP}, then use a new node ID"
-            ),
-            Self::Stored(error) => write!(f, "{error}: {KEEP}, then use a new node ID"),
+            Self::Foreign => write!(f, "the flash area contains unknown data: check that no other firmware needs it; {ERASE}"),
+            Self::OtherNode(id) => write!(f, "this is the store of node {id}: set the node ID of this board to {id}; or, {ERASE}"),
+            Self::OtherLayout => write!(f, "this store has another layout: flash the image that made it; or, {ERASE}"),
+            Self::Damaged => write!(f, "the store is damaged: {KEEP}, {REJOIN}"),
+            Self::Snapshot => write!(f, "the snapshot is damaged, or from another firmware: {KEEP}, {REJOIN}"),
+            Self::Stored(error) => write!(f, "{error}: {KEEP}, {REJOIN}"),
             Self::Store(error) => error.fmt(f),
         }
     }

@@ -5,6 +5,7 @@
 /// Keep `start` and `sector_len` in later firmware. You can raise the sector counts once version 0.1.4 has opened the
 /// store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Layout {
     /// The address of the first sector, in the address space of the flash driver.
     pub start: u32,

@@ -12,6 +12,7 @@ use raftbare_service::witness::{Card, Engine, Frame, Sealed};
 
 use super::{WitnessError, WitnessStore};
 use crate::board::{Light, now_ms};
+use crate::log::log;
 use crate::store::StoreError;
 
 /// Time for a response to be transmitted, before an erase halts the chip.
@@ -53,7 +54,7 @@ impl<F: NorFlash> Shared<F> {
             Timer::after_millis(REPLY_MS).await;
             let mut voter = self.lock().await;
             if let Err(error) = voter.store.tidy().await {
-                voter.engine = Err(error.into());
+                voter.stop(error.into());
             }
         }
     }
@@ -66,13 +67,21 @@ pub(super) struct Voter<F> {
 
 impl<F: NorFlash> Voter<F> {
     pub(super) async fn open(&mut self) {
-        self.engine = self.store.open().await.map(Engine::restart);
+        match self.store.open().await {
+            Ok(record) => self.engine = Ok(Engine::restart(record)),
+            Err(error) => self.stop(error),
+        }
+    }
+
+    fn stop(&mut self, error: WitnessError) {
+        log!(error, "stopped: {}", error);
+        self.engine = Err(error);
     }
 
     pub(super) async fn format(&mut self, progress: impl FnMut()) {
         match self.store.format(progress).await {
             Ok(()) => self.open().await,
-            Err(error) => self.engine = Err(error.into()),
+            Err(error) => self.stop(error.into()),
         }
     }
 
@@ -89,11 +98,12 @@ impl<F: NorFlash> Voter<F> {
         };
         engine.writes_left = Some(self.store.writes_left());
         let step = engine.receive(frame, now_ms());
-        if let Some(record) = step.record
-            && let Err(error) = self.store.save(record).await
-        {
-            self.engine = Err(error.into());
-            return Vec::new();
+        if let Some(record) = step.record {
+            if let Err(error) = self.store.save(record).await {
+                self.stop(error.into());
+                return Vec::new();
+            }
+            log!(info, "saved {}", record);
         }
         step.reply
     }

@@ -233,6 +233,16 @@ fn what_a_port_sends_back_is_not_answered() {
     });
 }
 
+#[test]
+fn an_echo_that_ends_within_a_line_does_not_swallow_the_first_command() {
+    session(|_, session| {
+        session.keys("* node 1 sta");
+        MockDriver::get().advance(Duration::from_secs(1));
+        session.keys("status\n");
+        assert_eq!(session.screen(), ["* > status", "ok Status"]);
+    });
+}
+
 /// A script that only writes, and closes the port.
 #[test]
 fn requests_are_taken_even_if_nobody_listens() {

@@ -2,6 +2,7 @@
 
 mod bootstrap_cases;
 mod crossing;
+mod erase;
 #[path = "../../examples/junction/junction.rs"]
 mod junction;
 mod limits;

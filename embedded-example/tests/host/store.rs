@@ -131,5 +131,8 @@ fn no_error_advises_giving_up_a_flash_without_a_check() {
         }
     }
     let other = OpenError::OtherNode(NodeId::new(2)).to_string();
-    assert!(!other.contains("erase"), "{other}");
+    assert!(
+        other.contains("set the node ID of this board to 2; or, once"),
+        "{other}"
+    );
 }

@@ -6,7 +6,7 @@ use embedded_storage_async::nor_flash::NorFlash;
 
 use super::WitnessStore;
 use super::item::{Head, Item, MAGIC, MAX_LEN};
-use crate::store::StoreError;
+use crate::store::{ERASE, StoreError};
 
 /// The magic bytes at the start of a sector, in every format of a node's store.
 const NODE_MAGIC: &[u8] = b"raftbare";
@@ -32,9 +32,10 @@ impl From<StoreError> for WitnessError {
 impl fmt::Display for WitnessError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Foreign => f.write_str(
+            Self::Foreign => write!(
+                f,
                 "the flash area contains unknown data, perhaps the store of a node: check that no other firmware needs \
-                 it before you erase it with `format yes`",
+                 it; {ERASE}"
             ),
             Self::Lost => f.write_str(
                 "both copies of the record are damaged: remove this witness from its cluster, then type `format yes` \

@@ -8,7 +8,7 @@ use std::rc::Rc;
 use std::task::Poll;
 
 use embassy_futures::join::{join, join_array};
-use raftbare_embedded::service::{Config, Error, Presence, Roll, Service};
+use raftbare_embedded::service::{BackgroundError, Config, Error, Presence, Roll, Service};
 use raftbare_embedded::{Board, Context, Note, StateMachine};
 use serde::{Deserialize, Serialize};
 
@@ -30,6 +30,8 @@ enum Bug {
     /// When a state with 13 bytes or more is read or written.
     Load,
     Save,
+    /// No panic: the departure of a board adds 5,000 bytes to the state.
+    LongHistory,
 }
 
 fn trip(bug: Bug, is_due: bool) {
@@ -72,7 +74,12 @@ impl StateMachine for Shelf {
                 self.0.resize(self.0.len().saturating_add_signed(more), 7);
                 trip(Bug::Apply, more == 13);
             }
-            Command::Roll(roll) => self.1.apply(roll, context),
+            Command::Roll(roll) => {
+                self.1.apply(roll, context);
+                if BUG.get() == Bug::LongHistory && self.1.absent().next().is_some() {
+                    self.0.extend([7; 5_000]);
+                }
+            }
         }
         self.0.len()
     }
@@ -312,4 +319,76 @@ fn the_watchdog_is_not_fed_while_the_clock_stands_still() {
         shelves.cluster.boards.poll(1);
     }
     assert!(before > 100 && FEEDS.get() <= before + 1);
+}
+
+impl Shelves {
+    /// Fills the state to its last byte, and switches a follower off. Returns the leader and that follower.
+    fn fill_and_lose_a_follower(&mut self) -> (usize, u8) {
+        for bit in (0..13).rev() {
+            let _ = self.add(1, 1 << bit);
+        }
+        assert_eq!(self.add(1, 1), Err(Error::StateTooLong));
+        // From 16,384 ms on, a time takes a third byte.
+        self.run(10_000);
+        let leader = self.board(1).status().leader.unwrap();
+        let follower = leader % 3 + 1;
+        self.cluster.boards.power_off(follower.into());
+        self.run(3_000);
+        (leader.into(), follower)
+    }
+
+    fn is_present(&mut self, at: usize, id: u8) -> bool {
+        let read = self.board(at).read(move |it| it.1.contains(id));
+        self.cluster.wait(read).unwrap()
+    }
+}
+
+#[test]
+fn presence_works_in_a_full_state() {
+    let mut shelves = Shelves::new(Bug::None);
+    let (leader, follower) = shelves.fill_and_lose_a_follower();
+    assert!(!shelves.is_present(leader, follower));
+    assert_eq!(shelves.add(leader, 1), Err(Error::StateTooLong));
+    // The oversized state goes through a snapshot, a transfer and a restart.
+    for _ in 0..100 {
+        shelves.add(leader, 0).unwrap();
+    }
+    shelves.install_all(Bug::None);
+    assert!(shelves.is_present(follower.into(), follower));
+    assert_eq!(shelves.board(leader).status().usage.bytes, 4_097);
+}
+
+#[test]
+fn a_presence_update_that_the_store_cannot_hold_is_reported_until_it_fits() {
+    let mut shelves = Shelves::new(Bug::LongHistory);
+    let (leader, follower) = shelves.fill_and_lose_a_follower();
+    let error = BackgroundError::Presence(Error::StateTooLong);
+    assert_eq!(shelves.board(leader).status().background_error, Some(error));
+    assert_eq!(
+        shelves
+            .console(leader, "")
+            .matches(&error.to_string())
+            .count(),
+        1
+    );
+    shelves.add(leader, -4_000).unwrap();
+    shelves.run(1_000);
+    assert!(!shelves.is_present(leader, follower));
+    assert_eq!(shelves.board(leader).status().background_error, None);
+}
+
+#[test]
+fn a_leader_reports_a_snapshot_that_it_cannot_read() {
+    let mut shelves = Shelves::new(Bug::None);
+    let (leader, follower) = shelves.fill_and_lose_a_follower();
+    for _ in 0..100 {
+        shelves.add(leader, 0).unwrap();
+    }
+    shelves.cluster.boards.damage(leader, &[7; 64]);
+    shelves.start(follower.into(), Bug::None, None);
+    let output = shelves.console(leader, "");
+    assert!(
+        output.contains("* cannot send the snapshot: the store is damaged"),
+        "{output}"
+    );
 }

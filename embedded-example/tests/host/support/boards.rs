@@ -172,6 +172,13 @@ impl Boards {
         self.boards[id - 1].flash = Flash::holding(image);
     }
 
+    /// Flips a bit in the first occurrence of these bytes in the flash of a running board.
+    pub(crate) fn damage(&mut self, id: usize, pattern: &[u8]) {
+        let bytes = &mut self.boards[id - 1].flash.0.borrow_mut().bytes;
+        let at = bytes.windows(pattern.len()).position(|it| it == pattern);
+        bytes[at.expect("the flash has these bytes")] ^= 1;
+    }
+
     /// Takes the flash out of a board, and puts an empty one in.
     pub(crate) fn replace_flash(&mut self, id: usize) {
         self.boards[id - 1].flash = Flash::erased(LAYOUT.sectors());

@@ -1,0 +1,51 @@
+//! [`BackgroundError`]: the failure of work that has no caller to return an error to.
+
+use core::fmt;
+use core::mem::discriminant;
+
+use super::{Error, Service};
+use crate::log::log;
+use crate::store::StoreError;
+
+/// Background work has failed. The node keeps running, and tries again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum BackgroundError {
+    /// The leader cannot update the [`Presence`](super::Presence), which may therefore list a failed board.
+    Presence(Error),
+    /// The snapshot does not fit into the store, so the log is not compacted.
+    SnapshotTooLong,
+    /// The leader cannot read its snapshot, so another node cannot catch up. This lasts until the next snapshot.
+    SendSnapshot(StoreError),
+}
+
+impl<M> Service<M> {
+    /// Reports an error, unless other work has failed first: two errors must not alternate at each retry.
+    pub(super) fn raise_error(&self, error: BackgroundError) {
+        let is_new = self.status.lock(|status| {
+            let current = &mut status.borrow_mut().background_error;
+            current.is_none_or(|it| discriminant(&it) == discriminant(&error))
+                && current.replace(error) != Some(error)
+        });
+        if is_new {
+            log!(warn, "{}", error);
+        }
+    }
+
+    pub(super) fn clear_error(&self, is_over: fn(&mut BackgroundError) -> bool) {
+        self.status
+            .lock(|it| it.borrow_mut().background_error.take_if(is_over));
+    }
+}
+
+impl fmt::Display for BackgroundError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Presence(error) => write!(f, "cannot update the presence: {error}"),
+            Self::SnapshotTooLong => f.write_str(
+                "cannot compact the log: the snapshot is too long. Remove data from the state, or extend the store",
+            ),
+            Self::SendSnapshot(error) => write!(f, "cannot send the snapshot: {error}"),
+        }
+    }
+}

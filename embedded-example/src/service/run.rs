@@ -1,0 +1,136 @@
+//! The node's task: runs the event loop beside the links, the flash and the LED, and outlives it after a stop.
+
+use core::pin::pin;
+
+use embassy_futures::join::{join, join4};
+use embassy_futures::select::{Either, select};
+use embassy_time::Timer;
+use embedded_io_async::{Read, Write};
+use embedded_storage_async::nor_flash::NorFlash;
+use raftbare::NodeId;
+use raftbare_service::StateMachine;
+
+use super::admission::Capacity;
+use super::event_loop::NodeIo;
+use super::panics::fatal_work;
+use super::start::run_node;
+use super::versions::Versions;
+use super::{Config, Error, Service, Stop};
+use crate::board::{Board, FEED_MS, Led, Light};
+use crate::crash::Crash;
+use crate::flash::Jobs;
+use crate::link::{Link, Network};
+use crate::log::log;
+use crate::store::Store;
+
+impl<M: StateMachine> Service<M> {
+    /// Runs the node forever: on these ports, with this store and board. Call this once.
+    ///
+    /// An empty flash area is formatted automatically when all nodes of the [initial cluster](Config::first_nodes) are
+    /// running. If the node must [stop](Self::stopped), it still forwards the frames of other nodes.
+    pub async fn run<const PORTS: usize, R: Read, W: Write>(
+        &self,
+        config: Config,
+        ports: [(R, W); PORTS],
+        store: Store<impl NorFlash>,
+        board: impl Board,
+    ) -> ! {
+        let link = Link::<PORTS>::new(config.id, config.initial_seq());
+        // Pinned here, so that the futures are not moved: each move would put another copy on the stack.
+        let links = pin!(link.run(ports));
+        let node = pin!(self.run_on(config, &link, store, board));
+        join(links, node).await.1
+    }
+
+    /// Runs the node forever, as [`run`](Self::run) does, but on a [`Network`] of your own.
+    pub async fn run_on(
+        &self,
+        config: Config,
+        network: &impl Network,
+        store: Store<impl NorFlash>,
+        board: impl Board,
+    ) -> ! {
+        let (jobs, led) = (Jobs::new(), Led::new(&board));
+        let io = NodeIo {
+            service: self,
+            network,
+            flash: &jobs,
+            led: &led,
+            board: &board,
+        };
+        let id = NodeId::new(u64::from(config.id));
+        let capacity = Capacity {
+            state: store.max_state(),
+            snapshot: store.max_snapshot(),
+        };
+        // Measured before the store is opened, which loads the log into the heap.
+        let heap = board.heap_free();
+        let reason = board.start_reason();
+        log!(info, "node {} starts after {}", id, reason);
+        self.status.lock(|it| it.borrow_mut().start_reason = reason);
+        let crash = Crash::of(&board);
+        self.crash.lock(|it| it.set(crash));
+        let fatal = fatal_work(&board);
+        // A node that knows which operation to avoid needs no backoff.
+        let unexplained = crash.filter(|_| fatal.is_none());
+        let flash = pin!(jobs.run(id, store.for_service(), unexplained));
+        let blinking = pin!(led.run());
+        let node = pin!(async {
+            let erase = &self.control.erase;
+            let ended = {
+                let node = pin!(run_node(io, config, capacity, heap, fatal));
+                select(erase.requested(), node).await
+            };
+            // The watchdog is also fed during an erase, which can take many seconds.
+            let erasing = pin!(async {
+                if let Either::Second(stop) = ended {
+                    self.set_stopped(stop);
+                    erase.requested().await;
+                }
+                loop {
+                    self.set_stopped(Stop::Erased);
+                    let erased = jobs.erase().await;
+                    if let Err(error) = erased {
+                        self.set_stopped(error.into());
+                    }
+                    erase.respond(erased);
+                    erase.requested().await;
+                }
+            });
+            led.set(Light::Stopped);
+            join(erasing, self.refuse_calls(&board)).await.1
+        });
+        let stack = pin!(async {
+            loop {
+                self.control.stack_free.requested().await;
+                self.control.stack_free.respond(board.stack_free());
+            }
+        });
+        join4(flash, blinking, node, stack).await.2
+    }
+
+    fn set_stopped(&self, stop: Stop) {
+        log!(error, "stopped: {}", stop);
+        self.stop.lock(|it| it.set(Some(stop)));
+        self.versions.lock(|it| it.set(Versions::UNKNOWN));
+        self.status
+            .lock(|it| it.borrow_mut().light = Light::Stopped);
+        self.clear_error(|_| true);
+        self.liveness.lock(|it| it.set(None));
+        self.publisher.mark_stale();
+        self.calls.fail_all(Error::Stopped(stop));
+    }
+
+    /// The event loop of a stopped node.
+    async fn refuse_calls(&self, board: &impl Board) -> ! {
+        loop {
+            board.feed();
+            let pause = Timer::after_millis(FEED_MS);
+            if let Either::First((id, _)) = select(self.calls.next(), pause).await
+                && let Some(stop) = self.stopped()
+            {
+                self.calls.complete(id, Err(Error::Stopped(stop)));
+            }
+        }
+    }
+}
