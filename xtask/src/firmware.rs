@@ -11,6 +11,7 @@ mod dist;
 mod elf;
 mod emulate;
 mod emulator;
+mod flash;
 mod hex;
 mod link_check;
 mod linker_scripts;
@@ -78,12 +79,10 @@ enum Task {
     Check,
     /// Run a program on emulated Picos, with buttons, power failures and checks from a script
     Emulate(emulate::Options),
+    /// Erase the firmware and the store of a board; for a Pico, write a .uf2 file that does so
+    Erase(flash::EraseOptions),
     /// Build the firmware of a board, and flash it through the attached debug probe
-    Flash {
-        /// Board to flash
-        #[arg(value_parser = PossibleValuesParser::new(boards::names()))]
-        board: String,
-    },
+    Flash(flash::FlashOptions),
     /// Test three flashed boards through their serial consoles, and print a report
     SelfTest(self_test::Options),
     /// Run a witness on an emulated board, and print its serial devices for two servers
@@ -108,7 +107,8 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         Some(Task::Convert { board, program }) => convert(board, program).map(drop),
         Some(Task::Check) => checks::all(),
         Some(Task::Emulate(options)) => emulate::run(options),
-        Some(Task::Flash { board }) => build::flash(board),
+        Some(Task::Erase(options)) => flash::erase(options),
+        Some(Task::Flash(options)) => flash::flash(options),
         Some(Task::SelfTest(options)) => self_test::run(options),
         Some(Task::Witness { dir }) => {
             let directory = dir.clone().unwrap_or_else(|| target_dir().join("witness"));

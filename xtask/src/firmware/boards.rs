@@ -119,14 +119,14 @@ const NUCLEO: Board = Board {
     most: Sizes::new(197_000, 70_800),
 };
 
-const PICO_WITNESS: Board = PICO.witness("pico-witness", Sizes::new(112_300, 67_400));
-const PICO_2_WITNESS: Board = PICO_2.witness("pico2-witness", Sizes::new(112_300, 67_400));
+const PICO_WITNESS: Board = PICO.witness("pico-witness", Sizes::new(109_500, 68_800));
+const PICO_2_WITNESS: Board = PICO_2.witness("pico2-witness", Sizes::new(109_500, 68_800));
 
 /// The feature for boards with a wireless chip.
 const WIRELESS: &[&str] = &["wireless"];
 
 /// Adjacent entries with the same chip and features are built together.
-static BOARDS: [Board; 19] = [
+static BOARDS: [Board; 20] = [
     QEMU,
     QEMU.witness("qemu-witness", Sizes::new(94_500, 67_200)),
     PICO,
@@ -135,7 +135,7 @@ static BOARDS: [Board; 19] = [
         name: "pico-pump",
         package: "pico-pump",
         is_example: true,
-        most: Sizes::new(276_000, 74_600),
+        most: Sizes::new(283_000, 75_600),
         ..PICO
     },
     Board {
@@ -150,6 +150,14 @@ static BOARDS: [Board; 19] = [
         package: "pico-tank",
         is_example: true,
         most: Sizes::new(232_000, 66_800),
+        ..PICO
+    },
+    Board {
+        name: "pico-defmt",
+        package: "pico-defmt",
+        // Its manifest has this feature, too. Named here, it keeps the package out of the others' build.
+        features: &["raftbare-embedded/defmt"],
+        most: Sizes::new(247_000, 68_200),
         ..PICO
     },
     Board {

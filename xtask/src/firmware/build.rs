@@ -1,18 +1,19 @@
-//! Builds, converts and flashes the firmware of the boards.
+//! Builds and converts the firmware of the boards.
 
 use super::boards::{self, Board, Form, find};
 use super::dist;
 use super::elf;
 use super::link_check;
 use super::sizes::Sizes;
+use super::uf2::{self, Family};
 use crate::{
     setup::toolchain::{Toolchain, remapped_paths},
     util::{
         console,
-        process::{cargo, is_installed, program, root, run, target_dir},
+        process::{cargo, root, run, target_dir},
     },
 };
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, bail};
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -55,7 +56,14 @@ pub(super) fn clippy_commands() -> Result<Vec<Command>> {
 
 /// Builds all boards; returns the images for users, and how to install each.
 pub(crate) fn images() -> Result<Vec<(PathBuf, &'static str)>> {
-    build(|_| true)
+    let mut images = build(|_| true)?;
+    for family in [Family::Rp2040, Family::Rp2350] {
+        let image = erasing_image(family)?;
+        let name = image.file_stem().unwrap_or_default().to_string_lossy();
+        let usage = "erases the firmware and the store: first read docs/guides/hardware.md";
+        images.push((dist::add(&name, &image)?, usage));
+    }
+    Ok(images)
 }
 
 pub(super) fn build(is_wanted: impl Fn(&Board) -> bool) -> Result<Vec<(PathBuf, &'static str)>> {
@@ -113,37 +121,18 @@ pub(crate) fn convert(name: &str, program: &Path) -> Result<PathBuf> {
     Ok(file)
 }
 
-/// Builds the firmware of a board, and flashes it through the attached debug probe.
-pub(crate) fn flash(name: &str) -> Result<()> {
-    let Some(chip) = find(name)?.chip else {
-        bail!("{name} is an emulator: `cargo xtask firmware` runs it");
+/// Writes the image that erases the whole flash of a Pico, and returns its path.
+pub(super) fn erasing_image(family: Family) -> Result<PathBuf> {
+    let (name, flash_len) = match family {
+        Family::Rp2040 => ("pico-erase.uf2", 2 << 20),
+        Family::Rp2350 => ("pico2-erase.uf2", 4 << 20),
     };
-    let firmware = board(name)?;
-    if let Some(Form::Elf) = find(name)?.form {
-        ensure!(
-            is_installed("espflash"),
-            "espflash is missing: run `cargo install espflash`"
-        );
-        let directory = Path::new(MANIFEST).with_file_name(find(name)?.package);
-        return run(program("espflash")
-            .args(["flash", "--partition-table"])
-            .args([&directory.join("partitions.csv"), &firmware]));
-    }
-    if !is_installed("probe-rs") {
-        let uf2 = firmware.with_extension("uf2");
-        match uf2.exists() {
-            true => bail!(
-                "probe-rs is missing (see probe.rs for how to install it); or, without a probe, hold BOOTSEL \
-                 while the cable goes in, and drop {} on the drive",
-                uf2.display()
-            ),
-            false => bail!("probe-rs is missing: see probe.rs for how to install it"),
-        }
-    }
-    run(program("probe-rs")
-        .args(["download", "--chip", chip])
-        .arg(&firmware))?;
-    run(program("probe-rs").args(["reset", "--chip", chip]))
+    let directory = target_dir().join("firmware");
+    fs::create_dir_all(&directory)?;
+    let file = directory.join(name);
+    fs::write(&file, uf2::blank(flash_len, family))
+        .with_context(|| format!("cannot write {}", file.display()))?;
+    Ok(file)
 }
 
 /// Builds packages of the boards, with features or without; returns the directory of their programs.
@@ -184,6 +173,7 @@ pub(crate) fn cargo_for(subcommand: &str, target: &str) -> Result<(Command, Path
         .arg("--release")
         // The code is the same without line tables, and compiles faster.
         .env("CARGO_PROFILE_RELEASE_DEBUG", "false")
+        .env("DEFMT_LOG", "info")
         // This keeps the firmware's size independent of the build directory.
         .env("CARGO_ENCODED_RUSTFLAGS", remapped_paths().join("\u{1f}"))
         .arg("--target-dir")

@@ -1,5 +1,6 @@
 //! `cargo xtask pico`: runs the exact image that users copy to a Raspberry Pi Pico, on chips emulated in Node.js.
 
+use super::{build::erasing_image, uf2::Family};
 use crate::{
     firmware,
     util::process::{program, run},
@@ -22,6 +23,8 @@ pub(crate) fn tests() -> Result<()> {
         .args(compiled(&directory)?)
         .env("RAFTBARE_UF2", image)
         .env("RAFTBARE_WITNESS_UF2", firmware::image("pico-witness")?)
+        .env("RAFTBARE_DEFMT_UF2", firmware::image("pico-defmt")?)
+        .env("RAFTBARE_ERASE_UF2", erasing_image(Family::Rp2040)?)
         .envs(applications.map(variable)))
 }
 

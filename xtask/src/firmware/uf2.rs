@@ -56,6 +56,18 @@ pub(crate) fn file(segments: &[Segment<'_>], family: Family) -> Vec<u8> {
     file
 }
 
+/// Returns a file that leaves this many bytes of the flash erased. It needs no program: the boot ROM erases each sector that
+/// it writes, and stays in the boot loader afterwards.
+pub(crate) fn blank(len: u32, family: Family) -> Vec<u8> {
+    let flash = Segment {
+        address: 0x1000_0000,
+        bytes: &vec![0xff; len as usize],
+        memory: len,
+        is_writable: false,
+    };
+    file(&[flash], family)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,0 +1,150 @@
+//! `cargo xtask firmware flash` and `erase`: write to an attached board, through probe-rs or espflash.
+
+use super::boards::{self, Board, Form, find};
+use super::build;
+use crate::util::{
+    console,
+    process::{is_installed, program, root, run},
+};
+use anyhow::{Context, Result, bail, ensure};
+use clap::{Args, builder::PossibleValuesParser};
+use std::{io, process::Command};
+
+const WARNING: &str = "a store may hold the last copy of acknowledged writes. Erase it only after another board has \
+                       removed this node from the cluster, or to give up the whole cluster";
+
+/// This chip leaves the factory locked. Only a full erase unlocks it.
+const LOCKED_CHIP: &str = "nRF52840_xxAA";
+
+#[derive(Debug, Args)]
+pub(super) struct FlashOptions {
+    /// Board to flash
+    #[arg(value_parser = PossibleValuesParser::new(boards::names()))]
+    board: String,
+    /// Use 1,000,000 baud for the links instead of 115,200; all boards of a cluster must use the same speed
+    #[arg(long)]
+    fast: bool,
+    /// Erase the whole chip if it is locked, as a new nRF52840 is; asks for confirmation
+    #[arg(long)]
+    unlock: bool,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct EraseOptions {
+    /// Board to erase
+    #[arg(value_parser = PossibleValuesParser::new(boards::names()))]
+    board: String,
+    /// Erase a Pico through a debug probe, instead of writing an erasing .uf2 file
+    #[arg(long)]
+    probe: bool,
+    /// Do not ask for confirmation
+    #[arg(long)]
+    yes: bool,
+}
+
+/// Builds the firmware of a board, and flashes it. The store stays.
+pub(super) fn flash(options: &FlashOptions) -> Result<()> {
+    let board = find(&options.board)?;
+    let (name, chip) = (board.name, chip(board)?);
+    ensure!(
+        !options.unlock || chip == LOCKED_CHIP,
+        "--unlock is only for the nRF52840: to erase this board, run `cargo xtask firmware erase {name}`"
+    );
+    let firmware = match options.fast {
+        true => build::fast_board(name)?,
+        false => build::board(name)?,
+    };
+    let form = board.form.context("the board has no image")?;
+    if let Form::Elf = form {
+        let package = root().join("embedded-example/boards").join(board.package);
+        return run(espflash("flash")?
+            .arg("--partition-table")
+            .args([package.join("partitions.csv"), firmware]));
+    }
+    let mut download = probe_rs("download", chip).inspect_err(|_| {
+        let image = form.file(&firmware);
+        console::note(&format!(
+            "without probe-rs, take {}: {}",
+            image.display(),
+            form.usage()
+        ));
+    })?;
+    if options.unlock {
+        confirm()?;
+        download.arg("--allow-erase-all");
+    }
+    run(download.arg(&firmware)).inspect_err(|_| {
+        if chip == LOCKED_CHIP && !options.unlock {
+            console::note("if probe-rs says that the chip is locked, as a new one is, add --unlock: that erases the chip");
+        }
+    })?;
+    run(&mut probe_rs("reset", chip)?)
+}
+
+/// Erases the whole flash, so it does not matter where a firmware has put its store.
+pub(super) fn erase(options: &EraseOptions) -> Result<()> {
+    let board = find(&options.board)?;
+    let chip = chip(board)?;
+    let mut command = match board.form {
+        Some(form @ Form::Uf2(family)) if !options.probe => {
+            let image = build::erasing_image(family)?;
+            console::note(WARNING);
+            console::note(&format!(
+                "{}: {}. Wait until the drive appears again, then copy a firmware to it",
+                image.display(),
+                form.usage()
+            ));
+            return Ok(());
+        }
+        Some(Form::Elf) => espflash("erase-flash")?,
+        _ => probe_rs("erase", chip)?,
+    };
+    if chip == LOCKED_CHIP {
+        command.arg("--allow-erase-all");
+    }
+    if !options.yes {
+        confirm()?;
+    }
+    run(&mut command)
+        .context("the board may still have its store: check its cable, and try again")?;
+    console::note("the board is blank: flash a firmware now");
+    Ok(())
+}
+
+fn chip(board: &Board) -> Result<&'static str> {
+    let name = board.name;
+    board
+        .chip
+        .with_context(|| format!("{name} is an emulator: `cargo xtask firmware` runs it"))
+}
+
+fn probe_rs(subcommand: &str, chip: &str) -> Result<Command> {
+    ensure!(
+        is_installed("probe-rs"),
+        "probe-rs is missing: run `cargo install --locked probe-rs-tools`"
+    );
+    let mut command = program("probe-rs");
+    command.args([subcommand, "--chip", chip]);
+    Ok(command)
+}
+
+fn espflash(subcommand: &str) -> Result<Command> {
+    ensure!(
+        is_installed("espflash"),
+        "espflash is missing: run `cargo install --locked espflash`"
+    );
+    let mut command = program("espflash");
+    command.arg(subcommand);
+    Ok(command)
+}
+
+fn confirm() -> Result<()> {
+    console::note(WARNING);
+    eprint!("Type `yes` to erase the firmware and the store of the attached board: ");
+    let mut answer = String::new();
+    io::stdin().read_line(&mut answer)?;
+    if !answer.trim().eq_ignore_ascii_case("yes") {
+        bail!("the answer was not `yes`, so nothing was erased");
+    }
+    Ok(())
+}
