@@ -1,4 +1,5 @@
-//! An application with faults, for `scripts/faulty.txt`. A pin that is low sends its command; GP16 switches a bug on.
+//! An application with faults, for the files in `scripts`. A pin that is low sends its command, or crashes the task.
+//! GP16 switches a bug on.
 #![no_std]
 #![no_main]
 
@@ -6,6 +7,7 @@ extern crate alloc;
 
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::hint::black_box;
 use core::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use board_usb::{Said, Typed};
@@ -46,6 +48,18 @@ impl StateMachine for Notes {
     }
 }
 
+fn recurse(depth: u32) -> u32 {
+    match depth {
+        0 => 0,
+        _ => black_box(recurse(depth - 1)),
+    }
+}
+
+#[inline(never)]
+fn take_huge_frame() {
+    black_box(&mut [0_u8; 220_000]);
+}
+
 #[embassy_executor::main]
 async fn main(_spawner: Spawner) {
     let pico = Pico::take().await;
@@ -67,6 +81,11 @@ async fn main(_spawner: Spawner) {
         (Input::new(pins.gp13, Pull::Up), Command::Poison),
         (Input::new(pins.gp14, Pull::Up), Command::Flood),
     ];
+    let crashes: [(_, fn()); 3] = [
+        (Input::new(pins.gp18, Pull::Up), || panic!()),
+        (Input::new(pins.gp19, Pull::Up), || _ = recurse(u32::MAX)),
+        (Input::new(pins.gp20, Pull::Up), take_huge_frame),
+    ];
     let mut is_full = Output::new(pins.gp17, Level::Low);
     let write = async {
         loop {
@@ -75,6 +94,9 @@ async fn main(_spawner: Spawner) {
                 is_full.set_level((answer == Err(Error::StateTooLong)).into());
             }
             Timer::after_millis(20).await;
+            for (_, crash) in crashes.iter().filter(|it| it.0.is_low()) {
+                crash();
+            }
         }
     };
     let (mut has_notes, mut watcher) = (Output::new(pins.gp15, Level::Low), NOTES.watch());

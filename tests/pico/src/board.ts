@@ -1,8 +1,9 @@
 import { Chip, type Remains, type Restart } from "./chip.js";
 import { Console } from "./console.js";
-import { FLASH_LENGTH, type Kind } from "./flash.js";
+import { FLASH_LENGTH, type Kind, PAGE } from "./flash.js";
 import { Pins } from "./pins.js";
 import type { Random } from "./random.js";
+import { canBoot } from "./rom.js";
 import type { Signal } from "./uart.js";
 import { type Page, write } from "./uf2.js";
 import { Wear } from "./wear.js";
@@ -82,8 +83,19 @@ export class Board {
     return this.chip !== undefined;
   }
 
+  /** Without firmware, a board stays in its boot loader, and behaves as if it had no power. */
+  get hasFirmware(): boolean {
+    return canBoot(this.flash.subarray(0, PAGE));
+  }
+
+  /** Why the board does not run, if it does not. */
+  get lack(): string {
+    return this.hasFirmware ? "no power" : "no firmware";
+  }
+
   /** Its first life begins when the boot loader has taken the firmware, each further one with the power. */
   powerOn(now: number): void {
+    if (!this.hasFirmware) return;
     if (this.chip === undefined) this.begin(now, this.isNew ? { restart: "loader" } : {});
     this.isNew = false;
   }
@@ -122,7 +134,7 @@ export class Board {
   }
 
   type(line: string): void {
-    if (this.console === undefined) throw new Error(`node ${this.id} has no power: nobody can type there`);
+    if (this.console === undefined) throw new Error(`node ${this.id} has ${this.lack}: nobody can type there`);
     this.console.type(line);
   }
 
@@ -181,10 +193,12 @@ export class Board {
     this.chip?.rom.hang();
   }
 
-  /** Raises a HardFault, as an invalid memory access does. */
-  fault(): void {
+  /** Raises a HardFault, as an invalid memory access does. Returns the address of the instruction. */
+  fault(): number | undefined {
+    const address = this.chip?.rp.core.PC;
     this.isHung = true;
     this.chip?.fault();
+    return address;
   }
 
   private begin(now: number, remains: Remains): void {

@@ -11,6 +11,8 @@ import { Uart } from "./uart.js";
 const [XIP_CTRL, UART0, UART1, WATCHDOG, ROSC, VREG] = [0x14000, 0x40034, 0x40038, 0x40058, 0x40060, 0x40064];
 const [UART0_IRQ, UART1_IRQ] = [20, 21];
 const HARD_FAULT = 3;
+/** The warning of rp2040js for an access to the 16 MiB below RAM, where a stack overflow ends. */
+const BELOW_RAM = /^(Write to undefined|Read from invalid memory) address: 1f\w{6}$/;
 const WATCHDOG_REASON = 0x08;
 /** A register of the core, and its bit for a reset that the firmware asks for. */
 const [AIRCR, SYSRESETREQ] = [0xd0c, 1 << 2];
@@ -51,6 +53,7 @@ export class Chip {
 
   /** Nanoseconds. */
   private cycle: number;
+  private hasBusError = false;
 
   constructor({ flash, memory, scratch, restart, random }: Life) {
     const rp = new RP2040(this.clock);
@@ -90,6 +93,7 @@ export class Chip {
         clock.advance(Math.min(clock.next, until));
       } else {
         clock.advance(clock.nanos + core.executeInstruction() * this.cycle);
+        if (this.hasBusError) this.fault();
       }
     }
   }
@@ -98,6 +102,8 @@ export class Chip {
   fault(): void {
     this.rp.core.waiting = false;
     this.rp.core.exceptionEntry(HARD_FAULT);
+    // The handler also runs if its exception frame could not be written.
+    this.hasBusError = false;
   }
 
   get remains(): Remains {
@@ -144,7 +150,10 @@ export class Chip {
         // The emulator only reports this instruction, which must end the next wait for an event.
         if (message === "SEV") this.rp.core.eventRegistered = true;
       },
-      warn: complain,
+      warn: (part, message) => {
+        if (BELOW_RAM.test(message)) this.hasBusError = true;
+        else complain(part, message);
+      },
       error: complain,
     };
   }

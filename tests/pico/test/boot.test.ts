@@ -4,8 +4,9 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { Cluster } from "../src/cluster.js";
+import { emulate } from "../src/emulate/command.js";
 import { FLASH_LENGTH, FLASH_START } from "../src/flash.js";
-import { image } from "./image.js";
+import { image, imageFile } from "./image.js";
 
 /** The offset of the store in the flash, as in `memory.x`. The store reaches to the end. */
 const STORE = 960 * 1024;
@@ -25,14 +26,19 @@ test("boards boot from the stores that 0.1.4 ran out of heap with, and keep all 
 test("a HardFault resets the board at once, and the console reports it", () => {
   const cluster = new Cluster(image("RAFTBARE_PUMP_UF2"), 3, 52);
   const board = cluster.until("a pump", () => cluster.boards.find((it) => it.isHigh(OUTPUT)));
-  board.fault();
+  const address = board.fault();
   cluster.run(1);
   assert.deepEqual([board.restarts, board.isHigh(OUTPUT)], [["request"], false]);
-  cluster.expect("* restarted after hardfault", [board]);
+  cluster.expect(`* restarted after hardfault:0x${address?.toString(16).padStart(8, "0")}`, [board]);
   cluster.until("the board to rejoin", () => {
     cluster.run(500);
     return cluster.ask(board, "status").startsWith("ok follower ");
   });
+});
+
+test("a service reports panics and stack overflows of the application's tasks", () => {
+  const options = { program: imageFile("RAFTBARE_FAULTY_UF2"), script: "scripts/crashes.txt", boards: 3, seed: 1 };
+  assert.equal(emulate(options, { ...console, log() {} }), 0);
 });
 
 test("a program's own HardFault handler replaces the default", () => {

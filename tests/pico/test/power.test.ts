@@ -88,6 +88,42 @@ test("all flashes are torn at once, and every answer holds", () => {
   }
 });
 
+test("power cuts at random moments lose no acknowledged write and no board", (t) => {
+  const cluster = founded(3, 17);
+  const { boards, random } = cluster;
+  // Each round has two cuts.
+  const rounds = process.env.RAFTBARE_LONG === undefined ? 10 : 500;
+  const values = new Map<string, string>();
+  let torn = 0;
+  for (let round = 0; round < rounds; round += 1) {
+    const key = `key${round % 20}`;
+    cluster.put(key, `old${round}`);
+    const leader = cluster.leader();
+    const said = leader.lines.length;
+    const victims = random.below(3) === 0 ? boards : [any(cluster)];
+    leader.type(`put ${key} new${round}`);
+    // Once during the write, and once during the recovery.
+    for (const ms of [12, 300]) {
+      cluster.run(random.below(ms * 1000) / 1000);
+      torn += victims.filter((board) => board.flashes !== undefined).length;
+      for (const board of victims) cluster.powerOff(board);
+      for (const board of victims) cluster.powerOn(board);
+    }
+    const answer = (): string | undefined => leader.lines.slice(said).find(({ text }) => !text.startsWith("*"))?.text;
+    if (!victims.includes(leader)) cluster.until("the response", answer);
+    const allowed = answer()?.startsWith("ok ") ? [`new${round}`] : [`new${round}`, `old${round}`];
+    // All boards must apply this write.
+    cluster.put("round", `${round}`);
+    const value = cluster.get(key);
+    assert.ok(allowed.includes(value), `${key} is ${value} in round ${round}`);
+    values.set(key, value);
+    const oldest = `key${(round + 1) % 20}`;
+    if (values.has(oldest)) assert.equal(cluster.get(oldest), values.get(oldest));
+    if (round % 100 === 99) console.log(`${round + 1} of ${rounds} rounds`);
+  }
+  t.diagnostic(`${torn} flash operations were torn`);
+});
+
 test("a power failure while the store is formatted leaves the old one whole", () => {
   const cluster = founded(3, 14);
   const victim = cluster.followers()[0] ?? cluster.leader();

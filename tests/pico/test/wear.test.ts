@@ -54,7 +54,7 @@ test("a sector beside the ring wears alone", () => {
 test("a short count proves nothing", () => {
   for (const [wear, seconds, text] of [
     [ring(130, 5, "late"), 5, /nothing counted/],
-    [ring(130, 12, "late"), 12, /Too little was counted/],
+    [ring(130, 12, "late"), 12, /the rate is rough/],
     [new Wear(), 60, /no write in 60 s/],
   ] as const) {
     const projection = new Projection(1, wear, seconds * 1e9);

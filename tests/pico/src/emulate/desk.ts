@@ -151,7 +151,7 @@ export class Desk {
       if (cluster.now < end) {
         cluster.step(end);
       } else if (first === undefined) {
-        const states = boards.map((board) => `board ${board.id} has ${board.hasPower ? state(board) : "no power"}`);
+        const states = boards.map((board) => `board ${board.id} has ${board.hasPower ? state(board) : board.lack}`);
         throw new Error(
           `the expectation fails after ${((cluster.now - start) / 1e9).toFixed(3)} s: ${states.join(", ")}`,
         );

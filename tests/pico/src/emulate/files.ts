@@ -18,6 +18,8 @@ export function readProgram(path: string): Page[] {
   try {
     const image = decode(file);
     for (const { address } of image) checkPlace(address, PAGE);
+    const isErasing = image.length > 0 && image.every(({ bytes }) => bytes.every((byte) => byte === 0xff));
+    if (isErasing) return image;
     const first = image.find(({ address }) => address === FLASH_START);
     if (first === undefined || !canBoot(first.bytes)) throw new Error("it does not begin with boot code for an RP2040");
     return image;

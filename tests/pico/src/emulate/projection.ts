@@ -64,7 +64,7 @@ export class Projection {
       row("sector", "erases", "wear per sector", "after a year", `${figure(CYCLES)} after`),
       ...rows,
       `With one more erase, the projection would be ${span(this.leastYears)}.`,
-      ...(worst.erases < RELIABLE ? ["Too little was counted for a reliable rate: run longer."] : []),
+      ...(worst.erases < RELIABLE ? ["Few erases were counted, so the rate is rough."] : []),
     ];
   }
 
