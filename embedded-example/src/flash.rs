@@ -131,6 +131,7 @@ async fn open<P: Payload, F: NorFlash>(
     id: NodeId,
 ) -> Result<(Stored<P>, u32), OpenError> {
     let stored = store.open(id, OPTIONS.limits).await?;
+    store.settle().await?;
     Ok((stored, store.generation()))
 }
 

@@ -174,6 +174,15 @@ impl<F: NorFlash> Store<F> {
         Ok(stored)
     }
 
+    /// Begins a new sector now instead of at the first write. Until then, a torn write that `open` has read as complete
+    /// can be missing after the next boot, although the node may have acknowledged it.
+    pub(crate) async fn settle(&mut self) -> Result<(), StoreError> {
+        match self.ring.end > self.ring.sector() + header::LEN {
+            true => self.ring.advance().await,
+            false => Ok(()),
+        }
+    }
+
     /// Reads bytes of the snapshot.
     pub async fn read_snapshot(&mut self, offset: u64, bytes: &mut [u8]) -> Result<(), StoreError> {
         self.check_open()?;

@@ -131,6 +131,11 @@ impl<F: NorFlash> Area<F> {
         Ok(Header::decode(&self.block(sector).await?))
     }
 
+    /// Reads the sequence of a sector, whose header may be torn. The checksum of each item covers it.
+    pub(super) async fn sequence(&mut self, sector: u32) -> Result<Option<u32>, StoreError> {
+        Ok(Header::decode_unchecked(&self.block(sector).await?).map(|it| it.sequence))
+    }
+
     /// Reads the item at an address, if the item is complete and belongs to the sector with this sequence number.
     pub(super) async fn item<'a>(
         &mut self,
@@ -158,8 +163,8 @@ impl<F: NorFlash> Area<F> {
         address: u32,
         buffer: &'a mut Buffer,
     ) -> Result<Item<'a>, StoreError> {
-        let header = self.header(self.sector_of(address)).await?;
-        let sequence = header.ok_or(StoreError::Damaged)?.sequence;
+        let sequence = self.sequence(self.sector_of(address)).await?;
+        let sequence = sequence.ok_or(StoreError::Damaged)?;
         let item = self.item(address, sequence, buffer).await?;
         item.ok_or(StoreError::Damaged)
     }

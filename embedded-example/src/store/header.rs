@@ -77,7 +77,12 @@ impl Header {
     }
 
     pub(super) fn decode(bytes: &Bytes) -> Option<Self> {
-        (bytes.starts_with(START) && has_checksum(bytes)).then(|| Self {
+        Self::decode_unchecked(bytes).filter(|_| has_checksum(bytes))
+    }
+
+    /// Also decodes a header whose last word is torn. Its `tail` can be wrong.
+    pub(super) fn decode_unchecked(bytes: &Bytes) -> Option<Self> {
+        bytes.starts_with(START).then(|| Self {
             owner: Owner {
                 node: u32_at(bytes, 12),
                 content: bytes[9],

@@ -19,7 +19,7 @@ impl<F: NorFlash> Ring<F> {
     pub(super) async fn find_head(&mut self) -> Result<bool, StoreError> {
         (self.table, self.head, self.phase) =
             (Table::default(), Header::default(), Phase::Unstarted);
-        self.skipped = Default::default();
+        (self.skipped, self.last) = Default::default();
         self.go_before(self.area.layout.start);
         for steps in 0..self.area.sectors() {
             let sector = self.area.after(self.area.layout.start, steps);
@@ -89,9 +89,10 @@ impl<F: NorFlash> Ring<F> {
             _ => Ok(()),
         }?;
         let mut chain = self.chain().await?;
-        while let Some((sequence, limit)) = chain.pop() {
+        while let Some((sequence, limit, is_torn)) = chain.pop() {
             self.replay(sequence, limit).await?;
-            if self.end != limit && !chain.is_empty() {
+            // Nothing is appended to a sector whose header is torn.
+            if (self.end != limit && !chain.is_empty()) || (is_torn && self.last.is_some()) {
                 return Err(OpenError::Damaged);
             }
         }
@@ -102,20 +103,22 @@ impl<F: NorFlash> Ring<F> {
         }
     }
 
-    /// Returns the sequence and the end of each sector from the head back to the tail.
-    async fn chain(&mut self) -> Result<Vec<(u32, u32)>, OpenError> {
+    /// Returns the sequence and the end of each sector from the head back to the tail, and whether its header
+    /// fails its checksum.
+    async fn chain(&mut self) -> Result<Vec<(u32, u32, bool)>, OpenError> {
         let (mut sector, mut header) = (self.sector(), self.head);
-        let mut chain = alloc::vec![(header.sequence, sector + self.area.layout.sector_len)];
+        let mut chain = alloc::vec![(header.sequence, sector + self.area.layout.sector_len, false)];
         while sector != self.head.tail {
             let end = header.previous;
             if !self.area.contains(end.wrapping_sub(1)) {
                 return Err(OpenError::OtherLayout);
             }
             sector = self.area.sector_of(end - 1);
-            let before = self.area.header(sector).await?;
+            let block = self.area.block(sector).await?;
+            let before = Header::decode_unchecked(&block);
             let before = before.filter(|it| it.sequence < header.sequence);
             header = before.ok_or(OpenError::Damaged)?;
-            chain.push((header.sequence, end));
+            chain.push((header.sequence, end, !header::has_checksum(&block)));
         }
         Ok(chain)
     }
@@ -124,9 +127,8 @@ impl<F: NorFlash> Ring<F> {
     async fn has_later_item(&mut self) -> Result<bool, StoreError> {
         let (mut buffer, sequence) = (BUFFER, self.head.sequence);
         let end = self.sector() + self.area.layout.sector_len;
-        for address in
-            (self.end..end.min(self.end + buffer.len() as u32 + 1)).step_by(F::WRITE_SIZE)
-        {
+        let start = self.end + F::WRITE_SIZE as u32;
+        for address in (start..end.min(self.end + buffer.len() as u32 + 1)).step_by(F::WRITE_SIZE) {
             if self
                 .area
                 .item(address, sequence, &mut buffer)
@@ -163,8 +165,11 @@ impl<F: NorFlash> Ring<F> {
             let mut buffer = BUFFER;
             for key in self.table.keys(kind) {
                 let address = self.table.address(kind, key).ok_or(OpenError::Damaged)?;
-                let item = self.area.known_item(address, &mut buffer).await?;
-                stored.load(key, item.value).map_err(OpenError::Stored)?;
+                let value = match &self.last {
+                    Some(last) if last.address == address => &last.value,
+                    _ => self.area.known_item(address, &mut buffer).await?.value,
+                };
+                stored.load(key, value).map_err(OpenError::Stored)?;
             }
         }
         let len = stored.snapshot.as_ref().map_or(0, Snapshot::len);

@@ -2,7 +2,11 @@
 //!
 //! The sectors from the tail to the head hold the store. A new head gets its copies first and its header last, so a power
 //! cut never uses up a free sector without releasing an old one.
+//!
+//! The last write before a boot may be torn, and yet read as complete for some time. If it is an item, the next head gets
+//! a copy that replaces it. If it is a header, the next header vouches for it.
 
+use alloc::vec::Vec;
 use core::ops::Range;
 
 use embassy_futures::yield_now;
@@ -11,7 +15,7 @@ use embedded_storage_async::nor_flash::NorFlash;
 use super::area::Area;
 use super::error::StoreError;
 use super::header::{self, Header};
-use super::item::{BUFFER, Item};
+use super::item::{BUFFER, Item, Kind};
 use super::table::Table;
 
 pub(super) struct Ring<F> {
@@ -23,6 +27,25 @@ pub(super) struct Ring<F> {
     pub(super) phase: Phase,
     /// Sectors that the ring skips while it migrates an earlier format. All three ranges are empty otherwise.
     pub(super) skipped: [Range<u32>; 3],
+    /// Set from the mount until the next head begins.
+    pub(super) last: Option<LastItem>,
+}
+
+/// The last item of a sector, as it was read once. Another read may fail.
+pub(super) struct LastItem {
+    pub(super) address: u32,
+    kind: Kind,
+    key: u64,
+    pub(super) value: Vec<u8>,
+}
+
+impl LastItem {
+    fn copy(&self) -> Item<'_> {
+        Item {
+            is_copy: true,
+            ..Item::new(self.kind, self.key, &self.value)
+        }
+    }
 }
 
 /// The state of the head sector.
@@ -47,6 +70,7 @@ impl<F: NorFlash> Ring<F> {
             end: 0,
             phase: Phase::Unstarted,
             skipped: Default::default(),
+            last: None,
         }
     }
 
@@ -99,12 +123,20 @@ impl<F: NorFlash> Ring<F> {
     }
 
     /// Enters the complete items of a sector that begin before `limit` into the table, and sets `end` after them.
+    /// Sets `last`, unless they all are copies, which were complete before the header.
     pub(super) async fn replay(&mut self, sequence: u32, limit: u32) -> Result<(), StoreError> {
         let mut buffer = BUFFER;
         self.end = self.area.sector_of(limit - 1) + header::LEN;
+        self.last = None;
         while self.end < limit
             && let Some(item) = self.area.item(self.end, sequence, &mut buffer).await?
         {
+            self.last = (!item.is_copy).then(|| LastItem {
+                address: self.end,
+                kind: item.kind,
+                key: item.key,
+                value: item.value.to_vec(),
+            });
             self.insert(&item);
         }
         Ok(())
@@ -112,6 +144,15 @@ impl<F: NorFlash> Ring<F> {
 
     /// Makes the next free, working sector the head.
     pub(super) async fn advance(&mut self) -> Result<(), StoreError> {
+        // The mount may have missed several torn headers. None of them must outrank the new head later.
+        if self.phase == Phase::Closed {
+            for steps in (2..self.area.reserve() + 1).rev() {
+                let sector = self.area.after(self.sector(), steps);
+                if self.area.sequence(sector).await? == Some(self.head.sequence + steps) {
+                    let _ = self.area.erase(sector).await;
+                }
+            }
+        }
         let mut failure = StoreError::Full;
         for steps in 1..self.area.sectors() {
             let sector = self.area.after(self.sector(), steps);
@@ -136,12 +177,22 @@ impl<F: NorFlash> Ring<F> {
             Phase::Prepared => self.phase = Phase::Closed,
             _ => self.area.erase(sector).await?,
         }
-        let (end, tail) = self.copy_oldest(sector, sequence).await?;
+        let (mut end, tail) = self.copy_oldest(sector, sequence).await?;
+        let mut previous = self.end;
+        if let Some(last) = &self.last {
+            let mut buffer = BUFFER;
+            let bytes = last.copy().encode(sequence, F::WRITE_SIZE, &mut buffer);
+            let next = end + bytes.len() as u32;
+            if next <= sector + self.area.layout.sector_len {
+                self.area.write(end, bytes).await?;
+                (end, previous) = (next, last.address);
+            }
+        }
         let head = Header {
             owner: self.head.owner,
             sectors: self.area.sectors() as u16,
             sequence,
-            previous: self.end,
+            previous,
             tail,
         };
         self.area.write(sector, &head.encode()).await?;
@@ -158,11 +209,20 @@ impl<F: NorFlash> Ring<F> {
             true => (1 + self.area.reserve()) * sector_len,
             false => 0,
         };
+        let last = self.last.as_ref().map_or(self.end, |it| it.address);
+        // Leave room for the last item, unless the ring is so full that this head must release a sector.
+        let limit = match self.area.distance(sector, self.head.tail) > sector_len {
+            true => sector + sector_len - (self.end - last),
+            false => sector + sector_len,
+        };
         let (mut end, mut done, mut buffer) = (sector + header::LEN, 0, BUFFER);
         while let Some((distance, address)) = self.next_live(sector, done) {
+            if distance >= reach || address == last {
+                return Ok((end, self.area.sector_of(address)));
+            }
             let mut item = self.area.known_item(address, &mut buffer).await?;
             let next = end + item.len(F::WRITE_SIZE);
-            if distance >= reach || next > sector + sector_len {
+            if next > limit {
                 return Ok((end, self.area.sector_of(address)));
             }
             item.is_copy = true;

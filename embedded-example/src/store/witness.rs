@@ -33,6 +33,9 @@ pub struct WitnessStore<F> {
     pair: Option<[u32; 2]>,
     /// The offset of the next item. `None`: the store is not open.
     end: Option<u32>,
+    /// Number of sectors that are still to be erased before use, even if they read as erased. Before this boot, a power
+    /// cut may have left them unstable.
+    unverified: u32,
 }
 
 impl<F: NorFlash> Store<F> {
@@ -44,6 +47,7 @@ impl<F: NorFlash> Store<F> {
             head: Head::default(),
             pair: None,
             end: None,
+            unverified: 0,
         }
     }
 }
@@ -52,6 +56,7 @@ impl<F: NorFlash> WitnessStore<F> {
     /// Reads the newest record, and writes it to a new pair of sectors. A blank flash gets an empty store.
     pub async fn open(&mut self) -> Result<Option<Record>, WitnessError> {
         self.mount().await?;
+        self.unverified = self.pair.map_or(0, |_| self.area.sectors() - 2);
         self.advance().await?;
         // A power cut can leave several pairs.
         for sector in self.sectors() {
@@ -119,7 +124,8 @@ impl<F: NorFlash> WitnessStore<F> {
         self.head.records
     }
 
-    /// Total number of sector erases: two for each pair that was retired.
+    /// Number of sector erases: two for each pair that was retired. The first lap after a boot erases each sector once
+    /// more, which is not counted.
     #[must_use]
     pub fn erases(&self) -> u64 {
         2 * u64::from(self.head.generation.saturating_sub(1))
@@ -175,7 +181,9 @@ impl<F: NorFlash> WitnessStore<F> {
 
     /// Writes the head of a sector, and returns whether that succeeded.
     async fn begin(&mut self, sector: u32, head: &Item) -> bool {
-        let is_erased = self.is_erased(sector, 0).await
+        let is_verified = self.unverified == 0;
+        self.unverified = self.unverified.saturating_sub(1);
+        let is_erased = (is_verified && self.is_erased(sector, 0).await)
             || (self.area.erase(sector).await.is_ok() && self.is_erased(sector, 0).await);
         is_erased && self.write(sector, head).await
     }
