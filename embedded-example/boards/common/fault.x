@@ -1,3 +1,7 @@
 /* The default HardFault handler. This comes before the endless loop that cortex-m-rt provides, and a program's own handler
    replaces both. */
 PROVIDE(HardFault = board_hard_fault);
+
+/* The same for the NMI, if the board's package defines `board_nmi`. */
+PROVIDE(board_nmi = DefaultHandler);
+PROVIDE(NonMaskableInt = board_nmi);

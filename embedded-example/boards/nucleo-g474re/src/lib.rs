@@ -8,8 +8,12 @@
 //! | PA5 | status LED: LD2 |
 //! | PA2, PA3 | free, for a console: the serial port of the programmer on the board |
 //! | the others of the Arduino header | free: see [`Pins`] |
+//!
+//! The processor runs at 24 MHz, or at 96 MHz with the feature `fast-links`. The first boot clears the option bit
+//! `nSWBOOT0`, so that D15 no longer acts as BOOT0.
 #![no_std]
 
+mod flash;
 #[macro_use]
 mod free;
 
@@ -35,6 +39,15 @@ const FLASH_START: usize = 0x0800_0000;
 
 /// The crystal on the board.
 const CRYSTAL: Hertz = Hertz(24_000_000);
+
+const PLL_96_MHZ: rcc::Pll = rcc::Pll {
+    source: rcc::PllSource::HSE,
+    prediv: rcc::PllPreDiv::DIV6,
+    mul: rcc::PllMul::MUL48,
+    divp: None,
+    divq: None,
+    divr: Some(rcc::PllRDiv::DIV2),
+};
 
 /// The baud rate of the console.
 const CONSOLE_BAUD: u32 = 115_200;
@@ -115,12 +128,18 @@ impl Nucleo {
     /// See [`raftbare_embedded::watchdog`] for how to choose it.
     pub async fn take_with_watchdog<const MS: u32>() -> (Self, FreePeripherals) {
         let panic = board_common::start();
+        flash::disable_boot0_pin();
         let mut config = embassy_stm32::Config::default();
         config.rcc.hse = Some(Hse {
             freq: CRYSTAL,
             mode: HseMode::Oscillator,
         });
         config.rcc.sys = Sysclk::HSE;
+        // Each byte takes an interrupt, so fast links would use up a processor at the crystal's speed.
+        if board_common::BAUD > 115_200 {
+            config.rcc.pll = Some(PLL_96_MHZ);
+            config.rcc.sys = Sysclk::PLL1_R;
+        }
         // The clock of the random number generator.
         config.rcc.hsi48 = Some(rcc::Hsi48Config::default());
         config.rcc.mux.clk48sel = rcc::mux::Clk48sel::HSI48;
