@@ -103,7 +103,7 @@ const NRF: Board = Board {
     chip: Some("nRF52840_xxAA"),
     code: (0, 0x10_0000),
     form: Some(Form::Hex),
-    most: Sizes::new(204_000, 72_900),
+    most: Sizes::new(204_000, 76_000),
 };
 
 const NUCLEO: Board = Board {
@@ -185,7 +185,7 @@ static BOARDS: [Board; 20] = [
     ESP,
     ESP.witness("esp32-c3-witness", Sizes::new(158_000, 64_500)),
     NRF,
-    NRF.witness("nrf52840-dk-witness", Sizes::new(110_800, 67_300)),
+    NRF.witness("nrf52840-dk-witness", Sizes::new(110_800, 70_400)),
     NUCLEO,
     NUCLEO.witness("nucleo-g474re-witness", Sizes::new(104_000, 65_200)),
 ];

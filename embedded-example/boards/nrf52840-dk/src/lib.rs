@@ -12,13 +12,13 @@
 
 #[macro_use]
 mod free;
+mod links;
 
 use embassy_embedded_hal::adapter::BlockingAsync;
-use embassy_nrf::buffered_uarte::{self, BufferedUarte, BufferedUarteRx, BufferedUarteTx};
-use embassy_nrf::config::HfclkSource;
+use embassy_nrf::buffered_uarte::{BufferedUarteRx, BufferedUarteTx};
+use embassy_nrf::config::{HfclkSource, LfclkSource};
 use embassy_nrf::gpio::{Input, Level, Output, OutputDrive, Pull};
 use embassy_nrf::nvmc::Nvmc;
-use embassy_nrf::peripherals::{UARTE0, UARTE1};
 use embassy_nrf::rng::Rng;
 use embassy_nrf::usb::vbus_detect::{self, HardwareVbusDetect};
 use embassy_nrf::wdt::{self, Watchdog, WatchdogHandle};
@@ -26,19 +26,13 @@ use embassy_nrf::{bind_interrupts, pac, uarte, usb};
 use embassy_time::Timer;
 use raftbare_embedded::store::Store;
 use raftbare_embedded::watchdog::{DEFAULT_MS, checked_ms};
-use static_cell::StaticCell;
 
 pub use free::FreePeripherals;
-
-/// The RX pins of the serial links, on GPIO port 1.
-const LINK_INPUTS: [usize; 2] = [1, 3];
 
 /// The shortest and the longest election timeout: a little more than ten times a sector erase, which takes 85 ms.
 pub const ELECTION_MS: (u64, u64) = (1000, 2000);
 
 bind_interrupts!(struct Interrupts {
-    UARTE0 => buffered_uarte::InterruptHandler<UARTE0>;
-    UARTE1 => buffered_uarte::InterruptHandler<UARTE1>;
     USBD => usb::InterruptHandler<embassy_nrf::peripherals::USBD>;
     CLOCK_POWER => vbus_detect::InterruptHandler;
 });
@@ -76,10 +70,13 @@ board_common::pins! {
 pub type Port = (BufferedUarteRx<'static>, BufferedUarteTx<'static>);
 
 /// The watchdog of the chip, unless a debugger has started it with other settings.
+///
+/// Feeding it also restarts a link after an overrun, so feed it from the executor that uses the ports.
 pub struct ChipWatchdog(Option<WatchdogHandle>);
 
 impl board_common::Watchdog for ChipWatchdog {
     fn feed(&mut self) {
+        links::restart_after_overrun();
         if let Some(watchdog) = &mut self.0 {
             watchdog.pet();
         }
@@ -125,6 +122,8 @@ impl Dk {
         let mut clocks = embassy_nrf::config::Config::default();
         // USB does nothing without the crystal, and the links' speed is exact with it.
         clocks.hfclk_source = HfclkSource::ExternalXtal;
+        // The timer and the watchdog use that crystal too, because some boards have no second one for 32 kHz.
+        clocks.lfclk_source = LfclkSource::Synthesized;
         let parts = embassy_nrf::init(clocks);
         let reasons = pac::POWER.resetreas().read();
         // The reset flags accumulate until they are cleared by writing ones.
@@ -148,48 +147,12 @@ impl Dk {
         Timer::after_millis(1).await;
         let id = board_common::node_id(straps.each_ref().map(Input::is_low));
         let vbus = HardwareVbusDetect::new(Interrupts);
-        static BUFFERS: StaticCell<[[u8; 512]; 4]> = StaticCell::new();
-        let [in_0, out_0, in_1, out_1] = BUFFERS.init([[0; 512]; 4]);
-        let speed = || {
-            let mut config = uarte::Config::default();
-            config.baudrate = match board_common::BAUD {
-                1_000_000 => uarte::Baudrate::Baud1m,
-                _ => uarte::Baudrate::Baud115200,
-            };
-            config
+        let baudrate = match board_common::BAUD {
+            1_000_000 => uarte::Baudrate::Baud1m,
+            _ => uarte::Baudrate::Baud115200,
         };
-        let link_0 = BufferedUarte::new(
-            parts.UARTE0,
-            parts.TIMER0,
-            parts.PPI_CH0,
-            parts.PPI_CH1,
-            parts.PPI_GROUP0,
-            parts.P1_01,
-            parts.P1_02,
-            Interrupts,
-            speed(),
-            in_0,
-            out_0,
-        );
-        let link_1 = BufferedUarte::new(
-            parts.UARTE1,
-            parts.TIMER1,
-            parts.PPI_CH2,
-            parts.PPI_CH3,
-            parts.PPI_GROUP1,
-            parts.P1_03,
-            parts.P1_04,
-            Interrupts,
-            speed(),
-            in_1,
-            out_1,
-        );
-        // The driver leaves the inputs floating: an unplugged wire would pick up noise.
-        for pin in LINK_INPUTS {
-            let pull = pac::gpio::vals::Pull::Pullup;
-            pac::P1.pin_cnf(pin).modify(|it| it.set_pull(pull));
-        }
-        let ports = [link_0, link_1].map(BufferedUarte::split);
+        // SAFETY: these are the first drivers, because `init` panics at a second call.
+        let ports = [0, 1].map(|link| unsafe { links::start(link, baudrate) }.split());
         let flash = BlockingAsync::new(Nvmc::new(parts.NVMC));
         let led = Output::new(parts.P0_13, Level::High, OutputDrive::Standard);
         let board = Self {
