@@ -9,6 +9,7 @@ from .board import STEP, Board
 from .serial import Port
 
 RESPONSE = re.compile(r"^((?:ok|error)\b.*)\r\n", re.MULTILINE)
+POWER_ON = "\r\n(power on)\r\n"
 
 
 class Terminal(Port):
@@ -16,6 +17,9 @@ class Terminal(Port):
         super().__init__()
         self.connect(board.console)
         self.text = ""
+
+    def since_power_on(self) -> str:
+        return self.text[self.text.rfind(POWER_ON) :]
 
 
 class Bench:
@@ -47,9 +51,14 @@ class Bench:
 
     def power_on(self, *boards: Board) -> None:
         for board in boards:
-            self.terminals[board].text += "\r\n(power on)\r\n"
+            self.terminals[board].text += POWER_ON
             board.power_on()
         self.run(0.05)
+
+    def power_cycle(self, *boards: Board) -> None:
+        for board in boards:
+            board.power_off()
+        self.power_on(*boards)
 
     def ask(self, board: Board, command: str, seconds: float = 10) -> str:
         """Returns the response to a command, or nothing if the board stays silent or loses power."""

@@ -34,6 +34,7 @@ class Board(ABC):
         self.now = 0
         """Runs ahead of the cluster while the main program waits for the flash."""
         self.watchdog_deadline: float | None = None
+        self.power_fails_at: int | None = None
         self.resets: list[Reset] = []
         self.overruns = 0
         """Number of bytes that the UARTs had no room for."""
@@ -55,7 +56,7 @@ class Board(ABC):
         self._reset("power")
 
     def power_off(self) -> None:
-        self.flash.is_powered, self.flash.cut = False, None
+        self.flash.is_powered, self.flash.cut, self.power_fails_at = False, None, None
         for port in (*self.links, self.console):
             port.abort(self.now)
 
@@ -73,6 +74,8 @@ class Board(ABC):
         if self.now > time:
             return
         self.now = time
+        if self.power_fails_at is not None and time >= self.power_fails_at:
+            self.power_off()
         if not self.is_on:
             return
         if self.watchdog_deadline is not None and time > self.watchdog_deadline:

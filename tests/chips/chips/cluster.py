@@ -20,14 +20,14 @@ class Cluster(Bench):
 
     def leader(self) -> Board:
         """Waits for a leader that a majority confirms."""
-        self.wait_for("a leader", lambda: (it := self._claimant()) and self.ask(it, "put probe 1").startswith("ok"))
-        return self._claimant() or self.leader()
+        self.wait_for("a leader", lambda: (it := self.claimant()) and self.ask(it, "put probe 1").startswith("ok"))
+        return self.claimant() or self.leader()
 
-    def _claimant(self) -> Board | None:
+    def claimant(self) -> Board | None:
         """The running board that has announced its leadership of the highest term."""
         terms = {}
         for board, terminal in self.terminals.items():
-            roles = ROLE.findall(terminal.text, terminal.text.rfind("(power on)"))
+            roles = ROLE.findall(terminal.since_power_on())
             if board.is_on and roles and roles[-1][0] == "leader":
                 terms[int(roles[-1][1])] = board
         return terms[max(terms)] if terms else None
@@ -50,8 +50,3 @@ class Cluster(Bench):
         others = [it for it in self.boards if it.is_on and it is not leader]
         self.wait_for(f"all boards to apply entry {commit}", lambda: all(map(has_applied, others)))
         return leader
-
-    def power_cycle(self, *boards: Board) -> None:
-        for board in boards:
-            board.power_off()
-        self.power_on(*boards)

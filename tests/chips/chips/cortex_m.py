@@ -162,6 +162,7 @@ class CortexM:
             self._enabled &= ~bits
         elif register == ISPR:
             self._pending |= bits
+            self.preempt()
         elif register == ICPR:
             self._pending &= ~bits
         else:

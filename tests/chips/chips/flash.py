@@ -77,6 +77,12 @@ class Flash:
         for word in range(offset, offset + self.sector_len, self.word_len):
             self._torn.pop(word, None)
 
+    def weaken(self, address: int) -> None:
+        """Makes a word unstable, as a torn erase of zeros does."""
+        word = self.addresses.index(address)
+        self._bytes[word : word + self.word_len] = bytes(self.word_len)
+        self._tear(word, b"\xff" * self.word_len, Tear.UNSTABLE)
+
     def _word(self, offset: int) -> bytes:
         return bytes(self._bytes[offset : offset + self.word_len])
 

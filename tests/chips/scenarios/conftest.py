@@ -6,6 +6,7 @@ import pytest
 from chips.board import Board
 from chips.boards import CHIPS
 from chips.cluster import Cluster
+from chips.witness import Witness
 
 
 @pytest.fixture(params=CHIPS, ids=lambda it: it.name)
@@ -18,3 +19,10 @@ def chip(request: pytest.FixtureRequest) -> Iterator[type[Board]]:
 @pytest.fixture
 def cluster(chip: type[Board]) -> Cluster:
     return Cluster(chip)
+
+
+@pytest.fixture
+def witness(chip: type[Board]) -> Witness:
+    witness = Witness(chip)
+    witness.join()
+    return witness

@@ -22,8 +22,6 @@ class Nrf52840(Board):
 
     def __init__(self, image: Image, node_id: int, random: Random) -> None:
         super().__init__(image, node_id, random)
-        self.announces_lost_bytes = False
-        """Whether a UART raises RXDRDY for a byte that it drops. The firmware must work either way."""
         self.bus = Bus(0x1000)
         self.flash = Flash(STORE, 4, 4096, random)
         self.processor = CortexM(image, CODE, RAM, self.bus, random)
@@ -170,11 +168,11 @@ class Counter(Block):
 
 
 class Uarte(Block):
-    STARTRX, STARTTX = 0x000, 0x008
-    RXDRDY, ENDRX, ENDTX, ERROR, RXSTARTED = 0x108, 0x110, 0x120, 0x124, 0x14C
+    STARTRX, STOPRX, STARTTX, STOPTX, FLUSHRX = 0x000, 0x004, 0x008, 0x00C, 0x02C
+    RXDRDY, ENDRX, ENDTX, ERROR, RXTO, RXSTARTED, TXSTOPPED = 0x108, 0x110, 0x120, 0x124, 0x144, 0x14C, 0x158
     ERRORSRC, BAUDRATE, RXD_PTR, RXD_MAXCNT, TXD_PTR, TXD_MAXCNT = 0x480, 0x524, 0x534, 0x538, 0x544, 0x548
     CLEARED_BY_ONES = (ERRORSRC,)
-    OVERRUN, FRAMING, ENDRX_STARTRX = 1, 4, 1 << 5
+    OVERRUN, FRAMING = 1, 4
     FIFO_LEN = 4
 
     def __init__(self, board: Nrf52840, instance: int, port: Port) -> None:
@@ -187,13 +185,26 @@ class Uarte(Block):
 
     def trigger(self, task: int) -> None:
         registers = self.registers
-        assert task in (self.STARTRX, self.STARTTX), f"task {task:#x} of the UARTE has no model"
         if task == self.STARTRX:
             self._is_receiving = True
             self._dma = range(registers[self.RXD_PTR], registers[self.RXD_PTR] + registers[self.RXD_MAXCNT])
             self.signal(self.RXSTARTED)
             self._drain()
-        else:
+        elif task == self.STOPRX:
+            was_running, self._dma, self._is_receiving = bool(self._dma), range(0), False
+            if was_running:
+                self.signal(self.ENDRX)
+            self.signal(self.RXTO)
+        elif task == self.FLUSHRX:
+            self.board.processor.write_ram(registers[self.RXD_PTR], bytes(self._fifo))
+            self._fifo.clear()
+            self.signal(self.ENDRX)
+        elif task == self.STOPTX:
+            self._is_sending = False
+            self._port.abort(self.board.now)
+            self.signal(self.ENDTX)
+            self.signal(self.TXSTOPPED)
+        elif task == self.STARTTX:
             self._is_sending, self._port.baud = True, registers[self.BAUDRATE] * 16e6 / 2**32
             data = self.board.processor.read_ram(registers[self.TXD_PTR], registers[self.TXD_MAXCNT])
             self._port.send(self.board.now, data)
@@ -212,7 +223,8 @@ class Uarte(Block):
         if errors := (self.OVERRUN if is_lost else 0) | (self.FRAMING if byte & FRAMING_ERROR else 0):
             self.registers[self.ERRORSRC] |= errors
             self.signal(self.ERROR)
-        if not self._fifo or (is_lost and self.board.announces_lost_bytes):
+        # The firmware must not depend on whether a lost byte is announced.
+        if not self._fifo or (is_lost and self.board.random.getrandbits(1)):
             self.signal(self.RXDRDY)
         if is_lost:
             self.board.overruns += 1
@@ -228,8 +240,6 @@ class Uarte(Block):
                 self.signal(self.RXDRDY)
             if not self._dma:
                 self.signal(self.ENDRX)
-                if self.registers[self.SHORTS] & self.ENDRX_STARTRX:
-                    self.trigger(self.STARTRX)
 
 
 class Usb(Block):
