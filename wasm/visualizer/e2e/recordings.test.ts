@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
@@ -19,12 +19,6 @@ import {
 } from "./tools.js";
 
 withBrowser();
-
-/** Presses a button that gives a file, and reads that. */
-async function exported(page: Page, name: string): Promise<{ readonly file: string; readonly text: string }> {
-  const download = await downloadBy(page, name);
-  return { file: download.suggestedFilename(), text: readFileSync(await download.path(), "utf8") };
-}
 
 /** Something has happened: an entry is replicated, a node has crashed. */
 async function act(page: Page): Promise<void> {
@@ -62,7 +56,7 @@ test.each([
     await act(page);
     const before = await picture(page);
     const end = await shownTime(page);
-    const { file, text } = await exported(page, "JSON lines");
+    const { file, text } = await downloadBy(page, "JSON lines");
     expect(file).toBe("recording.jsonl");
     // `raftbare-kv check` reads it afterwards.
     const kept = variable("RAFTBARE_SCENARIOS");
@@ -151,7 +145,7 @@ test("recordings are dropped on the page, and an invalid file is rejected with t
 test("a log for ShiViz has its regular expression and clocks", () =>
   visit(DESKTOP, async (page) => {
     await act(page);
-    const { file, text } = await exported(page, "ShiViz log");
+    const { file, text } = await downloadBy(page, "ShiViz log");
     expect(file).toBe("shiviz.log");
     const [expression, delimiter, ...log] = text.split("\n");
     expect([expression, delimiter]).toEqual([String.raw`(?<event>.*)\n(?<host>\S*) (?<clock>{.*})`, ""]);
@@ -168,7 +162,7 @@ test.each([
   ["SVG of space-time", "space-time.svg", />t1 leader</],
 ])("%s opens alone", (name, file, content) =>
   visit(DESKTOP, async (page) => {
-    const svg = await exported(page, name);
+    const svg = await downloadBy(page, name);
     expect(svg.file).toBe(file);
     expect(svg.text).toMatch(content);
     expect(svg.text).not.toMatch(/var\(|class=|<script|href=/);

@@ -1,6 +1,16 @@
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
-import { DESKTOP, PHONE, leader, needs, problems, shownTime, stepUntil, visit as visitPage, withBrowser } from "./tools.js";
+import {
+  DESKTOP,
+  PHONE,
+  leader,
+  needs,
+  problems,
+  shownTime,
+  stepUntil,
+  visit as visitPage,
+  withBrowser,
+} from "./tools.js";
 
 withBrowser();
 

@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import type { Browser, Download, Locator, Page } from "playwright-core";
+import type { Browser, Locator, Page } from "playwright-core";
 import { afterAll, beforeAll, beforeEach, expect } from "vitest";
 import { type DrawerName, HANDLES } from "../src/view/drawer-state.js";
 
@@ -171,20 +171,39 @@ export function events(page: Page): Promise<string> {
   return page.getByRole("log").innerText();
 }
 
-/** Presses a button that gives a file. */
-export async function downloadBy(page: Page, name: string): Promise<Download> {
-  const [download] = await Promise.all([
-    page.waitForEvent("download"),
-    // The shorter limit, so that the error says why if the button cannot be pressed.
-    page.getByRole("button", { name, exact: true }).click({ timeout: 20_000 }),
-  ]);
-  return download;
+interface SavedFile {
+  readonly file: string;
+  readonly text: string;
+}
+
+/** Presses a button that gives a file, and reads the file. */
+export async function downloadBy(page: Page, name: string): Promise<SavedFile> {
+  // The shorter limit, so that the error says why if the button cannot be pressed.
+  const press = () => page.getByRole("button", { name, exact: true }).click({ timeout: 20_000 });
+  if (drivers.ENGINE === "firefox") return interceptDownload(page, press);
+  const [download] = await Promise.all([page.waitForEvent("download"), press()]);
+  return { file: download.suggestedFilename(), text: readFileSync(await download.path(), "utf8") };
+}
+
+/** Playwright misses Firefox's downloads of blobs, so this takes the file from the link that the page clicks. */
+async function interceptDownload(page: Page, press: () => Promise<void>): Promise<SavedFile> {
+  const offer = await page.evaluateHandle(() => ({
+    saved: new Promise<SavedFile>((resolve) => {
+      URL.createObjectURL = (blob: Blob) => {
+        HTMLAnchorElement.prototype.click = async function () {
+          resolve({ file: this.download, text: await blob.text() });
+        };
+        return "";
+      };
+    }),
+  }));
+  await press();
+  return offer.evaluate(({ saved }) => saved);
 }
 
 /** Saves the scenario as people do, and keeps it for the Rust side to play. */
 export async function save(page: Page, name: string): Promise<string> {
-  const download = await downloadBy(page, "Save");
-  const text = readFileSync(await download.path(), "utf8");
+  const { text } = await downloadBy(page, "Save");
   const folder = variable("RAFTBARE_SCENARIOS");
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, `${name}.txt`), text);

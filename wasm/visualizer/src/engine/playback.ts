@@ -308,9 +308,11 @@ function emptyMoment(): Shown {
 
 /** The actions of a node that has nothing to do: what waits is not in a recording. */
 function idle(): NodeState["actions"] {
-  using world = new ScriptWorld();
+  const world = new ScriptWorld();
   world.step("start 1");
-  return world.servers[0]!.node!.actions;
+  const { actions } = world.servers[0]!.node!;
+  world.free(); // `using` needs `Symbol.dispose`, which WebKit lacks.
+  return actions;
 }
 
 /**
