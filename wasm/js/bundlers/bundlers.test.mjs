@@ -6,7 +6,7 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import test from "node:test";
 import { promisify } from "node:util";
-import { CSP, open } from "./chromium.mjs";
+import { CSP, open } from "./browser.mjs";
 import { here, serve, until } from "./tools.mjs";
 
 const main = join(here, "main.js");

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
-import { ENGINE, TIMEOUT, launch, newContext } from "./chromium.mjs";
+import { ENGINE, TIMEOUT, launch, newContext } from "./browser.mjs";
 import { here, installed, linkTool, reservePorts, serve, until } from "./tools.mjs";
 
 const NAMES = ["Ann", "Bob", "Cem"];

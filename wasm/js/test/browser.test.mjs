@@ -1,4 +1,4 @@
-// In Chromium: plain module scripts, bundles of Vite, esbuild and rollup, workers; with a
+// In a browser: plain module scripts, bundles of Vite, esbuild and rollup, workers; with a
 // Content Security Policy that allows WebAssembly and nothing inline.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -6,7 +6,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 import * as api from "raftbare/simulator";
-import { CSP, TIMEOUT, open } from "./chromium.mjs";
+import { CSP, TIMEOUT, open } from "./browser.mjs";
 import { here, serve, snippets, tool, until } from "./tools.mjs";
 
 const document = (script) => `<!doctype html><meta charset="utf-8"><link rel="icon" href="data:,">${script}`;

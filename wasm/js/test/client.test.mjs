@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import test, { after, before } from "node:test";
 import { Client } from "raftbare/client";
-import { TIMEOUT, browser } from "./chromium.mjs";
+import { TIMEOUT, browser } from "./browser.mjs";
 import { here, reservePorts, serve, tool, until } from "./tools.mjs";
 
 const { WebSocket } = await tool("ws");

@@ -9,7 +9,7 @@ import test, { before } from "node:test";
 import { pathToFileURL } from "node:url";
 import { Service, memory } from "raftbare/service";
 import { relay } from "raftbare/service/node";
-import { newContext } from "./chromium.mjs";
+import { newContext } from "./browser.mjs";
 import { here, installed, manual, packed, serve, tool, until } from "./tools.mjs";
 
 const COMPONENTS = { react: "react/App.tsx", vue: "vue/App.vue", svelte: "svelte/App.svelte" };

@@ -1,10 +1,10 @@
-// `examples/tabs.html` as it stands, in Chromium: its policy, and a list that outlives the tabs that keep it.
+// `examples/tabs.html` as it stands, in a browser: its policy, and a list that outlives the tabs that keep it.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
-import { TIMEOUT, newContext } from "./chromium.mjs";
+import { TIMEOUT, newContext } from "./browser.mjs";
 import { here, serve } from "./tools.mjs";
 
 const read = (name) => readFileSync(join(process.env.RAFTBARE_JS, "examples", name), "utf8");

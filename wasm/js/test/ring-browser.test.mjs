@@ -1,9 +1,9 @@
-// The example pages for React, Vue and Svelte: built by Vite, and used in Chromium.
+// The example pages for React, Vue and Svelte: built by Vite, and used in a browser.
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import test, { before } from "node:test";
-import { CSP, TIMEOUT, newContext } from "./chromium.mjs";
+import { CSP, TIMEOUT, newContext } from "./browser.mjs";
 import { here, installed, linkTool, serve, tool, until } from "./tools.mjs";
 
 const FRAMEWORKS = ["react", "vue", "svelte"];

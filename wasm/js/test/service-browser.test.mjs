@@ -1,4 +1,4 @@
-// Services in Chromium, first those of `examples/list.html`, the tutorial and `examples/shared-list.html`.
+// Services in a browser, first those of `examples/list.html`, the tutorial and `examples/shared-list.html`.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -7,7 +7,7 @@ import { join } from "node:path";
 import test from "node:test";
 import { Service, memory } from "raftbare/service";
 import { relay } from "raftbare/service/node";
-import { CSP, TIMEOUT, newContext, open } from "./chromium.mjs";
+import { CSP, TIMEOUT, newContext, open } from "./browser.mjs";
 import { here, linkTool, manual, reservePorts, serve, tool, until } from "./tools.mjs";
 
 /** Serves an example. Returns its text, and what `opener` returns. */

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { mkdtempSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
-import { TIMEOUT, newContext } from "./chromium.mjs";
+import { TIMEOUT, newContext } from "./browser.mjs";
 import { here, reservePorts, serve, until } from "./tools.mjs";
 
 test("two pages buy the last lamps, and go on without a node", { timeout: TIMEOUT }, async (t) => {

@@ -1,7 +1,7 @@
 // Tabs, where the engines differ: the back/forward cache, blocked cookies, a lost storage process, and fencing.
 import assert from "node:assert/strict";
 import test from "node:test";
-import { ENGINE, TIMEOUT, needs } from "./chromium.mjs";
+import { ENGINE, TIMEOUT, needs } from "./browser.mjs";
 import { Browser, show, write } from "./tabs.mjs";
 import { until } from "./tools.mjs";
 

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { describe, test } from "node:test";
 import { Service, memory } from "raftbare/service";
 import { relay } from "raftbare/service/node";
-import { TIMEOUT, newContext } from "./chromium.mjs";
+import { TIMEOUT, newContext } from "./browser.mjs";
 import { Browser, read, show, state, write } from "./tabs.mjs";
 import { here, installed, linkTool, reservePorts, serve, tool, until } from "./tools.mjs";
 

@@ -1,7 +1,7 @@
 // Tabs heal after lost messages and lost storage, and do not claim to be ready meanwhile.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { TIMEOUT } from "./chromium.mjs";
+import { TIMEOUT } from "./browser.mjs";
 import { Browser, hide, read, show, write } from "./tabs.mjs";
 import { until } from "./tools.mjs";
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { describe, test } from "node:test";
 import { relay } from "raftbare/service/node";
-import { TIMEOUT, needs } from "./chromium.mjs";
+import { TIMEOUT, needs } from "./browser.mjs";
 import { Browser, LONG, freeze, read, show, site, state, write } from "./tabs.mjs";
 import { tool, until } from "./tools.mjs";
 

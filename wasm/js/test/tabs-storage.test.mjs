@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { TIMEOUT, needs } from "./chromium.mjs";
+import { TIMEOUT, needs } from "./browser.mjs";
 import { Browser, LONG, freeze, hide, read, show, state, write } from "./tabs.mjs";
 import { until } from "./tools.mjs";
 

@@ -1,5 +1,5 @@
 // A site with a list, and the things that people and browsers do to its tabs.
-import { ENGINE, browser as chromium, newContext } from "./chromium.mjs";
+import { ENGINE, browser as chromium, newContext } from "./browser.mjs";
 import { here, serve, tool, until } from "./tools.mjs";
 
 /** The options of a test that only a long run executes. */

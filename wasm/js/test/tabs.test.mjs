@@ -1,7 +1,7 @@
 // A service with a name: the tabs of one browser are one node, whatever happens to them.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { TIMEOUT, needs } from "./chromium.mjs";
+import { TIMEOUT, needs } from "./browser.mjs";
 import {
   Browser,
   LONG,

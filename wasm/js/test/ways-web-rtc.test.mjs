@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import test from "node:test";
-import { needs } from "./chromium.mjs";
+import { needs } from "./browser.mjs";
 import { here } from "./tools.mjs";
 
 const inNamespace = (...command) =>

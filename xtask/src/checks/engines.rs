@@ -54,7 +54,7 @@ fn browser_tests(directory: &Path) -> Result<Vec<String>> {
     for entry in fs::read_dir(directory)? {
         let name = entry?.file_name().to_string_lossy().into_owned();
         if name.ends_with(".test.mjs")
-            && fs::read_to_string(directory.join(&name))?.contains("\"./chromium.mjs\"")
+            && fs::read_to_string(directory.join(&name))?.contains("\"./browser.mjs\"")
         {
             names.push(name);
         }

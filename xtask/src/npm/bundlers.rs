@@ -13,7 +13,7 @@ use anyhow::{Context, Result};
 use std::fs;
 
 /// Files of the package's tests that these tests use, too.
-const SHARED: [&str; 2] = ["chromium.mjs", "tools.mjs"];
+const SHARED: [&str; 2] = ["browser.mjs", "tools.mjs"];
 
 pub(crate) fn run() -> Result<()> {
     javascript::require_node()?;
