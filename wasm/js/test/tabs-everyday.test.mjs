@@ -71,12 +71,14 @@ describe("everyday use", { concurrency: 2, timeout: 3 * TIMEOUT }, () => {
     await until(async () => vite.ws.clients.size > 0 && tab.evaluate(() => globalThis.list !== undefined));
     await tab.evaluate(() => {
       globalThis.first = list;
+      console.warn = (text) => Object.assign(globalThis, { warning: text });
       return list.write("a");
     });
     save("new");
     await until(() => tab.evaluate(() => list !== first));
     await show([tab], "new a");
     assert.deepEqual(await tab.evaluate(() => list.write("b")), ["new a", "new b"]);
+    assert.match(await tab.evaluate(() => globalThis.warning), /keep the old behaviour/);
   });
 
   test("the address, ticket and label of a later tab take effect", async (t) => {

@@ -62,7 +62,7 @@ const MAX_SHOWN_LENGTH = 200;
 export function applyAdvice(error: unknown): string {
   return error instanceof TypeError && FROZEN.test(error.message)
     ? ". `apply` must not mutate the state: return a changed copy, such as `[...items, item]`"
-    : ". To reject a command, `apply` must throw a `Rejection`";
+    : ". If that is meant to reject the command, `apply` must throw a `Rejection`";
 }
 
 /** Returns the error with which a node stops when `apply` has thrown at a committed command. */

@@ -12,7 +12,7 @@ import { ALL, HOST, type Count, type Here, type Message, TabChannel } from "./ch
 import { type Frame, mapStates } from "./protocol.js";
 import { runRestartLoop } from "./restart-loop.js";
 import { type HostHandle, STOP, type HostSession } from "./host-session.js";
-import { type OptionsSummary, summarize, supersedes } from "./takeover.js";
+import { type OptionsSummary, hasOtherApply, summarize, supersedes } from "./takeover.js";
 import { Watchdog, whenAwake } from "./watchdog.js";
 
 const OUTDATED = "Another tab runs a newer version of this page. Reload this one.";
@@ -146,10 +146,11 @@ export class Tab<State, Command> implements HostLink {
     const own = this.#summary;
     if (this.#superseded.has(host) || !(this.#needsHost || own.page === options.page)) return false;
     if (!supersedes(own, options, this.#guest.status?.condition)) return false;
-    if (own.applySource !== options.applySource) {
+    if (hasOtherApply(own, options)) {
       console.warn(
-        `raftbare: "${this.#options.name}" has another \`apply\` with the same \`version\`, which now replays the log. ` +
-          "Raise `version` before you deploy a change.",
+        `raftbare: "${this.#options.name}" has another \`apply\` with the same \`version\`, which now replays the log, ` +
+          "so its state can differ from that of other machines. Before you deploy a change, raise `version`, and keep " +
+          "the old behaviour while `context.version` is lower.",
       );
     }
     this.#superseded.add(host);

@@ -35,5 +35,9 @@ export function supersedes(own: OptionsSummary, host: OptionsSummary, condition:
   // Credentials that work stay in use: the later tab can come from an old link.
   if (condition === "refused" && isNew("ticket")) return true;
   if (condition === "offline" && isNew("address")) return true;
-  return isNew("label") || isNew(own.page === host.page ? "applyId" : "applySource");
+  return isNew("label") || hasOtherApply(own, host);
+}
+
+export function hasOtherApply(own: OptionsSummary, host: OptionsSummary): boolean {
+  return own.page === host.page ? own.applyId !== host.applyId : own.applySource !== host.applySource;
 }

@@ -52,7 +52,8 @@ export function dialAll(
 /** Explains why all these dialers have failed. */
 function explain(dialers: readonly Dialer[], wasConnected: boolean): Offline {
   const message = dialers.find(({ problem }) => problem !== undefined)?.problem;
-  if (message !== undefined) return noNetwork() ?? { code: "unreachable", message };
+  // A browser also claims to be offline while a local server refuses it, so the specific message wins.
+  if (message !== undefined) return { code: noNetwork()?.code ?? "unreachable", message };
   return offlineFrom(
     dialers.map(({ url }) => url),
     wasConnected,
