@@ -84,7 +84,7 @@ pub enum Light {
     Candidate,
     /// The leader: on, with a short gap each second.
     Leader,
-    /// The store has failed: slow blinking.
+    /// The node has stopped, or has halted apply: slow blinking.
     Stopped,
 }
 

@@ -178,9 +178,9 @@ impl fmt::Display for Stop {
             ),
             Self::Forgotten(id) => write!(
                 f,
-                "node {id} belongs to an existing cluster, and this flash is empty: check that this firmware has not \
-                 moved the store. A node that has lost its votes cannot return: remove it, and add it with a new node \
-                 ID. To give up the cluster, erase all boards: `format yes`{OR_TOOL}"
+                "node {id} belongs to an existing cluster, and this flash is empty. Has this firmware moved the store? A node \
+                 that lost its votes cannot return: remove it, and add it with a new node ID. To give up the cluster, \
+                 restart all boards after erasing them all: `format yes`{OR_TOOL}"
             ),
             Self::Open(error @ (OpenError::Blank | OpenError::Store(_))) => error.fmt(f),
             Self::Open(error) => write!(f, "{error}{OR_TOOL}"),

@@ -61,7 +61,10 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             status.usage = usage.unwrap_or(status.usage);
             status.erases = self.io.flash.laps();
         });
-        self.io.led.set(light);
+        // Without a console, nothing else shows that a node votes but has no state.
+        self.io
+            .led
+            .set(engine.stall().map_or(light, |_| Light::Stopped));
     }
 
     fn light(&self) -> Light {

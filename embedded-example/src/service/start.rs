@@ -76,6 +76,9 @@ async fn start<M: StateMachine, N: Network, B: Board>(
         else {
             continue;
         };
+        io.service
+            .status
+            .lock(|it| it.borrow_mut().is_opening = false);
         let (stored, incarnation) = match done {
             Done::Opened(Err(OpenError::Blank)) => {
                 wait_for_bootstrap(io, &mut bootstrap).await?;

@@ -13,7 +13,7 @@ use crate::note::Command;
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Status {
-    /// The role of the node, as its LED shows it.
+    /// The role of the node, as its LED shows it unless apply is halted.
     pub light: Light,
     /// The leader, if this node knows one.
     pub leader: Option<u8>,
@@ -30,6 +30,8 @@ pub struct Status {
     pub start_reason: &'static str,
     /// Background work that is failing. This is cleared when the work succeeds, or is no longer needed.
     pub background_error: Option<BackgroundError>,
+    /// Whether the content of the flash is still unknown.
+    pub(super) is_opening: bool,
 }
 
 impl Status {
@@ -47,15 +49,17 @@ impl Status {
         panic: None,
         start_reason: "",
         background_error: None,
+        is_opening: true,
     };
 }
 
 impl fmt::Display for Status {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let role = match self.light {
+            Light::NoStore if self.is_opening => return f.write_str("opening its store"),
             Light::NoStore => {
                 return f.write_str(
-                    "waiting for its cluster: switch on all first nodes, or add this node",
+                    "waiting for its cluster: switch on all first nodes and restart those that have stopped, or add this node",
                 );
             }
             Light::Stopped => return f.write_str("stopped"),

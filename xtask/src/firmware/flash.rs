@@ -13,6 +13,9 @@ use std::{io, process::Command};
 const WARNING: &str = "a store may hold the last copy of acknowledged writes. Erase it only after another board has \
                        removed this node from the cluster, or to give up the whole cluster";
 
+const NEXT: &str = "For a new cluster, erase all boards before you flash any. To join a cluster, first set a node ID \
+                    that was never used";
+
 /// This chip leaves the factory locked. Only a full erase unlocks it.
 const LOCKED_CHIP: &str = "nRF52840_xxAA";
 
@@ -50,30 +53,26 @@ pub(super) fn flash(options: &FlashOptions) -> Result<()> {
         !options.unlock || chip == LOCKED_CHIP,
         "--unlock is only for the nRF52840: to erase this board, run `cargo xtask firmware erase {name}`"
     );
-    let firmware = match options.fast {
-        true => build::fast_board(name)?,
-        false => build::board(name)?,
+    let build = || match options.fast {
+        true => build::fast_board(name),
+        false => build::board(name),
     };
-    let form = board.form.context("the board has no image")?;
-    if let Form::Elf = form {
+    if let Some(Form::Elf) = board.form {
         let package = root().join("embedded-example/boards").join(board.package);
         return run(espflash("flash")?
             .arg("--partition-table")
-            .args([package.join("partitions.csv"), firmware]));
+            .args([package.join("partitions.csv"), build()?]));
     }
     let mut download = probe_rs("download", chip).inspect_err(|_| {
-        let image = form.file(&firmware);
         console::note(&format!(
-            "without probe-rs, take {}: {}",
-            image.display(),
-            form.usage()
+            "without probe-rs, run `cargo xtask firmware build {name}`, and copy the image to the board's drive"
         ));
     })?;
     if options.unlock {
         confirm()?;
         download.arg("--allow-erase-all");
     }
-    run(download.arg(&firmware)).inspect_err(|_| {
+    run(download.arg(build()?)).inspect_err(|_| {
         if chip == LOCKED_CHIP && !options.unlock {
             console::note("if probe-rs says that the chip is locked, as a new one is, add --unlock: that erases the chip");
         }
@@ -90,7 +89,7 @@ pub(super) fn erase(options: &EraseOptions) -> Result<()> {
             let image = build::erasing_image(family)?;
             console::note(WARNING);
             console::note(&format!(
-                "{}: {}. Wait until the drive appears again, then copy a firmware to it",
+                "{}: {}. Wait until the drive appears again. {NEXT}",
                 image.display(),
                 form.usage()
             ));
@@ -107,7 +106,7 @@ pub(super) fn erase(options: &EraseOptions) -> Result<()> {
     }
     run(&mut command)
         .context("the board may still have its store: check its cable, and try again")?;
-    console::note("the board is blank: flash a firmware now");
+    console::note(&format!("the board is blank. {NEXT}"));
     Ok(())
 }
 
