@@ -24,11 +24,6 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
         let answers = async {
             let mut reported = None;
             loop {
-                if let Ok(request) =
-                    with_timeout(Duration::from_millis(500), console.request()).await
-                {
-                    self.answer(&console, request.ok().as_ref()).await;
-                }
                 let status = self.status();
                 let problems = Some((
                     self.crash.lock(Cell::get),
@@ -41,6 +36,11 @@ impl<M: StateMachine<Command: Debug>> Service<M> {
                 if reported != problems {
                     reported = problems;
                     self.report(&console);
+                }
+                if let Ok(request) =
+                    with_timeout(Duration::from_millis(500), console.request()).await
+                {
+                    self.answer(&console, request.ok().as_ref()).await;
                 }
             }
         };
