@@ -57,6 +57,8 @@ export class ServiceError extends Error {
  * Throw this from `apply` to reject a command. The state stays as it is, all nodes continue, and the `write` of that
  * command rejects with a `Rejection`. Only the message reaches the writer, up to 1,000 characters.
  *
+ * A replay judges the command again. When you change a rule, keep the old rule for an older `context.version`.
+ *
  * ```ts
  * if (seats.includes(seat)) throw new Rejection(`${seat} is taken`);
  * ```

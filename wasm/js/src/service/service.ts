@@ -70,7 +70,7 @@ export class Service<State, Command, Shown extends Status = Status & Partial<Omi
 
   /**
    * Deletes this browser's replica of a state and its pending commands, as at a logout. Its services stop in all tabs,
-   * with the detail `deleted`. Other machines keep their replicas.
+   * with the detail `deleted`. Other machines keep their replicas. Await this before you leave the page.
    *
    * **Without another member, the state is gone for good.** If this browser is a voter, its cluster loses that vote.
    */

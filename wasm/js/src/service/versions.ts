@@ -49,7 +49,7 @@ export class Versions {
   }
 
   #outdated(what: string, version: number): ServiceError {
-    const message = `${what} is of version ${version}, and this program has version ${this.own}: ${RELOAD}`;
+    const message = `${what} is of version ${version}, and this program has version ${this.own}: ${RELOAD}. This version can only start with other data`;
     return new ServiceError("stopped", message, undefined, "outdated");
   }
 }

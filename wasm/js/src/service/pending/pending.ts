@@ -11,7 +11,7 @@ export interface Pending<Command> {
    * | Status | Meaning |
    * |---|---|
    * | `waiting` | the command is applied once, as soon as a majority is reachable |
-   * | `refused` | the command will never be applied, and the page that has written it was gone before the response came |
+   * | `refused` | the command was rejected and will not be retried, and the page that has written it was gone before the response came |
    * | `unknown` | the command can no longer be sent, and perhaps it was applied before: look at the state |
    *
    * A command that is `refused` or `unknown` stays until you call `discard`.
