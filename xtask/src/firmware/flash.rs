@@ -6,9 +6,12 @@ use crate::util::{
     console,
     process::{is_installed, program, root, run},
 };
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use clap::{Args, builder::PossibleValuesParser};
-use std::{io, process::Command};
+use std::{
+    io::{self, BufRead},
+    process::Command,
+};
 
 const WARNING: &str = "a store may hold the last copy of acknowledged writes. Erase it only after another board has \
                        removed this node from the cluster, or to give up the whole cluster";
@@ -59,17 +62,17 @@ pub(super) fn flash(options: &FlashOptions) -> Result<()> {
     };
     if let Some(Form::Elf) = board.form {
         let package = root().join("embedded-example/boards").join(board.package);
-        return run(espflash("flash")?
+        return run(installed(espflash("flash"))?
             .arg("--partition-table")
             .args([package.join("partitions.csv"), build()?]));
     }
-    let mut download = probe_rs("download", chip).inspect_err(|_| {
+    let mut download = installed(probe_rs("download", chip)).inspect_err(|_| {
         console::note(&format!(
             "without probe-rs, run `cargo xtask firmware build {name}`, and copy the image to the board's drive"
         ));
     })?;
     if options.unlock {
-        confirm()?;
+        confirm(io::stdin().lock())?;
         download.arg("--allow-erase-all");
     }
     run(download.arg(build()?)).inspect_err(|_| {
@@ -77,37 +80,42 @@ pub(super) fn flash(options: &FlashOptions) -> Result<()> {
             console::note("if probe-rs says that the chip is locked, as a new one is, add --unlock: that erases the chip");
         }
     })?;
-    run(&mut probe_rs("reset", chip)?)
+    run(&mut probe_rs("reset", chip))
 }
 
 /// Erases the whole flash, so it does not matter where a firmware has put its store.
 pub(super) fn erase(options: &EraseOptions) -> Result<()> {
     let board = find(&options.board)?;
-    let chip = chip(board)?;
-    let mut command = match board.form {
-        Some(form @ Form::Uf2(family)) if !options.probe => {
-            let image = build::erasing_image(family)?;
-            console::note(WARNING);
-            console::note(&format!(
-                "{}: {}. Wait until the drive appears again. {NEXT}",
-                image.display(),
-                form.usage()
-            ));
-            return Ok(());
-        }
-        Some(Form::Elf) => espflash("erase-flash")?,
-        _ => probe_rs("erase", chip)?,
-    };
-    if chip == LOCKED_CHIP {
-        command.arg("--allow-erase-all");
+    if let Some(form @ Form::Uf2(family)) = board.form
+        && !options.probe
+    {
+        let image = build::erasing_image(family)?;
+        console::note(WARNING);
+        console::note(&format!(
+            "{}: {}. Wait until the drive appears again. {NEXT}",
+            image.display(),
+            form.usage()
+        ));
+        return Ok(());
     }
+    let mut command = installed(erase_command(board)?)?;
     if !options.yes {
-        confirm()?;
+        confirm(io::stdin().lock())?;
     }
     run(&mut command)
         .context("the board may still have its store: check its cable, and try again")?;
     console::note(&format!("the board is blank. {NEXT}"));
     Ok(())
+}
+
+fn erase_command(board: &Board) -> Result<Command> {
+    let chip = chip(board)?;
+    let mut command = match board.form {
+        Some(Form::Elf) => espflash("erase-flash"),
+        _ => probe_rs("erase", chip),
+    };
+    command.args((chip == LOCKED_CHIP).then_some("--allow-erase-all"));
+    Ok(command)
 }
 
 fn chip(board: &Board) -> Result<&'static str> {
@@ -117,33 +125,71 @@ fn chip(board: &Board) -> Result<&'static str> {
         .with_context(|| format!("{name} is an emulator: `cargo xtask firmware` runs it"))
 }
 
-fn probe_rs(subcommand: &str, chip: &str) -> Result<Command> {
-    ensure!(
-        is_installed("probe-rs"),
-        "probe-rs is missing: run `cargo install --locked probe-rs-tools`"
-    );
+fn probe_rs(subcommand: &str, chip: &str) -> Command {
     let mut command = program("probe-rs");
     command.args([subcommand, "--chip", chip]);
-    Ok(command)
+    command
 }
 
-fn espflash(subcommand: &str) -> Result<Command> {
-    ensure!(
-        is_installed("espflash"),
-        "espflash is missing: run `cargo install --locked espflash`"
-    );
+fn espflash(subcommand: &str) -> Command {
     let mut command = program("espflash");
     command.arg(subcommand);
+    command
+}
+
+/// Fails unless the tool of this command is installed.
+fn installed(command: Command) -> Result<Command> {
+    let tool = command.get_program().to_string_lossy();
+    let package = tool.replace("probe-rs", "probe-rs-tools");
+    ensure!(
+        is_installed(&tool),
+        "{tool} is missing: run `cargo install --locked {package}`"
+    );
     Ok(command)
 }
 
-fn confirm() -> Result<()> {
+fn confirm(mut input: impl BufRead) -> Result<()> {
     console::note(WARNING);
     eprint!("Type `yes` to erase the firmware and the store of the attached board: ");
     let mut answer = String::new();
-    io::stdin().read_line(&mut answer)?;
-    if !answer.trim().eq_ignore_ascii_case("yes") {
-        bail!("the answer was not `yes`, so nothing was erased");
-    }
+    input.read_line(&mut answer)?;
+    ensure!(
+        answer.trim().eq_ignore_ascii_case("yes"),
+        "the answer was not `yes`, so nothing was erased"
+    );
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::util::process::shown;
+
+    #[test]
+    fn only_yes_confirms() {
+        let answers = ["", "\n", "y\n", "no\nyes\n", "yes\n", " Yes\r\n"];
+        let confirming: Vec<_> = answers
+            .into_iter()
+            .filter(|it| confirm(it.as_bytes()).is_ok())
+            .collect();
+        assert_eq!(confirming, answers[4..]);
+    }
+
+    #[test]
+    fn each_chip_is_erased_with_its_tool() {
+        for (board, expected) in [
+            ("nucleo-g474re", "probe-rs erase --chip STM32G474RETx"),
+            (
+                "nrf52840-dk",
+                "probe-rs erase --chip nRF52840_xxAA --allow-erase-all",
+            ),
+            ("esp32-c3-witness", "espflash erase-flash"),
+        ] {
+            assert_eq!(
+                shown(&erase_command(find(board).unwrap()).unwrap()),
+                expected
+            );
+        }
+        assert!(erase_command(find("qemu-mps2").unwrap()).is_err());
+    }
 }
