@@ -1,5 +1,6 @@
 """A power cut at each word that a node writes. The node is a cluster of its own, so no peer can repair a loss."""
 
+import os
 from itertools import count
 
 import pytest
@@ -26,7 +27,7 @@ def boot(bench: Bench, cut: Cut | None = None) -> None:
     bench.wait_for("an election", lambda: not board.is_on or "* leader" in terminal.since_power_on(), seconds=10)
 
 
-@pytest.mark.parametrize("readings", READINGS)
+@pytest.mark.parametrize("readings", READINGS if "RAFTBARE_LONG" in os.environ else ["complete-then-damaged"])
 @pytest.mark.parametrize("operation", ["write", "erase"])
 def test_each_cut_of_a_boot_and_a_write(chip: type[Board], operation: Operation, readings: str) -> None:
     bench = Bench(chip)
