@@ -50,7 +50,10 @@ export class Rom {
 
   /** The processor does nothing but serve interrupts from here on, as after a mistake in the firmware. */
   hang(): void {
-    this.chip.core.PC = IDLE;
+    const { core } = this.chip;
+    core.PC = IDLE;
+    // rp2040js ignores PRIMASK while the processor waits, so handlers would run within a critical section.
+    if (core.PM) core.enabledInterrupts = 0;
   }
 
   private call(code: number): void {
