@@ -30,7 +30,7 @@ use locks::{Command, Locks};
 /// About 2 % above what the node takes, so that growth is noticed, and 10 % for the stack, which depends on the
 /// compiler.
 const LIMITS: Limits = Limits {
-    statics: 14_000,
+    statics: 14_450,
     heap: 15_700,
     stack: 12_400,
 };
