@@ -18,8 +18,17 @@ const TX_LEN: usize = 512;
 
 const UARTS: [pac::uarte::Uarte; 2] = [pac::UARTE0, pac::UARTE1];
 
+/// The timers with which the driver counts received bytes.
+const COUNTERS: [pac::timer::Timer; 2] = [pac::TIMER0, pac::TIMER1];
+
+/// A capture register that the driver does not use.
+const CAPTURE: usize = 2;
+
 /// The RX pins, on GPIO port 1.
 const INPUTS: [usize; 2] = [1, 3];
+
+/// For each link, the receive buffer and then the transmit buffer.
+static mut BUFFERS: [[u8; RX_LEN + TX_LEN]; 2] = [[0; _]; 2];
 
 static HAS_OVERRUN: [AtomicBool; 2] = [const { AtomicBool::new(false) }; 2];
 
@@ -28,15 +37,30 @@ bind_interrupts!(struct Interrupts {
     UARTE1 => NoteOverrun<1>, buffered_uarte::InterruptHandler<UARTE1>;
 });
 
-/// Runs before the driver's handler, which clears the error.
+/// Runs before the driver's handler, which clears the error and the events.
 struct NoteOverrun<const LINK: usize>;
 
 impl<I: Interrupt, const LINK: usize> Handler<I> for NoteOverrun<LINK> {
     unsafe fn on_interrupt() {
-        if UARTS[LINK].errorsrc().read().overrun() {
+        if UARTS[LINK].errorsrc().read().overrun() || has_filled_buffer(LINK) {
             HAS_OVERRUN[LINK].store(true, Ordering::Relaxed);
         }
     }
+}
+
+/// Returns whether the last transfer that the driver has prepared is complete, so that the DMA stands still.
+///
+/// The UART reports an overrun only when its FIFO is full, too, which would cost the next frame.
+fn has_filled_buffer(link: usize) -> bool {
+    let (uart, counter) = (UARTS[link], COUNTERS[link]);
+    if uart.events_dma().rx().end().read() == 0 {
+        return false;
+    }
+    counter.tasks_capture(CAPTURE).write_value(1);
+    let next_byte = counter.cc(CAPTURE).read() as usize % RX_LEN;
+    let buffer = (&raw const BUFFERS).addr() + link * (RX_LEN + TX_LEN);
+    let transfer = (uart.dma().rx().ptr().read() as usize).wrapping_sub(buffer);
+    next_byte.wrapping_sub(transfer) >= RX_LEN / 2
 }
 
 /// Starts link 0 or 1.
@@ -45,7 +69,6 @@ impl<I: Interrupt, const LINK: usize> Handler<I> for NoteOverrun<LINK> {
 ///
 /// The link's UART must be disabled, and no call of an earlier driver may be executing.
 pub(crate) unsafe fn start(link: usize, baudrate: Baudrate) -> BufferedUarte<'static> {
-    static mut BUFFERS: [[u8; RX_LEN + TX_LEN]; 2] = [[0; _]; 2];
     // SAFETY: only the stopped UART uses this buffer, and the application gets none of the peripherals below.
     let ((input, output), parts) =
         unsafe { (BUFFERS[link].split_at_mut(RX_LEN), Peripherals::steal()) };
