@@ -177,9 +177,11 @@ impl Receiver {
         frame
     }
 
-    /// Records that bytes were lost here, which invalidates the current frame.
+    /// Records that bytes were lost here, and drops the current frame. The lost bytes may include the delimiter of the
+    /// next frame, so the next byte can begin a frame.
     pub fn note_gap(&mut self) {
-        self.is_too_long |= !self.bytes.is_empty();
+        self.is_too_long = !self.bytes.is_empty();
+        self.push(0);
     }
 
     /// Number of invalid frames so far.

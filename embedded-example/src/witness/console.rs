@@ -55,7 +55,8 @@ async fn demultiplex(
     let (mut frames, mut buffer) = (Reader::default(), [0; 64]);
     let (mut is_in_frame, mut has_text, mut heard_ms) = (false, false, 0);
     loop {
-        for &byte in port::read(&mut reader, &mut buffer).await {
+        let bytes = port::read(&mut reader, &mut buffer).await;
+        for &byte in bytes.unwrap_or_default() {
             is_in_frame &= now_ms() < heard_ms + SILENCE_MS;
             if let Some(frame) = frames.push(byte) {
                 is_in_frame = false;

@@ -15,7 +15,8 @@ pub(super) async fn serve(
 ) {
     let (mut frames, mut buffer) = (Reader::default(), [0; 64]);
     loop {
-        for &byte in read(&mut reader, &mut buffer).await {
+        // An error ends the current frame, whose checksum then fails. The lost byte may be the next frame's delimiter.
+        for &byte in read(&mut reader, &mut buffer).await.unwrap_or(&[0]) {
             if let Some(frame) = frames.push(byte) {
                 // A response that cannot be written is lost, as on the wire.
                 let _ = writer.write_all(&shared.respond(frame).await).await;
@@ -24,13 +25,13 @@ pub(super) async fn serve(
     }
 }
 
-/// Waits for bytes. It yields first, so that a port that always has bytes or errors cannot starve the others.
-pub(super) async fn read<'a>(reader: &mut impl Read, buffer: &'a mut [u8]) -> &'a [u8] {
+/// Waits for bytes, and returns `None` after an error. It yields first, so that a port that always has bytes or errors
+/// cannot starve the others.
+pub(super) async fn read<'a>(reader: &mut impl Read, buffer: &'a mut [u8]) -> Option<&'a [u8]> {
     yield_now().await;
-    // The checksum rejects a frame from which an overrun has taken bytes.
-    let len = reader.read(buffer).await.unwrap_or(0);
-    if len == 0 {
+    let len = reader.read(buffer).await.ok();
+    if len.unwrap_or(0) == 0 {
         Timer::after_millis(1).await;
     }
-    buffer.get(..len).unwrap_or_default()
+    buffer.get(..len?)
 }

@@ -126,6 +126,18 @@ fn a_gap_costs_the_frame_around_it_only() {
     assert_eq!(received(&mut receiver, &whole), [frame]);
 }
 
+/// The RP2040's driver reports an overrun in place of the next byte, which on an idle link is a delimiter.
+#[test]
+fn a_gap_in_place_of_a_delimiter_does_not_cost_the_next_frame() {
+    let mut receiver = Receiver::new();
+    let frame = frame(&mut Random::new(4));
+    let whole = wire(&frame);
+    assert_eq!(received(&mut receiver, &whole[..whole.len() / 2]), []);
+    receiver.note_gap();
+    assert_eq!(received(&mut receiver, &whole[1..]), [frame]);
+    assert_eq!(receiver.damaged(), 1);
+}
+
 /// Routers in a ring: port 1 of each to port 0 of the next.
 struct Ring {
     routers: Vec<Router<2>>,

@@ -18,10 +18,6 @@ def flood(witness: Witness, length: int, *, is_halted: bool, error: int = 0) -> 
     if is_halted:
         witness.board.halt(duration)
     witness.run(duration / 1e6 + 0.5)
-    # A PL011 and an nRF52840 may report an overrun only with the next bytes, which are then lost.
-    for port in witness.servers.values():
-        port.send(witness.now, bytes(5))
-    witness.run(0.3)
 
 
 def check_both_links(witness: Witness) -> None:
@@ -53,16 +49,19 @@ def test_a_follower_forms_a_majority_after_a_halt(cluster: Cluster) -> None:
     assert cluster.status(halted, "start") == "power"
 
 
-def test_a_halt_that_just_fills_the_nrf52840s_buffer_costs_at_most_one_frame() -> None:
+def test_a_halt_that_just_fills_the_nrf52840s_buffer_costs_no_frame() -> None:
     """Its DMA then stands still, but the UART reports an overrun only when its FIFO of four bytes is full, too."""
     witness = Witness(Nrf52840)
     witness.join()
-    lost = 0
-    for term, length in enumerate(range(2046, 2055), 1):
-        witness.start()
-        witness.servers[1].send(witness.now, bytes(length))
-        witness.board.halt(200_000)
-        witness.run(0.5)
-        lost += not witness.grants_vote(1, 2 * term)
-        assert witness.grants_vote(1, 2 * term + 1), f"the link is deaf after {length} bytes"
-    assert 0 < lost < 9, "the lengths must lie on both sides of the boundary"
+    term = 0
+    for offset in (0, 1024):
+        for length in range(2046, 2055):
+            term += 1
+            witness.start()
+            witness.servers[1].send(witness.now, bytes(offset))
+            witness.run(0.1)
+            witness.servers[1].send(witness.now, bytes(length))
+            witness.board.halt(200_000)
+            witness.run(0.5)
+            assert witness.grants_vote(1, term), f"the link is deaf after {offset} and {length} bytes"
+    assert 0 < witness.board.overruns < 18, "the lengths must lie on both sides of the boundary"
