@@ -237,6 +237,36 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     assert.equal((await write(tab, "milk")).at(-1), "milk");
   });
 
+  test("a tab goes on when clearing the data leaves `databases()` unsettled, as in Chromium", async (t) => {
+    const browser = await Browser.open(t);
+    const tab = await browser.blankTab();
+    await tab.evaluate(() => {
+      indexedDB.databases = () => {
+        delete indexedDB.databases;
+        return new Promise(() => {});
+      };
+      void start();
+    });
+    await until(() => tab.evaluate(() => !Object.hasOwn(indexedDB, "databases")));
+    await browser.clearData(tab);
+    await until(() => tab.evaluate(() => globalThis.list !== undefined));
+    assert.deepEqual(await write(tab, "milk"), ["milk"]);
+  });
+
+  test("a tab goes on when the browser aborts the opening of its store", async (t) => {
+    const tab = await (await Browser.open(t)).blankTab();
+    await tab.evaluate(() => {
+      indexedDB.open = (name) => {
+        delete indexedDB.open;
+        const request = indexedDB.open(name);
+        queueMicrotask(() => request.addEventListener("upgradeneeded", () => request.transaction.abort()));
+        return request;
+      };
+      return start();
+    });
+    assert.deepEqual(await write(tab, "milk"), ["milk"]);
+  });
+
   test("a newer program takes over, and older tabs learn that they are outdated", needs("freeze"), async (t) => {
     const browser = await Browser.open(t);
     const old = [await browser.tab(), await browser.tab()];

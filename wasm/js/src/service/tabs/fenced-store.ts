@@ -58,6 +58,8 @@ export class FencedStore implements Store {
   failedBytes = 0;
   /** The epoch in which the state was last deleted. Known once the store is open. */
   deletedEpoch: number | undefined;
+  /** All databases of the site. Known once the store is open. */
+  databases: readonly IDBDatabaseInfo[] = [];
 
   /**
    * The epoch will be above `knownEpoch`. `onLost` is called when another tab has the store, or the data is cleared.
@@ -91,6 +93,8 @@ export class FencedStore implements Store {
       const deleted = deletionError(knownEpoch, this.deletedEpoch);
       if (deleted !== undefined) throw deleted;
       if (!this.#isReadOnly) this.#commitsEarly = await this.#whileOpen(abortsAfterCommit(database));
+      // Chromium never settles this call if the data is cleared meanwhile, and only an open database reports that.
+      if (indexedDB.databases !== undefined) this.databases = await this.#whileOpen(indexedDB.databases());
       return await this.#whileOpen(readRows(database));
     } catch (error) {
       database.close();

@@ -2,10 +2,10 @@ import { ServiceError } from "../error.js";
 import { indexedDb } from "../stores/indexed-db.js";
 import type { Store } from "../store.js";
 
-/** Returns the stores `indexedDb("list")`, `indexedDb("list-1")` and so on that this browser has for the name `list`. */
-export async function findFormerStores(name: string): Promise<Store[]> {
+/** Returns the stores `indexedDb("list")`, `indexedDb("list-1")` and so on among these databases, for the name `list`. */
+export function findFormerStores(name: string, databases: readonly IDBDatabaseInfo[]): Store[] {
   const prefix = `raftbare:${name}`;
-  const names = ((await indexedDB.databases?.()) ?? []).map((database) => database.name ?? "");
+  const names = databases.map((database) => database.name ?? "");
   const suffixes = names.filter((it) => it.startsWith(prefix)).map((it) => it.slice(prefix.length));
   return suffixes
     .filter((suffix) => /^(-\d+)?$/.test(suffix))

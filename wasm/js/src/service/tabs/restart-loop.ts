@@ -7,7 +7,7 @@ import { type HostSession, runHostSession } from "./host-session.js";
 const SPARE_BYTES = 16_384;
 /** The interval between two probes of a full store. Each megabyte of a probe adds the same time again. */
 const RETRY_MS = 1_000;
-/** How often a store is reopened after the browser has lost its storage process. */
+/** How often a store is reopened after the browser has lost its storage process, or has aborted a request. */
 const MAX_REOPENS = 3;
 
 /**
@@ -20,7 +20,7 @@ export async function runRestartLoop<State, Command>(
   name: string,
   holding: AbortController,
   knownEpoch: () => number,
-  prepare: (store: FencedStore, controller: AbortController) => Promise<HostSession<State, Command>>,
+  prepare: (store: FencedStore, controller: AbortController) => HostSession<State, Command>,
 ): Promise<void> {
   const { signal } = holding;
   /** The free space to wait for. Defined only while the storage is full. */
@@ -31,14 +31,16 @@ export async function runRestartLoop<State, Command>(
     signal.addEventListener("abort", () => controller.abort(signal.reason), { signal: controller.signal });
     const store: FencedStore = new FencedStore(name, knownEpoch(), () => holding.abort(), neededBytes !== undefined);
     try {
-      const session = await prepare(store, controller);
+      const session = prepare(store, controller);
       await (neededBytes === undefined
         ? runHostSession(session)
         : runReadOnly(untilSpace(session, store, neededBytes)));
       neededBytes = undefined;
     } catch (error) {
-      const { detail } = storageError(error);
-      if (detail === "storage-lost" && reopens < MAX_REOPENS) {
+      const { detail, cause } = storageError(error);
+      // Chromium aborts the opening of a database when the site's data is cleared.
+      const isAborted = cause instanceof DOMException && cause.name === "AbortError";
+      if ((detail === "storage-lost" || isAborted) && reopens < MAX_REOPENS) {
         await new Promise((resolve) => {
           setTimeout(resolve, reopens * RETRY_MS);
         });

@@ -188,26 +188,25 @@ export class Tab<State, Command> implements HostLink {
     }
   }
 
-  async #prepareSession(
+  #prepareSession(
     store: FencedStore,
     controller: AbortController,
     holding: AbortController,
-  ): Promise<HostSession<State, Command>> {
-    const { name, machine } = this.#options;
+  ): HostSession<State, Command> {
+    const { name, machine, formerStores } = this.#options;
     const guest = this.#guest;
     controller.signal.addEventListener("abort", () => {
       this.#hosted = undefined;
       if (this.#connection === undefined) guest.setCurrent(false);
     });
     const guests = new GuestConnections();
-    const formerStores = this.#options.formerStores ?? (await findFormerStores(name));
     return {
       options: {
         ...this.#options,
         store,
         // Read once the store is open. A deleted state must not return from the stores that it was copied from.
         get formerStores() {
-          return store.deletedEpoch === undefined ? formerStores : [];
+          return store.deletedEpoch === undefined ? (formerStores ?? findFormerStores(name, store.databases)) : [];
         },
       },
       controller,
