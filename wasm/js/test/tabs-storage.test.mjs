@@ -40,6 +40,21 @@ async function fill(browser, tab) {
   return writeNoise(tab, 2 * QUOTA);
 }
 
+/**
+ * In a page, makes the log entry with this text need more space than its pending command. Chromium only estimates the
+ * free space, so no size of a real command is sure to fit once but not twice.
+ */
+function inflateLogEntry([text, bytes]) {
+  const { put } = IDBObjectStore.prototype;
+  IDBObjectStore.prototype.put = function (row, key) {
+    // Pending commands have negative keys. The probe for free space must be as large as the entry.
+    const isProbe = key === "probe" && row instanceof Uint8Array;
+    const isEntry = this.name === "rows" && key >= 0 && new TextDecoder().decode(row).includes(text);
+    if (isProbe || isEntry) put.call(this, Float64Array.from({ length: bytes / 8 }, Math.random), key);
+    return put.call(this, row, key);
+  };
+}
+
 /** In a page, makes a database from its JSON, in which bytes are arrays. */
 function restore(json) {
   const { name, version, tables } = JSON.parse(json);
@@ -92,22 +107,14 @@ describe("storage", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     "a command that is stored, but does not fit into the log, is applied once when there is room",
     needs("quota"),
     async (t) => {
-      // Chromium only estimates the free space, and can refuse the command itself. Then the command must never be applied.
-      // Each attempt must pass its assertions, and the test goes on until an attempt has reached the case of its name.
-      for (let attempt = 0; attempt < 12; attempt += 1) {
-        const { browser, tab } = await cramped(t);
-        const outcome = codes(await writeNoise(tab, 0.7 * QUOTA));
-        const kept = outcome[0] === "busy" ? 0 : 1;
-        assert.deepEqual(outcome, kept ? ["timed-out", "pending"] : ["busy", "storage-full"]);
-        assert.deepEqual(await tab.evaluate(() => [list.state, list.pending.length]), [["milk"], kept]);
-        await browser.setQuota(tab, 1e9);
-        await reach(tab, "ready");
-        const items = await write(tab, "eggs");
-        assert.deepEqual([items[0], items.length, await tab.evaluate(() => list.pending)], ["milk", 2 + kept, []]);
-        if (kept) return;
-        t.diagnostic(`attempt ${attempt + 1}: Chromium has refused the command itself`);
-      }
-      assert.fail("the command was never stored");
+      const { browser, tab } = await cramped(t);
+      await tab.evaluate(inflateLogEntry, ["rice", 2 * QUOTA]);
+      assert.deepEqual(codes(await write(tab, "rice")), ["timed-out", "pending"]);
+      assert.deepEqual(await tab.evaluate(() => [list.state, list.pending.length]), [["milk"], 1]);
+      await browser.setQuota(tab, 1e9);
+      await reach(tab, "ready");
+      assert.deepEqual(await write(tab, "eggs"), ["milk", "rice", "eggs"]);
+      assert.deepEqual(await tab.evaluate(() => list.pending), []);
     },
   );
 
