@@ -267,6 +267,19 @@ describe("tabs", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     assert.deepEqual(await write(tab, "milk"), ["milk"]);
   });
 
+  test("a tab goes on when the browser closes its store during the first read", async (t) => {
+    const tab = await (await Browser.open(t)).blankTab();
+    await tab.evaluate(() => {
+      const { getAll } = IDBObjectStore.prototype;
+      IDBObjectStore.prototype.getAll = () => {
+        IDBObjectStore.prototype.getAll = getAll;
+        throw new DOMException("Backend aborted error", "InvalidStateError");
+      };
+      return start();
+    });
+    assert.deepEqual(await write(tab, "milk"), ["milk"]);
+  });
+
   test("a newer program takes over, and older tabs learn that they are outdated", needs("freeze"), async (t) => {
     const browser = await Browser.open(t);
     const old = [await browser.tab(), await browser.tab()];

@@ -98,6 +98,9 @@ export class FencedStore implements Store {
       return await this.#whileOpen(readRows(database));
     } catch (error) {
       database.close();
+      // A clearing can fail a request before the `close` event. The name of that error would mean forbidden storage.
+      if (error instanceof DOMException && error.name === "InvalidStateError")
+        throw new DOMException(`the browser has closed the store: ${error.message}`, "AbortError");
       throw error;
     }
   }
