@@ -17,7 +17,7 @@ async function lossyTab(browser, steals = false) {
     const { postMessage } = BroadcastChannel.prototype;
     globalThis.dropped = 0;
     BroadcastChannel.prototype.postMessage = function (message) {
-      if (globalThis.drops?.(message)) globalThis.dropped += 1;
+      if (globalThis.drops?.(message, this.name)) globalThis.dropped += 1;
       else postMessage.call(this, message);
     };
     if (!maySteal) navigator.locks.query = async () => ({ held: [] });
@@ -80,6 +80,44 @@ describe("healing", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
     });
   }
 
+  test("a write does not overtake an earlier write whose message was lost", async (t) => {
+    const [, guest] = await pair(t);
+    const items = await guest.evaluate(async () => {
+      const lost = new Promise((resolve) => {
+        globalThis.drops = ({ requests }) => {
+          if (dropped > 0 || !requests?.some(({ type }) => type === "write")) return false;
+          resolve();
+          return true;
+        };
+      });
+      const first = list.write("milk");
+      await lost;
+      return Promise.all([first, list.write("eggs")]);
+    });
+    assert.deepEqual(items, [["milk"], ["milk", "eggs"]]);
+  });
+
+  test("a late frame of an earlier connection does not make a tab ready", async (t) => {
+    const [host, guest] = await pair(t);
+    await host.evaluate(() => {
+      globalThis.withheld = [];
+      globalThis.drops = (message, channel) => message.type === "frame" && withheld.push({ message, channel });
+    });
+    await write(host, "milk");
+    await until(() => host.evaluate(() => withheld.length > 1)); // Only a new connection gets a second frame.
+    const condition = await guest.evaluate(
+      ({ message, channel }) =>
+        new Promise((resolve) => {
+          // Channels get a message in the order of their creation, so the service has handled this one.
+          new BroadcastChannel(channel).onmessage = ({ data }) =>
+            data.type === "frame" && resolve(list.status.condition);
+          new BroadcastChannel(channel).postMessage(message);
+        }),
+      await host.evaluate(() => withheld[0]),
+    );
+    assert.equal(condition, "joining");
+  });
+
   for (const types of [["frame"], ["frame", "here"]]) {
     test(`an idle, hidden tab that gets no ${types.join(" or ")} is not ready until it has caught up`, async (t) => {
       const [host, guest] = await pair(t);
@@ -102,6 +140,34 @@ describe("healing", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
       assert.equal(condition, "joining");
       await reach(tab, "ready");
     }
+  });
+
+  test("a host that returns from the back-forward cache is not ready before its store has responded", async (t) => {
+    const host = await lossyTab(await Browser.open(t));
+    const condition = await host.evaluate(
+      () =>
+        new Promise((resolve) => {
+          indexedDB.open("raftbare-tabs:list").onsuccess = ({ target }) => {
+            // This transaction blocks the host's read of the epoch.
+            const fence = target.result.transaction("fence", "readwrite").objectStore("fence");
+            dispatchEvent(new PageTransitionEvent("pageshow", { persisted: true }));
+            fence.count().onsuccess = () => resolve(list.status.condition);
+          };
+        }),
+    );
+    assert.equal(condition, "joining");
+    await reach(host, "ready");
+  });
+
+  test("a guest that returns from the back-forward cache catches up without waiting for a ping", async (t) => {
+    const [host, guest] = await pair(t);
+    await drop(guest, "ping");
+    await drop(host, "frame");
+    await write(host, "milk");
+    await until(() => host.evaluate(() => dropped > 0));
+    await drop(host);
+    await guest.evaluate(() => dispatchEvent(new PageTransitionEvent("pageshow", { persisted: true })));
+    await show([guest], "milk");
   });
 
   test("a rejection whose response was lost survives `discard` and a takeover", async (t) => {
