@@ -67,6 +67,7 @@ export function snippets(language) {
 }
 
 const TYPES = {
+  ".css": "text/css",
   ".html": "text/html",
   ".js": "text/javascript",
   ".mjs": "text/javascript",
