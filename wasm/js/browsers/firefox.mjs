@@ -2,6 +2,7 @@
 //
 // package.json pins Playwright: version 1.65 needs `emulation.setMediaFeaturesOverride`, which Firefox 153 lacks.
 import { firefox } from "playwright-core";
+import { bypassValueSetter } from "./input.mjs";
 
 /** @import { Browser, BrowserContextOptions } from "playwright-core" */
 
@@ -39,6 +40,7 @@ export class Firefox {
     this.#processes.set(key, browser);
     const context = await (await browser).newContext(options);
     context.setDefaultTimeout(120_000);
+    await context.addInitScript(bypassValueSetter);
     ignoreConnectionErrors(context);
     return context.on("page", ignoreConnectionErrors);
   }

@@ -10,6 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { webkit } from "playwright-core";
 import { WebSocket } from "ws";
+import { bypassValueSetter, focusOnMouseDown } from "./input.mjs";
 
 /** @import { Browser, BrowserContextOptions, ConnectOverCDPTransport } from "playwright-core" */
 
@@ -137,17 +138,6 @@ async function attach(target) {
   return { connection: await webkit.connectOverCDP(transport, { timeout: TIMEOUT }), send };
 }
 
-/** In a page, lets a synthetic click move the focus, as a real click does. */
-function focusOnMouseDown() {
-  addEventListener("mousedown", ({ target, defaultPrevented }) => {
-    if (defaultPrevented || !(target instanceof Element)) return;
-    /** @type {HTMLElement | null} */
-    const control = target.closest("a[href], button, input, select, summary, textarea, [tabindex]");
-    if (control !== null) control.focus({ preventScroll: true });
-    else if (document.activeElement instanceof HTMLElement) document.activeElement.blur();
-  });
-}
-
 /** The part of Playwright's `BrowserContext` that the tests use, and the faults that only WebKit offers this way. */
 class Context extends EventEmitter {
   #shell;
@@ -184,6 +174,7 @@ class Context extends EventEmitter {
     context.on("weberror", (error) => this.emit("weberror", error));
     page.setDefaultTimeout(this.#timeout);
     await page.addInitScript(focusOnMouseDown);
+    await page.addInitScript(bypassValueSetter);
     await page.emulateMedia({ colorScheme, reducedMotion });
     shell.on(`download ${id}`, ({ name, path }) => {
       // @ts-expect-error: Playwright's types hide `emit`.
