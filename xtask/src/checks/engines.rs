@@ -6,7 +6,11 @@ use crate::{
         debian::{Found, install},
         engines::{find, in_engine},
     },
-    util::{console, long::LONG, process::run},
+    util::{
+        console,
+        long::LONG,
+        process::{root, run},
+    },
     visualizer,
 };
 use anyhow::Result;
@@ -35,6 +39,7 @@ pub(crate) fn test() -> Result<()> {
         .arg("--no-file-parallelism")
         .env("RAFTBARE_SCENARIOS", directory.join("scenarios"));
     if env::var_os(LONG).is_some() {
+        install_frameworks(&directory.join("frameworks"))?;
         npm::with_servers(&mut node)?.args(browser_tests(&directory)?);
         visualizer::with_servers(&mut vitest)?.arg("e2e/");
     } else {
@@ -46,6 +51,12 @@ pub(crate) fn test() -> Result<()> {
         run(&mut in_engine(engine, &vitest))?;
     }
     Ok(())
+}
+
+/// Installs the dependencies of `frameworks.test.mjs`, which cannot reach a registry from the network namespace.
+fn install_frameworks(directory: &Path) -> Result<()> {
+    npm::copy(&root().join("wasm/js/examples/frameworks"), directory)?;
+    npm::install_packed(&npm::packed(), directory)
 }
 
 /// The names of the package's test files that use a browser.
