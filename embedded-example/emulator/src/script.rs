@@ -29,11 +29,18 @@ impl Script {
 
     fn parse(name: String, source: &str) -> Result<Self> {
         let (mut nodes, mut steps) = (None, Vec::new());
-        for (line, text) in (1..).zip(source.lines()) {
-            if let Some(count) = text.strip_prefix("nodes ") {
-                nodes = Some(count.trim().parse()?);
-            } else if let Some(command) = Command::parse(text)? {
-                let text = text.trim().to_owned();
+        let source = source.trim_start_matches('\u{feff}').replace("\r\n", "\n");
+        for (line, text) in (1..).zip(source.split(['\r', '\n'])) {
+            let text = text.replace(char::is_whitespace, " ").trim().to_owned();
+            let place = || format!("in line {line}");
+            if let Some(rest) = text.strip_prefix("nodes ") {
+                let count = rest.split('#').next().unwrap_or_default().trim().parse();
+                nodes = Some(
+                    count
+                        .context("`nodes` needs a number")
+                        .with_context(place)?,
+                );
+            } else if let Some(command) = Command::parse(&text).with_context(place)? {
                 steps.push(Step {
                     line,
                     text,
@@ -41,7 +48,7 @@ impl Script {
                 });
             }
         }
-        let nodes = nodes.context("`nodes N` is missing")?;
+        let nodes = nodes.context("`nodes N` is missing: begin with a line such as `nodes 3`")?;
         ensure!((2..=5).contains(&nodes), "there can be 2 to 5 nodes");
         Ok(Self { name, nodes, steps })
     }
@@ -56,6 +63,28 @@ impl fmt::Display for Step {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn editors_do_not_change_a_script() {
+        for source in [
+            "\u{feff}nodes 3\r\n\r\nput k 1\r\n",
+            "nodes 3\r\rput k 1",
+            " nodes\t3 # a ring\n\nput\u{a0}k\t1\n",
+        ] {
+            let script = Script::parse(String::new(), source).unwrap();
+            let steps: Vec<_> = script.steps.iter().map(Step::to_string).collect();
+            assert_eq!(script.nodes, 3);
+            assert_eq!(steps, ["line 3, `put k 1`"]);
+        }
+    }
+
+    #[test]
+    fn a_mistake_has_its_line_number() {
+        for source in ["nodes 3\ndance", "# a ring\nnodes three"] {
+            let error = Script::parse(String::new(), source).err().unwrap();
+            assert_eq!(error.to_string(), "in line 2");
+        }
+    }
 
     #[test]
     fn every_script_can_be_read() {
