@@ -25,8 +25,11 @@ const JS: &str = "wasm/js";
 /// This test runs the short examples, and checks that each program of the pages is part of an example.
 const README_TEST: &str = "readme.test.mjs";
 
-/// This test runs a process with the released lock of a data directory beside today's.
-const LOCK_TEST: &str = "tests/released/javascript/lock.test.mjs";
+/// The tests in `tests/released/javascript` that run released code beside today's, and the source that a release must have.
+const MIXED_TESTS: [(&str, &str); 2] = [
+    ("lock.test.mjs", "src/service/lock.ts"),
+    ("tabs.test.mjs", "src/service/tabs/tab.ts"),
+];
 
 /// A test of versions 0.1.2 to 0.1.4 that runs no example, and compares an error that was reworded.
 const PID_LOCK_TEST: &str = "one process at a time";
@@ -93,10 +96,13 @@ pub(crate) fn test() -> Result<()> {
         } else {
             adapt_first_tests(&directory)?;
         }
-        if sources.join(JS).join("src/service/lock.ts").exists() {
-            let test = "released-lock.test.mjs";
-            fs::copy(root().join(LOCK_TEST), directory.join(test))?;
-            node.arg(test);
+        for (test, source) in MIXED_TESTS {
+            if sources.join(JS).join(source).exists() {
+                let original = root().join("tests/released/javascript").join(test);
+                let name = format!("released-{test}");
+                fs::copy(original, directory.join(&name))?;
+                node.arg(name);
+            }
         }
         node.env("RAFTBARE_JS", sources.join(JS))
             .env("RAFTBARE_POLL", &poll)

@@ -1,0 +1,115 @@
+// An open tab of a release, beside a tab of today's package. `cargo xtask released-npm` runs this among the tests of that
+// release. The released tab has the released TypeScript, which is all that talks to other tabs, and today's WebAssembly.
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { describe, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Browser, discard, freeze, isHost, read, show, site, write } from "./tabs.mjs";
+import { here, installed, tool } from "./tools.mjs";
+
+const { build } = await tool("esbuild");
+const todaysModule = {
+  name: "todays-module",
+  setup: (bundler) =>
+    bundler.onResolve({ filter: /^\.\.\/wasm\// }, ({ path }) => ({ path: join(installed, "dist/service", path) })),
+};
+const contents = `
+  import * as released from ${JSON.stringify(join(process.env.RAFTBARE_JS, "src/service/api.ts"))};
+  import * as today from "raftbare/service";
+  const machine = { initial: [], apply: (items, text) => [...items, text] };
+  globalThis.start = async ({ age }) => {
+    globalThis.list = await { released, today }[age].Service.start({ name: "list", machine });
+  };
+  globalThis.outcome = (promise) => promise.catch(({ code, detail, message }) => ({ code, detail, message }));`;
+const { outputFiles } = await build({
+  stdin: { contents, resolveDir: here },
+  bundle: true,
+  write: false,
+  plugins: [todaysModule],
+});
+
+/** Opens one tab for each age. The first tab is the host, and the others take over only where the test lets them. */
+async function open(t, ...ages) {
+  const browser = await Browser.open(t, { address: await site(t, { program: outputFiles[0].text }) });
+  const tabs = [];
+  for (const age of ages) {
+    const tab = await browser.blankTab();
+    await tab.evaluate(() => {
+      const query = navigator.locks.query.bind(navigator.locks);
+      navigator.locks.query = async () => (globalThis.maySteal ? query() : { held: [] });
+    });
+    tabs.push(await browser.start(tab, { age }));
+  }
+  return tabs;
+}
+
+/** The releases have this function in different files. */
+async function until(condition) {
+  while (!(await condition())) await sleep(20);
+}
+
+const allowSteal = (tab) => tab.evaluate("globalThis.maySteal = true");
+const isReady = (tab) =>
+  until(() => tab.evaluate(() => list.status.condition === "ready" && list.pending.length === 0));
+
+/** Lets a tab write 0, 1, 2 and so on. Returns a function that ends this, and returns the commands. */
+async function keepWriting(tab) {
+  await tab.evaluate(async () => {
+    await list.write(0);
+    globalThis.writing = (async () => {
+      const written = [0];
+      while (!globalThis.isEnough) await list.write(written.push(written.length) - 1);
+      return written;
+    })();
+  });
+  return () => tab.evaluate("globalThis.isEnough = true; writing");
+}
+
+for (const [first, second] of [
+  ["released", "today"],
+  ["today", "released"],
+]) {
+  describe(`host: ${first}, guest: ${second}`, { concurrency: 2, timeout: 120_000 }, () => {
+    test("both tabs write and read", async (t) => {
+      const [host, guest] = await open(t, first, second);
+      assert.deepEqual(await write(host, "milk"), ["milk"]);
+      await show([guest], "milk");
+      assert.deepEqual(await write(guest, "eggs"), ["milk", "eggs"]);
+      for (const tab of [host, guest]) {
+        assert.deepEqual(await read(tab), ["milk", "eggs"]);
+        await isReady(tab);
+      }
+    });
+
+    test("a guest that returns from the back-forward cache continues", async (t) => {
+      const [host, guest] = await open(t, first, second);
+      await write(host, "milk");
+      await show([guest], "milk");
+      await guest.evaluate(() => dispatchEvent(new PageTransitionEvent("pageshow", { persisted: true })));
+      await isReady(guest);
+      assert.deepEqual(await write(guest, "eggs"), ["milk", "eggs"]);
+    });
+
+    for (const [name, interrupt] of [
+      ["closed", (tab) => tab.close()],
+      ["discarded", discard],
+      ["frozen", freeze],
+    ]) {
+      test(`no command is lost or doubled when the host is ${name} amid writes`, async (t) => {
+        const [host, guest] = await open(t, first, second);
+        const end = await keepWriting(guest);
+        const wake = await interrupt(host);
+        await allowSteal(guest);
+        await until(() => isHost(guest));
+        const written = await end();
+        assert.deepEqual(await read(guest), written);
+        await isReady(guest);
+        if (wake === undefined) return;
+        await wake();
+        assert.deepEqual(await write(host, "milk"), [...written, "milk"]);
+        await guest.close();
+        assert.deepEqual(await write(host, "eggs"), [...written, "milk", "eggs"]);
+      });
+    }
+  });
+}
