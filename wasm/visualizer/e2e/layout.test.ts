@@ -68,7 +68,8 @@ test("the code has room for 70 characters, and opens at its marked lines", () =>
       expect(boxes[0].top).toBeGreaterThan(150);
       expect(boxes.at(-1).bottom).toBeLessThan(600);
     },
-    { hash: "#lesson=log-repair&step=3", drawers: [] },
+    // The marked lines of this step are far below the first screenful.
+    { hash: "#lesson=snapshots&step=3", drawers: [] },
   ));
 
 /** The positions of the page's parts. */
