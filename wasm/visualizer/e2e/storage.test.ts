@@ -22,10 +22,15 @@ async function switchOn(page: Page, label: RegExp): Promise<void> {
   await options(page).getByLabel(label).check();
 }
 
+/** WebKit ends the text of a list with a line break. */
+async function listText(page: Page, name: string): Promise<string> {
+  return (await page.getByRole("list", { name }).innerText()).trimEnd();
+}
+
 const stick = (page: Page) => page.getByRole("button", { name: "Freeze the disk" });
-const onTheWay = (page: Page) => page.getByRole("list", { name: "Writes in progress" });
-const unsaid = (page: Page) => page.getByRole("list", { name: "Held back until stored" });
-const eventsOf = (page: Page) => page.getByRole("list", { name: "Events of this node" });
+const onTheWay = (page: Page) => listText(page, "Writes in progress");
+const unsaid = (page: Page) => listText(page, "Held back until stored");
+const eventsOf = (page: Page) => listText(page, "Events of this node");
 const nodeOf = (page: Page, id: string) => page.locator(".stage .node").nth(Number(id) - 1);
 const drum = (page: Page, id: string) => nodeOf(page, id).locator(".drum");
 const rowOf = (page: Page, id: string) => page.locator(".logs tbody tr").nth(Number(id) - 1);
@@ -44,20 +49,20 @@ test.each(DEVICES)("on %s: one sees what is on its way to a disk, and what is no
     expect(await stick(page).getAttribute("aria-pressed")).toBe("true");
     await proposeAtLeader(page);
     await stepUntil(page, async () => (await drum(page, other).locator("text").first().innerHTML()) === "1");
-    expect(await onTheWay(page).innerText()).toBe("entry 3");
-    expect(await unsaid(page).innerText()).toBe("that it has entry 3");
+    expect(await onTheWay(page)).toBe("entry 3");
+    expect(await unsaid(page)).toBe("that it has entry 3");
     expect(await drum(page, other).getAttribute("class")).toMatch(/busy stuck/);
     expect(await page.locator("svg.stage").getAttribute("aria-label")).toMatch(
       new RegExp(`${other} is follower in term 1, 1 pending write, its disk frozen`),
     );
     // The others have stored it: it is committed without the disk that is stuck.
     await stepUntil(page, async () => (await events(page)).includes(`${first} commits up to index 3`));
-    expect(await unsaid(page).innerText()).toBe("that it has entry 3");
+    expect(await unsaid(page)).toBe("that it has entry 3");
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(device.viewport.width);
     expect(await problems(page)).toEqual([]);
     await stick(page).click();
-    await stepUntil(page, async () => (await onTheWay(page).innerText()) === "nothing");
-    expect(await unsaid(page).innerText()).toBe("nothing");
+    await stepUntil(page, async () => (await onTheWay(page)) === "nothing");
+    expect(await unsaid(page)).toBe("nothing");
     const text = await save(page, `asynchronous-storage-on-${name.replaceAll(" ", "-")}`);
     const [stuck, free] = [`#: stick ${other}`, `#: unstick ${other}`];
     expect(text).toMatch(new RegExp(`^${stuck}$[^]*^${free}$[^]*^write ${other} 1$[^]*^report ${other}$`, "m"));
@@ -71,7 +76,7 @@ test("a crash loses what was on its way to the disk, or a part of it", () =>
     await select(page, other);
     await stick(page).click();
     await page.getByRole("button", { name: "×10" }).click();
-    await stepUntil(page, async () => (await onTheWay(page).innerText()) === "entries 3 to 12");
+    await stepUntil(page, async () => (await onTheWay(page)) === "entries 3 to 12");
     await page.getByLabel(/stored by then/).selectOption({ label: "5 of 10 entries" });
     await page.getByRole("button", { name: "Crash", exact: true }).click();
     expect((await roles(page))[other]).toBe("down");
@@ -100,7 +105,7 @@ test.each(DEVICES)("on %s: a follower whose disk lost data is rejected, and the 
     expect(await page.locator(".node-panel h2").innerText()).toContain(`${first} rejects it`);
     expect(await nodeOf(page, other).locator(".detail").innerHTML()).toBe("term 1, rejected");
     await select(page, first);
-    expect(await eventsOf(page).innerText()).toMatch(new RegExp(`${other}.* lost`));
+    expect(await eventsOf(page)).toMatch(new RegExp(`${other}.* lost`));
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(device.viewport.width);
     expect(await problems(page)).toEqual([]);
     await save(page, `a-lost-tail-on-${name.replaceAll(" ", "-")}`);
@@ -114,13 +119,13 @@ test("nodes report why they no longer lead, and the same happens again by the ad
     await switchOn(page, /Stable leadership/);
     await switchOn(page, /Report events/);
     await select(page, first);
-    expect(await eventsOf(page).innerText()).toBe("nothing yet");
+    expect(await eventsOf(page)).toBe("nothing yet");
     await stick(page).focus();
     await page.keyboard.press("Enter");
     await proposeAtLeader(page);
     await stepUntil(page, async () => (await roles(page))[first] !== "leader");
     expect(await events(page)).toContain(`${first} no longer leads: its own disk has not reported for too long`);
-    expect(await eventsOf(page).innerText()).toContain("stepped down from t1: the storage does not report");
+    expect(await eventsOf(page)).toContain("stepped down from t1: the storage does not report");
     const text = await save(page, "a-leader-whose-disk-is-stuck");
     const [roleNow, said] = [await roles(page), await events(page)];
     await visit(
@@ -130,7 +135,7 @@ test("nodes report why they no longer lead, and the same happens again by the ad
         expect(await events(again)).toBe(said);
         await select(again, first);
         expect(await stick(again).getAttribute("aria-pressed")).toBe("true");
-        expect(await eventsOf(again).innerText()).toContain("the storage does not report");
+        expect(await eventsOf(again)).toContain("the storage does not report");
       },
       { hash: `#text=${encodeURIComponent(text)}` },
     );
