@@ -9,6 +9,7 @@ use std::thread::available_parallelism;
 use std::time::Duration;
 
 use raftbare_service::{Queries, StateMachine};
+use tokio::sync::watch;
 
 use crate::admin::recover::Recovery;
 use crate::backend;
@@ -21,7 +22,7 @@ use crate::rpc::web::Web;
 use crate::storage::log::LogStore;
 use crate::storage::markers;
 use crate::storage::open::{STORE, deferred, open};
-use crate::{Service, Stop};
+use crate::{Service, Status, Stop};
 
 mod plan;
 
@@ -45,6 +46,8 @@ pub struct Builder<M> {
     web: Option<Web>,
     find: Find<M>,
     read_share: u32,
+    /// The node's status. It exists before the node does, so that a start that waits can say why.
+    status: watch::Sender<Status>,
 }
 
 impl<M: StateMachine + Send> Service<M> {
@@ -76,6 +79,7 @@ impl<M: StateMachine + Send> Builder<M> {
             web: None,
             find: find_nothing,
             read_share: 2 * available_parallelism().map_or(1, NonZero::get).min(50) as u32,
+            status: watch::Sender::new(Status::new()),
         }
     }
 

@@ -63,6 +63,7 @@ impl<M: StateMachine + Send> Builder<M> {
             dialect: None,
             record: self.record,
             recording: Recorders::default(),
+            status: self.status,
             store_dir: self.data_dir.join(STORE),
         })
     }

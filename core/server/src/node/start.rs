@@ -60,6 +60,7 @@ pub(crate) struct NodeConfig<M> {
     /// The file to which the node records for the visualizer.
     pub(crate) record: Option<PathBuf>,
     pub(crate) recording: Recorders,
+    pub(crate) status: watch::Sender<Status>,
 }
 
 /// Starts a node on its own threads, and returns once it is running.
@@ -70,7 +71,7 @@ pub(crate) async fn launch<M: StateMachine + Send>(
     let thread = thread::Builder::new().name(format!("raft-{}", config.network.id));
     let run = move || {
         let (inbox, inputs) = channel();
-        let (status, status_receiver) = watch::channel(Status::new());
+        let (status, status_receiver) = (config.status.clone(), config.status.subscribe());
         let (stop, stop_receiver) = watch::channel(None);
         let timeout = config.timeout;
         let channels = Channels {

@@ -95,6 +95,13 @@ impl LogStore {
         Self::open_in(dir, owner, Sizes::default())
     }
 
+    /// Returns the owner of the store at `path`. Fails if another process has the store open.
+    pub fn owner(path: &Path) -> Result<Owner, StoreError> {
+        let (_, table) = read(&DiskDirectory::open(path, true)?, Sizes::default())?;
+        let owner = table.owner.map(|(owner, _)| owner);
+        owner.ok_or_else(|| StoreError::damaged("the store has no owner"))
+    }
+
     /// Creates a store at `path` atomically, with the content that `fill` writes: after an earlier power failure, there is
     /// no store. Do not call this if a store exists.
     pub fn make(
