@@ -14,6 +14,7 @@ pages! {
     core_readme "core/README.md"
     boards "docs/guides/boards.md"
     core_guide "docs/guides/core.md"
+    monitoring "docs/guides/monitoring.md"
     operations "docs/guides/operations.md"
     upgrades "docs/guides/upgrades.md"
     witness "docs/guides/witness.md"
