@@ -79,7 +79,10 @@ impl<M: StateMachine + Send> Builder<M> {
             web: None,
             find: find_nothing,
             read_share: 2 * available_parallelism().map_or(1, NonZero::get).min(50) as u32,
-            status: watch::Sender::new(Status::new()),
+            status: watch::Sender::new(Status {
+                id,
+                ..Status::new()
+            }),
         }
     }
 

@@ -1,18 +1,29 @@
 //! [`Status`]: a node's view of itself and its cluster.
 
+mod json;
+pub(crate) mod problem_kind;
+
 use raftbare::replica::{Payload, Problem};
 use raftbare::{NodeId, Role};
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{ConsistencyCheck, Engine, History, LeaderChange};
+use serde::Serialize;
 
 use crate::cluster::witness_links::WitnessLinks;
 use crate::net::links::Links;
 
 /// A node and its cluster, as this node sees them.
-#[derive(Debug, Clone, PartialEq, Eq)]
+///
+/// It serializes with the names of its fields. The role is `"leader"`, `"follower"` or `"candidate"`, a leader change is its
+/// sentence, and a problem is `{"kind": "member_silent", "node": 3, "message": "node 3 does not answer: ..."}`. Kinds are
+/// stable, messages are not. `node` is null if the problem names no node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Status {
+    /// The node ID of this node. It is 0 while a starting node has none yet.
+    pub id: u64,
     /// The role of this node.
+    #[serde(serialize_with = "json::role")]
     pub role: Role,
     /// The leader, if this node knows one.
     pub leader: Option<u64>,
@@ -28,18 +39,21 @@ pub struct Status {
     /// Problems that an operator should look at. The leader knows most about other members.
     ///
     /// The text of each problem says what to do. [`Problem::NoLeader`] is normal for a moment, during an election.
+    #[serde(serialize_with = "json::problems")]
     pub problems: Vec<Problem>,
     /// The last eight leader changes, oldest first. Each displays as one sentence that gives the cause.
+    #[serde(serialize_with = "json::leader_changes")]
     pub leader_changes: Vec<LeaderChange>,
     /// The log indexes of the last 256 commands that the cluster has skipped, oldest first. They survive restarts.
     pub skipped_commands: Vec<u64>,
     /// Whether this node is a voter, as opposed to a learner or a node that has not joined.
+    #[serde(skip)]
     pub(crate) has_vote: bool,
 }
 
 /// A member of a cluster.
 #[doc(alias = "Peer")]
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Member {
     /// The member's node ID.
@@ -64,6 +78,7 @@ pub struct Member {
 impl Status {
     pub(crate) fn new() -> Self {
         Self {
+            id: 0,
             role: Role::Follower,
             leader: None,
             term: 0,
@@ -87,6 +102,7 @@ impl Status {
         problems: Vec<Problem>,
     ) -> bool {
         let node = engine.replica().node();
+        self.id = node.id().get();
         // The applied index goes back while the state is rebuilt, but the published index must not.
         let applied = engine.applied().max(self.applied);
         self.version = engine.replicated().version().max(self.version);

@@ -1,0 +1,79 @@
+//! The names of problems in JSON and in metrics. Alerts and scripts depend on them, so a released name never changes.
+
+use raftbare::replica::{Problem, Trouble};
+
+use crate::cluster::witness_links::{RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED};
+
+/// Returns the kind of a problem. `docs/guides/monitoring.md` lists all kinds.
+pub(crate) fn of(problem: Problem) -> &'static str {
+    match problem {
+        Problem::StoreStalled => "store_stalled",
+        Problem::NoLeader => "no_leader",
+        Problem::MemberLostData(_) => "member_lost_data",
+        Problem::MemberSilent(_) => "member_silent",
+        Problem::MemberTakesNothing(_) => "member_rejects_entries",
+        Problem::MemberRejectsSnapshot(_) => "member_rejects_snapshot",
+        Problem::SnapshotDamaged => "snapshot_damaged",
+        Problem::LostData => "lost_data",
+        Problem::Unreachable { .. } => "unreachable",
+        Problem::RefusedBy { .. } => "refused_by",
+        Problem::NotFounded => "not_bootstrapped",
+        Problem::NotJoined => "not_joined",
+        Problem::NotUpgraded { .. } => "not_upgraded",
+        Problem::Outdated { .. } => "outdated",
+        Problem::CommandUnreadable { .. } => "command_unreadable",
+        Problem::CommandPanicked { .. } => "command_panicked",
+        Problem::CommandNotSkipped { .. } => "command_not_skipped",
+        Problem::MemberStalled { .. } => "member_halted",
+        Problem::StatesDiffer { .. } => "states_differ",
+        Problem::WitnessInUse { .. } => "witness_in_use",
+        Problem::WitnessAhead { .. } => "witness_ahead",
+        Problem::WitnessForeign { .. } => "witness_foreign",
+        Problem::WitnessWaits { .. } => "witness_waits",
+        Problem::FetchingDatabase { .. } => "fetching_database",
+        Problem::LinkLost { .. } => "link_lost",
+        Problem::Troubled { trouble, .. } => of_trouble(trouble),
+        _ => OTHER,
+    }
+}
+
+/// The kind of a problem that has no name of its own. Its message tells it apart.
+const OTHER: &str = "other";
+
+fn of_trouble(trouble: Trouble) -> &'static str {
+    match trouble {
+        Trouble::STALLED_DISK => "stalled_disk",
+        Trouble::SLOW_DISK => "slow_disk",
+        Trouble::PAUSED => "paused",
+        Trouble::STARVED => "starved",
+        Trouble::BUSY => "busy",
+        Trouble::LAGGING => "lagging",
+        RECOVERED_ELSEWHERE => "recovered_elsewhere",
+        RECOVERY_UNFINISHED => "recovery_unfinished",
+        SUPERSEDED => "witness_superseded",
+        _ => OTHER,
+    }
+}
+
+/// Returns the node that a problem names. For a lost link, that is the sender.
+pub(crate) fn node_of(problem: Problem) -> Option<u64> {
+    match problem {
+        Problem::MemberLostData(node)
+        | Problem::MemberSilent(node)
+        | Problem::MemberTakesNothing(node)
+        | Problem::MemberRejectsSnapshot(node)
+        | Problem::Unreachable { node }
+        | Problem::RefusedBy { node }
+        | Problem::NotUpgraded { node, .. }
+        | Problem::MemberStalled { node }
+        | Problem::StatesDiffer { node, .. }
+        | Problem::WitnessInUse { witness: node }
+        | Problem::WitnessAhead { node }
+        | Problem::WitnessForeign { witness: node }
+        | Problem::WitnessWaits { node }
+        | Problem::FetchingDatabase { node }
+        | Problem::Troubled { node, .. }
+        | Problem::LinkLost { from: node, .. } => Some(node.get()),
+        _ => None,
+    }
+}
