@@ -19,11 +19,13 @@ use crate::node::start::start;
 use crate::protocol::format::{Find, find, find_nothing};
 #[cfg(feature = "web")]
 use crate::rpc::web::Web;
+use crate::storage::blank::is_blank;
 use crate::storage::log::LogStore;
 use crate::storage::markers;
-use crate::storage::open::{STORE, deferred, open};
+use crate::storage::open::{Open, STORE, deferred, open, stored_id};
 use crate::{Service, Status, Stop};
 
+mod peers;
 mod plan;
 
 /// The configuration of a node. [`Service::builder`] creates it.
@@ -33,6 +35,8 @@ pub struct Builder<M> {
     id: u64,
     data_dir: PathBuf,
     first_nodes: Vec<(u64, String)>,
+    /// The argument of [`Service::with_peers`]. With it, `id` is 0 until the node has a store.
+    peers: Option<Vec<String>>,
     allows_bootstrap: bool,
     witnesses: Vec<(u64, String)>,
     address: Option<String>,
@@ -66,6 +70,7 @@ impl<M: StateMachine + Send> Builder<M> {
             id,
             data_dir,
             first_nodes: Vec::new(),
+            peers: None,
             allows_bootstrap: true,
             witnesses: Vec::new(),
             address: None,
@@ -83,6 +88,25 @@ impl<M: StateMachine + Send> Builder<M> {
                 id,
                 ..Status::new()
             }),
+        }
+    }
+
+    /// Copies the settings, for a start that can need several attempts.
+    fn duplicate(&self) -> Self {
+        Self {
+            data_dir: self.data_dir.clone(),
+            first_nodes: self.first_nodes.clone(),
+            peers: self.peers.clone(),
+            witnesses: self.witnesses.clone(),
+            address: self.address.clone(),
+            join: self.join.clone(),
+            listen: self.listen.clone(),
+            tls: self.tls.clone(),
+            record: self.record.clone(),
+            #[cfg(feature = "web")]
+            web: self.web.clone(),
+            status: self.status.clone(),
+            ..*self
         }
     }
 
@@ -104,7 +128,8 @@ impl<M: StateMachine + Send> Builder<M> {
     ///
     /// Turn it off once the cluster exists. A node whose volume is missing then fails in [`start`](Self::start) with exit
     /// code 3, and cannot start a second cluster. [`join`](Self::join), [`restore`](crate::restore) and
-    /// [`recover`](crate::recover) still work.
+    /// [`recover`](crate::recover) still work. A node with a [peer list](Service::with_peers) waits instead of failing, and
+    /// joins its cluster by itself.
     pub fn allow_bootstrap(mut self, is_allowed: bool) -> Self {
         self.allows_bootstrap = is_allowed;
         self
@@ -128,7 +153,8 @@ impl<M: StateMachine + Send> Builder<M> {
     /// else the address that it had before.
     ///
     /// If the address has changed, start the node with the new address, and its peers discover it. If all nodes have moved,
-    /// give them the new addresses in `first_nodes`.
+    /// give them the new addresses in `first_nodes`. With a [peer list](Service::with_peers), this says which listed peer
+    /// this node is.
     #[doc(alias = "advertise_address")]
     pub fn address(mut self, address: impl Into<String>) -> Self {
         self.address = Some(address.into());
@@ -289,7 +315,18 @@ impl<M: StateMachine + Send> Builder<M> {
     /// A node that has an address and bootstraps alone first listens for a second. If a member of an existing cluster
     /// connects to it, its volume is probably missing, and it stops. That is best effort:
     /// [`allow_bootstrap`](Self::allow_bootstrap) is the guarantee.
+    ///
+    /// A node with a [peer list](Service::with_peers) and no data first waits until it is a voter, without a timeout.
     pub async fn start(self) -> Result<Service<M>, Stop> {
+        if self.peers.is_some() {
+            return Box::pin(self.start_with_peers()).await;
+        }
+        let open = self.opener();
+        start(self.into_config(open)?).await
+    }
+
+    /// Returns the function that opens the store, and checks that it belongs to this service.
+    fn opener(&self) -> Open {
         let (id, data_dir) = (self.id, self.data_dir.clone());
         let needs_data = !self.allows_bootstrap && self.join.is_none();
         let open = move || {
@@ -298,11 +335,11 @@ impl<M: StateMachine + Send> Builder<M> {
                 return Err(bootstrap::forbidden(id, &data_dir));
             }
             let (opened, store) = (open(id, &data_dir)?, data_dir.join(STORE));
-            let is_empty = opened.1.last_position().index.get() == 0;
+            let is_empty = is_blank(&opened.1);
             markers::check_kind(&store, backend::of::<M>().has_database, is_empty)?;
             markers::claim(&store, M::SERVICE_NAME).map(|()| opened)
         };
-        start(self.into_config(deferred(open))?).await
+        deferred(open)
     }
 
     /// As [`recover`](crate::recover), for a cluster with a witness. Call it instead of [`start`](Self::start).
@@ -312,7 +349,10 @@ impl<M: StateMachine + Send> Builder<M> {
     /// guarantees need version 0.1.5 on the servers, and the second also needs it on the witness. Afterwards, you can add
     /// the witness again with a new node ID.
     #[doc(alias("force_new_cluster", "quorum_loss"))]
-    pub async fn recover(self, others: &[u64]) -> Result<(), Stop> {
+    pub async fn recover(mut self, others: &[u64]) -> Result<(), Stop> {
+        if self.peers.is_some() {
+            self.id = stored_id(&self.data_dir)?.unwrap_or(0);
+        }
         let witness_endpoints = self.witness_endpoints(&self.initial_cluster()?)?;
         let recovery = Recovery::prepare(self.id, &self.data_dir, others)?;
         recovery.check_membership(self.tls.as_ref()).await?;

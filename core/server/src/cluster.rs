@@ -6,6 +6,7 @@ pub(crate) mod address_book;
 pub(crate) mod bootstrap;
 pub(crate) mod discovery;
 pub(crate) mod join;
+pub(crate) mod peer_list;
 pub(crate) mod problems;
 pub(crate) mod status;
 pub(crate) mod witness_links;

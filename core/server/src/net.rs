@@ -9,6 +9,7 @@ pub(crate) mod handshake;
 pub(crate) mod links;
 pub(crate) mod listen;
 mod outbox;
+pub(crate) mod peer_list;
 pub(crate) mod peers;
 pub(crate) mod progress;
 mod resolve;

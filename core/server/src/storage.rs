@@ -4,6 +4,7 @@
 
 pub(crate) mod atomic_file;
 pub(crate) mod backup;
+pub(crate) mod blank;
 pub(crate) mod data_dir;
 #[cfg(feature = "sqlite")]
 pub(crate) mod database;

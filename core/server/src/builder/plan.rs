@@ -47,6 +47,7 @@ impl<M: StateMachine + Send> Builder<M> {
             routes: BTreeMap::new(),
             witnesses,
             join: self.join,
+            peer_list: self.peers.unwrap_or_default(),
             listen: self.listen,
             max_frame: max_frame.min(u32::MAX as usize),
             tls: self.tls,

@@ -12,6 +12,7 @@ use raftbare::{Node, NodeId};
 use raftbare_service::engine::Membership;
 
 use crate::cluster::join;
+use crate::cluster::peer_list::waiting::JOINING;
 use crate::{Status, Stop, StopKind};
 
 /// How long a claim is reported as a problem. Members repeat their handshakes more often than this.
@@ -43,6 +44,8 @@ pub(crate) struct Bootstrap {
     /// Whether the node is configured with `join`, but became a voter in another way, such as `restore`.
     has_ignored_join: bool,
     last_claim: Option<Instant>,
+    /// Whether the node has a peer list, and therefore joins by itself.
+    pub(crate) has_peer_list: bool,
 }
 
 impl Bootstrap {
@@ -63,6 +66,7 @@ impl Bootstrap {
                 && node.config().voters.contains(&node.id())
                 && !join::has_started(store_dir),
             last_claim: None,
+            has_peer_list: false,
         }
     }
 
@@ -108,10 +112,14 @@ impl Bootstrap {
         problems: &mut Vec<Problem>,
     ) {
         let config = node.config();
+        let troubled = |node, trouble| Problem::Troubled { node, trouble };
         if !config.voters.contains(&node.id()) {
+            if self.has_peer_list {
+                problems.retain(|it| *it != Problem::NotJoined);
+                problems.push(troubled(node.id(), JOINING));
+            }
             return;
         }
-        let troubled = |node, trouble| Problem::Troubled { node, trouble };
         if self.last_claim.is_some_and(|it| it.elapsed() < CLAIM) {
             problems.push(troubled(node.id(), CLAIMED));
         }

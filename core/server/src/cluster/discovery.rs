@@ -15,12 +15,12 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
-use crate::net::handshake::PeerInfo;
+use crate::net::handshake::{PeerInfo, Refusal};
 use crate::net::peers::Peers;
 use crate::{Problem, Status};
 
 /// How long a node waits for the handshakes of an existing cluster before it bootstraps alone.
-const CLAIM_WINDOW: Duration = Duration::from_secs(1);
+pub(crate) const CLAIM_WINDOW: Duration = Duration::from_secs(1);
 /// The interval between rounds until the cluster is bootstrapped, and the shortest interval afterwards.
 const BOOTSTRAP_INTERVAL: Duration = Duration::from_millis(100);
 /// The interval while this node has a problem.
@@ -240,6 +240,9 @@ async fn probe(peers: &Peers, to: u64, address: &str) -> Result<Found, Failure> 
         identity.stop_if_refused(&welcome);
     }
     let peer = identity.check_welcome(to, welcome);
-    let peer = peer.map_err(|refusal| failure(Problem::RefusedBy { node }, refusal.to_string()))?;
+    let peer = peer.map_err(|refusal| match refusal {
+        Refusal::NoStore => failure(Problem::Unreachable { node }, refusal.to_string()),
+        _ => failure(Problem::RefusedBy { node }, refusal.to_string()),
+    })?;
     Ok((peer, details.unwrap_or_default().nodes))
 }

@@ -13,7 +13,7 @@ use tokio::time::{sleep, timeout};
 use tracing::info;
 
 use crate::net::frames::{read_frame, write_frame};
-use crate::net::handshake::Hello;
+use crate::net::handshake::{Details, Hello, dial};
 use crate::net::links::MAX_HANDSHAKE;
 use crate::net::peers::Peers;
 use crate::storage::atomic_file::replace;
@@ -69,7 +69,8 @@ pub(crate) async fn join(
         addresses.retain(|it| it != member);
         addresses.insert(0, member.to_owned());
         let address = &addresses[turn % addresses.len()];
-        match request_join(peers, status, store_dir, address, &mut heard).await {
+        let to = (address.as_str(), &peers.identity.details());
+        match request_join(peers, status, store_dir, to, || heard = Instant::now()).await {
             // The entry that promotes this node may not have arrived here yet.
             Ok(Ok(())) if !status.borrow().has_vote => {}
             Ok(Ok(())) => return Ok(()),
@@ -93,17 +94,23 @@ pub(crate) async fn join(
     }
 }
 
-/// Sends the request to one member, and records in `heard` when the member last worked on it. A repeated request resumes the
-/// membership change.
-async fn request_join(
+/// Sends the request to one member, with these details, and calls `on_progress` while the member works on it. A repeated
+/// request resumes the membership change.
+pub(crate) async fn request_join(
     peers: &Peers,
     status: &watch::Receiver<Status>,
     store_dir: &Path,
-    address: &str,
-    heard: &mut Instant,
+    (address, details): (&str, &Details),
+    mut on_progress: impl FnMut(),
 ) -> io::Result<Result<(), Stop>> {
     let identity = &peers.identity;
-    let (mut stream, welcome, details) = peers.dial(address, &Hello::Join(identity.info())).await?;
+    let (mut stream, welcome, details) = dial(
+        address,
+        &Hello::Join(identity.info()),
+        details,
+        peers.tls.as_ref(),
+    )
+    .await?;
     match welcome.and_then(|peer| identity.check(&peer).map(|()| peer)) {
         Ok(peer) => identity.expect_cluster(peer.cluster),
         Err(refusal) => return Ok(Err(refusal.to_stop())),
@@ -122,7 +129,7 @@ async fn request_join(
     }
     let on_wait = |has_frame| {
         if has_frame || status.borrow().leader.is_some() {
-            *heard = Instant::now();
+            on_progress();
         }
     };
     let joined = read_result(&mut stream, silence, on_wait).await?;

@@ -6,13 +6,14 @@
 
 mod refusal;
 pub(crate) mod refusal_log;
+pub(crate) mod survey;
 pub(crate) mod verify_peer;
 
 use std::collections::BTreeMap;
 use std::io;
 
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use tokio::io::BufReader;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -23,6 +24,7 @@ use crate::net::stream::{CONNECT_TIMEOUT, Stream};
 use crate::net::tls::Tls;
 
 pub(crate) use refusal::Refusal;
+use survey::Survey;
 
 /// The identity that a node presents in the handshake.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,6 +82,14 @@ pub(crate) struct Details {
     pub(crate) incarnation: u64,
     /// The addresses of the members. Only set in a response.
     pub(crate) nodes: BTreeMap<u64, String>,
+    /// Only sent by and to nodes with a peer list. Since version 0.1.5.
+    #[serde(deserialize_with = "trailing", skip_serializing_if = "Option::is_none")]
+    pub(crate) survey: Option<Survey>,
+}
+
+/// Decodes a last field that the sender may have left out.
+fn trailing<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Survey>, D::Error> {
+    Ok(Option::deserialize(deserializer).unwrap_or(None))
 }
 
 /// A new connection, with the handshake response of the other end.

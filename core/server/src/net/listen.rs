@@ -104,7 +104,7 @@ fn bind_addresses(
 }
 
 /// Returns whether an interface of this machine has this address.
-fn is_local(address: &SocketAddr) -> bool {
+pub(super) fn is_local(address: &SocketAddr) -> bool {
     let mut any_port = *address;
     any_port.set_port(0);
     // With `ip_nonlocal_bind`, Linux binds any address. In a sandbox, the list of interfaces can be unavailable.

@@ -19,7 +19,7 @@ pub(crate) struct Peers {
     pub(crate) links: Links,
     /// Wakes peer discovery when an address changes.
     pub(crate) changed: Notify,
-    tls: Option<Tls>,
+    pub(crate) tls: Option<Tls>,
     /// Static addresses from the configuration, which are never overridden.
     pub(crate) routes: BTreeMap<u64, String>,
     /// For each known node, whether it has confirmed its address since this node started.

@@ -47,6 +47,8 @@ pub(crate) struct NetworkConfig {
     pub(crate) witnesses: BTreeMap<u64, WitnessEndpoint>,
     /// The address of the member through which a new node joins.
     pub(crate) join: Option<String>,
+    /// The peer list. It is empty for a node that was given a node ID.
+    pub(crate) peer_list: Vec<String>,
     /// The address to bind, if it does not follow from the advertised address.
     pub(crate) listen: Option<String>,
     pub(crate) max_frame: usize,

@@ -22,6 +22,7 @@ use crate::backend::{self, Backend, BackendContext};
 use crate::cluster::address_book::AddressBook;
 use crate::cluster::bootstrap::{self, Bootstrap};
 use crate::cluster::join::{self, join};
+use crate::cluster::peer_list::waiting;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::Input;
 use crate::net::handshake::verify_peer::{Dialect, Identity};
@@ -74,6 +75,11 @@ pub(crate) async fn launch<M: StateMachine + Send>(
         let (status, status_receiver) = (config.status.clone(), config.status.subscribe());
         let (stop, stop_receiver) = watch::channel(None);
         let timeout = config.timeout;
+        let (id, has_peer_list) = (config.network.id, !config.network.peer_list.is_empty());
+        let advise = |stop| match has_peer_list {
+            true => waiting::advise(id, stop),
+            false => stop,
+        };
         let channels = Channels {
             inbox: inbox.clone(),
             inputs,
@@ -88,7 +94,7 @@ pub(crate) async fn launch<M: StateMachine + Send>(
         node.publish(false);
         // If the caller has gone, this drops the service, which stops the node.
         drop(started.send(Ok((service, connections))));
-        stop.send_replace(Some(run_until_stopped(node)));
+        stop.send_replace(Some(run_until_stopped(node, advise)));
     };
     thread
         .spawn(job(run))
@@ -346,7 +352,9 @@ fn decide_bootstrap(
     let has_join = network.join.is_some();
     // A custom node without `first_nodes` waits until an operator adds it.
     let waits_for_operator = is_custom && network.initial_cluster.is_empty();
-    let may_bootstrap = is_new && !has_join && !waits_for_operator;
+    // A node with a peer list bootstraps when it creates its store.
+    let has_peer_list = !network.peer_list.is_empty();
+    let may_bootstrap = is_new && !has_join && !waits_for_operator && !has_peer_list;
     if may_bootstrap && !is_allowed {
         return Err(bootstrap::forbidden(network.id, store_dir));
     }
@@ -354,13 +362,9 @@ fn decide_bootstrap(
     configured
         .entry(network.id)
         .or_insert_with(|| network.address.clone());
-    Ok(Bootstrap::new(
-        configured,
-        has_join,
-        store_dir,
-        node,
-        may_bootstrap,
-    ))
+    let mut bootstrap = Bootstrap::new(configured, has_join, store_dir, node, may_bootstrap);
+    bootstrap.has_peer_list = has_peer_list;
+    Ok(bootstrap)
 }
 
 /// Bootstraps at once if this node has no listener, because then no existing cluster can claim it.
@@ -420,8 +424,12 @@ fn start_threads<M: StateMachine + Send>(
     })
 }
 
-/// Runs a node until it stops. On return, its store and its listeners are closed.
-fn run_until_stopped<M: StateMachine + Send>(mut node: Node<M>) -> Stop {
+/// Runs a node until it stops. On return, its store and its listeners are closed. `advise` adapts the reason to
+/// the node's settings.
+fn run_until_stopped<M: StateMachine + Send>(
+    mut node: Node<M>,
+    advise: impl FnOnce(Stop) -> Stop,
+) -> Stop {
     let stop = catch_unwind(AssertUnwindSafe(|| node.run())).unwrap_or_else(|panic| {
         let text = text_of(&*panic);
         Stop::failed(
@@ -432,6 +440,7 @@ fn run_until_stopped<M: StateMachine + Send>(mut node: Node<M>) -> Stop {
     node.status.send_modify(Status::stop);
     node.backend.close(&mut node.engine);
     drop(node);
+    let stop = advise(stop);
     info!(reason = %stop, "the node has stopped");
     stop
 }

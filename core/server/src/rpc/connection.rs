@@ -22,6 +22,7 @@ use crate::inbox::{Call, Callback, Input, export};
 use crate::net::accept::{ClientLimit, ConnectionPermit};
 use crate::net::frames::{read_frame, read_value, write_long, write_value};
 use crate::net::handshake::refusal_log::RefusalLog;
+use crate::net::handshake::survey::Survey;
 use crate::net::handshake::verify_peer::Identity;
 use crate::net::handshake::{
     Details, Hello, PeerInfo, Refusal, Welcome, decode, encode, read_hello,
@@ -37,6 +38,7 @@ use crate::rpc::read_sharing::ReadSharing;
 use crate::util::queue_limit::QueueLimit;
 
 mod membership;
+mod replacement;
 
 /// A connection is closed after this long without a frame. A live peer reconnects.
 pub(crate) const IDLE: Duration = Duration::from_secs(60);
@@ -151,7 +153,15 @@ impl<M: StateMachine + Send> Connections<M> {
         if welcome.is_ok() {
             own.nodes = self.members().nodes;
         }
+        let listed = match details.and_then(|it| it.survey) {
+            Some(Survey::Request { peers }) => Some(peers),
+            _ => None,
+        };
         if let Hello::Witness = hello {
+            if welcome.is_ok() && listed.is_some() {
+                let state = self.store_state().await;
+                own.survey = Some(Survey::Stored(state.ok_or(io::ErrorKind::BrokenPipe)?));
+            }
             // `recover` uses this handshake to learn the current members. The key-value server also keeps the addresses of
             // removed nodes, so leave those out.
             let status = self.status.borrow();
@@ -161,7 +171,7 @@ impl<M: StateMachine + Send> Connections<M> {
         write_value(&mut stream, &(&welcome, own), MAX_HANDSHAKE).await?;
         match (welcome, hello) {
             (Ok(_), Hello::Node { peer, .. }) => self.forward_frames(stream, peer).await,
-            (Ok(_), Hello::Join(peer)) => self.add(stream, peer, is_old).await,
+            (Ok(_), Hello::Join(peer)) => self.add(stream, peer, is_old, listed).await,
             (Ok(_), Hello::Client) => self.serve_requests(stream, is_old).await,
             (Ok(_), Hello::Reserved | Hello::Witness) => Ok(()),
             (Err(refusal), _) => {
@@ -201,6 +211,10 @@ impl<M: StateMachine + Send> Connections<M> {
             .check_service(details.map_or("", |it| &it.service))?;
         let own = self.identity.info();
         match hello {
+            // All members that a removed node knows may have been replaced since.
+            Hello::Node { peer, .. } if self.identity.was_member(peer) => {
+                return Err(Refusal::Removed(peer.id));
+            }
             Hello::Node { to, .. } if *to != own.id => {
                 let (expected, found) = (*to, own.id);
                 return Err(Refusal::OtherNode { expected, found });

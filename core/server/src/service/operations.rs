@@ -13,13 +13,12 @@ use tokio::time::timeout;
 use super::Service;
 use crate::cluster::bootstrap;
 use crate::inbox::{Call, Exported, Input, Inside, export, visit};
-use crate::net::handshake::Refusal;
 use crate::storage::backup;
 use crate::storage::log::LogStore;
 use crate::storage::open::STORE;
 use crate::telemetry::metrics::render_stopped;
 use crate::util::tasks::job;
-use crate::{Error, Status};
+use crate::{Error, Status, StopKind};
 
 impl<M: StateMachine + Send> Service<M> {
     /// Removes a node from the cluster, whether or not it is running. You can call this on any node.
@@ -36,7 +35,11 @@ impl<M: StateMachine + Send> Service<M> {
         }
         match self.call(Call::Change(Change::Remove(id)), 0, |_| ()).await {
             // This node has removed itself.
-            Err(Error::Stopped(stop)) if stop == Refusal::Removed(id).to_stop() => Ok(()),
+            Err(Error::Stopped(stop))
+                if stop.kind() == StopKind::Removed && id == self.status().id =>
+            {
+                Ok(())
+            }
             result => result,
         }
     }

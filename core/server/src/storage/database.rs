@@ -13,5 +13,5 @@ pub(crate) mod receive_snapshot;
 mod send_snapshot;
 pub(crate) mod wal;
 
-pub(crate) use offline::{check_recovery, is_sqlite_file, restore};
+pub(crate) use offline::{check_absent, check_recovery, is_sqlite_file, remove_unused, restore};
 pub(crate) use send_snapshot::SnapshotSender;

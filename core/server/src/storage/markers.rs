@@ -1,17 +1,34 @@
-//! Marker files that keep a node from opening the store of another service.
+//! Marker files that say which service and which peer a store belongs to.
 //!
 //! The file `service` holds the service's [name](crate::StateMachine::SERVICE_NAME), and is absent if the service has no
-//! name. The file `database` exists if the state is in a database.
+//! name. The file `database` exists if the state is in a database. The file `address` has the listed address with which a
+//! node with a peer list last started.
 
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::Path;
+
+use tracing::warn;
 
 use crate::storage::atomic_file::replace;
 use crate::{Stop, StopKind};
 
 const SERVICE: &str = "service";
 const DATABASE: &str = "database";
+const ADDRESS: &str = "address";
+
+pub(crate) fn remembered_address(store: &Path) -> Option<String> {
+    fs::read_to_string(store.join(ADDRESS)).ok()
+}
+
+/// Stores the node's address. A failure is only logged: a later start that needs the address then asks for it.
+pub(crate) fn remember_address(store: &Path, address: &str) {
+    if remembered_address(store).as_deref() != Some(address)
+        && let Err(error) = replace(&store.join(ADDRESS), &[address.as_bytes()])
+    {
+        warn!(%error, "cannot store the address of this node");
+    }
+}
 
 /// Returns whether the state of this store is in a database.
 pub(crate) fn has_database(store: &Path) -> bool {

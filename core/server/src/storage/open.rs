@@ -33,10 +33,7 @@ pub(crate) const DAMAGED: &str = "Leave this node off, and keep its data directo
 
 /// Opens the store in this data directory. Creates both if necessary.
 pub(crate) fn open(id: u64, dir: &Path) -> Opened {
-    data_dir::create(dir).map_err(|error| {
-        let dir = dir.display();
-        Stop::of_file(error).map_text(|it| format!("cannot create the data directory {dir}: {it}"))
-    })?;
+    create_data_dir(dir)?;
     if data_dir::is_in_memory(dir) {
         let dir = dir.display();
         warn!(folder = %dir, "the store is in memory (tmpfs): a restart of the machine empties it");
@@ -48,12 +45,31 @@ pub(crate) fn open(id: u64, dir: &Path) -> Opened {
         }
         LogStore::open(&path, owner(id), true)
     });
-    opened.map_err(|error: StoreError| {
-        let path = path.display();
-        let advice = remedy(error.cause()).map_or_else(String::new, |it| format!(". {it}"));
-        let stop = error.into_stop();
-        stop.map_text(|it| format!("the store {path} cannot be used: {it}{advice}"))
+    opened.map_err(|error| unusable(&path, error))
+}
+
+pub(super) fn create_data_dir(dir: &Path) -> Result<(), Stop> {
+    data_dir::create(dir).map_err(|error| {
+        let dir = dir.display();
+        Stop::of_file(error).map_text(|it| format!("cannot create the data directory {dir}: {it}"))
     })
+}
+
+/// Returns the node ID of the store in this data directory, if there is a store.
+pub(crate) fn stored_id(dir: &Path) -> Result<Option<u64>, Stop> {
+    let path = dir.join(STORE);
+    let owner = LogStore::exists(&path)
+        .and_then(|exists| exists.then(|| LogStore::owner(&path)).transpose());
+    let owner = owner.map_err(|error| unusable(&path, error))?;
+    Ok(owner.map(|it| it.id.get()))
+}
+
+/// Describes why the store at `path` cannot be opened or created, and what the operator must do.
+pub(super) fn unusable(path: &Path, error: StoreError) -> Stop {
+    let path = path.display();
+    let advice = remedy(error.cause()).map_or_else(String::new, |it| format!(". {it}"));
+    let stop = error.into_stop();
+    stop.map_text(|it| format!("the store {path} cannot be used: {it}{advice}"))
 }
 
 /// Wraps a function that opens a [`LogStore`] as an [`Open`].

@@ -2,6 +2,7 @@
 
 use raftbare::replica::{Problem, Trouble};
 
+use crate::cluster::peer_list::waiting;
 use crate::cluster::witness_links::{RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED};
 
 /// Returns the kind of a problem. `docs/guides/monitoring.md` lists all kinds.
@@ -51,6 +52,13 @@ fn of_trouble(trouble: Trouble) -> &'static str {
         RECOVERED_ELSEWHERE => "recovered_elsewhere",
         RECOVERY_UNFINISHED => "recovery_unfinished",
         SUPERSEDED => "witness_superseded",
+        waiting::PEERS_MISSING
+        | waiting::LISTS_DIFFER
+        | waiting::BOOTSTRAP_FORBIDDEN
+        | waiting::CLAIMED
+        | waiting::BOOTSTRAPPING => "not_bootstrapped",
+        waiting::NO_ADDRESS | waiting::WRONG_PEER | waiting::JOINING => "not_joined",
+        waiting::NO_LEADER => "no_leader",
         _ => OTHER,
     }
 }

@@ -27,6 +27,8 @@ pub(crate) enum Refusal {
     OtherService { expected: String, found: String },
     /// The other end is a witness.
     Witness,
+    /// The other end has no store, and waits for a node ID. Since version 0.1.5.
+    NoStore,
 }
 
 impl Refusal {
@@ -82,6 +84,9 @@ impl fmt::Display for Refusal {
             ),
             Self::Witness => f.write_str(
                 "this is a witness, which has no data: servers name it with `witness`, and clients connect to servers",
+            ),
+            Self::NoStore => f.write_str(
+                "the node at this address has an empty data directory, and waits to join: its log says what it waits for",
             ),
             Self::Full(id) => write!(
                 f,

@@ -107,7 +107,7 @@ impl Identity {
         Details {
             service: self.service.to_owned(),
             incarnation: self.incarnation,
-            nodes: BTreeMap::new(),
+            ..Details::default()
         }
     }
 
@@ -131,6 +131,12 @@ impl Identity {
             .membership
             .get(id)
             .is_some_and(|it| it.standing == MemberState::Removed)
+    }
+
+    /// Returns whether this very store was a member, and was removed.
+    pub(crate) fn was_member(&self, peer: &PeerInfo) -> bool {
+        self.is_removed(peer.id)
+            && self.with_membership(|it| it.get(peer.id).is_some_and(|it| it.store == peer.store))
     }
 
     /// Returns whether this node's membership lists this node's store. That is never so after a loss of data.
@@ -185,15 +191,8 @@ impl Identity {
         }
     }
 
-    /// Refuses another service. An empty name matches every name, so that a running cluster can be given a name.
     pub(crate) fn check_service(&self, other: &str) -> Result<(), Refusal> {
-        match other == self.service || other.is_empty() || self.service.is_empty() {
-            true => Ok(()),
-            false => Err(Refusal::OtherService {
-                expected: other.chars().take(100).collect(),
-                found: self.service.to_owned(),
-            }),
-        }
+        check_service(self.service, other)
     }
 
     /// Stops this node if the response is a final refusal.
@@ -238,6 +237,17 @@ impl Identity {
 
     fn view(&self) -> MutexGuard<'_, View> {
         lock(&self.view)
+    }
+}
+
+/// Refuses another service. An empty name matches every name, so that a running cluster can be given a name.
+pub(crate) fn check_service(own: &str, other: &str) -> Result<(), Refusal> {
+    match other == own || other.is_empty() || own.is_empty() {
+        true => Ok(()),
+        false => Err(Refusal::OtherService {
+            expected: other.chars().take(100).collect(),
+            found: own.to_owned(),
+        }),
     }
 }
 

@@ -1,6 +1,7 @@
 //! Requests for membership changes.
 
 use std::io;
+use std::pin::pin;
 
 use raftbare::NodeId;
 use raftbare_service::StateMachine;
@@ -16,36 +17,61 @@ use crate::net::frames::write_value;
 use crate::net::handshake::PeerInfo;
 use crate::net::links::MAX_HANDSHAKE;
 use crate::net::stream::Stream;
+use crate::util::tasks::task;
 
 impl<M: StateMachine + Send> Connections<M> {
-    /// Handles a join request: adds the node to the cluster, and sends it the result.
+    /// Handles a join request: adds the node to the cluster, and sends it the result. A node that sends its peer list,
+    /// `listed`, replaces the member that had its address.
     pub(super) async fn add(
         &self,
         mut stream: BufReader<Stream>,
         peer: PeerInfo,
         is_old: bool,
+        listed: Option<Vec<String>>,
     ) -> io::Result<()> {
-        let PeerInfo {
-            id, address, store, ..
-        } = peer;
-        info!(id, address, "a node wants to join");
-        if let Some(reason) = self.conflict_with_witness(id, &address, is_old).await {
-            return write_value(&mut stream, &JoinResult::Err(reason), MAX_HANDSHAKE).await;
-        }
-        let change = Change::Add { id, address, store };
         let gone = async {
             match is_old {
                 true => stream.read_u8().await.map(drop),
                 false => until_gone(&mut stream).await,
             }
         };
-        // Withdraw the request if the joining node disappears, because its next incarnation can have another address. If
-        // this node stops, the joining node can ask another member.
-        let Some(end) = self.change(change, gone).await else {
-            return Ok(());
-        };
-        let joined: JoinResult = end.map_err(|error| error.to_string());
-        write_value(&mut stream, &joined, MAX_HANDSHAKE).await
+        match self.admit(peer, is_old, listed, gone).await {
+            Some(result) => write_value(&mut stream, &result, MAX_HANDSHAKE).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Returns `None` if this node has stopped, or if `gone` completes. The joining node can then ask another member.
+    async fn admit(
+        &self,
+        peer: PeerInfo,
+        is_old: bool,
+        listed: Option<Vec<String>>,
+        gone: impl Future,
+    ) -> Option<JoinResult> {
+        let mut gone = pin!(gone);
+        if let Some(listed) = listed {
+            // In a task of its own, because dropping it would not withdraw a removal.
+            let removal = tokio::spawn(task(self.clone().remove_replaced(peer.clone(), listed)));
+            tokio::select! {
+                result = removal => if let Err(reason) = result.ok()? {
+                    return Some(Err(reason));
+                },
+                _ = &mut gone => return None,
+            }
+        }
+        let PeerInfo {
+            id, address, store, ..
+        } = peer;
+        info!(id, address, "a node wants to join");
+        if let Some(reason) = self.conflict_with_witness(id, &address, is_old).await {
+            return Some(Err(reason));
+        }
+        // Withdraw the request if the joining node disappears, because its next incarnation can have another address.
+        let end = self
+            .change(Change::Add { id, address, store }, gone)
+            .await?;
+        Some(end.map_err(|error| error.to_string()))
     }
 
     /// Fails with the ID of a server that may not support witnesses. A server that supports them sends details in its

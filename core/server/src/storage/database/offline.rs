@@ -31,6 +31,37 @@ pub(crate) fn is_sqlite_file(path: &Path) -> bool {
     File::open(path).is_ok_and(|mut it| it.read_exact(&mut header).is_ok() && header == *MAGIC)
 }
 
+/// Refuses a database that has no log. It can be the last copy, and a new store would skip all commands up to its index.
+pub(crate) fn check_absent(dir: &Path) -> Result<()> {
+    let path = Files::of(dir).database();
+    match path.try_exists()? {
+        true => Err(DatabaseError::new(
+            StopKind::MissingData,
+            format!(
+                "the database {} has no log. If the other nodes have a leader, move the data directory aside, and start this \
+                 node again. Otherwise, call `restore` with the database and a new data directory",
+                path.display()
+            ),
+        )),
+        false => Ok(()),
+    }
+}
+
+/// Removes the database of a blank store. Fails if it has data, as when it was fetched before the log arrived.
+pub(crate) fn remove_unused(dir: &Path) -> Result<()> {
+    let files = Files::of(dir);
+    let connection = files.open()?;
+    let has_tables = connection
+        .prepare("SELECT 1 FROM sqlite_schema")?
+        .exists([])?;
+    if has_tables && metadata::applied(&connection)? > 0 {
+        return check_absent(dir);
+    }
+    drop(connection);
+    files::remove(&files.database())?;
+    Ok(data_dir::sync(dir)?)
+}
+
 /// Creates the database of a new cluster from a backup, or from the database of a node that is not running.
 pub(crate) fn restore(from: &Path, dir: &Path) -> Result<Restored, StoreError> {
     let files = Files::of(dir);

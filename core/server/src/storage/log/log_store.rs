@@ -7,6 +7,7 @@
 //! | `snapshot-INDEX-CHECKSUM` | the snapshot up to this index |
 //! | `own.new`, `received.new` | an incomplete snapshot that this node is writing or receiving |
 //! | `service`, `database`, `joined` | markers: the service's name, that the state is a database, and that this node has begun to join |
+//! | `address` | the listed address with which a node with a peer list last started |
 //! | `panicked-INDEX` | a marker that this command has crashed the process |
 //! | `lock` | empty; its lock keeps a second process out |
 

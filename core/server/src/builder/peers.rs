@@ -1,0 +1,240 @@
+//! [`Service::with_peers`]: starts a node that has a peer list and no node ID.
+
+use std::path::PathBuf;
+
+use raftbare_service::StateMachine;
+use tokio::task::spawn_blocking;
+use tokio::time::sleep;
+use tracing::{info, warn};
+
+use super::Builder;
+use crate::cluster::join::request_join;
+use crate::cluster::peer_list::empty_node::{Assignment, EmptyNode};
+use crate::cluster::peer_list::rule::{self, StoredStep};
+use crate::cluster::peer_list::waiting::{JOINING, NO_ADDRESS, Wait, WaitLog, advise};
+use crate::inbox::Input;
+use crate::net::handshake::survey::{LogState, Surveyor};
+use crate::net::listen::{Settings, listen};
+use crate::net::peer_list::{self, Unknown};
+use crate::node::start::launch;
+use crate::rpc::connection::Connections;
+use crate::storage::open::{STORE, stored_id};
+use crate::storage::{blank, markers};
+use crate::util::tasks::job;
+use crate::{Service, Status, Stop, StopKind};
+
+impl<M: StateMachine + Send> Service<M> {
+    /// Returns a builder for a node that needs no node ID: all nodes get the same `peers`, at every start.
+    ///
+    /// `peers` has the `HOST:PORT` of each node, including this one. An element can be a list, separated by commas or white
+    /// space. This node is the peer whose address resolves to this machine, unless you set [`address`](Builder::address).
+    ///
+    /// | Data directory | Peers | [`start`](Builder::start) |
+    /// |---|---|---|
+    /// | has data | any | resumes |
+    /// | is empty | have a leader | joins under a new node ID, and replaces the member that had this address |
+    /// | is empty | all respond, are empty, and have the same list | bootstraps a cluster |
+    /// | is empty | anything else | waits without a timeout, and logs why |
+    ///
+    /// `start` returns once this node is a voter. Drop its future to stop waiting.
+    ///
+    /// **Losing every listed volume looks like a first start,** and bootstraps an empty cluster. Once the cluster exists, turn
+    /// [`allow_bootstrap`](Builder::allow_bootstrap) off: empty nodes still join, but otherwise wait.
+    ///
+    /// ```no_run
+    /// # use raftbare_server::{Context, Service, StateMachine, Stop};
+    /// # #[derive(Default, serde::Serialize, serde::Deserialize)]
+    /// # struct Counter(i64);
+    /// # impl StateMachine for Counter {
+    /// #     type Command = i64;
+    /// #     type Answer = i64;
+    /// #     fn apply(&mut self, add: i64, _: &Context) -> i64 { self.0 += add; self.0 }
+    /// # }
+    /// # async fn run() -> Result<(), Stop> {
+    /// let peers = ["alpha:7100", "beta:7100", "gamma:7100"];
+    /// let counter = Service::<Counter>::with_peers("counter-data", peers)
+    ///     .start()
+    ///     .await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    #[doc(alias("bootstrap_expect", "retry_join", "seeds"))]
+    pub fn with_peers(
+        data_dir: impl Into<PathBuf>,
+        peers: impl IntoIterator<Item = impl Into<String>>,
+    ) -> Builder<M> {
+        let mut builder = Builder::new(0, data_dir.into());
+        builder.peers = Some(peers.into_iter().map(Into::into).collect());
+        builder
+    }
+}
+
+impl<M: StateMachine + Send> Builder<M> {
+    pub(super) async fn start_with_peers(mut self) -> Result<Service<M>, Stop> {
+        let surveyor = self.surveyor()?;
+        let address = self.own_address(&surveyor.peers).await?;
+        (self.address, self.peers) = (Some(address.clone()), Some(surveyor.peers.clone()));
+        loop {
+            self.id = 0;
+            self.status.send_replace(Status::new());
+            let data_dir = self.data_dir.clone();
+            let id = blocking(move || stored_id(&data_dir)).await;
+            let Some(id) = id.map_err(|stop| advise(0, stop))? else {
+                self.create_store(&address, &surveyor).await?;
+                continue;
+            };
+            self.id = id;
+            let config = self.duplicate().into_config(self.opener())?;
+            let (service, node) = launch(config).await.map_err(|stop| advise(id, stop))?;
+            markers::remember_address(&self.data_dir.join(STORE), &address);
+            let mut status = service.status.clone();
+            let is_working = async {
+                status
+                    .wait_for(|it| it.has_vote && it.applied > 0)
+                    .await
+                    .is_ok()
+            };
+            let failure = tokio::select! {
+                true = is_working => return Ok(service),
+                step = self.become_voter(&node, &surveyor) => match step {
+                    Ok(true) => return Ok(service),
+                    Ok(false) => None,
+                    Err(stop) => Some(advise(id, stop)),
+                },
+                stop = service.stopped() => Some(stop),
+            };
+            // Release the data directory and the port.
+            let _ = service.inbox.send(Input::Abort);
+            let stop = service.stopped().await;
+            let failure = failure.or((stop.kind() != StopKind::ShutDown).then_some(stop));
+            let is_refusal = |it: &Stop| matches!(it.kind(), StopKind::Refused | StopKind::Removed);
+            let data_dir = self.data_dir.clone();
+            if failure.as_ref().is_none_or(is_refusal)
+                && blocking(move || blank::discard(&data_dir, id)).await?
+            {
+                info!(
+                    id,
+                    "discarded a store that has no data and that no cluster can use"
+                );
+            } else if let Some(stop) = failure {
+                return Err(stop);
+            }
+        }
+    }
+
+    /// Validates the settings, so that a mistake fails before the node waits or replaces a member.
+    fn surveyor(&self) -> Result<Surveyor, Stop> {
+        if self.join.is_some() || !self.first_nodes.is_empty() {
+            let text = "`with_peers` replaces `first_nodes` and `join`: leave them out";
+            return Err(Stop::usage(text));
+        }
+        let peers = peer_list::parse(self.peers.as_deref().unwrap_or_default());
+        let peers = peers.map_err(Stop::usage)?;
+        self.witness_endpoints(&self.initial_cluster()?)?;
+        if let Some(tls) = &self.tls {
+            tls.check().map_err(Stop::usage)?;
+        }
+        Ok(Surveyor {
+            service: M::SERVICE_NAME,
+            peers,
+            tls: self.tls.clone(),
+        })
+    }
+
+    /// Returns the listed address of this node. Waits while the names do not tell.
+    async fn own_address(&self, peers: &[String]) -> Result<String, Stop> {
+        if let Some(address) = &self.address {
+            let address = peer_list::normalize(address).map_err(Stop::usage)?;
+            return match peers.contains(&address) {
+                true => Ok(address),
+                false => Err(Stop::usage(format!(
+                    "the address `{address}` is not among the peers ({}): add it to the list, or spell it as the list does",
+                    peers.join(", ")
+                ))),
+            };
+        }
+        let (store_dir, mut log) = (self.data_dir.join(STORE), WaitLog::new());
+        loop {
+            let remembered = markers::remembered_address(&store_dir);
+            let wait = match peer_list::find_own(peers, remembered.as_deref()).await {
+                Ok(address) => return Ok(address),
+                Err(Unknown::Ambiguous(text)) => return Err(Stop::usage(text)),
+                Err(Unknown::NotYet(detail)) => Wait::new(NO_ADDRESS, detail),
+            };
+            wait.publish(&self.status);
+            log.log(0, &wait);
+            sleep(log.pause()).await;
+        }
+    }
+
+    /// Waits until the data directory has a store: until this node gets a node ID, or somebody puts a store there.
+    async fn create_store(&self, address: &str, surveyor: &Surveyor) -> Result<(), Stop> {
+        let data_dir = self.data_dir.clone();
+        blank::check_vacant(&data_dir)?;
+        let settings = Settings {
+            id: "`address`",
+            listen: "`listen`",
+            has_tls: self.tls.is_some(),
+        };
+        let listeners = listen(address, self.listen.as_deref(), settings).await?;
+        info!(address, data_dir = %data_dir.display(), "this node has no data, and looks for its peers");
+        let witnesses = Vec::from_iter(self.witnesses.iter().map(|it| it.0));
+        let node = EmptyNode::new(address.to_owned(), surveyor.clone(), self.allows_bootstrap);
+        let store_dir = data_dir.join(STORE);
+        let assignment = node.run(listeners, &store_dir, &witnesses, &self.status);
+        let Some(Assignment {
+            id,
+            store,
+            initial_cluster,
+        }) = assignment.await
+        else {
+            return Ok(());
+        };
+        match initial_cluster.is_empty() {
+            true => info!(id, "the cluster has given this node a node ID"),
+            false => warn!(
+                id,
+                "bootstrapping a new, empty cluster, because no listed peer has data. Losing every volume looks the same, so \
+                 forbid the bootstrap from now on: `allow_bootstrap(false)`, or `--no-bootstrap`"
+            ),
+        }
+        blocking(move || blank::create(&data_dir, (id, store), &initial_cluster)).await
+    }
+
+    /// Waits until a running node is a voter and has data. Returns `false` if its store is useless, or the node has stopped.
+    async fn become_voter(&self, node: &Connections<M>, surveyor: &Surveyor) -> Result<bool, Stop> {
+        let (store_dir, mut log) = (self.data_dir.join(STORE), WaitLog::new());
+        while let Some(state) = node.store_state().await {
+            if state.log == LogState::Written && node.status.borrow().has_vote {
+                return Ok(true);
+            }
+            let findings = surveyor.round().await;
+            let wait = match rule::with_store((&node.identity.info(), &state), findings) {
+                Ok(StoredStep::Discard) => break,
+                Ok(StoredStep::Join(leader)) => {
+                    let to = (leader.as_str(), &surveyor.details());
+                    let result = request_join(&node.peers, &node.status, &store_dir, to, || {});
+                    let detail = match result.await {
+                        Ok(Ok(())) => "the leader has made this node a voter".to_owned(),
+                        Ok(Err(stop)) if stop.kind() == StopKind::Removed => return Err(stop),
+                        Ok(Err(stop)) => format!("{leader}: {}", advise(self.id, stop)),
+                        Err(error) => format!("{leader}: {error}"),
+                    };
+                    Wait::new(JOINING, detail)
+                }
+                Err(wait) => wait,
+            };
+            log.log(self.id, &wait);
+            sleep(log.pause()).await;
+        }
+        Ok(false)
+    }
+}
+
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Stop> + Send + 'static,
+) -> Result<T, Stop> {
+    let result = spawn_blocking(job(work)).await;
+    result
+        .map_err(|error| Stop::failed(StopKind::Panic, format!("cannot use the store: {error}")))?
+}

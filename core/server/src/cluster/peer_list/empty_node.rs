@@ -1,0 +1,192 @@
+//! [`EmptyNode`]: a node without a store, which responds to handshakes and waits for a node ID.
+
+use std::io;
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use raftbare_service::engine::Member;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use super::rule::{self, EmptyStep};
+use super::waiting::{BOOTSTRAP_FORBIDDEN, BOOTSTRAPPING, CLAIMED, JOINING, Wait, WaitLog};
+use crate::Status;
+use crate::cluster::discovery::CLAIM_WINDOW;
+use crate::cluster::join::{KEEPALIVE_TIMEOUT, read_result};
+use crate::net::accept::{ConnectionPermit, accept};
+use crate::net::frames::write_value;
+use crate::net::handshake::refusal_log::RefusalLog;
+use crate::net::handshake::survey::{EmptyState, Survey, Surveyor};
+use crate::net::handshake::verify_peer::check_service;
+use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, decode, dial, read_hello};
+use crate::net::links::MAX_HANDSHAKE;
+use crate::storage::log::{LogStore, new_identity};
+use crate::util::lock::lock;
+use crate::util::tasks::task;
+
+/// How long the handshake of an unlisted member prevents a bootstrap. A member that misses a peer retries more often.
+const CLAIM: Duration = Duration::from_secs(5);
+
+/// The store that an empty node must create.
+#[derive(Debug)]
+pub(crate) struct Assignment {
+    pub(crate) id: u64,
+    pub(crate) store: u64,
+    /// The members, if this node bootstraps the cluster. Otherwise empty.
+    pub(crate) initial_cluster: Vec<Member>,
+}
+
+#[derive(Debug)]
+pub(crate) struct EmptyNode {
+    /// The store ID in here exists only in memory and is used for one store at most. So the node that gets a node ID for it
+    /// has never voted.
+    info: PeerInfo,
+    surveyor: Surveyor,
+    allows_bootstrap: bool,
+    /// The address of the last unlisted node that expected a member here, and the time of its handshake.
+    claim: Mutex<Option<(String, Instant)>>,
+    refusals: RefusalLog,
+}
+
+impl EmptyNode {
+    pub(crate) fn new(address: String, surveyor: Surveyor, allows_bootstrap: bool) -> Arc<Self> {
+        Arc::new(Self {
+            info: PeerInfo {
+                address,
+                store: new_identity(),
+                ..PeerInfo::legacy(0)
+            },
+            surveyor,
+            allows_bootstrap,
+            claim: Mutex::default(),
+            refusals: RefusalLog::default(),
+        })
+    }
+
+    /// Waits for a node ID. Returns `None` if a store appears in `store_dir` first, as when the volume is mounted. On return,
+    /// the listeners are closed.
+    pub(crate) async fn run(
+        self: Arc<Self>,
+        listeners: Vec<TcpListener>,
+        store_dir: &Path,
+        witnesses: &[u64],
+        status: &watch::Sender<Status>,
+    ) -> Option<Assignment> {
+        let mut tasks = JoinSet::new();
+        for listener in listeners {
+            let this = self.clone();
+            let respond = move |stream, permit| this.clone().respond(stream, permit);
+            tasks.spawn(accept(listener, respond));
+        }
+        let assignment = self.wait(store_dir, witnesses, status).await;
+        tasks.shutdown().await;
+        assignment
+    }
+
+    async fn wait(
+        self: &Arc<Self>,
+        store_dir: &Path,
+        witnesses: &[u64],
+        status: &watch::Sender<Status>,
+    ) -> Option<Assignment> {
+        let (begun, mut log, mut request) = (Instant::now(), WaitLog::new(), JoinSet::new());
+        let assignment = |id, initial_cluster| Assignment {
+            id,
+            store: self.info.store,
+            initial_cluster,
+        };
+        loop {
+            let findings = self.surveyor.round().await;
+            if !matches!(LogStore::exists(store_dir), Ok(false)) {
+                return None;
+            }
+            let step = rule::without_store((&self.info, &self.state()), witnesses, findings);
+            let wait = match (step, self.claimant()) {
+                (Ok(EmptyStep::Adopt(id)), _) => return Some(assignment(id, Vec::new())),
+                (Ok(EmptyStep::Bootstrap(members)), None) if begun.elapsed() >= CLAIM_WINDOW => {
+                    return Some(assignment(members[0].id, members));
+                }
+                (Ok(EmptyStep::Bootstrap(_)), _) => Wait::new(BOOTSTRAPPING, "all peers are empty"),
+                (Ok(EmptyStep::Join(leader, id)), _) => {
+                    let detail = match request.try_join_next() {
+                        Some(Ok(Err(reason))) => format!("{leader}: {reason}"),
+                        _ => format!("asking the leader at {leader}"),
+                    };
+                    if request.is_empty() {
+                        request.spawn(task(self.clone().request_id(leader, id)));
+                    }
+                    Wait::new(JOINING, detail)
+                }
+                (Err(wait), Some(claimant)) if wait.trouble == BOOTSTRAP_FORBIDDEN => {
+                    Wait::new(CLAIMED, claimant)
+                }
+                (Err(wait), _) => wait,
+            };
+            wait.publish(status);
+            log.log(0, &wait);
+            sleep(log.pause()).await;
+        }
+    }
+
+    /// Asks the leader to add this node. A survey shows the success long before the response, which needs a running node.
+    async fn request_id(self: Arc<Self>, leader: String, id: u64) -> io::Result<()> {
+        let hello = Hello::Join(PeerInfo {
+            id,
+            ..self.info.clone()
+        });
+        let (details, tls) = (self.surveyor.details(), self.surveyor.tls.as_ref());
+        let (mut stream, welcome, _) = dial(&leader, &hello, &details, tls).await?;
+        welcome.map_err(|refusal| match refusal.is_final() {
+            true => io::Error::other(format!("node ID {id} is taken, so this node asks again")),
+            false => io::Error::other(refusal.to_string()),
+        })?;
+        let result = read_result(&mut stream, KEEPALIVE_TIMEOUT, |_| {}).await?;
+        result.map_err(io::Error::other)
+    }
+
+    fn state(&self) -> EmptyState {
+        EmptyState {
+            peers: self.surveyor.peers.clone(),
+            may_bootstrap: self.allows_bootstrap && self.claimant().is_none(),
+        }
+    }
+
+    fn claimant(&self) -> Option<String> {
+        let claim = lock(&self.claim).clone();
+        claim.filter(|it| it.1.elapsed() < CLAIM).map(|it| it.0)
+    }
+
+    async fn respond(self: Arc<Self>, stream: TcpStream, _: ConnectionPermit) -> io::Result<()> {
+        let from = stream.peer_addr()?.ip();
+        let log = |error: &io::Error| {
+            if error.kind() == io::ErrorKind::InvalidData {
+                self.refusals.log(from, error);
+            }
+        };
+        let hello = read_hello(stream, self.surveyor.tls.as_ref()).await;
+        let (mut stream, hello) = hello.inspect_err(log)?;
+        let (hello, details) = decode::<Hello, Details>(&hello).inspect_err(log)?;
+        let service = details.map(|it| it.service).unwrap_or_default();
+        let welcome = match (check_service(self.surveyor.service, &service), hello) {
+            (Err(refusal), _) => Err(refusal),
+            (Ok(()), Hello::Witness) => Ok(&self.info),
+            (Ok(()), Hello::Node { peer, .. }) => {
+                // An unlisted node is not joined: it may have this address only because IP addresses are reused.
+                if peer.first_nodes.is_none() && !self.surveyor.peers.contains(&peer.address) {
+                    *lock(&self.claim) = Some((peer.address, Instant::now()));
+                }
+                Err(Refusal::NoStore)
+            }
+            // Clients and joining nodes take a refusal as final. After a closed connection, they try another node.
+            (Ok(()), _) => return Ok(()),
+        };
+        let details = Details {
+            survey: Some(Survey::Empty(self.state())),
+            ..self.surveyor.details()
+        };
+        write_value(&mut stream, &(welcome, details), MAX_HANDSHAKE).await
+    }
+}
