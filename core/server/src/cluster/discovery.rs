@@ -15,6 +15,8 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
+use crate::cluster::peer_list::waiting::TWO_CLUSTERS;
+use crate::net::handshake::survey::identify_all;
 use crate::net::handshake::{PeerInfo, Refusal};
 use crate::net::peers::Peers;
 use crate::{Problem, Status};
@@ -44,6 +46,10 @@ pub(crate) struct Discovery {
     status: watch::Receiver<Status>,
     /// The addresses in `first_nodes`.
     configured: BTreeMap<u64, String>,
+    /// The peer list, if the node has one.
+    listed: Vec<String>,
+    /// The listed address at which a node of another cluster responded in the last round.
+    foreign: Option<String>,
     /// The addresses that peers reported in the last round, by node ID.
     gossip: Vec<(u64, String)>,
     /// For each unreachable peer: since when it is unreachable, and the reasons that were already logged.
@@ -66,11 +72,14 @@ impl Discovery {
         peers: Arc<Peers>,
         status: watch::Receiver<Status>,
         configured: BTreeMap<u64, String>,
+        listed: Vec<String>,
     ) -> Self {
         Self {
             peers,
             status,
             configured,
+            listed,
+            foreign: None,
             gossip: Vec::new(),
             unreachable: BTreeMap::new(),
         }
@@ -133,6 +142,7 @@ impl Discovery {
                 }
             }
         }
+        problems.extend(self.find_other_cluster(&own, &members).await);
         let ids = Vec::from_iter(own.first_nodes.unwrap_or_default().into_keys());
         // The handshake fails with a peer that has another initial cluster.
         let is_new = |id| {
@@ -145,6 +155,30 @@ impl Discovery {
             problems,
             initial_cluster,
         }
+    }
+
+    /// Asks the listed peers that are not among `members` for their cluster. Otherwise, two nodes that were both restored
+    /// would never meet.
+    async fn find_other_cluster(
+        &mut self,
+        own: &PeerInfo,
+        members: &[PeerInfo],
+    ) -> Option<Problem> {
+        let cluster = own.cluster?;
+        let mut others = self.listed.clone();
+        others.retain(|address| members.iter().all(|it| it.address != *address));
+        let service = self.peers.identity.details().service;
+        let found = identify_all(others, &service, self.peers.tls.as_ref()).await;
+        let is_foreign = |it: &(String, PeerInfo)| it.1.cluster.is_some_and(|it| it != cluster);
+        let foreign = found.into_iter().find(is_foreign).map(|it| it.0);
+        if let Some(address) = foreign.as_ref().filter(|_| foreign != self.foreign) {
+            warn!(address, "this listed peer belongs to another cluster");
+        }
+        self.foreign = foreign;
+        let (node, trouble) = (NodeId::new(own.id), TWO_CLUSTERS);
+        self.foreign
+            .as_ref()
+            .map(|_| Problem::Troubled { node, trouble })
     }
 
     fn peer_ids(&self, own: &PeerInfo) -> Vec<u64> {

@@ -169,6 +169,7 @@ fn run<M: StateMachine + Send>(
             connections.peers.clone(),
             status.clone(),
             config.initial_cluster.clone(),
+            config.peer_list.clone(),
         );
         let report = move |report| drop(inbox.send(Input::Discovered(report)));
         tasks.spawn(task(discovery.run(report)));

@@ -109,24 +109,6 @@ impl Surveyor {
         findings
     }
 
-    /// Returns the nodes of this service that respond at these addresses, whatever their version.
-    pub(crate) async fn identify_all(
-        &self,
-        addresses: impl IntoIterator<Item = String>,
-    ) -> BTreeMap<String, PeerInfo> {
-        let mut requests = JoinSet::new();
-        for address in addresses {
-            // Without the extension, a node responds even while its state machine hangs.
-            let (mut details, tls) = (self.details(), self.tls.clone());
-            details.survey = None;
-            requests.spawn(async move {
-                let dialed = dial(&address, &Hello::Witness, &details, tls.as_ref()).await;
-                Some((address, dialed.ok()?.1.ok()?))
-            });
-        }
-        requests.join_all().await.into_iter().flatten().collect()
-    }
-
     async fn ask_all(&self, addresses: Vec<String>) -> Findings {
         let mut requests = JoinSet::new();
         for address in addresses {
@@ -155,4 +137,27 @@ impl Surveyor {
             Err(error) => Found::Nothing(error.to_string()),
         }
     }
+}
+
+/// Returns the nodes of this service that respond at these addresses.
+///
+/// The request has no [`Survey`], so a node responds whatever its version, and even while its state machine hangs.
+pub(crate) async fn identify_all(
+    addresses: impl IntoIterator<Item = String>,
+    service: &str,
+    tls: Option<&Tls>,
+) -> BTreeMap<String, PeerInfo> {
+    let mut requests = JoinSet::new();
+    for address in addresses {
+        let details = Details {
+            service: service.to_owned(),
+            ..Details::default()
+        };
+        let tls = tls.cloned();
+        requests.spawn(async move {
+            let dialed = dial(&address, &Hello::Witness, &details, tls.as_ref()).await;
+            Some((address, dialed.ok()?.1.ok()?))
+        });
+    }
+    requests.join_all().await.into_iter().flatten().collect()
 }

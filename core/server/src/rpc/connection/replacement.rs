@@ -17,7 +17,7 @@ use tracing::info;
 use super::Connections;
 use crate::inbox::{Inside, visit};
 use crate::net::handshake::PeerInfo;
-use crate::net::handshake::survey::{LogState, StoreState, Surveyor};
+use crate::net::handshake::survey::{LogState, StoreState, identify_all};
 
 /// A removal is withdrawn after this long, because its evidence gets old. The new node then asks again.
 const REMOVAL_TIMEOUT: Duration = Duration::from_secs(2);
@@ -80,12 +80,7 @@ impl<M: StateMachine + Send> Connections<M> {
         let mut addresses = BTreeSet::from_iter(peers);
         addresses.extend(servers.iter().flat_map(|it| it.addresses.clone()));
         addresses.insert(new.address.clone());
-        let surveyor = Surveyor {
-            service: M::SERVICE_NAME,
-            peers: Vec::new(),
-            tls: self.tls.clone(),
-        };
-        let found = surveyor.identify_all(addresses).await;
+        let found = identify_all(addresses, M::SERVICE_NAME, self.tls.as_ref()).await;
         if found
             .get(&new.address)
             .is_none_or(|it| it.store != new.store)

@@ -1,0 +1,9 @@
+//! Nodes with a peer list and no node IDs: the bootstrap, replacements, and the reasons to wait.
+
+#[path = "../tls/authority.rs"]
+mod authority;
+mod bootstrap;
+mod hosts;
+mod processes;
+mod replacement;
+mod waiting;
