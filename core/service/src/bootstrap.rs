@@ -38,6 +38,18 @@
 //! and stops if a member of an existing cluster connects to it. That is best effort: `allow_bootstrap(false)` is the
 //! guarantee.
 //!
+//! **Servers with a peer list** have no node IDs in their settings, so an empty node replaces a lost member instead of being
+//! refused. An empty node has no store, only a random store ID in memory. It creates a store once a membership binds a node
+//! ID to that store ID, so no node votes under an ID that another store had in the same cluster.
+//!
+//! - The sorted addresses stand for the node IDs in [`is_due`]. The first node creates a store whose log already has the
+//!   configuration and all store IDs, and the others take their node IDs from it.
+//! - If a cluster has a leader, that leader removes the member that had the empty node's address, and then commits a new
+//!   node ID. If a peer has data but there is no leader, the empty node waits.
+//! - A crash can leave a bootstrap without a majority of its store IDs. A store without any entry of a leader is then
+//!   discarded, once all peers respond and none has such an entry. It holds no write, and the next bootstrap has other store
+//!   IDs, so no vote carries over. After the first election, a lost majority needs `recover`, as at any later time.
+//!
 //! **The npm package with `firstNodes`** asks with packets whose responses expire, calls [`is_due`], and refuses by store
 //! ID. Its members never change, so all of them are initial nodes.
 //!

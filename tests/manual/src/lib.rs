@@ -16,6 +16,7 @@ pages! {
     core_guide "docs/guides/core.md"
     monitoring "docs/guides/monitoring.md"
     operations "docs/guides/operations.md"
+    peers "docs/guides/peers.md"
     upgrades "docs/guides/upgrades.md"
     witness "docs/guides/witness.md"
 }

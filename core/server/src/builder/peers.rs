@@ -1,6 +1,7 @@
 //! [`Service::with_peers`]: starts a node that has a peer list and no node ID.
 
 use std::path::PathBuf;
+use std::time::{Duration, Instant};
 
 use raftbare_service::StateMachine;
 use tokio::task::spawn_blocking;
@@ -77,9 +78,7 @@ impl<M: StateMachine + Send> Builder<M> {
         loop {
             self.id = 0;
             self.status.send_replace(Status::new());
-            let data_dir = self.data_dir.clone();
-            let id = blocking(move || stored_id(&data_dir)).await;
-            let Some(id) = id.map_err(|stop| advise(0, stop))? else {
+            let Some(id) = self.stored_id().await? else {
                 self.create_store(&address, &surveyor).await?;
                 continue;
             };
@@ -120,6 +119,11 @@ impl<M: StateMachine + Send> Builder<M> {
                 return Err(stop);
             }
         }
+    }
+
+    async fn stored_id(&self) -> Result<Option<u64>, Stop> {
+        let data_dir = self.data_dir.clone();
+        blocking(move || stored_id(&data_dir).map_err(|stop| advise(0, stop))).await
     }
 
     /// Validates the settings, so that a mistake fails before the node waits or replaces a member.
@@ -188,6 +192,11 @@ impl<M: StateMachine + Send> Builder<M> {
             initial_cluster,
         }) = assignment.await
         else {
+            // `restore` releases its lock a moment after the store has appeared.
+            let (begun, is_locked) = (Instant::now(), |it: Stop| it.kind() == StopKind::Locked);
+            while begun.elapsed() < self.timeout && self.stored_id().await.is_err_and(is_locked) {
+                sleep(Duration::from_millis(100)).await;
+            }
             return Ok(());
         };
         match initial_cluster.is_empty() {

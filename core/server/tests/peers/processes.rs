@@ -19,7 +19,10 @@ const ADDRESS: &str = "OWN_ADDRESS";
 #[tokio::main]
 async fn run_node(peers: String) -> Result<(), Box<dyn Error>> {
     tracing_subscriber::fmt().with_writer(io::stderr).init();
-    let builder = Service::<Numbers>::with_peers("data", [peers]).address(env::var(ADDRESS)?);
+    let mut builder = Service::<Numbers>::with_peers("data", [peers]);
+    if let Ok(address) = env::var(ADDRESS) {
+        builder = builder.address(address);
+    }
     let mut input = stdin_lines();
     let node = tokio::select! {
         node = builder.timeout(wait::TIMEOUT).start() => node?,

@@ -7,6 +7,9 @@ use raftbare_kit::wait::until;
 use raftbare_server::sqlite::rusqlite::{self, Connection};
 use raftbare_server::sqlite::{Database, Sqlite};
 use raftbare_server::{Context, StopKind, Witness};
+use tokio::io::copy_bidirectional;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::watch;
 
 use crate::authority::Authority;
 use crate::hosts::Hosts;
@@ -56,7 +59,8 @@ async fn a_member_that_has_moved_is_kept() {
     let mut hosts = Hosts::running(3).await;
     hosts.listed = 4;
     hosts.unmount(2, 3).await;
-    hosts.start([2, 3]).await;
+    hosts.start([3]).await;
+    hosts.start([2]).await;
     hosts.await_voters(&[1, 2, 3, 4]).await;
     assert_eq!((hosts.id(2), hosts.id(3)), (4, 3));
 }
@@ -87,6 +91,37 @@ async fn a_node_that_the_leader_cannot_reach_replaces_nobody() {
     hosts.start([2]).await;
     hosts.assert_numbers(&[7]).await;
     hosts.await_voters(&[1, 2, 3]).await;
+}
+
+#[tokio::test]
+async fn a_member_that_answers_over_old_connections_is_kept() {
+    let mut hosts: Hosts = Hosts::new(2);
+    // The address of host 1 acts like a name: each new connection goes where the name points at that time.
+    let name = TcpListener::bind(&hosts.addresses[1]).await.unwrap();
+    let (point, target) = watch::channel(hosts.addresses[4].clone());
+    tokio::spawn(async move {
+        while let Ok((mut from, _)) = name.accept().await {
+            let target = target.borrow().clone();
+            tokio::spawn(async move {
+                copy_bidirectional(&mut from, &mut TcpStream::connect(target).await?).await
+            });
+        }
+    });
+    hosts.begin_with(1, hosts.builder(1).listen(&hosts.addresses[4]));
+    hosts.start([0]).await;
+    hosts[1].write(7).await.unwrap();
+    point.send_replace(hosts.addresses[5].clone());
+    let builder = hosts.builder(3).address(&hosts.addresses[1]);
+    hosts.begin_with(3, builder.listen(&hosts.addresses[5]));
+    let reason = format!("node 2 had the address {}", hosts.addresses[1]);
+    tokio::select! {
+        () = logged(&reason) => {}
+        // On a busy machine, the leader can change. The new node then finds no leader.
+        () = until("node 2 leads", || hosts[0].status().leader == Some(2)) => {}
+    }
+    hosts[1].write(8).await.unwrap();
+    assert!(!hosts.has_store(3));
+    hosts.await_voters(&[1, 2]).await;
 }
 
 /// Interrupts a join as soon as the node has a store. The node gets no entry before that, so it cannot be a voter.

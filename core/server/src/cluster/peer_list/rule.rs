@@ -185,3 +185,121 @@ fn check_no_data(findings: &Findings) -> Result<(), Wait> {
     }
     trouble.map_or(Ok(()), |it| Err(Wait::new(it.1, details.join("; "))))
 }
+
+#[cfg(test)]
+mod tests {
+    use raftbare_kit::bootstrap::{Case, Outcome, Response};
+
+    use super::*;
+
+    /// The node with the store ID `store`, at the address that sorts at this position.
+    fn info(store: u64) -> PeerInfo {
+        PeerInfo {
+            address: format!("127.0.0.1:{store}"),
+            store,
+            ..PeerInfo::legacy(0)
+        }
+    }
+
+    fn empty(stores: &[u64]) -> EmptyState {
+        EmptyState {
+            peers: stores.iter().map(|it| info(*it).address).collect(),
+            may_bootstrap: true,
+        }
+    }
+
+    fn state(log: LogState, stores: &[u64]) -> StoreState {
+        let member = |&store: &u64| Member {
+            id: store,
+            address: info(store).address,
+            store,
+            standing: MemberState::Member,
+        };
+        StoreState {
+            log,
+            is_leader: false,
+            leader_address: None,
+            members: stores.iter().map(member).collect(),
+            free_id: 9,
+        }
+    }
+
+    /// Findings at the addresses 2, 3 and so on.
+    fn at_others(found: impl IntoIterator<Item = Found>) -> Findings {
+        (2..).map(|it| info(it).address).zip(found).collect()
+    }
+
+    #[test]
+    fn a_node_decides_as_the_table_says() {
+        for case in Case::all("peers") {
+            let (own, ids) = (info(case.id), case.initial_cluster());
+            let find = |&(id, response): &(u64, Response)| {
+                let found = match response {
+                    Response::Silent => Found::Nothing(String::new()),
+                    Response::New | Response::Blank => Found::Empty(info(id), empty(&ids)),
+                    Response::Other => Found::Empty(info(id), empty(&[id, 9])),
+                    Response::Member | Response::Knows => {
+                        Found::Stored(info(id), state(LogState::Written, &[id, 9]))
+                    }
+                };
+                (info(id).address, found)
+            };
+            let findings = case.peers.iter().map(find).collect();
+            let outcome = match case.has_data {
+                true => {
+                    let step = with_store((&own, &state(LogState::Written, &[case.id])), findings);
+                    step.map_or(Outcome::Wait, |it| panic!("{}: {it:?}", case.row))
+                }
+                false => match without_store((&own, &empty(&ids)), &[], findings) {
+                    Ok(EmptyStep::Bootstrap(_)) => Outcome::Bootstrap,
+                    Ok(step) => panic!("{}: {step:?}", case.row),
+                    Err(_) => Outcome::Wait,
+                },
+            };
+            assert_eq!(outcome, case.outcome, "{}", case.row);
+        }
+    }
+
+    #[test]
+    fn one_node_with_two_addresses_does_not_bootstrap() {
+        let list = empty(&[1, 2, 3]);
+        let twice = [2, 2].map(|it| Found::Empty(info(it), list.clone()));
+        let step = without_store((&info(1), &list), &[], at_others(twice));
+        assert_eq!(step.unwrap_err().trouble, WRONG_PEER);
+    }
+
+    #[test]
+    fn a_cluster_without_a_leader_is_told_apart_by_its_members() {
+        let mut leader = state(LogState::Written, &[2, 4]);
+        leader.is_leader = true;
+        let step = |members| {
+            let other = Found::Stored(info(3), state(LogState::Written, members));
+            let findings = at_others([Found::Stored(info(2), leader.clone()), other]);
+            without_store((&info(1), &empty(&[1, 2, 3])), &[9], findings).map_err(|it| it.trouble)
+        };
+        assert_eq!(step(&[2, 3]), Ok(EmptyStep::Join(info(2).address, 10)));
+        assert_eq!(step(&[3, 5]), Err(TWO_CLUSTERS));
+    }
+
+    #[test]
+    fn a_bootstrap_is_abandoned_only_if_it_cannot_succeed() {
+        let new = |store| Found::Empty(PeerInfo { store, ..info(0) }, empty(&[1, 2, 3]));
+        let silent = || Found::Nothing(String::new());
+        let stored = |log| Found::Stored(info(2), state(log, &[]));
+        for (log, others, is_abandoned) in [
+            (LogState::Initial, [new(2), new(7)], false),
+            (LogState::Initial, [stored(LogState::Empty), new(7)], false),
+            (LogState::Initial, [new(6), silent()], false),
+            (LogState::Initial, [new(6), new(7)], true),
+            (LogState::Empty, [stored(LogState::Initial), new(7)], false),
+            (LogState::Empty, [stored(LogState::Written), new(7)], false),
+            (LogState::Empty, [stored(LogState::Empty), silent()], false),
+            (LogState::Empty, [stored(LogState::Empty), new(7)], true),
+            (LogState::Written, [new(6), new(7)], false),
+        ] {
+            let case = format!("{log:?} {others:?}");
+            let step = with_store((&info(1), &state(log, &[1, 2, 3])), at_others(others));
+            assert_eq!(step == Ok(StoredStep::Discard), is_abandoned, "{case}");
+        }
+    }
+}

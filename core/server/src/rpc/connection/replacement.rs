@@ -105,19 +105,20 @@ impl<M: StateMachine + Send> Connections<M> {
                     ));
                 }
             } else if !server.addresses.is_empty() && server.addresses.iter().all(is_taken) {
-                self.remove_lost(id, &new).await?;
+                self.remove_lost(server, &new).await?;
             }
         }
         Ok(())
     }
 
-    async fn remove_lost(&self, id: u64, new: &PeerInfo) -> Result<(), String> {
-        let view = self.leader_view().await?;
+    async fn remove_lost(&self, server: &Server, new: &PeerInfo) -> Result<(), String> {
+        let (id, view) = (server.id, self.leader_view().await?);
         // A connection outlives a change of the name with which it was opened.
         if view.configured.contains(&id) && !view.silent.contains(&id) {
+            let address = server.addresses.first().unwrap_or(&new.address);
             return Err(format!(
-                "node {id} is replaced once it has not answered for a few seconds. If it is still running, stop it, or give \
-                 it its own address"
+                "node {id} had the address {address}, and is replaced once it has not answered for a few seconds. If it is \
+                 still running, stop it, or give it another address"
             ));
         }
         match self
