@@ -247,3 +247,41 @@ async fn blocking<T: Send + 'static>(
     result
         .map_err(|error| Stop::failed(StopKind::Panic, format!("cannot use the store: {error}")))?
 }
+
+#[cfg(test)]
+mod tests {
+    use raftbare_kit::ports;
+    use raftbare_kit::wait::until;
+    use raftbare_service::Context;
+    use serde::{Deserialize, Serialize};
+
+    use super::*;
+
+    #[derive(Default, Serialize, Deserialize)]
+    struct Nothing;
+
+    impl StateMachine for Nothing {
+        type Command = ();
+        type Answer = ();
+
+        fn apply(&mut self, (): (), _: &Context) {}
+    }
+
+    #[tokio::test]
+    async fn a_waiting_node_publishes_why_and_leaves_nothing_behind() {
+        let (dir, port) = (tempfile::tempdir().unwrap(), ports::port());
+        let peers = [format!("127.0.0.1:{port}"), ports::address()];
+        let builder = Service::<Nothing>::with_peers(dir.path(), &peers).address(&peers[0]);
+        let status = builder.status.subscribe();
+        let says_why = || {
+            let problems = &status.borrow().problems;
+            matches!(problems[..], [it] if it.to_string().contains("waits for all listed peers"))
+        };
+        tokio::select! {
+            started = builder.start() => panic!("{started:?}"),
+            () = until("the status has the reason", says_why) => {}
+        }
+        until("the port is closed", || ports::is_free(port)).await;
+        assert_eq!(dir.path().read_dir().unwrap().count(), 0);
+    }
+}

@@ -61,7 +61,9 @@ async fn interrupted_bootstrap() -> Hosts {
     hosts.begin_with(0, hosts.builder(0).listen(&hosts.addresses[5]));
     hosts.begin(1);
     hosts.begin(2);
-    until("the first node bootstraps", || hosts.has_store(0)).await;
+    // The node writes this file once it is running.
+    let marker = hosts.path(0).join("store/address");
+    until("the first node bootstraps", || marker.exists()).await;
     for host in 0..3 {
         hosts.kill(host).await;
     }
