@@ -24,6 +24,9 @@ use crate::storage::{blank, markers};
 use crate::util::tasks::job;
 use crate::{Service, Status, Stop, StopKind};
 
+/// How long a start waits for a locked store. `restore` and a dropped start release their locks a moment late.
+const LOCK_WAIT: Duration = Duration::from_secs(2);
+
 impl<M: StateMachine + Send> Service<M> {
     /// Returns a builder for a node that needs no node ID: all nodes get the same `peers`, at every start.
     ///
@@ -75,55 +78,69 @@ impl<M: StateMachine + Send> Builder<M> {
         let surveyor = self.surveyor()?;
         let address = self.own_address(&surveyor.peers).await?;
         (self.address, self.peers) = (Some(address.clone()), Some(surveyor.peers.clone()));
+        let mut locked_since = None;
         loop {
-            self.id = 0;
-            self.status.send_replace(Status::new());
-            let Some(id) = self.stored_id().await? else {
-                self.create_store(&address, &surveyor).await?;
-                continue;
-            };
-            self.id = id;
-            let config = self.duplicate().into_config(self.opener())?;
-            let (service, node) = launch(config).await.map_err(|stop| advise(id, stop))?;
-            markers::remember_address(&self.data_dir.join(STORE), &address);
-            let mut status = service.status.clone();
-            let is_working = async {
-                status
-                    .wait_for(|it| it.has_vote && it.applied > 0)
-                    .await
-                    .is_ok()
-            };
-            let failure = tokio::select! {
-                true = is_working => return Ok(service),
-                step = self.become_voter(&node, &surveyor) => match step {
-                    Ok(true) => return Ok(service),
-                    Ok(false) => None,
-                    Err(stop) => Some(advise(id, stop)),
-                },
-                stop = service.stopped() => Some(stop),
-            };
-            // Release the data directory and the port.
-            let _ = service.inbox.send(Input::Abort);
-            let stop = service.stopped().await;
-            let failure = failure.or((stop.kind() != StopKind::ShutDown).then_some(stop));
-            let is_refusal = |it: &Stop| matches!(it.kind(), StopKind::Refused | StopKind::Removed);
-            let data_dir = self.data_dir.clone();
-            if failure.as_ref().is_none_or(is_refusal)
-                && blocking(move || blank::discard(&data_dir, id)).await?
-            {
-                info!(
-                    id,
-                    "discarded a store that has no data and that no cluster can use"
-                );
-            } else if let Some(stop) = failure {
-                return Err(stop);
+            match self.attempt(&address, &surveyor).await {
+                Ok(Some(service)) => return Ok(service),
+                Ok(None) => locked_since = None,
+                Err(stop)
+                    if stop.kind() == StopKind::Locked
+                        && locked_since.get_or_insert_with(Instant::now).elapsed() < LOCK_WAIT =>
+                {
+                    sleep(LOCK_WAIT / 20).await;
+                }
+                Err(stop) => return Err(advise(self.id, stop)),
             }
         }
     }
 
-    async fn stored_id(&self) -> Result<Option<u64>, Stop> {
+    /// Starts the node from its store. Returns `None` after it has instead created or discarded a store.
+    async fn attempt(
+        &mut self,
+        address: &str,
+        surveyor: &Surveyor,
+    ) -> Result<Option<Service<M>>, Stop> {
+        self.id = 0;
+        self.status.send_replace(Status::new());
         let data_dir = self.data_dir.clone();
-        blocking(move || stored_id(&data_dir).map_err(|stop| advise(0, stop))).await
+        let Some(id) = blocking(move || stored_id(&data_dir)).await? else {
+            return self.create_store(address, surveyor).await.map(|()| None);
+        };
+        self.id = id;
+        let config = self.duplicate().into_config(self.opener())?;
+        let (service, node) = launch(config).await?;
+        markers::remember_address(&self.data_dir.join(STORE), address);
+        let mut status = service.status.clone();
+        let is_working = async {
+            status
+                .wait_for(|it| it.has_vote && it.applied > 0)
+                .await
+                .is_ok()
+        };
+        let failure = tokio::select! {
+            true = is_working => return Ok(Some(service)),
+            is_voter = self.become_voter(&node, surveyor) => match is_voter {
+                Ok(true) => return Ok(Some(service)),
+                other => other.err(),
+            },
+            stop = service.stopped() => Some(stop),
+        };
+        // Release the data directory and the port.
+        let _ = service.inbox.send(Input::Abort);
+        let stop = service.stopped().await;
+        let failure = failure.or((stop.kind() != StopKind::ShutDown).then_some(stop));
+        let is_refusal = |it: &Stop| matches!(it.kind(), StopKind::Refused | StopKind::Removed);
+        let data_dir = self.data_dir.clone();
+        if failure.as_ref().is_none_or(is_refusal)
+            && blocking(move || blank::discard(&data_dir, id)).await?
+        {
+            info!(
+                id,
+                "discarded a store that has no data and that no cluster can use"
+            );
+            return Ok(None);
+        }
+        failure.map_or(Ok(None), Err)
     }
 
     /// Validates the settings, so that a mistake fails before the node waits or replaces a member.
@@ -192,11 +209,6 @@ impl<M: StateMachine + Send> Builder<M> {
             initial_cluster,
         }) = assignment.await
         else {
-            // `restore` releases its lock a moment after the store has appeared.
-            let (begun, is_locked) = (Instant::now(), |it: Stop| it.kind() == StopKind::Locked);
-            while begun.elapsed() < self.timeout && self.stored_id().await.is_err_and(is_locked) {
-                sleep(Duration::from_millis(100)).await;
-            }
             return Ok(());
         };
         match initial_cluster.is_empty() {
