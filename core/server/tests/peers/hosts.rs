@@ -56,7 +56,7 @@ impl<M: StateMachine + Send> Hosts<M> {
         }
     }
 
-    pub(crate) fn path(&self, name: impl ToString) -> PathBuf {
+    pub(crate) fn path(&self, name: impl std::fmt::Display) -> PathBuf {
         self.directory.path().join(name.to_string())
     }
 
@@ -122,7 +122,7 @@ impl<M: StateMachine + Send> Hosts<M> {
     }
 
     /// Kills a node, and moves its volume to `path(name)`.
-    pub(crate) async fn unmount(&mut self, host: usize, name: impl ToString) {
+    pub(crate) async fn unmount(&mut self, host: usize, name: impl std::fmt::Display) {
         self.kill(host).await;
         fs::rename(self.path(host), self.path(name)).unwrap();
     }

@@ -4,6 +4,5 @@
 mod authority;
 mod bootstrap;
 mod hosts;
-mod processes;
 mod replacement;
 mod waiting;

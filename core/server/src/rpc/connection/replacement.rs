@@ -17,7 +17,8 @@ use tracing::info;
 use super::Connections;
 use crate::inbox::{Inside, visit};
 use crate::net::handshake::PeerInfo;
-use crate::net::handshake::survey::{LogState, StoreState, identify_all};
+use crate::net::handshake::survey::{LogState, StoreState};
+use crate::net::surveyor::identify_all;
 
 /// A removal is withdrawn after this long, because its evidence gets old. The new node then asks again.
 const REMOVAL_TIMEOUT: Duration = Duration::from_secs(2);
@@ -106,9 +107,28 @@ impl<M: StateMachine + Send> Connections<M> {
                 }
             } else if !server.addresses.is_empty() && server.addresses.iter().all(is_taken) {
                 self.remove_lost(server, &new).await?;
+            } else {
+                self.check_no_successor(server, &servers).await?;
             }
         }
         Ok(())
+    }
+
+    /// Fails if a member that answers the leader shares an address with `missing`. That member's handshake has probably just
+    /// timed out, and adding the new node now would leave `missing` in the cluster for good.
+    async fn check_no_successor(&self, missing: &Server, servers: &[Server]) -> Result<(), String> {
+        let view = self.leader_view().await?;
+        let answers = |id| view.configured.contains(&id) && !view.silent.contains(&id);
+        let mut others = servers
+            .iter()
+            .filter(|it| it.id != missing.id && answers(it.id));
+        match others.find(|it| !it.addresses.is_disjoint(&missing.addresses)) {
+            Some(other) => Err(format!(
+                "nodes {} and {} have the same address, and the leader cannot tell yet which of them is there",
+                missing.id, other.id
+            )),
+            None => Ok(()),
+        }
     }
 
     async fn remove_lost(&self, server: &Server, new: &PeerInfo) -> Result<(), String> {

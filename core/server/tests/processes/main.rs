@@ -2,6 +2,8 @@
 //!
 //! This executable starts itself as the nodes. Each node writes numbers, and prints the acknowledged ones.
 
+mod peers;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
 use std::path::PathBuf;

@@ -9,9 +9,9 @@ use raftbare_kit::process::{child_settings, stdin_lines, this_test};
 use raftbare_kit::{Processes, wait};
 use raftbare_server::Service;
 
-use crate::hosts::Numbers;
+use crate::Numbers;
 
-const TEST: &str = "processes::each_node_loses_its_volume_in_turn";
+const TEST: &str = "peers::each_node_loses_its_volume_in_turn";
 /// All nodes are on one machine, so this variable tells each node its address.
 const ADDRESS: &str = "OWN_ADDRESS";
 
