@@ -1,6 +1,11 @@
-//! Offline operations on a data directory: recovery from quorum loss, and restoring a backup.
+//! Administration below a running node: the admin protocol and its socket, recovery from quorum loss, and restoring a
+//! backup. `admin_server` answers the requests, and `ctl` sends them.
 //!
 //! May import `cluster` and the modules before it in `lib.rs`.
 
+pub(crate) mod protocol;
 pub(crate) mod recover;
 pub(crate) mod restore;
+pub(crate) mod socket;
+#[cfg(feature = "ctl")]
+pub(crate) mod verify;

@@ -45,6 +45,7 @@ pub struct Builder<M> {
     timeout: Duration,
     max_command: usize,
     tls: Option<Tls>,
+    is_admin_remote: bool,
     record: Option<PathBuf>,
     #[cfg(feature = "web")]
     web: Option<Web>,
@@ -79,6 +80,7 @@ impl<M: StateMachine + Send> Builder<M> {
             timeout: Duration::from_secs(10),
             max_command: 1 << 20,
             tls: None,
+            is_admin_remote: false,
             record: None,
             #[cfg(feature = "web")]
             web: None,
@@ -283,6 +285,16 @@ impl<M: StateMachine + Send> Builder<M> {
     #[cfg(feature = "tls")]
     pub fn tls(mut self, tls: Tls) -> Self {
         self.tls = Some(tls);
+        self
+    }
+
+    /// Sets whether `raftbare-ctl` may administer the cluster through this node's port. Default: `false`.
+    ///
+    /// This needs [`tls`](Self::tls), and admits every certificate of your CA, including those of clients. Without it, the
+    /// tool connects through the socket `admin.sock` in the data directory, as the user of the node or as root.
+    #[cfg(feature = "tls")]
+    pub fn remote_admin(mut self, is_enabled: bool) -> Self {
+        self.is_admin_remote = is_enabled;
         self
     }
 

@@ -7,6 +7,8 @@ pub(crate) mod bootstrap;
 pub(crate) mod discovery;
 pub(crate) mod join;
 pub(crate) mod peer_list;
+pub(crate) mod peer_troubles;
 pub(crate) mod problems;
+pub(crate) mod reachability;
 pub(crate) mod status;
 pub(crate) mod witness_links;

@@ -72,7 +72,7 @@ mod client;
 // Bootstrap, joining, peer discovery, witness links, and status.
 mod cluster;
 
-// Offline recovery and restore.
+// The admin protocol and its socket; offline recovery and restore.
 mod admin;
 
 // The messages to the node thread.
@@ -93,11 +93,18 @@ mod rpc;
 // The application's handle to a node.
 mod service;
 
+// Answers the requests of admin tools.
+mod admin_server;
+
 // The threads of a node, and its event loop.
 mod node;
 
 // Configuration and start.
 mod builder;
+
+// The admin subcommands.
+#[cfg(feature = "ctl")]
+pub mod ctl;
 
 // Hidden interfaces for the key-value server.
 mod compat;

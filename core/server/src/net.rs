@@ -14,6 +14,7 @@ pub(crate) mod peers;
 pub(crate) mod progress;
 mod resolve;
 pub(crate) mod stream;
+pub(crate) mod surveyor;
 #[cfg(not(feature = "tls"))]
 #[path = "net/no_tls.rs"]
 pub(crate) mod tls;

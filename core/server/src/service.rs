@@ -6,6 +6,7 @@
 
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::Arc;
 use std::sync::mpsc::Sender;
 use std::time::Duration;
 
@@ -17,6 +18,7 @@ use tokio::time::timeout;
 use crate::backend;
 use crate::cluster::problems::exclusion;
 use crate::inbox::{Call, Completion, Input};
+use crate::net::peers::Peers;
 use crate::util::deadline;
 use crate::util::queue_limit::QueueLimit;
 use crate::{Error, Problem, Status, Stop, StopKind};
@@ -29,7 +31,7 @@ pub use queries::Changes;
 /// A node of a replicated state machine.
 ///
 /// You can write and read on every node, whether or not it is the leader. Share the service between tasks in an
-/// [`Arc`](std::sync::Arc). The node runs on its own threads, so its heartbeats continue while your code blocks.
+/// [`Arc`]. The node runs on its own threads, so its heartbeats continue while your code blocks.
 ///
 /// When you drop the service, the node stops as if it had crashed: no acknowledged write is lost, and another node takes
 /// over within about a second. Call [`shutdown`](Self::shutdown) to spare the cluster this pause, and before you restart the
@@ -60,6 +62,9 @@ pub struct Service<M: StateMachine + Send> {
     timeout: Duration,
     pub(crate) status: watch::Receiver<Status>,
     stop: watch::Receiver<Option<Stop>>,
+    pub(crate) peers: Arc<Peers>,
+    /// Whether this is the application's handle, with which the node ends.
+    is_owner: bool,
 }
 
 impl<M: StateMachine + Send> Service<M> {
@@ -68,6 +73,7 @@ impl<M: StateMachine + Send> Service<M> {
         timeout: Duration,
         status: watch::Receiver<Status>,
         stop: watch::Receiver<Option<Stop>>,
+        peers: Arc<Peers>,
     ) -> Self {
         Self {
             inbox,
@@ -76,7 +82,23 @@ impl<M: StateMachine + Send> Service<M> {
             timeout,
             status,
             stop,
+            peers,
+            is_owner: true,
         }
+    }
+
+    /// Returns a second handle, with its own queue limits. The node keeps running when that handle is dropped.
+    pub(crate) fn borrowed(&self) -> Self {
+        let (status, stop) = (self.status.clone(), self.stop.clone());
+        let mut handle = Self::new(
+            self.inbox.clone(),
+            self.timeout,
+            status,
+            stop,
+            self.peers.clone(),
+        );
+        handle.is_owner = false;
+        handle
     }
 
     /// Replicates a command, applies it on all nodes, and returns its answer.
@@ -225,7 +247,9 @@ impl<M: StateMachine + Send> Service<M> {
 
 impl<M: StateMachine + Send> Drop for Service<M> {
     fn drop(&mut self) {
-        let _ = self.inbox.send(Input::Abort);
+        if self.is_owner {
+            let _ = self.inbox.send(Input::Abort);
+        }
     }
 }
 

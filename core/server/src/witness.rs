@@ -13,16 +13,19 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 use tracing::info;
 
+use crate::admin::socket;
 use crate::net::accept::accept;
 use crate::net::handshake::check_address;
 use crate::net::listen::{Settings, listen};
 use crate::net::tls::Tls;
 use crate::{Stop, StopKind};
 
+mod admin;
 mod files;
 mod join;
 mod voter;
 
+use admin::Relay;
 use join::Joiner;
 use voter::Voter;
 
@@ -175,6 +178,13 @@ impl WitnessBuilder {
                 voter.clone().serve(stream, permit)
             }));
         }
+        let relay = Relay {
+            voter: voter.clone(),
+            member: self.join.clone().map(|it| it.1),
+            tls: self.tls.clone(),
+        };
+        let path = self.data_dir.join(socket::NAME);
+        tasks.spawn(socket::serve(&path, move |tool| relay.clone().serve(tool)));
         let join = async {
             let Some((id, member)) = &self.join else {
                 let _ = started.send(());

@@ -93,6 +93,9 @@ impl Frontend {
         incoming: Incoming,
         hello: Vec<u8>,
     ) -> io::Result<()> {
+        if Access::<Machine>::is_admin(&hello) {
+            return Box::pin(self.node.serve(incoming, &hello)).await;
+        }
         if Access::<Machine>::is_witness(&hello) {
             return self.serve_witness(incoming, &hello).await;
         }

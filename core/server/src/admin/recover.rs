@@ -8,6 +8,9 @@ use raftbare::NodeId;
 use raftbare::replica::{Replica, ReplicaOptions, Snapshot, Stored, StoredError};
 use raftbare_service::engine::{Member, MemberState, Membership, member_entry, membership_in_log};
 
+#[cfg(feature = "ctl")]
+mod inspect;
+
 use crate::cluster::witness_links::{WitnessEndpoint, is_of_cluster};
 use crate::net::handshake::{Details, Hello, dial};
 use crate::net::tls::Tls;

@@ -13,7 +13,7 @@ use crate::storage::data_dir;
 #[cfg(feature = "sqlite")]
 use crate::storage::database;
 use crate::storage::log::Payload;
-use crate::storage::log::{LogStore, Store as _, StoreError};
+use crate::storage::log::{LogStore, Owner, Store as _, StoreError};
 use crate::storage::markers;
 use crate::storage::open::{STORE, owner};
 use crate::{Stop, StopKind};
@@ -83,17 +83,31 @@ fn cannot(file: &Path, stop: Stop) -> Stop {
 }
 
 fn restore_any(file: &Path, id: u64, data_dir: &Path) -> Result<(), Stop> {
-    let path = data_dir.join(STORE);
-    if fs::symlink_metadata(&path).is_ok() {
+    restore_into(file, data_dir, &data_dir.join(STORE), owner(id))
+}
+
+pub(crate) fn check_no_store(path: &Path) -> Result<(), Stop> {
+    if fs::symlink_metadata(path).is_ok() {
         let path = path.display();
         let reason = format!("there is a store already, {path}: choose an empty data directory");
         return Err(Stop::store(StopKind::InvalidSettings, reason));
     }
-    let unfinished = LogStore::unfinished(&path);
+    Ok(())
+}
+
+/// Creates the store at `path`, inside the data directory.
+pub(crate) fn restore_into(
+    file: &Path,
+    data_dir: &Path,
+    path: &Path,
+    owner: Owner,
+) -> Result<(), Stop> {
+    check_no_store(path)?;
+    let (id, unfinished) = (owner.id.get(), LogStore::unfinished(path));
     #[cfg(feature = "sqlite")]
     if database::is_sqlite_file(file) {
         data_dir::create(data_dir).map_err(Stop::of_file)?;
-        let made = LogStore::make(&path, owner(id), |store| {
+        let made = LogStore::make(path, owner, |store| {
             let restored = database::restore(file, data_dir)?;
             markers::mark_database(&unfinished)?;
             markers::write(&unfinished, &restored.service)?;
@@ -104,7 +118,7 @@ fn restore_any(file: &Path, id: u64, data_dir: &Path) -> Result<(), Stop> {
     let bytes = fs::read(file).map_err(Stop::of_file)?;
     let (position, state, service) = read(&bytes)?;
     data_dir::create(data_dir).map_err(Stop::of_file)?;
-    let made = LogStore::make(&path, owner(id), |store| {
+    let made = LogStore::make(path, owner, |store| {
         markers::write(&unfinished, service)?;
         fill(store, id, position, state)
     });

@@ -10,6 +10,8 @@ use raftbare_service::engine::Options;
 
 use super::Builder;
 use crate::Stop;
+use crate::admin::socket;
+use crate::admin_server::AdminConfig;
 use crate::backend;
 use crate::cluster::witness_links::WitnessEndpoint;
 use crate::net::handshake::check_address;
@@ -40,6 +42,10 @@ impl<M: StateMachine + Send> Builder<M> {
         if let Some(tls) = &self.tls {
             tls.check().map_err(Stop::usage)?;
         }
+        if self.is_admin_remote && self.tls.is_none() {
+            let text = "`remote_admin` needs `tls`, or everybody who reaches the port could administer the cluster";
+            return Err(Stop::usage(text));
+        }
         let network = NetworkConfig {
             id: self.id,
             address: own.unwrap_or_default(),
@@ -65,6 +71,10 @@ impl<M: StateMachine + Send> Builder<M> {
             record: self.record,
             recording: Recorders::default(),
             status: self.status,
+            admin: AdminConfig {
+                socket: self.data_dir.join(socket::NAME),
+                is_remote: self.is_admin_remote,
+            },
             store_dir: self.data_dir.join(STORE),
         })
     }

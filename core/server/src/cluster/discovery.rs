@@ -15,10 +15,10 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
-use crate::cluster::peer_list::waiting::TWO_CLUSTERS;
-use crate::net::handshake::survey::identify_all;
+use crate::cluster::peer_troubles::TWO_CLUSTERS;
 use crate::net::handshake::{PeerInfo, Refusal};
 use crate::net::peers::Peers;
+use crate::net::surveyor::identify_all;
 use crate::{Problem, Status};
 
 /// How long a node waits for the handshakes of an existing cluster before it bootstraps alone.

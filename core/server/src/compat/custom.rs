@@ -56,6 +56,9 @@ impl Custom {
         config.options.driver.replica.snapshot_after = self.snapshot_after;
         config.options.retires_numbers = false;
         config.network.routes = self.routes;
+        // Several of these nodes can share a directory.
+        let socket = &mut config.admin.socket;
+        socket.set_extension(format!("{}.sock", config.network.id));
         config.dialect = Some(self.dialect);
         config.recording.recorders.extend(self.recorder);
         let (service, connections) = launch(config).await?;
@@ -113,7 +116,7 @@ pub fn is_from_witness(response: &[u8]) -> bool {
 /// Returns the record of the witness at this address, if it has one. The caller must apply a timeout.
 pub async fn record_of_witness(address: &str) -> io::Result<Option<Record>> {
     let mut stream = WitnessEndpoint::Address(address.to_owned())
-        .open(None)
+        .open(None, BTreeMap::new())
         .await?;
     // No store has the ID 0, so the witness does not count this connection as a server.
     let (server, store) = (0, 0);
@@ -182,6 +185,12 @@ impl<M: StateMachine + Send> Access<M> {
             Ok((Hello::Join(peer), _)) => peer.address.starts_with(Member::WITNESS),
             other => matches!(other, Ok((Hello::Witness, _))),
         }
+    }
+
+    /// Returns whether this handshake frame opens an admin connection.
+    #[must_use]
+    pub fn is_admin(hello: &[u8]) -> bool {
+        matches!(decode::<_, Details>(hello), Ok((Hello::Admin(_), _)))
     }
 
     /// Returns whether this handshake frame is a request to join the cluster.

@@ -67,6 +67,9 @@ pub(crate) enum Hello {
     /// A server that connects to a witness, which responds with [`Refusal::Witness`]. A witness and `recover` also send this
     /// to get a server's [`PeerInfo`]. Since version 0.1.4.
     Witness,
+    /// An admin tool, or this member on behalf of one. The [admin protocol](crate::admin::protocol) follows. Since version
+    /// 0.1.5.
+    Admin(Option<PeerInfo>),
 }
 
 /// The response to [`Hello`].
@@ -80,7 +83,7 @@ pub(crate) struct Details {
     /// A random number that changes at each start of a node. A log index identifies a state only within one incarnation,
     /// because `restore` and `recover` reuse indexes.
     pub(crate) incarnation: u64,
-    /// The addresses of the members. Only set in a response.
+    /// The addresses of the members. Only set in a response, and towards a witness.
     pub(crate) nodes: BTreeMap<u64, String>,
     /// Only sent by and to nodes with a peer list. Since version 0.1.5.
     #[serde(deserialize_with = "trailing", skip_serializing_if = "Option::is_none")]

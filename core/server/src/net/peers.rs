@@ -49,6 +49,10 @@ impl Peers {
         this
     }
 
+    pub(crate) fn tls(&self) -> Option<&Tls> {
+        self.tls.as_ref()
+    }
+
     /// Sets an address that the peer has advertised itself, or at which it has responded.
     pub(crate) fn confirm(&self, id: u64, address: String) {
         self.set(id, address, true);

@@ -18,6 +18,7 @@ use raftbare_service::engine::{
 use tokio::sync::{oneshot, watch};
 use tracing::info;
 
+use crate::admin_server::{AdminConfig, AdminServer};
 use crate::backend::{self, Backend, BackendContext};
 use crate::cluster::address_book::AddressBook;
 use crate::cluster::bootstrap::{self, Bootstrap};
@@ -62,6 +63,7 @@ pub(crate) struct NodeConfig<M> {
     pub(crate) record: Option<PathBuf>,
     pub(crate) recording: Recorders,
     pub(crate) status: watch::Sender<Status>,
+    pub(crate) admin: AdminConfig,
 }
 
 /// Starts a node on its own threads, and returns once it is running.
@@ -74,7 +76,7 @@ pub(crate) async fn launch<M: StateMachine + Send>(
         let (inbox, inputs) = channel();
         let (status, status_receiver) = (config.status.clone(), config.status.subscribe());
         let (stop, stop_receiver) = watch::channel(None);
-        let timeout = config.timeout;
+        let (timeout, admin) = (config.timeout, config.admin.clone());
         let (id, has_peer_list) = (config.network.id, !config.network.peer_list.is_empty());
         let advise = |stop| match has_peer_list {
             true => waiting::advise(id, stop),
@@ -89,12 +91,14 @@ pub(crate) async fn launch<M: StateMachine + Send>(
             Ok(created) => created,
             Err(error) => return drop(started.send(Err(error))),
         };
-        let service = Service::new(inbox, timeout, status_receiver, stop_receiver);
+        let peers = connections.peers.clone();
+        let service = Service::new(inbox, timeout, status_receiver, stop_receiver, peers);
         node.sync_witness_links();
         node.publish(false);
+        let admin = AdminServer::start(&admin, &service, &connections);
         // If the caller has gone, this drops the service, which stops the node.
         drop(started.send(Ok((service, connections))));
-        stop.send_replace(Some(run_until_stopped(node, advise)));
+        stop.send_replace(Some(run_until_stopped(node, &admin, advise)));
     };
     thread
         .spawn(job(run))
@@ -428,6 +432,7 @@ fn start_threads<M: StateMachine + Send>(
 /// the node's settings.
 fn run_until_stopped<M: StateMachine + Send>(
     mut node: Node<M>,
+    admin: &AdminServer<M>,
     advise: impl FnOnce(Stop) -> Stop,
 ) -> Stop {
     let stop = catch_unwind(AssertUnwindSafe(|| node.run())).unwrap_or_else(|panic| {
@@ -438,6 +443,7 @@ fn run_until_stopped<M: StateMachine + Send>(
         )
     });
     node.status.send_modify(Status::stop);
+    admin.stop(&stop);
     node.backend.close(&mut node.engine);
     drop(node);
     let stop = advise(stop);

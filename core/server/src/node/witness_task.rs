@@ -84,7 +84,9 @@ impl<M: StateMachine + Send> WitnessTask<M> {
 
     /// Opens the link, and uses it until it fails.
     async fn run_link(&mut self) -> io::Result<std::convert::Infallible> {
-        let mut stream = self.endpoint.open(self.node.tls.as_ref()).await?;
+        let peers = &self.node.peers;
+        let servers = peers.addresses(peers.known_ids().into_iter());
+        let mut stream = self.endpoint.open(self.node.tls.as_ref(), servers).await?;
         while self.outgoing.try_recv().is_ok() {}
         let (server, opened) = (self.node.identity.id(), Instant::now());
         let mut pings = interval(Duration::from_millis(Engine::PING_MS));

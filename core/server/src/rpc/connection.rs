@@ -1,10 +1,10 @@
 //! [`Connections`]: the handshake of an incoming connection, and its dispatch by kind of peer.
 
-use std::io;
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::sync::mpsc::Sender;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
+use std::{fmt, io};
 
 use raftbare::NodeId;
 use raftbare_service::StateMachine;
@@ -36,12 +36,22 @@ use crate::protocol::format::Format;
 use crate::protocol::{Members, Request};
 use crate::rpc::read_sharing::ReadSharing;
 use crate::util::queue_limit::QueueLimit;
+use crate::util::tasks::Task;
 
 mod membership;
 mod replacement;
 
 /// A connection is closed after this long without a frame. A live peer reconnects.
 pub(crate) const IDLE: Duration = Duration::from_secs(60);
+
+/// Serves an admin connection, given the member that has opened it, if any.
+struct ServeAdmin(Box<dyn Fn(Stream, Option<PeerInfo>) -> Task + Send + Sync>);
+
+impl fmt::Debug for ServeAdmin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("ServeAdmin")
+    }
+}
 
 /// The state that all incoming connections share. Clones are cheap, and refer to the same node.
 #[derive(Debug)]
@@ -64,6 +74,8 @@ pub(crate) struct Connections<M> {
     pub(crate) refusals: RefusalLog,
     /// The limit on client connections.
     pub(crate) clients: ClientLimit,
+    /// Set once the node runs.
+    admin: Arc<OnceLock<ServeAdmin>>,
 }
 
 impl<M> Clone for Connections<M> {
@@ -82,6 +94,7 @@ impl<M> Clone for Connections<M> {
             tls: self.tls.clone(),
             refusals: self.refusals.clone(),
             clients: self.clients.clone(),
+            admin: self.admin.clone(),
         }
     }
 }
@@ -111,7 +124,15 @@ impl<M: StateMachine + Send> Connections<M> {
             tls,
             refusals: RefusalLog::default(),
             clients: ClientLimit::new(),
+            admin: Arc::default(),
         }
+    }
+
+    pub(crate) fn set_admin(
+        &self,
+        serve: impl Fn(Stream, Option<PeerInfo>) -> Task + Send + Sync + 'static,
+    ) {
+        let _ = self.admin.set(ServeAdmin(Box::new(serve)));
     }
 
     /// Serves a connection until it ends.
@@ -173,6 +194,12 @@ impl<M: StateMachine + Send> Connections<M> {
             (Ok(_), Hello::Node { peer, .. }) => self.forward_frames(stream, peer).await,
             (Ok(_), Hello::Join(peer)) => self.add(stream, peer, is_old, listed).await,
             (Ok(_), Hello::Client) => self.serve_requests(stream, is_old).await,
+            (Ok(_), Hello::Admin(member)) => {
+                if let Some(ServeAdmin(serve)) = self.admin.get() {
+                    serve(Box::new(stream), member).await;
+                }
+                Ok(())
+            }
             (Ok(_), Hello::Reserved | Hello::Witness) => Ok(()),
             (Err(refusal), _) => {
                 self.refusals.log(from, &refusal);
@@ -225,8 +252,10 @@ impl<M: StateMachine + Send> Connections<M> {
             {
                 return Err(Refusal::NoAddress(own.id));
             }
-            Hello::Node { peer, .. } | Hello::Join(peer) => self.identity.check(peer)?,
-            Hello::Client | Hello::Reserved | Hello::Witness => {}
+            Hello::Node { peer, .. } | Hello::Join(peer) | Hello::Admin(Some(peer)) => {
+                self.identity.check(peer)?;
+            }
+            Hello::Client | Hello::Reserved | Hello::Witness | Hello::Admin(None) => {}
         }
         Ok(own)
     }

@@ -5,34 +5,38 @@ use std::path::PathBuf;
 
 use raftbare::NodeId;
 use raftbare_service::StateMachine;
-use raftbare_service::engine::Change;
+use raftbare_service::engine::{Change, describe, read_command};
 use tokio::sync::oneshot;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::Service;
 use crate::cluster::bootstrap;
+use crate::cluster::reachability::{check_removal, check_transfer};
 use crate::inbox::{Call, Exported, Input, Inside, export, visit};
 use crate::storage::backup;
 use crate::storage::log::LogStore;
 use crate::storage::open::STORE;
 use crate::telemetry::metrics::render_stopped;
-use crate::util::tasks::job;
-use crate::{Error, Status, StopKind};
+use crate::util::tasks::{job, task};
+use crate::{Error, Member, Role, Status, StopKind};
 
 impl<M: StateMachine + Send> Service<M> {
     /// Removes a node from the cluster, whether or not it is running. You can call this on any node.
     ///
     /// Returns when the removed node can be switched off. If it is running, it stops with
-    /// [`StopKind::Removed`](crate::StopKind::Removed). Its node ID can never be used again.
+    /// [`StopKind::Removed`]. Its node ID can never be used again.
     ///
-    /// **Remove dead nodes first.** The removal needs a majority of the remaining voters. Without that majority, this call
-    /// times out and the cluster is unavailable until you start the missing voters. The removal can then still complete.
+    /// **Remove dead nodes first.** The removal needs a majority of the remaining voters. If too few of them answer, this
+    /// call fails with [`Error::Invalid`] and changes nothing. If one fails during the removal, the cluster is unavailable
+    /// until you start it, and the removal can then still complete.
     #[doc(alias("remove_member", "change_membership"))]
     pub async fn remove_node(&self, id: u64) -> Result<(), Error> {
-        if self.status().members.iter().all(|it| it.id != id) {
-            return Err(Error::Invalid(format!("the cluster has no node {id}")));
-        }
+        let status = self.status();
+        member(&status, id)?;
+        let peers = self.peers.clone();
+        self.on_network(async move { check_removal(&peers, &status, id).await })
+            .await?;
         match self.call(Call::Change(Change::Remove(id)), 0, |_| ()).await {
             // This node has removed itself.
             Err(Error::Stopped(stop))
@@ -77,7 +81,7 @@ impl<M: StateMachine + Send> Service<M> {
             );
             return Err(io::Error::new(io::ErrorKind::InvalidInput, text));
         }
-        self.read(|_| ()).await.map_err(io::Error::other)?;
+        let exported = self.export_backup().await?;
         if bootstrap::may_lack_volume(&self.status()) && file.exists() {
             return Err(io::Error::other(format!(
                 "another cluster lists this node, so its volume may be missing, and it does not replace the backup {}: \
@@ -85,15 +89,21 @@ impl<M: StateMachine + Send> Service<M> {
                 file.display()
             )));
         }
-        let Some(exported) = export(&self.inbox, true).await else {
-            return Err(io::Error::other(Error::Stopped(self.stopped().await)));
-        };
-        let write = move || match exported? {
+        let write = move || match exported {
             Exported::Snapshot(end, state) => backup::write(&file, end, &state, M::SERVICE_NAME),
             #[cfg(feature = "sqlite")]
             Exported::Database(copy) => copy.back_up(&file),
         };
         spawn_blocking(job(write)).await?
+    }
+
+    /// Returns a copy of the state with every write that was acknowledged so far.
+    pub(crate) async fn export_backup(&self) -> io::Result<Exported> {
+        self.read(|_| ()).await.map_err(io::Error::other)?;
+        match export(&self.inbox, true).await {
+            Some(exported) => exported,
+            None => Err(io::Error::other(Error::Stopped(self.stopped().await))),
+        }
     }
 
     /// Returns metrics of this node in the text format of Prometheus.
@@ -124,6 +134,23 @@ impl<M: StateMachine + Send> Service<M> {
     /// Transfers the leadership to the voter `to`, and waits until that voter leads. Call this on the leader.
     #[doc(alias("move_leader", "transfer_leader"))]
     pub async fn transfer_leadership(&self, to: u64) -> Result<(), Error> {
+        let status = self.status();
+        if status.role == Role::Leader && status.leader != Some(to) {
+            let target = member(&status, to)?;
+            if target.is_witness || !target.is_voter {
+                let what = if target.is_witness {
+                    "a witness, which has no data"
+                } else {
+                    "still a learner"
+                };
+                return Err(Error::Invalid(format!(
+                    "node {to} is {what}, so it cannot lead: choose another voter"
+                )));
+            }
+            let peers = self.peers.clone();
+            self.on_network(async move { check_transfer(&peers, to).await })
+                .await?;
+        }
         let transfer = move |it: Inside<'_, M>| {
             let (replica, to) = (it.engine.replica_mut(), NodeId::new(to));
             match replica.node().leader_id() == Some(to) {
@@ -148,29 +175,23 @@ impl<M: StateMachine + Send> Service<M> {
     #[doc(alias = "poison_command")]
     pub async fn skip_command(&self, index: u64) -> Result<(), Error> {
         let skip = move |it: Inside<'_, M>| {
-            let waits = it.engine.stall().is_some_and(|it| it.index == index);
-            if waits && it.engine.has_failed_step() {
-                return Err(format!(
-                    "entry {index} runs a step of SCHEMA that has failed, and a step cannot be skipped: deploy a corrected \
-                     step on all nodes. An empty step works as a correction, but the old binary does not"
-                ));
-            }
-            if waits && it.engine.skip_drops_later_writes() {
-                return Err(format!(
-                    "command {index} is the first one of its client, so skipping it would also drop the later writes of \
-                     that client: install a binary that applies or ignores this command"
-                ));
-            }
-            match it.engine.request_skip(index) {
-                true => Ok(()),
-                false => Err(format!(
-                    "this node does not wait before a command with the index {index}: take the index from its status. If \
-                     `wake` panics, correct the binary"
-                )),
-            }
+            check_skip(&it, index)?;
+            let is_requested = it.engine.request_skip(index);
+            is_requested
+                .then_some(())
+                .ok_or_else(|| not_skippable(index))
         };
         self.start_and_wait(skip, |status| status.applied >= index)
             .await
+    }
+
+    /// Describes the command that [`skip_command`](Self::skip_command) would drop.
+    pub(crate) async fn describe_skip(&self, index: u64) -> Result<String, Error> {
+        self.on_node(move |it| {
+            let bytes = check_skip(&it, index)?;
+            Ok(read_command::<M>(bytes).map_or_else(|_| describe(&bytes), |it| describe(&it)))
+        })
+        .await
     }
 
     /// Starts an operation on the node's thread, and waits until the status shows that it is done.
@@ -180,15 +201,72 @@ impl<M: StateMachine + Send> Service<M> {
         is_done: impl FnMut(&Status) -> bool,
     ) -> Result<(), Error> {
         let mut status = self.status.clone();
-        if let Some(begun) = visit(&self.inbox, begin).await {
-            begun.map_err(Error::Invalid)?;
-            let is_done = timeout(self.timeout, async {
-                status.wait_for(is_done).await.is_ok()
-            });
-            if is_done.await.map_err(|_| Error::TimedOut)? {
-                return Ok(());
-            }
+        self.on_node(begin).await?;
+        let is_done = timeout(self.timeout, async {
+            status.wait_for(is_done).await.is_ok()
+        });
+        match is_done.await.map_err(|_| Error::TimedOut)? {
+            true => Ok(()),
+            false => Err(Error::Stopped(self.stopped().await)),
         }
-        Err(Error::Stopped(self.stopped().await))
     }
+
+    async fn on_node<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(Inside<'_, M>) -> Result<T, String> + Send + 'static,
+    ) -> Result<T, Error> {
+        match timeout(self.timeout, visit(&self.inbox, work)).await {
+            Ok(Some(result)) => result.map_err(Error::Invalid),
+            Ok(None) => Err(Error::Stopped(self.stopped().await)),
+            Err(_) => Err(Error::TimedOut),
+        }
+    }
+
+    /// Runs a check on the network thread, because the caller's runtime need not support sockets.
+    async fn on_network(
+        &self,
+        check: impl Future<Output = Result<(), String>> + Send + 'static,
+    ) -> Result<(), Error> {
+        match self.peers.links.runtime().spawn(task(check)).await {
+            Ok(result) => result.map_err(Error::Invalid),
+            Err(_) => Err(Error::Stopped(self.stopped().await)),
+        }
+    }
+}
+
+fn member(status: &Status, id: u64) -> Result<&Member, Error> {
+    let member = status.members.iter().find(|it| it.id == id);
+    member.ok_or_else(|| Error::Invalid(format!("the cluster has no node {id}")))
+}
+
+/// Returns the encoded command at this index, if this node is halted there and may skip the command.
+fn check_skip<'a, M: StateMachine>(
+    node: &'a Inside<'_, M>,
+    index: u64,
+) -> Result<&'a [u8], String> {
+    let engine = &*node.engine;
+    let waits = engine.stall().is_some_and(|it| it.index == index);
+    if waits && engine.has_failed_step() {
+        return Err(format!(
+            "entry {index} runs a step of SCHEMA that has failed, and a step cannot be skipped: deploy a corrected \
+             step on all nodes. An empty step works as a correction, but the old binary does not"
+        ));
+    }
+    if waits && engine.skip_drops_later_writes() {
+        return Err(format!(
+            "command {index} is the first one of its client, so skipping it would also drop the later writes of \
+             that client: install a binary that applies or ignores this command"
+        ));
+    }
+    match engine.stalled_command().filter(|_| waits) {
+        Some((_, command)) => Ok(command),
+        None => Err(not_skippable(index)),
+    }
+}
+
+fn not_skippable(index: u64) -> String {
+    format!(
+        "this node does not wait before a command with the index {index}: take the index from its status. If `wake` \
+         panics, correct the binary"
+    )
 }

@@ -19,7 +19,7 @@ use crate::storage::spool::Spool;
 use crate::util::checksum::{Hasher, checksum};
 use crate::{Stop, StopKind};
 
-const MAGIC: &[u8; 15] = b"raftbare backup";
+pub(crate) const MAGIC: &[u8; 15] = b"raftbare backup";
 const UNNAMED: u8 = 1;
 const NAMED: u8 = 2;
 const HEADER: usize = 40;
@@ -27,6 +27,18 @@ const CHECKSUM: usize = 4;
 
 /// Writes a backup atomically. `end` is the position of the last entry in the state.
 pub(crate) fn write(path: &Path, end: LogPosition, state: &Spool, service: &str) -> io::Result<()> {
+    let (header, trailer) = framing(end, state, service);
+    replace_with(path, |file| {
+        file.write_all(&header)?;
+        state.copy_to(file)?;
+        file.write_all(&trailer)
+    })?;
+    info!(file = %path.display(), position = %end, "wrote a backup");
+    Ok(())
+}
+
+/// Returns the bytes of a backup before the state, and after it.
+pub(crate) fn framing(end: LogPosition, state: &Spool, service: &str) -> (Vec<u8>, Vec<u8>) {
     let mut header = Vec::with_capacity(HEADER);
     header.extend_from_slice(MAGIC);
     header.push(if service.is_empty() { UNNAMED } else { NAMED });
@@ -38,14 +50,7 @@ pub(crate) fn write(path: &Path, end: LogPosition, state: &Spool, service: &str)
     digest.combine(&Hasher::new_with_initial_len(state.checksum(), state.len()));
     digest.update(service.as_bytes());
     let checksum = digest.finalize().to_le_bytes();
-
-    replace_with(path, |file| {
-        file.write_all(&header)?;
-        state.copy_to(file)?;
-        file.write_all(&[service.as_bytes(), &checksum].concat())
-    })?;
-    info!(file = %path.display(), position = %end, "wrote a backup");
-    Ok(())
+    (header, [service.as_bytes(), &checksum].concat())
 }
 
 /// Verifies a backup. Returns the position of the last entry in the state, the encoded state, and the service's name.

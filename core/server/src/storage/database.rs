@@ -13,5 +13,7 @@ pub(crate) mod receive_snapshot;
 mod send_snapshot;
 pub(crate) mod wal;
 
+#[cfg(feature = "ctl")]
+pub(crate) use offline::verify_backup;
 pub(crate) use offline::{check_absent, check_recovery, is_sqlite_file, remove_unused, restore};
 pub(crate) use send_snapshot::SnapshotSender;

@@ -1,5 +1,6 @@
 //! [`Voter`]: serves the links of all servers, and persists its record before each response that depends on it.
 
+use std::collections::{BTreeSet, VecDeque};
 use std::io;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -26,6 +27,8 @@ use crate::util::lock::lock;
 
 /// A link is closed after this long without a frame. A server pings twice a second.
 const IDLE: Duration = Duration::from_secs(10);
+/// How many addresses of servers a witness remembers.
+const MAX_SERVERS: usize = 8;
 
 #[derive(Debug)]
 pub(super) struct Voter {
@@ -36,6 +39,8 @@ pub(super) struct Voter {
     /// The limit on open links.
     links: ClientLimit,
     refusals: RefusalLog,
+    /// The addresses that servers have last sent, newest first.
+    servers: Mutex<VecDeque<String>>,
 }
 
 #[derive(Debug)]
@@ -65,6 +70,7 @@ impl Voter {
             tls,
             links: ClientLimit::new(),
             refusals: RefusalLog::default(),
+            servers: Mutex::default(),
         })
     }
 
@@ -91,8 +97,8 @@ impl Voter {
         let from = stream.peer_addr()?.ip();
         let handshake = read_hello(stream, self.tls.as_ref()).await;
         let handshake =
-            handshake.and_then(|(stream, hello)| Ok((stream, decode::<_, Details>(&hello)?.0)));
-        let (mut stream, hello) = handshake.inspect_err(|error| {
+            handshake.and_then(|(stream, hello)| Ok((stream, decode::<_, Details>(&hello)?)));
+        let (mut stream, (hello, details)) = handshake.inspect_err(|error| {
             if error.kind() == io::ErrorKind::InvalidData {
                 self.refusals.log(from, error);
             }
@@ -104,12 +110,26 @@ impl Voter {
             self.refusals.log(from, &Refusal::Witness);
             return Ok(());
         }
+        self.remember_servers(details.unwrap_or_default());
         let mut link = WitnessStream::new(stream);
         loop {
             let frame = timeout(IDLE, link.receive()).await??;
             let reply = self.with(|state| state.handle_frame(frame, self.now_ms()));
             link.send(&reply.map_err(io::Error::other)?).await?;
         }
+    }
+
+    fn remember_servers(&self, details: Details) {
+        let mut servers = lock(&self.servers);
+        for address in details.nodes.into_values() {
+            servers.retain(|it| *it != address);
+            servers.push_front(address);
+            servers.truncate(MAX_SERVERS);
+        }
+    }
+
+    pub(super) fn server_addresses(&self) -> BTreeSet<String> {
+        lock(&self.servers).iter().cloned().collect()
     }
 
     /// Logs changes in the set of connected servers, until storage fails.

@@ -3,12 +3,14 @@
 use raftbare_service::bootstrap;
 use raftbare_service::engine::{Member, MemberState};
 
-use super::waiting::{
+use super::waiting::Wait;
+use crate::cluster::peer_troubles::{
     BOOTSTRAP_FORBIDDEN, BOOTSTRAPPING, LISTS_DIFFER, NO_LEADER, PEERS_MISSING, TWO_CLUSTERS,
-    WRONG_PEER, Wait,
+    WRONG_PEER,
 };
 use crate::net::handshake::PeerInfo;
-use crate::net::handshake::survey::{EmptyState, Findings, Found, LogState, StoreState};
+use crate::net::handshake::survey::{EmptyState, LogState, StoreState};
+use crate::net::surveyor::{Findings, Found};
 
 /// The next step of a node without a store, unless it must wait.
 #[derive(Debug, PartialEq, Eq)]

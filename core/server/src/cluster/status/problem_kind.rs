@@ -2,10 +2,10 @@
 
 use raftbare::replica::{Problem, Trouble};
 
-use crate::cluster::peer_list::waiting;
+use crate::cluster::peer_troubles;
 use crate::cluster::witness_links::{RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED};
 
-/// Returns the kind of a problem. `docs/guides/monitoring.md` lists all kinds.
+/// Returns the kind of a problem.
 pub(crate) fn of(problem: Problem) -> &'static str {
     match problem {
         Problem::StoreStalled => "store_stalled",
@@ -52,13 +52,15 @@ fn of_trouble(trouble: Trouble) -> &'static str {
         RECOVERED_ELSEWHERE => "recovered_elsewhere",
         RECOVERY_UNFINISHED => "recovery_unfinished",
         SUPERSEDED => "witness_superseded",
-        waiting::PEERS_MISSING
-        | waiting::LISTS_DIFFER
-        | waiting::BOOTSTRAP_FORBIDDEN
-        | waiting::CLAIMED
-        | waiting::BOOTSTRAPPING => "not_bootstrapped",
-        waiting::NO_ADDRESS | waiting::WRONG_PEER | waiting::JOINING => "not_joined",
-        waiting::NO_LEADER => "no_leader",
+        peer_troubles::PEERS_MISSING
+        | peer_troubles::LISTS_DIFFER
+        | peer_troubles::BOOTSTRAP_FORBIDDEN
+        | peer_troubles::CLAIMED
+        | peer_troubles::BOOTSTRAPPING => "not_bootstrapped",
+        peer_troubles::NO_ADDRESS | peer_troubles::WRONG_PEER | peer_troubles::JOINING => {
+            "not_joined"
+        }
+        peer_troubles::NO_LEADER => "no_leader",
         _ => OTHER,
     }
 }

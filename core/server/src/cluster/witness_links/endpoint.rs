@@ -1,5 +1,6 @@
 //! [`WitnessEndpoint`]: the address or serial device of a witness, and [`WitnessStream`]: an open link to it.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::time::Duration;
 use std::{fmt, io};
@@ -58,10 +59,15 @@ impl WitnessEndpoint {
         }
     }
 
-    pub(crate) async fn open(&self, tls: Option<&Tls>) -> io::Result<WitnessStream> {
+    /// Opens a link. A witness process learns `servers`, the addresses to which it relays admin requests.
+    pub(crate) async fn open(
+        &self,
+        tls: Option<&Tls>,
+        servers: BTreeMap<u64, String>,
+    ) -> io::Result<WitnessStream> {
         match self {
             Self::Device(path) => open_device(path),
-            Self::Address(address) => connect(address, tls).await,
+            Self::Address(address) => connect(address, tls, servers).await,
         }
     }
 
@@ -73,7 +79,7 @@ impl WitnessEndpoint {
         (store, server): (u64, u64),
         tls: Option<&Tls>,
     ) -> io::Result<Option<Record>> {
-        let mut stream = self.open(tls).await?;
+        let mut stream = self.open(tls, BTreeMap::new()).await?;
         // A different witness ignores the dismissal, but answers the ping.
         let ping = Frame::Ping {
             server: 0,
@@ -116,8 +122,16 @@ impl fmt::Display for WitnessEndpoint {
     }
 }
 
-async fn connect(address: &str, tls: Option<&Tls>) -> io::Result<WitnessStream> {
-    match dial(address, &Hello::Witness, &Details::default(), tls).await? {
+async fn connect(
+    address: &str,
+    tls: Option<&Tls>,
+    nodes: BTreeMap<u64, String>,
+) -> io::Result<WitnessStream> {
+    let details = Details {
+        nodes,
+        ..Details::default()
+    };
+    match dial(address, &Hello::Witness, &details, tls).await? {
         (stream, Err(Refusal::Witness), _) => Ok(WitnessStream::new(BufReader::new(stream))),
         _ => Err(io::Error::other(
             "a server answers at this address, not a witness: correct the address",

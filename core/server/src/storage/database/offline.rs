@@ -71,6 +71,36 @@ pub(crate) fn restore(from: &Path, dir: &Path) -> Result<Restored, StoreError> {
     Ok(files.replace().map(|()| restored)?)
 }
 
+/// Checks a backup in place. Returns the name of its service, and its applied index.
+#[cfg(feature = "ctl")]
+pub(crate) fn verify_backup(path: &Path) -> Result<(String, u64)> {
+    if files::is_unsealed(path)? {
+        return Err(DatabaseError::new(
+            StopKind::WrongData,
+            "it is no backup, but the database of a node that is running or was not shut down, so it may lack acknowledged \
+             writes: start that node in its own data directory (after `recover`, if the other members are lost), and take \
+             a backup",
+        ));
+    }
+    files::verify(path, || false).map_err(damaged_backup)?;
+    let connection = files::connect(path)?;
+    Ok((
+        metadata::service(&connection)?,
+        metadata::applied(&connection)?,
+    ))
+}
+
+fn damaged_backup(error: DatabaseError) -> DatabaseError {
+    match error {
+        DatabaseError::Damaged(what) => {
+            DatabaseError::Other(what.map_text(|it| {
+                format!("it is damaged or not complete ({it}): take another backup")
+            }))
+        }
+        other => other,
+    }
+}
+
 /// Copies and verifies a database, and clears its membership.
 fn stage(from: &Path, to: &Path) -> Result<Restored> {
     files::remove(to)?;
@@ -86,13 +116,7 @@ fn stage(from: &Path, to: &Path) -> Result<Restored> {
         }
     }
     let verified = files::settle(to).and_then(|it| files::verify(to, || false).map(|()| it));
-    let connection =
-        verified.map_err(|error| match error {
-            DatabaseError::Damaged(what) => DatabaseError::Other(what.map_text(|it| {
-                format!("it is damaged or not complete ({it}): take another backup")
-            })),
-            other => other,
-        })?;
+    let connection = verified.map_err(damaged_backup)?;
     let is_empty = !connection
         .prepare("SELECT 1 FROM sqlite_schema")?
         .exists([])?;

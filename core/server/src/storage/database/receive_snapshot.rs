@@ -75,7 +75,7 @@ pub(crate) fn store(mut parts: Receiver<Part>, path: &Path) -> Result<u64> {
 
 /// The files of an incomplete copy.
 #[derive(Debug)]
-pub(super) struct StagedCopy {
+pub(crate) struct StagedCopy {
     path: PathBuf,
     /// The file that is being written: first the database, then its WAL.
     file: File,
@@ -91,7 +91,7 @@ pub(super) struct StagedCopy {
 }
 
 impl StagedCopy {
-    pub(super) fn create(path: &Path) -> io::Result<Self> {
+    pub(crate) fn create(path: &Path) -> io::Result<Self> {
         Ok(Self {
             path: path.to_owned(),
             file: create(path)?,
@@ -103,12 +103,12 @@ impl StagedCopy {
         })
     }
 
-    pub(super) fn set_database_len(&mut self, len: u64) {
+    pub(crate) fn set_database_len(&mut self, len: u64) {
         self.len = len;
     }
 
     /// Writes the next chunk, which must not span both files. Returns whether more chunks follow.
-    pub(super) fn write(&mut self, bytes: &[u8]) -> io::Result<bool> {
+    pub(crate) fn write(&mut self, bytes: &[u8]) -> io::Result<bool> {
         if self.written == self.len && !bytes.is_empty() {
             self.file = create(&files::wal_of(&self.path))?;
         }
@@ -133,7 +133,7 @@ impl StagedCopy {
     }
 
     /// Merges the copy into one durable file, and returns its applied index.
-    pub(super) fn finish(mut self) -> Result<u64> {
+    pub(crate) fn finish(mut self) -> Result<u64> {
         self.wait_for_sync()?;
         drop(self.file);
         Ok(metadata::applied(&files::settle(&self.path)?)?)

@@ -1,0 +1,271 @@
+//! The tool as an operator uses it, on running clusters.
+#![cfg(unix)]
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::net::UnixListener;
+use std::path::Path;
+use std::process::Command;
+
+use raftbare_kit::{Cluster, wait};
+use raftbare_server::sqlite::rusqlite::{Connection, Result as SqlResult};
+use raftbare_server::sqlite::{Database, Sqlite};
+use raftbare_server::{Context, Problem, Service, StateMachine, StopKind, Tls, Witness};
+use serde_json::Value;
+
+/// The tests take turns: until its `exec`, a child process holds the locks and ports of another test's nodes.
+static TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+
+#[derive(Default, serde::Serialize, serde::Deserialize)]
+struct Sum(u64);
+
+const POISON: u64 = 666;
+
+impl StateMachine for Sum {
+    type Command = u64;
+    type Answer = u64;
+    const SERVICE_NAME: &str = "sum";
+
+    fn apply(&mut self, add: u64, _context: &Context) -> u64 {
+        assert_ne!(add, POISON);
+        self.0 += add;
+        self.0
+    }
+}
+
+struct Rows;
+
+impl Database for Rows {
+    type Command = ();
+    type Answer = u64;
+    const SERVICE_NAME: &str = "rows";
+    const SCHEMA: &[&str] = &["CREATE TABLE numbers (id INTEGER PRIMARY KEY, filler BLOB)"];
+
+    fn apply(tables: &Connection, (): (), _context: &Context) -> SqlResult<u64> {
+        tables.execute("INSERT INTO numbers VALUES (NULL, zeroblob(700000))", [])?;
+        tables.query_row("SELECT count(*) FROM numbers", [], |row| row.get(0))
+    }
+}
+
+/// Runs the tool for this data directory. Returns its exit code, and everything that it has printed.
+fn ctl(dir: &Path, arguments: &str) -> (i32, String) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_raftbare-ctl"));
+    command.current_dir(dir.parent().unwrap());
+    command.env("RAFTBARE_DATA_DIR", dir);
+    let output = command.args(arguments.split(' ')).output().unwrap();
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    (output.status.code().unwrap(), text)
+}
+
+#[track_caller]
+fn expect(dir: &Path, arguments: &str, code: i32, text: &str) {
+    let (found, output) = ctl(dir, arguments);
+    assert!(
+        found == code && output.contains(text),
+        "{arguments}: {found}: {output}"
+    );
+}
+
+/// Repeats a command whose result depends on the cluster having settled.
+fn eventually(dir: &Path, arguments: &str, code: i32, text: &str) -> String {
+    wait::blocking(&format!("`{arguments}` says {text:?}"), || {
+        let (found, output) = ctl(dir, arguments);
+        println!("{found}: {output}");
+        (found == code && output.contains(text)).then_some(output)
+    })
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_follower_shows_and_changes_its_cluster() {
+    let _turn = TURN.lock().await;
+    let mut cluster = Cluster::<Sum>::running(3).await;
+    let dirs = [0, 1, 2, 3].map(|id| cluster.path(id));
+    eventually(&dirs[2], "status", 0, "healthy");
+    let mode = dirs[2]
+        .join("admin.sock")
+        .metadata()
+        .unwrap()
+        .permissions()
+        .mode();
+    assert_eq!(mode & 0o777, 0o600);
+    for (at, to) in [(1, 2), (1, 3), (1, 1)] {
+        eventually(&dirs[at], &format!("transfer {to}"), 0, "leads");
+    }
+    let json = eventually(&dirs[3], "status --json", 0, "\"leader\": 1");
+    let json: Value = serde_json::from_str(&json).unwrap();
+    assert_eq!(json["members"][0]["status"]["id"], 1);
+    assert_eq!(json["service"], "sum");
+    expect(&dirs[2], "remove 9", 1, "no node 9");
+    expect(&dirs[2], "remove 3 --service other", 3, "\"sum\"");
+
+    cluster.kill(3).await;
+    eventually(&dirs[2], "status", 4, "node 3 is unreachable");
+    eventually(&dirs[2], "transfer 3", 1, "node 3 does not answer");
+    eventually(&dirs[2], "remove 1", 1, "start node 3, or remove it first");
+    assert_eq!(cluster[2].write(1).await, Ok(1));
+    expect(&dirs[2], "remove 3", 0, "removed");
+    eventually(&dirs[1], "status", 0, "healthy");
+    // The reply must arrive although the node stops.
+    expect(&dirs[2], "remove 2", 0, "removed");
+    assert_eq!(cluster[2].stopped().await.kind(), StopKind::Removed);
+    expect(&dirs[2], "status", 1, "has no admin socket");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_is_verified_and_restored() {
+    let _turn = TURN.lock().await;
+    let cluster = Cluster::<Sum>::running(1).await;
+    let (dir, new) = (cluster.path(1), cluster.path("new"));
+    assert_eq!(cluster[1].write(5).await, Ok(5));
+    expect(&dir, "backup b", 0, "the service \"sum\"");
+    expect(&dir, "backup b", 2, "--replace");
+    expect(&dir, "backup 1/store/log-9 --replace", 2, "data of a node");
+    fs::write(cluster.path("notes"), "mine").unwrap();
+    expect(&dir, "backup notes --replace", 2, "no valid backup");
+    assert_eq!(cluster[1].write(2).await, Ok(7));
+    expect(&dir, "backup b --replace", 0, "Wrote");
+    expect(&dir, "verify b", 0, "valid");
+    expect(&dir, "verify b --service other", 3, "\"sum\"");
+    let bytes = fs::read(cluster.path("b")).unwrap();
+    for len in [0, 15, 16, bytes.len() - 1] {
+        fs::write(cluster.path("cut"), &bytes[..len]).unwrap();
+        expect(&dir, "verify cut", 3, "not complete");
+    }
+
+    expect(&dir, "restore b --accept-data-loss", 3, "is running");
+    expect(&new, "restore b", 2, "lacks all later writes");
+    assert!(!new.exists());
+    expect(&new, "restore b --accept-data-loss", 0, "Restored");
+    let restored = Service::<Sum>::builder(1, new).start().await.unwrap();
+    assert_eq!(restored.write(0).await, Ok(7));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_database_is_backed_up_and_restored() {
+    let _turn = TURN.lock().await;
+    let cluster = Cluster::<Sqlite<Rows>>::running(1).await;
+    let (dir, new) = (cluster.path(1), cluster.path("new"));
+    for count in 1..=3 {
+        assert_eq!(cluster[1].write(()).await, Ok(count));
+    }
+    expect(&dir, "backup b", 0, "the database of the service \"rows\"");
+    expect(&dir, "backup 1/state.sqlite --replace", 2, "data of a node");
+    expect(&dir, "verify 1/state.sqlite", 3, "it is no backup");
+    let bytes = fs::read(cluster.path("b")).unwrap();
+    fs::write(cluster.path("cut"), &bytes[..bytes.len() / 2]).unwrap();
+    expect(&dir, "verify cut", 3, "not complete");
+    expect(&new, "restore b --accept-data-loss", 0, "Restored");
+    let restored = Service::<Sqlite<Rows>>::builder(1, new).start().await;
+    assert_eq!(restored.unwrap().write(()).await, Ok(4));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn recover_needs_stopped_members_and_the_flag() {
+    let _turn = TURN.lock().await;
+    let mut cluster = Cluster::<Sum>::running(3).await;
+    let dir = cluster.path(1);
+    assert_eq!(cluster[1].write(5).await, Ok(5));
+    eventually(&dir, "status", 0, "healthy");
+    expect(&dir, "recover --accept-data-loss", 3, "stop it first");
+    cluster.kill(3).await;
+    cluster.kill(2).await;
+    eventually(&dir, "status", 5, "not serving");
+    cluster.start(2).await;
+    cluster.kill(1).await;
+    eventually(&dir, "recover", 1, "node 2 is running");
+    cluster.kill(2).await;
+    expect(&dir, "recover", 2, "removes the members [2, 3]");
+    expect(&dir, "recover --accept-data-loss", 0, "only member");
+    cluster.resume(1).await;
+    assert_eq!(cluster[1].write(1).await, Ok(6));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_poison_command_is_shown_before_it_is_skipped() {
+    let _turn = TURN.lock().await;
+    let mut cluster = Cluster::<Sum>::running(3).await;
+    let dir = cluster.path(1);
+    assert_eq!(cluster[1].write(5).await, Ok(5));
+    // While a server is down, the cluster skips nothing by itself.
+    cluster.kill(3).await;
+    let halted = wait::until_some("apply halts", async || {
+        cluster[1].status().problems.iter().find_map(|it| match it {
+            Problem::CommandPanicked { index } => Some(*index),
+            _ => None,
+        })
+    });
+    let (_, index) = tokio::join!(biased; cluster[1].write(POISON), async {
+        let index = halted.await;
+        expect(&dir, "skip 1 --accept-data-loss", 1, "does not wait");
+        expect(&dir, &format!("skip {index}"), 2, "The command is: 666");
+        assert!(cluster[1].status().skipped_commands.is_empty());
+        expect(&dir, &format!("skip {index} --accept-data-loss"), 0, "666");
+        index
+    });
+    assert_eq!(cluster[1].write(1).await, Ok(6));
+    assert_eq!(cluster[1].status().skipped_commands, [index]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_witness_relays_commands_to_a_server() {
+    let _turn = TURN.lock().await;
+    let mut cluster = Cluster::<Sum>::new(2);
+    let (address, dir) = (cluster.address(3).to_owned(), cluster.path("witness"));
+    let _witness = Witness::builder(&address, &dir).start().await.unwrap();
+    expect(&dir, "status", 1, "not a member");
+    for id in [1, 2] {
+        let builder = cluster.builder(id).witness(3, &address);
+        cluster.start_with(id, builder).await;
+    }
+    eventually(&dir, "status --json", 0, "\"is_witness\": true");
+    eventually(&dir, "transfer 3", 1, "is a witness");
+    eventually(&dir, "transfer 2", 0, "leads");
+    eventually(&dir, "backup b", 0, "Wrote");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_port_admits_the_tool_only_if_the_builder_allows_it() {
+    let _turn = TURN.lock().await;
+    let mut cluster = Cluster::<Sum>::new(1);
+    let dir = cluster.path(1);
+    let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+    let (certificate, key) = (cluster.path("c"), cluster.path("k"));
+    fs::write(&certificate, made.cert.pem()).unwrap();
+    fs::write(&key, made.signing_key.serialize_pem()).unwrap();
+    let ca = certificate.clone();
+    let tls = Tls {
+        ca,
+        certificate,
+        key,
+    };
+    let plain = format!("status --node {}", cluster.address(1));
+    let remote = format!("{plain} --tls-ca c --tls-certificate c --tls-key k");
+
+    let refused = cluster.builder(1).remote_admin(true).start().await;
+    assert_eq!(refused.unwrap_err().kind(), StopKind::InvalidSettings);
+    let builder = cluster.builder(1).tls(tls.clone());
+    cluster.start_with(1, builder).await;
+    eventually(&dir, &remote, 1, "allows no administration");
+    cluster.stop(1).await;
+    let builder = cluster.builder(1).tls(tls).remote_admin(true);
+    cluster.start_with(1, builder).await;
+    eventually(&dir, &remote, 0, "healthy");
+    expect(&dir, &plain, 2, "needs TLS");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stale_socket_is_reported_and_replaced() {
+    let _turn = TURN.lock().await;
+    let cluster = Cluster::<Sum>::new(1);
+    let dir = cluster.path("d");
+    expect(&dir, "status", 1, "does not exist");
+    fs::create_dir(&dir).unwrap();
+    drop(UnixListener::bind(dir.join("admin.sock")).unwrap());
+    eventually(&dir, "status", 1, "its process has ended");
+    // On Linux, the path can be longer than a socket address.
+    let len = if cfg!(target_os = "linux") { 200 } else { 1 };
+    let moved = cluster.path("x".repeat(len));
+    fs::rename(dir, &moved).unwrap();
+    let _node = Service::<Sum>::builder(1, &moved).start().await.unwrap();
+    eventually(&moved, "status", 0, "healthy");
+}

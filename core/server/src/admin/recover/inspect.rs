@@ -1,0 +1,90 @@
+//! What `raftbare-ctl recover` finds out by itself, where [`recover`](super::recover) takes the caller's word.
+
+use std::fs;
+use std::io::ErrorKind;
+use std::path::Path;
+
+use raftbare::replica::Replica;
+use raftbare::{LogPosition, NodeId};
+
+use super::{Recovery, cannot, open_existing, options};
+use crate::net::handshake::{Details, Hello, dial};
+use crate::net::tls::Tls;
+use crate::storage::log::LogStore;
+use crate::storage::open::STORE;
+use crate::{Stop, StopKind};
+
+impl Recovery {
+    /// Prepares the recovery of the node in this directory. Also returns the position of its last log entry.
+    pub(crate) fn of_all_others(data_dir: &Path) -> Result<(Self, LogPosition), Stop> {
+        let (path, shown) = (data_dir.join(STORE), data_dir.display());
+        match fs::read_dir(&path).map_err(|it| it.kind()) {
+            Err(ErrorKind::PermissionDenied) => {
+                let text = format!(
+                    "{shown} belongs to another user: run this command as the user of the node"
+                );
+                return Err(Stop::store(StopKind::Io, text));
+            }
+            Err(_) => {
+                let text = format!(
+                    "{shown} has no store: give the data directory of a server that still has its data"
+                );
+                return Err(Stop::store(StopKind::MissingData, text));
+            }
+            Ok(_) => {}
+        }
+        let owner = LogStore::owner(&path).map_err(|error| {
+            let stop = error.into_stop();
+            stop.map_text(|it| format!("the store in {shown} cannot be used: {it}"))
+        })?;
+        let id = owner.id.get();
+        let (store, stored) = open_existing(id, data_dir)?;
+        let last = stored.last_position();
+        let replica = Replica::restart(owner.id, options(), stored);
+        let replica =
+            replica.map_err(|it| cannot(id, Stop::store(StopKind::Damaged, it.to_string())))?;
+        let config = replica.node().config();
+        if !config.contains(owner.id) {
+            let text = "it has not finished joining a cluster, or was removed: take another node";
+            return Err(cannot(id, Stop::store(StopKind::MissingData, text)));
+        }
+        let others = config.unique_nodes().map(NodeId::get);
+        let others = Vec::from_iter(others.filter(|it| *it != id));
+        drop((store, replica));
+        Ok((Self::prepare(id, data_dir, &others)?, last))
+    }
+
+    pub(crate) fn id(&self) -> u64 {
+        self.replica.node().id().get()
+    }
+
+    /// Returns the members that the recovery removes.
+    pub(crate) fn removed_ids(&self) -> Vec<u64> {
+        self.removed.iter().map(|it| it.id).collect()
+    }
+
+    /// Fails if another server answers with its data. It would keep serving, or could have newer writes.
+    pub(crate) async fn check_others_stopped(&self, tls: Option<&Tls>) -> Result<(), Stop> {
+        let others = self
+            .removed
+            .iter()
+            .filter_map(|it| self.membership.get(it.id));
+        for server in others.filter(|it| it.witness_address().is_none()) {
+            let (id, address) = (server.id, &server.address);
+            let reason = match dial(address, &Hello::Witness, &Details::default(), tls).await {
+                Ok((_, Ok(peer), _)) if peer.store == server.store => format!(
+                    "node {id} is running at {address} with its data. If a majority can run, start this node instead. \
+                     Otherwise, stop all nodes, and compare their last log entries with this command"
+                ),
+                // Without the right certificate, a running member would pass for a lost one.
+                Err(error) if error.kind() == ErrorKind::InvalidData => format!(
+                    "something runs at {address}, the address of node {id} ({error}): give the TLS options of the nodes, \
+                     or stop that process"
+                ),
+                _ => continue,
+            };
+            return Err(cannot(self.id(), Stop::failed(StopKind::Refused, reason)));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,227 @@
+//! [`AdminServer`]: answers the [admin protocol](crate::admin::protocol) at the admin socket and at the node's port.
+//!
+//! It runs on the network thread, so it reports the status even while the node's thread hangs.
+//!
+//! May import `service` and the modules before it in `lib.rs`.
+
+mod backup;
+mod reports;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use std::{io, thread};
+
+use raftbare_service::StateMachine;
+use serde::Serialize;
+use tokio::sync::watch;
+use tracing::{debug, info};
+
+use crate::admin::protocol::{self, NodeInfo, Reply, Request, Session};
+use crate::admin::socket;
+use crate::net::handshake::PeerInfo;
+use crate::net::stream::Stream;
+use crate::rpc::connection::Connections;
+use crate::util::tasks::{Task, task};
+use crate::{Error, Service, Stop, StopKind};
+
+/// How long a node waits for the leader to which it has forwarded a request.
+const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long a stopping node waits until the open requests have their replies.
+const DRAIN: Duration = Duration::from_millis(500);
+
+#[derive(Debug, Clone)]
+pub(crate) struct AdminConfig {
+    pub(crate) socket: PathBuf,
+    /// Whether tools may connect to the node's port.
+    pub(crate) is_remote: bool,
+}
+
+pub(crate) struct AdminServer<M: StateMachine + Send> {
+    service: Service<M>,
+    is_remote: bool,
+    /// Why the node is about to stop. Each open request has a receiver.
+    stopping: watch::Sender<Option<Stop>>,
+}
+
+impl<M: StateMachine + Send> AdminServer<M> {
+    /// Starts the admin server of a node that holds the lock of its store.
+    pub(crate) fn start(
+        config: &AdminConfig,
+        service: &Service<M>,
+        connections: &Connections<M>,
+    ) -> Arc<Self> {
+        let this = Arc::new(Self {
+            service: service.borrowed(),
+            is_remote: config.is_remote,
+            stopping: watch::Sender::new(None),
+        });
+        let (remote, local) = (this.clone(), this.clone());
+        connections
+            .set_admin(move |stream, caller| remote.clone().serve_port(stream, caller.as_ref()));
+        let runtime = connections.peers.links.runtime();
+        let _entered = runtime.enter();
+        let serve = move |stream| local.clone().serve(stream);
+        runtime.spawn(socket::serve(&config.socket, serve));
+        this
+    }
+
+    /// Ends the open requests with the reason why the node stops. Call this before the network thread ends.
+    pub(crate) fn stop(&self, stop: &Stop) {
+        self.stopping.send_replace(Some(stop.clone()));
+        let begun = Instant::now();
+        while !self.stopping.is_closed() && begun.elapsed() < DRAIN {
+            thread::sleep(Duration::from_millis(1));
+        }
+    }
+
+    /// Serves a connection to the node's port. Members are always admitted: they relay the requests of their own sockets.
+    fn serve_port(self: Arc<Self>, mut stream: Stream, caller: Option<&PeerInfo>) -> Task {
+        let identity = &self.service.peers.identity;
+        let id = identity.id();
+        let refusal = match caller {
+            None if self.is_remote => None,
+            None => Some(format!(
+                "node {id} allows no administration over the network: use --data-dir on its machine, or start it with TLS \
+                 and `remote_admin`"
+            )),
+            Some(&PeerInfo {
+                id: from, store, ..
+            }) => {
+                let listed = identity.with_membership(|it| it.get(from).map(|it| it.store));
+                (listed != Some(store) || identity.is_removed(from))
+                    .then(|| format!("node {id} does not list node {from} as a member"))
+            }
+        };
+        match refusal {
+            None => self.serve(stream),
+            Some(reason) => task(async move { drop(protocol::refuse(&mut stream, reason).await) }),
+        }
+    }
+
+    fn serve(self: Arc<Self>, mut stream: Stream) -> Task {
+        task(async move {
+            if let Err(error) = self.answer(&mut stream).await {
+                debug!(%error, "an admin connection has failed");
+            }
+        })
+    }
+
+    async fn answer(&self, stream: &mut Stream) -> io::Result<()> {
+        let info = NodeInfo {
+            id: self.id(),
+            service: M::SERVICE_NAME.to_owned(),
+        };
+        let request = protocol::accept(stream, info).await?;
+        if !matches!(request, Request::Cluster | Request::Node) {
+            info!(?request, "received an admin request");
+        }
+        let mut stopping = self.stopping.subscribe();
+        let service = &self.service;
+        match request {
+            Request::Cluster => {
+                let reports = async { Ok(reports::of_cluster(service).await) };
+                reply(stream, reports, &mut stopping).await
+            }
+            Request::Node => {
+                let report = async { Ok(reports::of_node(service).await) };
+                reply(stream, report, &mut stopping).await
+            }
+            Request::Transfer { to, is_forwarded } => {
+                reply(stream, self.transfer(to, is_forwarded), &mut stopping).await
+            }
+            Request::Remove { id } => {
+                let removed = tokio::select! {
+                    removed = self.remove(id) => removed,
+                    stop = stopped(&mut stopping) => match stop.kind() {
+                        StopKind::Removed if id == self.id() => Ok(()),
+                        _ => Err(Error::Stopped(stop).to_string()),
+                    },
+                };
+                protocol::send(stream, &removed).await
+            }
+            Request::Skip {
+                index,
+                is_confirmed,
+            } => reply(stream, self.skip(index, is_confirmed), &mut stopping).await,
+            Request::Backup => {
+                // A stopping node need not wait for a backup.
+                drop(stopping);
+                match self.check_format() {
+                    Ok(()) => backup::send(service, stream).await,
+                    Err(reason) => protocol::refuse(stream, reason).await,
+                }
+            }
+        }
+    }
+
+    async fn transfer(&self, to: u64, is_forwarded: bool) -> Reply<()> {
+        let status = self.service.status();
+        let leader = status.leader.filter(|it| *it != self.id() && !is_forwarded);
+        let Some(leader) = leader else {
+            let transferred = self.service.transfer_leadership(to).await;
+            return transferred.map_err(|it| it.to_string());
+        };
+        let cannot =
+            |reason| format!("cannot pass the request to the leader, node {leader}: {reason}");
+        let session = reports::connect(&self.service.peers, leader).await;
+        let mut session: Session = session.map_err(|it| cannot(it.reason()))?;
+        let is_forwarded = true;
+        session
+            .request(Request::Transfer { to, is_forwarded }, FORWARD_TIMEOUT)
+            .await
+    }
+
+    async fn remove(&self, id: u64) -> Reply<()> {
+        self.check_format()?;
+        let removed = self.service.remove_node(id).await;
+        removed.map_err(|it| it.to_string())
+    }
+
+    async fn skip(&self, index: u64, is_confirmed: bool) -> Reply<String> {
+        let skipped = async {
+            let command = self.service.describe_skip(index).await?;
+            if is_confirmed {
+                self.service.skip_command(index).await?;
+            }
+            Ok(command)
+        };
+        skipped.await.map_err(|it: Error| it.to_string())
+    }
+
+    /// Fails if a [custom](crate::custom) node still has its older format, which a membership entry would end.
+    fn check_format(&self) -> Reply<()> {
+        let identity = &self.service.peers.identity;
+        match identity.dialect.is_some() && identity.with_membership(|it| it.cluster().is_none()) {
+            true => Err(
+                "this needs a cluster with a leader and the format of version 0.1.4: upgrade all nodes, and start them \
+                 without the option that keeps the old format"
+                    .into(),
+            ),
+            false => Ok(()),
+        }
+    }
+
+    fn id(&self) -> u64 {
+        self.service.peers.identity.id()
+    }
+}
+
+/// Sends the result of `work`, or the reason why the node stops first.
+async fn reply<T: Serialize>(
+    stream: &mut Stream,
+    work: impl Future<Output = Reply<T>>,
+    stopping: &mut watch::Receiver<Option<Stop>>,
+) -> io::Result<()> {
+    let reply = tokio::select! {
+        reply = work => reply,
+        stop = stopped(stopping) => Err(Error::Stopped(stop).to_string()),
+    };
+    protocol::send(stream, &reply).await
+}
+
+async fn stopped(stopping: &mut watch::Receiver<Option<Stop>>) -> Stop {
+    let stop = stopping.wait_for(Option::is_some).await;
+    let stop = stop.ok().and_then(|it| it.clone());
+    stop.unwrap_or_else(Stop::shut_down)
+}

@@ -1,0 +1,120 @@
+//! Collects the status of this node and of the other members.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftbare_service::StateMachine;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use crate::admin::protocol::{self, MemberReport, NodeReport, Request, Session, State};
+use crate::cluster::reachability;
+use crate::net::peers::Peers;
+use crate::util::tasks::task;
+use crate::{Member, Service};
+
+/// A node that needs longer for a linearizable read counts as not serving. An election takes less.
+const READ_TIMEOUT: Duration = Duration::from_secs(2);
+const REPORT_TIMEOUT: Duration = Duration::from_secs(4);
+
+pub(super) async fn of_node<M: StateMachine + Send>(service: &Service<M>) -> NodeReport {
+    let state = match timeout(READ_TIMEOUT, service.read(|_| ())).await {
+        Ok(Ok(())) => State::Ok,
+        _ => State::NotServing,
+    };
+    NodeReport {
+        state,
+        error: None,
+        status: serde_json::to_value(service.status()).ok(),
+    }
+}
+
+/// Asks all members at once. A node that is not in its own membership is listed too.
+pub(super) async fn of_cluster<M: StateMachine + Send>(service: &Service<M>) -> Vec<MemberReport> {
+    let (status, own) = (service.status(), service.peers.identity.info());
+    let mut others = JoinSet::new();
+    for member in status.members.iter().filter(|it| it.id != own.id).cloned() {
+        let witness = member.is_witness.then(|| {
+            let problem = reachability::witness_problem(&status, member.id);
+            problem.map_or(NodeReport::OK, |it| unreachable(it.to_string()))
+        });
+        let peers = service.peers.clone();
+        others.spawn(task(async move {
+            let node = match witness {
+                Some(report) => report,
+                None => of_server(&peers, member.id).await,
+            };
+            listed(member, node)
+        }));
+    }
+    let node = of_node(service).await;
+    let mut reports = others.join_all().await;
+    reports.push(
+        match status.members.into_iter().find(|it| it.id == own.id) {
+            Some(member) => listed(member, node),
+            None => MemberReport::unlisted(own.id, own.address, node),
+        },
+    );
+    reports.sort_by_key(|it| it.id);
+    reports
+}
+
+async fn of_server(peers: &Arc<Peers>, id: u64) -> NodeReport {
+    match connect(peers, id).await {
+        Ok(mut session) => {
+            let report = session.request(Request::Node, REPORT_TIMEOUT).await;
+            report.unwrap_or_else(unreachable)
+        }
+        Err(Failure::OlderVersion) => NodeReport {
+            state: State::OlderVersion,
+            ..NodeReport::OK
+        },
+        Err(Failure::Unreachable(reason)) => unreachable(reason),
+    }
+}
+
+fn unreachable(reason: String) -> NodeReport {
+    NodeReport {
+        state: State::Unreachable,
+        error: Some(reason),
+        status: None,
+    }
+}
+
+fn listed(member: Member, node: NodeReport) -> MemberReport {
+    MemberReport {
+        id: member.id,
+        address: member.address,
+        is_voter: member.is_voter,
+        is_witness: member.is_witness,
+        node,
+    }
+}
+
+/// Why there is no admin connection to a member.
+pub(super) enum Failure {
+    OlderVersion,
+    Unreachable(String),
+}
+
+impl Failure {
+    pub(super) fn reason(self) -> String {
+        match self {
+            Self::OlderVersion => "it runs raftbare before 0.1.5: upgrade it".into(),
+            Self::Unreachable(reason) => reason,
+        }
+    }
+}
+
+/// Opens an admin connection to another server.
+pub(super) async fn connect(peers: &Peers, id: u64) -> Result<Session, Failure> {
+    let found = reachability::check_server(peers, id).await;
+    let address = found.map_err(Failure::Unreachable)?;
+    let stream = protocol::connect(&address, Some(peers.identity.info()), peers.tls()).await;
+    let stream = stream.map_err(|error| match error.kind() {
+        // It has just accepted the handshake of a peer, and hangs up at this one.
+        std::io::ErrorKind::UnexpectedEof => Failure::OlderVersion,
+        _ => Failure::Unreachable(error.to_string()),
+    })?;
+    Session::begin(stream).await.map_err(Failure::Unreachable)
+}

@@ -1,0 +1,117 @@
+//! The subcommands of `raftbare-ctl`, for your own binary. This module needs the feature `ctl`.
+//!
+//! [`Command`] is a [`clap::Subcommand`]. It works with any service, because each node serves the socket `admin.sock` in
+//! its data directory.
+//!
+//! ```no_run
+//! use clap::Parser;
+//! use raftbare_server::ctl;
+//!
+//! #[derive(Parser)]
+//! #[command(after_help = ctl::EXIT_CODES)]
+//! struct Cli {
+//!     #[command(subcommand)]
+//!     command: ctl::Command,
+//! }
+//!
+//! fn main() -> std::process::ExitCode {
+//!     Cli::parse().command.run()
+//! }
+//! ```
+
+// May import `admin` and the modules before it in `lib.rs`.
+
+mod backup;
+mod changes;
+mod offline;
+mod output;
+mod service_flag;
+mod status;
+mod target;
+mod tls_flags;
+
+use std::process::ExitCode;
+
+use raftbare_service::StateMachine;
+
+pub use backup::{Backup, Verify};
+pub use changes::{Remove, Skip, Transfer};
+pub use offline::{Recover, Restore};
+use output::{Failure, Outcome};
+pub use status::ShowStatus;
+
+/// The exit codes of the admin subcommands, for a help text.
+pub const EXIT_CODES: &str = "\
+Exit codes:
+  0  success; for `status`, the cluster is healthy
+  1  the command has failed
+  2  wrong usage, or the command needs a flag and has changed nothing
+  3  the data directory or the backup cannot be used
+  4  `status`: the cluster serves, but has a problem
+  5  `status`: no member that was found serves";
+
+/// An admin subcommand with its arguments.
+#[derive(Debug, clap::Subcommand)]
+#[command(about = None, long_about = None)]
+#[non_exhaustive]
+pub enum Command {
+    /// Show all members and their problems. The exit code tells the health of the cluster
+    Status(ShowStatus),
+    /// Transfer the leadership to a voter
+    Transfer(Transfer),
+    /// Remove a member, whether or not it is running
+    Remove(Remove),
+    /// Write a backup while the cluster keeps serving
+    Backup(Backup),
+    /// Check that a backup is complete and undamaged
+    Verify(Verify),
+    /// Make all nodes skip a poison command. This can lose an acknowledged write
+    Skip(Skip),
+    /// Offline: create the first node of a new cluster from a backup. Later writes are lost
+    Restore(Restore),
+    /// Offline, after quorum loss: make this node the only member. Writes that it lacks are lost
+    Recover(Recover),
+}
+
+impl Command {
+    /// Runs the command for any service, and prints its result. Do not call this within a tokio runtime.
+    #[must_use]
+    pub fn run(self) -> ExitCode {
+        self.run_as("")
+    }
+
+    /// Like [`run`](Self::run), but refuses nodes, data and backups with another
+    /// [`SERVICE_NAME`](StateMachine::SERVICE_NAME) than that of `M`.
+    #[must_use]
+    pub fn run_for<M: StateMachine>(self) -> ExitCode {
+        self.run_as(M::SERVICE_NAME)
+    }
+
+    fn run_as(self, service: &str) -> ExitCode {
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build();
+        output::finish(match runtime {
+            Ok(runtime) => {
+                let outcome = runtime.block_on(self.dispatch(service));
+                // Threads that are blocked in a DNS lookup must not delay the exit.
+                runtime.shutdown_background();
+                outcome
+            }
+            Err(error) => Err(Failure::failed(format!("cannot start: {error}"))),
+        })
+    }
+
+    async fn dispatch(self, service: &str) -> Outcome {
+        match self {
+            Self::Status(it) => it.run(service).await,
+            Self::Transfer(it) => it.run(service).await,
+            Self::Remove(it) => it.run(service).await,
+            Self::Backup(it) => it.run(service).await,
+            Self::Verify(it) => it.run(service),
+            Self::Skip(it) => it.run(service).await,
+            Self::Restore(it) => it.run(service).await,
+            Self::Recover(it) => it.run(service).await,
+        }
+    }
+}

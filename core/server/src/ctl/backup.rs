@@ -1,0 +1,219 @@
+//! `backup` and `verify`.
+
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
+use tokio::time::timeout;
+
+use super::output::{Failure, Outcome, print, spinner};
+use super::service_flag::ServiceFlag;
+use super::target::Target;
+use crate::Stop;
+use crate::admin::protocol::{BackupHeader, Request};
+use crate::admin::verify::{self, Summary};
+use crate::net::frames::read_frame;
+use crate::net::stream::Stream;
+use crate::storage::atomic_file::temporary;
+use crate::storage::data_dir;
+#[cfg(feature = "sqlite")]
+use crate::storage::database::{self, receive_snapshot::StagedCopy};
+
+/// The node serializes its whole state before it replies.
+const PATIENCE: Duration = Duration::from_secs(600);
+const FRAME_TIMEOUT: Duration = Duration::from_secs(60);
+const MAX_FRAME: usize = 1 << 20;
+
+/// The arguments of `backup`.
+#[derive(Debug, clap::Args)]
+pub struct Backup {
+    /// The file to write, on this machine
+    file: PathBuf,
+    /// Replace an earlier backup of this name, once the new one is complete
+    #[arg(long)]
+    replace: bool,
+    #[command(flatten)]
+    target: Target,
+}
+
+impl Backup {
+    pub(super) async fn run(self, service: &str) -> Outcome {
+        let (file, shown) = (&self.file, self.file.display());
+        let mut session = self.target.connect(service).await?;
+        let replaces = self.check_file(&session.node.service)?;
+        let staged = Staged::beside(file).map_err(|error| cannot_write(file, &error))?;
+        let progress = spinner("the node copies its state");
+        let header: BackupHeader = session.request(Request::Backup, PATIENCE).await?;
+        drop(progress);
+        if replaces && header.may_lack_volume {
+            return Err(Failure::failed(format!(
+                "another cluster lists this node, so its volume may be missing, and it does not replace the backup {shown}: \
+                 choose a new file name, or solve the problem in its status"
+            )));
+        }
+        let received = match header.len {
+            Some(len) => receive_file(&mut session.stream, len, &staged.0).await,
+            None => receive_database(&mut session.stream, &staged.0).await,
+        };
+        received.map_err(|error| cannot_write(file, &error))?;
+        let summary = verified(&staged.0).map_err(|stop| {
+            stop.map_text(|it| {
+                format!("the node's copy cannot be used, so {shown} is not written: {it}")
+            })
+        })?;
+        let renamed = fs::rename(&staged.0, file).and_then(|()| data_dir::sync_name(file));
+        renamed.map_err(|error| cannot_write(file, &error))?;
+        print(format_args!("Wrote {shown}: {}.", describe(&summary)));
+        Ok(())
+    }
+
+    /// Returns whether the backup replaces a file. That can only be a backup of the same service.
+    fn check_file(&self, service: &str) -> Outcome<bool> {
+        let (file, shown) = (&self.file, self.file.display());
+        let refuse = |reason: &str| Err(Failure::usage(format!("{shown} {reason}")));
+        if file.is_dir() || file.file_name().is_none() || file == Path::new("-") {
+            return refuse("is not the name of a file: give one, such as today.backup");
+        }
+        if verify::belongs_to_node(file) {
+            return refuse("belongs to the data of a node: choose another path");
+        }
+        if fs::symlink_metadata(file).is_err() {
+            return Ok(false);
+        }
+        if !self.replace {
+            return refuse(
+                "exists, and its content would be lost: choose another name, or add --replace",
+            );
+        }
+        match verified(file) {
+            Ok(old) if old.service.is_empty() || old.service == service => Ok(true),
+            Ok(old) => refuse(&format!(
+                "is a backup of the service {:?}, not of {service:?}: choose another name",
+                old.service
+            )),
+            Err(stop) => refuse(&format!(
+                "is not replaced, because it is no valid backup ({stop}): choose another name"
+            )),
+        }
+    }
+}
+
+/// A temporary file, which is removed unless it was renamed.
+struct Staged(PathBuf);
+
+impl Staged {
+    /// Fails at once if the directory cannot be written.
+    fn beside(file: &Path) -> io::Result<Self> {
+        let path = temporary(file.parent().unwrap_or(Path::new("")));
+        data_dir::private_file().create_new(true).open(&path)?;
+        Ok(Self(path))
+    }
+}
+
+impl Drop for Staged {
+    fn drop(&mut self) {
+        #[cfg(feature = "sqlite")]
+        let _ = database::files::remove(&self.0);
+        let _ = fs::remove_file(&self.0);
+    }
+}
+
+async fn receive_file(from: &mut Stream, len: u64, path: &Path) -> io::Result<()> {
+    let mut file = File::options().write(true).open(path)?;
+    receive(from, len, |part| file.write_all(part)).await?;
+    file.sync_all()
+}
+
+#[cfg(feature = "sqlite")]
+async fn receive_database(from: &mut Stream, path: &Path) -> io::Result<()> {
+    let (_, len): (u64, u64) =
+        postcard::from_bytes(&next_frame(from).await?).map_err(io::Error::other)?;
+    fs::remove_file(path)?;
+    let mut copy = StagedCopy::create(path)?;
+    copy.set_database_len(len);
+    receive(from, len, |part| copy.write(part).map(drop)).await?;
+    copy.finish().map(drop).map_err(io::Error::other)
+}
+
+#[cfg(not(feature = "sqlite"))]
+async fn receive_database(_: &mut Stream, _: &Path) -> io::Result<()> {
+    Err(io::Error::other(verify::NEEDS_SQLITE))
+}
+
+/// Passes frames to `write` until an empty frame. A database exceeds `len` by its WAL.
+async fn receive(
+    from: &mut Stream,
+    len: u64,
+    mut write: impl FnMut(&[u8]) -> io::Result<()>,
+) -> io::Result<()> {
+    let style = ProgressStyle::with_template("{wide_bar} {bytes} of {total_bytes}, {eta} left");
+    let bar = ProgressBar::new(len).with_style(style.map_err(io::Error::other)?);
+    loop {
+        let part = next_frame(from).await?;
+        if part.is_empty() {
+            return Ok(());
+        }
+        write(&part)?;
+        bar.inc(part.len() as u64);
+        bar.set_length(len.max(bar.position()));
+    }
+}
+
+async fn next_frame(from: &mut Stream) -> io::Result<Vec<u8>> {
+    let frame = async { timeout(FRAME_TIMEOUT, read_frame(from, MAX_FRAME)).await? };
+    frame.await.map_err(|error| {
+        io::Error::other(format!(
+            "the node has not sent all of it ({error}): see its log, and try again"
+        ))
+    })
+}
+
+fn cannot_write(file: &Path, error: &io::Error) -> Failure {
+    Failure::failed(format!(
+        "cannot write the backup {}: {error}",
+        file.display()
+    ))
+}
+
+/// The arguments of `verify`.
+#[derive(Debug, clap::Args)]
+pub struct Verify {
+    /// The backup
+    file: PathBuf,
+    #[command(flatten)]
+    service: ServiceFlag,
+}
+
+impl Verify {
+    pub(super) fn run(self, service: &str) -> Outcome {
+        let shown = self.file.display();
+        let summary = verified(&self.file);
+        let summary = summary
+            .map_err(|it| it.map_text(|it| format!("cannot use the backup {shown}: {it}")))?;
+        self.service
+            .check(service, &format!("the backup {shown}"), &summary.service)?;
+        print(format_args!("{shown} is valid: {}.", describe(&summary)));
+        Ok(())
+    }
+}
+
+pub(super) fn verified(file: &Path) -> Result<Summary, Stop> {
+    let _progress = spinner("verifying");
+    verify::verify(file)
+}
+
+pub(super) fn describe(summary: &Summary) -> String {
+    let what = if summary.is_database {
+        "database"
+    } else {
+        "state"
+    };
+    let service = match summary.service.as_str() {
+        "" => "a service without a name".to_owned(),
+        name => format!("the service {name:?}"),
+    };
+    let (index, len) = (summary.index, HumanBytes(summary.len));
+    format!("the {what} of {service} up to log index {index}, {len}")
+}

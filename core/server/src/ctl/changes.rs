@@ -1,0 +1,91 @@
+//! `transfer`, `remove` and `skip`: the subcommands that change a running cluster.
+
+use std::time::Duration;
+
+use super::output::{Failure, Outcome, print, spinner};
+use super::target::Target;
+use crate::admin::protocol::Request;
+
+/// Longer than the usual timeout of a node, whose own error says more.
+const PATIENCE: Duration = Duration::from_secs(120);
+
+/// The arguments of `transfer`.
+#[derive(Debug, clap::Args)]
+pub struct Transfer {
+    /// The node ID of the new leader
+    id: u64,
+    #[command(flatten)]
+    target: Target,
+}
+
+impl Transfer {
+    pub(super) async fn run(self, service: &str) -> Outcome {
+        let (to, is_forwarded) = (self.id, false);
+        let mut session = self.target.connect(service).await?;
+        let progress = spinner(format!("waiting until node {to} leads"));
+        let request = Request::Transfer { to, is_forwarded };
+        session.request::<()>(request, PATIENCE).await?;
+        drop(progress);
+        print(format_args!("Node {to} leads."));
+        Ok(())
+    }
+}
+
+/// The arguments of `remove`.
+#[derive(Debug, clap::Args)]
+pub struct Remove {
+    /// The node ID of the member. It can never be used again
+    id: u64,
+    #[command(flatten)]
+    target: Target,
+}
+
+impl Remove {
+    pub(super) async fn run(self, service: &str) -> Outcome {
+        let id = self.id;
+        let mut session = self.target.connect(service).await?;
+        let progress = spinner(format!("removing node {id}"));
+        session
+            .request::<()>(Request::Remove { id }, PATIENCE)
+            .await?;
+        drop(progress);
+        print(format_args!("Node {id} is removed. You can switch it off."));
+        Ok(())
+    }
+}
+
+/// The arguments of `skip`.
+#[derive(Debug, clap::Args)]
+pub struct Skip {
+    /// The log index of the command, from `status`
+    index: u64,
+    /// Skip the command. Without this flag, only show it
+    #[arg(long)]
+    accept_data_loss: bool,
+    #[command(flatten)]
+    target: Target,
+}
+
+impl Skip {
+    pub(super) async fn run(self, service: &str) -> Outcome {
+        let (index, is_confirmed) = (self.index, self.accept_data_loss);
+        let mut session = self.target.connect(service).await?;
+        let progress = spinner(format!("waiting until this node is past command {index}"));
+        let request = Request::Skip {
+            index,
+            is_confirmed,
+        };
+        let command: String = session.request(request, PATIENCE).await?;
+        drop(progress);
+        if !is_confirmed {
+            return Err(Failure::unconfirmed(&format!(
+                "skipping drops command {index} on all nodes, even if its sender was told that it succeeded. A corrected \
+                 binary would keep it. The command is: {command}"
+            )));
+        }
+        print(format_args!(
+            "The cluster is past command {index}: {command}"
+        ));
+        Ok(())
+    }
+}

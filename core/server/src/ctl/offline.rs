@@ -1,0 +1,188 @@
+//! `restore` and `recover`: the subcommands for a node that is not running.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use super::backup::{describe, verified};
+use super::output::{Failure, Outcome, print, spinner};
+use super::service_flag::ServiceFlag;
+use super::target;
+use super::tls_flags::TlsFlags;
+use crate::admin::recover::Recovery;
+use crate::admin::restore::{check_no_store, restore_into};
+use crate::cluster::witness_links::WitnessEndpoint;
+use crate::storage::markers;
+use crate::storage::open::{STORE, owner};
+use crate::{Stop, StopKind};
+
+/// The arguments of `restore`.
+#[derive(Debug, clap::Args)]
+pub struct Restore {
+    /// The backup
+    file: PathBuf,
+    /// A data directory without data
+    #[arg(
+        long,
+        short,
+        alias = "dir",
+        env = "RAFTBARE_DATA_DIR",
+        value_name = "DIR"
+    )]
+    data_dir: PathBuf,
+    /// The node ID of the restored node
+    #[arg(long, default_value_t = 1)]
+    id: u64,
+    /// Restore the backup. Without this flag, only verify it, and show what is lost
+    #[arg(long)]
+    accept_data_loss: bool,
+    #[command(flatten)]
+    service: ServiceFlag,
+}
+
+impl Restore {
+    pub(super) async fn run(self, service: &str) -> Outcome {
+        check_stopped(&self.data_dir).await?;
+        let (store, owner) = (&self.data_dir.join(STORE), owner(self.id));
+        let (shown, id) = (self.file.display(), self.id);
+        let cannot =
+            |it: Stop| it.map_text(|it| format!("cannot restore the backup {shown}: {it}"));
+        check_user(&self.data_dir)?;
+        check_no_store(store).map_err(cannot)?;
+        let summary = verified(&self.file).map_err(cannot)?;
+        self.service
+            .check(service, &format!("the backup {shown}"), &summary.service)?;
+        let content = describe(&summary);
+        if !self.accept_data_loss {
+            return Err(Failure::unconfirmed(&format!(
+                "{shown} has {content}. The new cluster lacks all later writes, and refuses the nodes of the old cluster. \
+                 Stop those nodes first. If one still has its data, `recover` there loses less."
+            )));
+        }
+        let progress = spinner("restoring");
+        restore_into(&self.file, &self.data_dir, store, owner).map_err(cannot)?;
+        drop(progress);
+        print(format_args!(
+            "Restored {content}. Node {id} is the only member of a new cluster.\n\
+             Start it, and let the others join with empty data directories. Do not restore the backup on them."
+        ));
+        Ok(())
+    }
+}
+
+/// The arguments of `recover`.
+#[derive(Debug, clap::Args)]
+pub struct Recover {
+    /// The data directory of the stopped server that continues
+    #[arg(
+        long,
+        short,
+        alias = "dir",
+        env = "RAFTBARE_DATA_DIR",
+        value_name = "DIR"
+    )]
+    data_dir: PathBuf,
+    /// Recover. Without this flag, only show this node's last log entry, and what is lost
+    #[arg(long)]
+    accept_data_loss: bool,
+    /// The node ID and the serial device of a witness on a board, or the new address of a witness
+    #[arg(long, env = "RAFTBARE_WITNESS", value_name = "ID=ENDPOINT", value_parser = parse_witness)]
+    witness: Option<(u64, String)>,
+    /// The witness is lost, too. Make sure that it and the other servers stay off, or you have a split brain
+    #[arg(long)]
+    without_witness: bool,
+    #[command(flatten)]
+    service: ServiceFlag,
+    #[command(flatten)]
+    tls: TlsFlags,
+}
+
+impl Recover {
+    pub(super) async fn run(self, service: &str) -> Outcome {
+        let (dir, tls) = (&self.data_dir, self.tls.tls());
+        check_user(dir)?;
+        check_stopped(dir).await?;
+        if let Some(tls) = &tls {
+            tls.check().map_err(Failure::usage)?;
+        }
+        let progress = spinner("reading the log, and looking for running members");
+        let (recovery, last) = Recovery::of_all_others(dir)?;
+        let found = markers::service(&dir.join(STORE)).map_err(Stop::of_file)?;
+        self.service.check(service, "this data directory", &found)?;
+        let (id, others) = (recovery.id(), recovery.removed_ids());
+        if others.is_empty() {
+            drop(progress);
+            print(format_args!(
+                "Node {id} is already the only member: start it."
+            ));
+            return Ok(());
+        }
+        recovery.check_membership(tls.as_ref()).await?;
+        recovery.check_others_stopped(tls.as_ref()).await?;
+        drop(progress);
+        if !self.accept_data_loss {
+            return Err(Failure::unconfirmed(&format!(
+                "the log of node {id} ends at term {}, index {}. Recovery removes the members {others:?} for good, and \
+                 loses all writes that only they have, even acknowledged writes. If you can repair a majority, do that \
+                 instead. If several nodes have their data, recover only the one with the highest term, and then the \
+                 highest index.",
+                last.term, last.index
+            )));
+        }
+        if !self.without_witness {
+            let configured = self.witness.iter();
+            let endpoints = configured.map(|(id, at)| Ok((*id, WitnessEndpoint::parse(at)?)));
+            let endpoints: BTreeMap<_, _> = endpoints
+                .collect::<Result<_, _>>()
+                .map_err(Failure::usage)?;
+            recovery
+                .dismiss_witnesses(&endpoints, tls.as_ref(), "add --without-witness")
+                .await?;
+        }
+        recovery.finish()?;
+        print(format_args!(
+            "Node {id} is the only member. Start it, and let the others join with empty data directories.\n\
+             Keep the old directories of {others:?}: they can have writes that node {id} lacks."
+        ));
+        Ok(())
+    }
+}
+
+/// Parses `ID=ENDPOINT`.
+fn parse_witness(text: &str) -> Result<(u64, String), String> {
+    let parts = text.split_once('=');
+    let parts = parts.and_then(|(id, at)| Some((id.trim().parse().ok()?, at.trim())));
+    let (id, endpoint) = parts.ok_or("write it as ID=HOST:PORT, or as ID=/dev/ttyACM0")?;
+    WitnessEndpoint::parse(endpoint).map(|_| (id, endpoint.to_owned()))
+}
+
+async fn check_stopped(data_dir: &Path) -> Result<(), Stop> {
+    match target::is_running(data_dir).await {
+        false => Ok(()),
+        true => Err(Stop::store(
+            StopKind::Locked,
+            format!("a node is running in {}: stop it first", data_dir.display()),
+        )),
+    }
+}
+
+/// Keeps root from creating files that the user of the node cannot open.
+fn check_user(data_dir: &Path) -> Outcome {
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::MetadataExt as _;
+        let owner = data_dir
+            .join(STORE)
+            .metadata()
+            .or_else(|_| data_dir.metadata());
+        let owner = owner.map_or(0, |it| it.uid());
+        if rustix::process::geteuid().is_root() && owner != 0 {
+            return Err(Failure::unusable(format!(
+                "{} belongs to the user {owner}, whose node could not open the files of root: run this command with \
+                 `sudo -u '#{owner}'`",
+                data_dir.display()
+            )));
+        }
+    }
+    let _ = data_dir;
+    Ok(())
+}

@@ -1,0 +1,141 @@
+//! `status`: the members of a cluster as a table or as JSON, and the cluster's health.
+
+use std::time::Duration;
+
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::output::{Failure, Outcome, print};
+use super::target::Target;
+use crate::admin::protocol::{MemberReport, Request, State};
+
+const PATIENCE: Duration = Duration::from_secs(20);
+
+/// The arguments of `status`.
+#[derive(Debug, clap::Args)]
+pub struct ShowStatus {
+    /// Print JSON, with the whole status of each member
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    target: Target,
+}
+
+#[derive(Debug, Clone, Copy, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Health {
+    Healthy,
+    Degraded,
+    Unavailable,
+}
+
+impl ShowStatus {
+    pub(super) async fn run(self, service: &str) -> Outcome {
+        let mut session = self.target.connect(service).await?;
+        let members: Vec<MemberReport> = session.request(Request::Cluster, PATIENCE).await?;
+        let (health, asked) = (health(&members), session.node.id);
+        if self.json {
+            let service = session.node.service;
+            let all =
+                json!({ "health": health, "service": service, "asked": asked, "members": members });
+            print(format_args!("{all:#}"));
+        } else {
+            print(table(&members));
+            members.iter().flat_map(remarks).for_each(print);
+            print(match health {
+                Health::Healthy => "The cluster is healthy.",
+                Health::Degraded => "The cluster serves, but is degraded.",
+                Health::Unavailable => "No member that this node reaches is serving.",
+            });
+        }
+        match health {
+            Health::Healthy => Ok(()),
+            Health::Degraded => Err(Failure::silent(4)),
+            Health::Unavailable => Err(Failure::silent(5)),
+        }
+    }
+}
+
+fn health(members: &[MemberReport]) -> Health {
+    let serves = |it: &MemberReport| !it.is_witness && it.node.state == State::Ok;
+    let is_fine = |it: &MemberReport| {
+        matches!(it.node.state, State::Ok | State::OlderVersion) && problems(it).next().is_none()
+    };
+    match (members.iter().any(serves), members.iter().all(is_fine)) {
+        (false, _) => Health::Unavailable,
+        (true, false) => Health::Degraded,
+        (true, true) => Health::Healthy,
+    }
+}
+
+/// Returns a field of a member's status, or null.
+fn field<'a>(member: &'a MemberReport, name: &str) -> &'a Value {
+    member
+        .node
+        .status
+        .as_ref()
+        .map_or(&Value::Null, |it| &it[name])
+}
+
+fn problems(member: &MemberReport) -> impl Iterator<Item = &str> {
+    let problems = field(member, "problems").as_array().into_iter().flatten();
+    problems.filter_map(|it| it["message"].as_str())
+}
+
+/// The lines below the table that concern this member.
+fn remarks(member: &MemberReport) -> Vec<String> {
+    let name = match member.id {
+        0 => "this node".to_owned(),
+        id => format!("node {id}"),
+    };
+    let error = member.node.error.iter();
+    let error = error.map(|it| format!("{name} is unreachable: {it}"));
+    let problems = problems(member).map(|it| format!("{name} reports: {it}"));
+    error.chain(problems).collect()
+}
+
+fn table(members: &[MemberReport]) -> String {
+    let leaders = members.iter().filter(|it| field(it, "role") == "leader");
+    let leader = leaders.max_by_key(|it| field(it, "term").as_u64());
+    let header = [
+        "NODE", "ADDRESS", "ROLE", "STATE", "TERM", "APPLIED", "LAG", "VERSION",
+    ];
+    let rows = members.iter().map(|it| row(it, leader));
+    let rows = Vec::from_iter([header.map(String::from)].into_iter().chain(rows));
+    let width = |column: usize| rows.iter().map(|it| it[column].chars().count()).max();
+    let lines = rows.iter().map(|row| {
+        let cells = row.iter().enumerate();
+        let cells = cells.map(|(column, it)| format!("{it:0$}  ", width(column).unwrap_or(0)));
+        format!("{}\n", String::from_iter(cells).trim_end())
+    });
+    lines.collect()
+}
+
+fn row(member: &MemberReport, leader: Option<&MemberReport>) -> [String; 8] {
+    let role = match field(member, "role").as_str() {
+        _ if member.is_witness => "witness",
+        _ if member.id == 0 => "",
+        _ if !member.is_voter => "learner",
+        role => role.unwrap_or_default(),
+    };
+    let state = match member.node.state {
+        State::Ok => "ok",
+        State::NotServing => "not serving",
+        State::OlderVersion => "older raftbare",
+        State::Unreachable => "unreachable",
+    };
+    let number = |value: &Value| value.as_u64().map(|it| it.to_string()).unwrap_or_default();
+    let led = leader.and_then(|it| field(it, "members").as_array());
+    let led = led.into_iter().flatten().find(|it| it["id"] == member.id);
+    let cells = [
+        number(&json!((member.id != 0).then_some(member.id))),
+        member.address.clone(),
+        role.to_owned(),
+        state.to_owned(),
+        number(field(member, "term")),
+        number(field(member, "applied")),
+        led.map(|it| number(&it["lag"])).unwrap_or_default(),
+        number(field(member, "version")),
+    ];
+    cells.map(|it| if it.is_empty() { "-".into() } else { it })
+}

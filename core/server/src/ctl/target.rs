@@ -1,0 +1,132 @@
+//! [`Target`]: the node to which a subcommand connects, and why it cannot.
+
+use std::fs;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+
+use super::output::{Failure, Outcome};
+use super::service_flag::ServiceFlag;
+use super::tls_flags::TlsFlags;
+use crate::admin::protocol::{self, Session};
+use crate::admin::socket;
+use crate::net::handshake::check_address;
+use crate::net::stream::Stream;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Target {
+    /// The data directory of a running server or witness on this machine, or its admin socket
+    #[arg(
+        long,
+        short,
+        alias = "dir",
+        env = "RAFTBARE_DATA_DIR",
+        value_name = "DIR",
+        required_unless_present = "node"
+    )]
+    data_dir: Option<PathBuf>,
+    /// Connect to this server instead. It must allow remote administration, which needs TLS
+    #[arg(long, value_name = "HOST:PORT")]
+    node: Option<String>,
+    #[command(flatten)]
+    service: ServiceFlag,
+    #[command(flatten)]
+    tls: TlsFlags,
+}
+
+impl Target {
+    /// `service` is the name of the service that this binary was built for, if any.
+    pub(super) async fn connect(&self, service: &str) -> Outcome<Session> {
+        let stream = match (&self.node, &self.data_dir) {
+            (Some(address), _) => self.connect_to_port(address.trim()).await?,
+            (None, dir) => connect_to_socket(dir.as_deref().unwrap_or(Path::new("."))).await?,
+        };
+        let session = Session::begin(stream).await?;
+        self.service
+            .check(service, "this node", &session.node.service)?;
+        Ok(session)
+    }
+
+    async fn connect_to_port(&self, address: &str) -> Outcome<Stream> {
+        check_address(address).map_err(Failure::usage)?;
+        let Some(tls) = self.tls.tls() else {
+            return Err(Failure::usage(
+                "--node needs TLS: give --tls-ca, --tls-certificate and --tls-key, or use --data-dir on the node's machine"
+                    .into(),
+            ));
+        };
+        tls.check().map_err(Failure::usage)?;
+        let stream = protocol::connect(address, None, Some(&tls)).await;
+        stream.map_err(|error| {
+            Failure::failed(match error.kind() {
+                ErrorKind::UnexpectedEof => format!(
+                    "{address} has closed the connection: check that the node uses TLS, and raftbare 0.1.5 or newer"
+                ),
+                _ => format!("cannot connect to {address}: {error}"),
+            })
+        })
+    }
+}
+
+async fn connect_to_socket(path: &Path) -> Outcome<Stream> {
+    let sockets = match path.is_dir() {
+        true => sockets_in(path).map_err(|error| explain(path, &error))?,
+        false => vec![path.to_owned()],
+    };
+    let mut last_error = None;
+    // Nodes that share a directory are members of one cluster, so any of them will do.
+    for socket in &sockets {
+        match socket::connect(socket).await {
+            Ok(stream) => return Ok(stream),
+            Err(error) => last_error = Some(explain(socket, &error)),
+        }
+    }
+    Err(last_error.unwrap_or_else(|| {
+        Failure::failed(format!(
+            "{} has no admin socket: check the path, and that the node is running, with raftbare 0.1.5 or newer",
+            path.display()
+        ))
+    }))
+}
+
+/// Returns whether a node answers at an admin socket in this directory.
+pub(super) async fn is_running(data_dir: &Path) -> bool {
+    socket::connect(&data_dir.join(socket::NAME)).await.is_ok()
+}
+
+fn sockets_in(dir: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut sockets = Vec::new();
+    for entry in fs::read_dir(dir)? {
+        let name = entry?.file_name();
+        if name
+            .to_str()
+            .is_some_and(|it| it.starts_with("admin.") && it.ends_with(".sock"))
+        {
+            sockets.push(dir.join(name));
+        }
+    }
+    sockets.sort();
+    Ok(sockets)
+}
+
+fn explain(path: &Path, error: &io::Error) -> Failure {
+    let shown = path.display();
+    Failure::failed(match error.kind() {
+        ErrorKind::NotFound => {
+            format!("{shown} does not exist: give the data directory of a running node")
+        }
+        ErrorKind::PermissionDenied => {
+            format!(
+                "{shown} belongs to another user: run this command as the user of the node, for example with `sudo -u`"
+            )
+        }
+        ErrorKind::ConnectionRefused if path.is_file() => {
+            format!("{shown} is a file: give the data directory of a running node")
+        }
+        ErrorKind::ConnectionRefused => {
+            format!(
+                "no node answers at {shown}, because its process has ended: start the node, or use another member"
+            )
+        }
+        _ => format!("cannot connect to {shown}: {error}"),
+    })
+}

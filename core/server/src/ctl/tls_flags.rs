@@ -1,0 +1,47 @@
+//! [`TlsFlags`]: the options that name the TLS files. They exist only with the feature `tls`.
+
+#[cfg(feature = "tls")]
+use std::path::PathBuf;
+
+use crate::net::tls::Tls;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct TlsFlags {
+    /// The certificate of the CA, if the cluster uses TLS
+    #[cfg(feature = "tls")]
+    #[arg(long, env = "RAFTBARE_TLS_CA", value_name = "FILE", requires_all = ["tls_certificate", "tls_key"], display_order = 901)]
+    tls_ca: Option<PathBuf>,
+    /// The certificate of this process
+    #[cfg(feature = "tls")]
+    #[arg(
+        long,
+        env = "RAFTBARE_TLS_CERTIFICATE",
+        value_name = "FILE",
+        requires = "tls_ca",
+        display_order = 902
+    )]
+    tls_certificate: Option<PathBuf>,
+    /// The private key of that certificate
+    #[cfg(feature = "tls")]
+    #[arg(
+        long,
+        env = "RAFTBARE_TLS_KEY",
+        value_name = "FILE",
+        requires = "tls_ca",
+        display_order = 903
+    )]
+    tls_key: Option<PathBuf>,
+}
+
+impl TlsFlags {
+    pub(crate) fn tls(&self) -> Option<Tls> {
+        #[cfg(not(feature = "tls"))]
+        return None;
+        #[cfg(feature = "tls")]
+        Some(Tls {
+            ca: self.tls_ca.clone()?,
+            certificate: self.tls_certificate.clone()?,
+            key: self.tls_key.clone()?,
+        })
+    }
+}
