@@ -2,6 +2,7 @@ import { effect } from "@preact/signals";
 import { ScriptWorld } from "raftbare/simulator";
 import { fromHash, toHash } from "../engine/link.js";
 import { scenarioText } from "../engine/scenario.js";
+import { cancelPendingHash, replaceHash } from "./address.js";
 import { lessonHash, openLessonOf } from "./lesson-state.js";
 import { isWatchAddress, watchAddress } from "./live.js";
 import { beginCalm, beginScenario, branch, isPlaying, message, recording, view } from "./store.js";
@@ -22,9 +23,9 @@ export function scenarioWithEvents(): string {
 }
 
 export async function copyLink(): Promise<void> {
-  const url = `${location.href.split("#")[0]}#${await toHash(presentText())}`;
-  history.replaceState(null, "", url);
-  await copy(url, "The link to this scenario is in the clipboard.");
+  const hash = await toHash(presentText());
+  replaceHash(hash);
+  await copy(`${location.href.split("#")[0]}#${hash}`, "The link to this scenario is in the clipboard.");
 }
 
 export async function copy(text: string, done: string): Promise<void> {
@@ -43,14 +44,12 @@ export function startSharing(): void {
     const { lines } = view.value;
     const lesson = lessonHash();
     clearTimeout(timer);
-    if (lesson !== undefined) {
-      if (location.hash !== `#${lesson}`) history.replaceState(null, "", `#${lesson}`);
-      return;
-    }
+    cancelPendingHash();
+    if (lesson !== undefined) return replaceHash(lesson);
     if (isPlaying.value || recording.value !== undefined || lines > MAX_LINES || isWatchAddress()) return;
     timer = window.setTimeout(async () => {
       const hash = await toHash(presentText());
-      if (!isPlaying.value && lessonHash() === undefined) history.replaceState(null, "", `#${hash}`);
+      if (!isPlaying.value && lessonHash() === undefined) replaceHash(hash);
     }, PAUSE_MS);
   });
 }
