@@ -219,6 +219,13 @@ describe("a scenario", () => {
     await expect(fromHash("#s=%%%")).rejects.toThrow();
   });
 
+  test("of many chunks comes out of a link whole, or not at all", async () => {
+    const text = Array.from({ length: 30_000 }, (_, at) => `#: at ${at}`).join("\n");
+    const hash = await toHash(text);
+    expect(await fromHash(hash)).toBe(text);
+    await expect(fromHash(hash.slice(0, "s=".length + 40_000))).rejects.toThrow();
+  });
+
   test("that is invalid is rejected with a reason", () => {
     expect(() => playScenario("start 1\nfly 1")).toThrow(/fly/);
     expect(() => playScenario("#: at 5\n#: at 3")).toThrow(/no time/);

@@ -5,8 +5,11 @@ const PACKED = "s=";
 const READABLE = "text=";
 
 async function pipe(bytes: Uint8Array, through: CompressionStream | DecompressionStream): Promise<Uint8Array> {
-  const stream = new Blob([bytes as BlobPart]).stream().pipeThrough(through);
-  return new Uint8Array(await new Response(stream).arrayBuffer());
+  // A `Response` could collect the chunks, but Firefox logs the failure of its stream even if the caller handles it.
+  const reader = new Blob([bytes as BlobPart]).stream().pipeThrough(through).getReader();
+  const chunks: BlobPart[] = [];
+  for (let read = await reader.read(); !read.done; read = await reader.read()) chunks.push(read.value);
+  return new Uint8Array(await new Blob(chunks).arrayBuffer());
 }
 
 /** Returns the URL fragment for a scenario: `s=` and the compressed text. */
