@@ -5,7 +5,7 @@ import { playScenario, scenarioText } from "../src/engine/scenario.js";
 import { stepEvent } from "../src/engine/steps.js";
 import { clientView } from "../src/model/client.js";
 import { along, arc, polygon } from "../src/model/geometry.js";
-import { cellColumns, layOut, link, rowY } from "../src/model/layout.js";
+import { cellColumns, indexLabels, layOut, link, rowY } from "../src/model/layout.js";
 import { situation } from "../src/model/situation.js";
 import { stageTable, stageText } from "../src/model/stage.js";
 import { spread, tokenBox } from "../src/model/tokens.js";
@@ -56,6 +56,17 @@ describe("the layout", () => {
     const columns = cellColumns(layout, Array(12).fill(named));
     expect(columns).toHaveLength(4);
     expect(columns.at(-1)!.x + columns.at(-1)!.width).toBeCloseTo(layout.log.x + layout.log.width);
+  });
+
+  test("leaves out the indexes that would touch each other or a title", () => {
+    const labelled = (width: number, first: number): number[] => {
+      const layout = layOut(width, 490, 3);
+      const columns = cellColumns(layout, Array(13).fill({ command: 0, caption: 0 }));
+      return indexLabels(layout, new Map(columns.map((column, at) => [first + at, column]))).map(([index]) => index);
+    };
+    expect(labelled(1_140, 101)).toHaveLength(13);
+    expect(labelled(374, 11)).toEqual([13, 15, 17, 19, 21, 23]);
+    expect(labelled(374, 10_001)).toEqual([10_004, 10_008, 10_012]);
   });
 
   test.each(rooms)("keeps the messages of a broadcast apart and on the stage in %i by %i pixels", (width, height) => {

@@ -160,3 +160,22 @@ export function cellColumns({ log }: Layout, lengths: readonly TextLengths[]): C
     return { x, width };
   });
 }
+
+const DIGIT_WIDTH = 9;
+const LABEL_GAP = 8;
+
+/**
+ * The indexes to write above their columns, with the middle of each. A long index is wider than a narrow cell, so
+ * this leaves out those that would touch a newer index, or the titles on both sides of the log.
+ */
+export function indexLabels({ log, value }: Layout, columns: ReadonlyMap<number, Column>): [number, number][] {
+  const labels: [number, number][] = [];
+  let end = value.x;
+  for (const [index, { x, width }] of [...columns].reverse()) {
+    const [middle, half] = [x + width / 2, (String(index).length * DIGIT_WIDTH) / 2];
+    if (middle - half < log.x || middle + half > end) continue;
+    labels.unshift([index, middle]);
+    end = middle - half - LABEL_GAP;
+  }
+  return labels;
+}

@@ -1,5 +1,5 @@
 import { termColour } from "../../model/geometry.js";
-import { rowY } from "../../model/layout.js";
+import { indexLabels, rowY } from "../../model/layout.js";
 import type { StageRow } from "../../model/stage.js";
 import { switchPower } from "../acts.js";
 import { openDrawer } from "../drawer-state.js";
@@ -13,21 +13,15 @@ import { columns, layout, table } from "./scene.js";
 /** The titles of the columns, and the index above each entry. */
 export function Heads() {
   const { top, log, value, isNarrow } = layout.value;
-  const shown = isSimplified.value ? [] : [...columns.value];
-  const [last = 0] = shown.at(-1) ?? [];
-  // Long indexes need the room of several narrow cells.
-  const every = Math.ceil((String(last).length * 9 + 8) / Math.min(99, ...shown.map(([, { width }]) => width)));
+  const labels = isSimplified.value ? [] : indexLabels(layout.value, columns.value);
   return (
     <g class="heads-of-stage" transform={`translate(0 ${top - 7})`} aria-hidden="true">
       <text x={log.x + (isSimplified.value ? 24 : isNarrow ? -6 : -14)}>log</text>
-      {shown.map(
-        ([index, { x, width }]) =>
-          (last - index) % every === 0 && (
-            <text key={index} x={x + width / 2}>
-              {index}
-            </text>
-          ),
-      )}
+      {labels.map(([index, x]) => (
+        <text key={index} x={x}>
+          {index}
+        </text>
+      ))}
       <text x={value.x + value.width / 2}>{recording.value === undefined ? "value" : "commit"}</text>
     </g>
   );
