@@ -2,7 +2,7 @@ import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { LESSONS } from "../src/lessons/index.js";
 import { SCREENS, hiddenAfter } from "./sight.js";
-import { ALL_DRAWERS, DEVICES, IS_LONG, goTo, visit, withBrowser } from "./tools.js";
+import { ALL_DRAWERS, DEVICES, IS_LONG, PHONE, goTo, visit, withBrowser } from "./tools.js";
 
 withBrowser();
 
@@ -23,13 +23,28 @@ test.each(SCREENS)(
           hidden.push(
             ...(await hiddenAfter(page, ["", ...steps.map(() => "n"), "b", "l", "n", ...steps.map(() => "b")])),
           );
-          expect(await page.evaluate("location.hash")).toBe(`#lesson=${name}&lecture`);
+          // At this pace, WebKit refuses changes of the address for some seconds.
+          await expect.poll(() => page.evaluate("location.hash")).toBe(`#lesson=${name}&lecture`);
+          expect(await page.evaluate("[innerWidth, innerHeight]"), "the measured size").toEqual([width, height]);
         }
         expect(hidden).toEqual([]);
       },
-      { hash: "", drawers: [] },
+      { hash: "", drawers: [], keepsSize: true },
     ),
 );
+
+test.each([20, 120, 1_020])("on a phone, the indexes of %i entries touch neither each other nor a title", (count) => {
+  const text = `start 1\nfound 1 {1}\nsettle\n${"propose 1\n".repeat(count)}settle`;
+  return visit(
+    PHONE,
+    async (page) => {
+      const indexes = await page.locator(".heads-of-stage text").allTextContents();
+      expect(Number(indexes.at(-2))).toBeGreaterThanOrEqual(count);
+      expect(await hiddenAfter(page)).toEqual([]);
+    },
+    { hash: `#text=${encodeURIComponent(text)}`, drawers: [] },
+  );
+});
 
 test("the measurement notices a stage that is covered, or pushed out of the window", () =>
   visit(
@@ -54,7 +69,7 @@ test("in a lecture, the log has over 40% of the width, and seven entries keep th
       expect(await log.evaluate((it) => it.getBoundingClientRect().width)).toBeGreaterThan(0.4 * 1_920);
       expect((await log.locator("text").allTextContents()).join(" ")).toMatch(/^nodes 1–3 term 1 .* term 2 .* term 3$/);
     },
-    { hash: "#lesson=witness&step=8&lecture", drawers: [] },
+    { hash: "#lesson=witness&step=8&lecture", drawers: [], keepsSize: true },
   ));
 
 test("the code has room for 70 characters, and opens at its marked lines", () =>

@@ -135,6 +135,20 @@ test("a teacher gives the first three lessons with the keys of a presenter", () 
     { hash: "", drawers: [] },
   ));
 
+test("keys that outrun the browser's limit on changes of the address still work, and the address catches up", () =>
+  visit(
+    PROJECTOR,
+    async (page) => {
+      await page.evaluate(() => {
+        for (const key of `${"nb".repeat(60)}nn`) {
+          document.body.dispatchEvent(new KeyboardEvent("keydown", { key, bubbles: true }));
+        }
+      });
+      await expect.poll(() => hash(page)).toBe("#lesson=agreement&step=3");
+    },
+    { hash: "#lesson=agreement", drawers: [] },
+  ));
+
 test("a link opens a step, also in a lecture, and a wrong number the nearest one", () =>
   visit(
     PROJECTOR,
@@ -161,6 +175,6 @@ test.each(DEVICES)("on %s, axe finds nothing in the first view and in a lecture"
       await goTo(page, "#lesson=witness&step=5&lecture");
       expect(await problems(page)).toEqual([]);
     },
-    { hash: "", drawers: [] },
+    { hash: "", drawers: [], keepsSize: true },
   ),
 );

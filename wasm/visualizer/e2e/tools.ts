@@ -70,13 +70,15 @@ interface Beginning {
   readonly isPaused?: boolean;
   readonly address?: string;
   readonly drawers?: readonly DrawerName[];
+  /** Whether a lecture must keep the size of the viewport. */
+  readonly keepsSize?: boolean;
 }
 
 /** Opens the page and its drawers, and makes a journey. Fails on any error that the page shows. */
 export async function visit(
   options: Options,
   journey: (page: Page) => Promise<void>,
-  { address, hash = address ? "" : "#cluster=5", isPaused = true, drawers = USUAL_DRAWERS }: Beginning = {},
+  { address, hash = address ? "" : "#cluster=5", isPaused = true, drawers = USUAL_DRAWERS, keepsSize }: Beginning = {},
 ): Promise<void> {
   const context = await browser.newContext({ acceptDownloads: true, ...options });
   const page = await context.newPage();
@@ -84,6 +86,10 @@ export async function visit(
   page.on("pageerror", (error) => errors.push(String(error)));
   page.on("console", (entry) => ["error", "warning"].includes(entry.type()) && errors.push(entry.text()));
   try {
+    // In full screen, Firefox ignores the emulated viewport. Without this method, a lecture stays in the window.
+    if (keepsSize && drivers.ENGINE === "firefox") {
+      await page.addInitScript("delete Element.prototype.requestFullscreen");
+    }
     await page.goto((address ?? ADDRESS) + hash);
     await page.locator(".stage .node").first().waitFor();
     if (isPaused) await pause(page);
