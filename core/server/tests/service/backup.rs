@@ -5,9 +5,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use raftbare_kit::wait::TIMEOUT;
+use raftbare_kit::wait::{TIMEOUT, until_some};
 use raftbare_server::{
-    Builder, Context, Service, StateMachine, StopKind, last_entry, recover, restore,
+    Builder, Cause, Context, Service, StateMachine, StopKind, last_entry, recover, restore,
 };
 use serde::{Deserialize, Serialize};
 
@@ -43,6 +43,11 @@ async fn numbers(service: &Service<Numbers>) -> Vec<(u64, u64)> {
     service.read(|it| it.0.clone()).await.unwrap()
 }
 
+async fn first_cause(service: &Service<Numbers>) -> Cause {
+    let cause = async || service.status().leader_changes.first()?.cause;
+    until_some("the election is explained", cause).await
+}
+
 #[tokio::test]
 async fn a_backup_under_load_begins_another_cluster() {
     let mut cluster = running().await;
@@ -71,7 +76,11 @@ async fn a_backup_under_load_begins_another_cluster() {
         let restored = node_in(&cluster, "restored").start().await.unwrap();
         let state = numbers(&restored).await;
         assert!(state.starts_with(&before) && after.starts_with(&state));
+        assert_eq!(first_cause(&restored).await, Cause::Founding);
         restored.shutdown().await.unwrap();
+        let restarted = node_in(&cluster, "restored").start().await.unwrap();
+        assert_eq!(first_cause(&restarted).await, Cause::Crash);
+        restarted.shutdown().await.unwrap();
         fs::remove_dir_all(directory).unwrap();
     }
     is_over.store(true, Ordering::SeqCst);

@@ -8,10 +8,11 @@
 //! after 3 s.
 
 use raftbare::replica::{Payload, Problem};
-use raftbare::{Node, NodeId};
+use raftbare::{LogPosition, Node, NodeId};
 
 use crate::engine::Engine;
 use crate::raw::RawMachine;
+use crate::state::entry::Entry;
 
 mod health;
 mod health_report;
@@ -50,6 +51,8 @@ pub struct Diagnostics {
     leader: Option<(NodeId, u64)>,
     /// Whether the log had no entry of any leader when this process started.
     is_new: bool,
+    /// The end of the log when this process started, until the first step.
+    stored_end: Option<LogPosition>,
     /// Whether this node was the leader at the last step.
     is_leader: bool,
     is_shutting_down: bool,
@@ -82,6 +85,7 @@ impl Diagnostics {
             history: History::after(term),
             leader: leader.map(|id| (id, term)),
             is_new: last.term.get() == 0,
+            stored_end: Some(last),
             is_leader: false,
             is_shutting_down: false,
             term_end: (leader == Some(node.id())).then_some(crash),
@@ -122,6 +126,13 @@ impl Diagnostics {
         now_ms: u64,
         times: Times,
     ) -> Option<LeaderChange> {
+        if self
+            .stored_end
+            .take()
+            .is_some_and(|it| is_restored(engine, it))
+        {
+            (self.leader, self.term_end, self.is_new) = (None, None, true);
+        }
         self.stall_log
             .step(now_ms, times, engine.driver.batch_began_ms());
         let (node, now_ms, before) = (
@@ -278,4 +289,16 @@ impl Diagnostics {
             engine.frames.extend(frames);
         }
     }
+}
+
+/// Returns whether a log that ends at `end` is as a restore has left it: the snapshot, and then a term that no process has
+/// led, whose last entry names this node without a timestamp or an address.
+fn is_restored<M: RawMachine, P: Payload>(engine: &Engine<M, P>, end: LogPosition) -> bool {
+    let node = engine.replica().node();
+    let Some(Entry::Member { time_ms: 0, member }) = engine.entry_at(end.index.get()) else {
+        return false;
+    };
+    (1..end.term.get()).contains(&node.log().snapshot_position().term.get())
+        && member.id == node.id().get()
+        && member.address.is_empty()
 }
