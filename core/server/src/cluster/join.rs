@@ -112,6 +112,16 @@ pub(crate) async fn request_join(
     )
     .await?;
     match welcome.and_then(|peer| identity.check(&peer).map(|()| peer)) {
+        // Once a cluster has started to add this node, the node can forward its own request to the leader.
+        Ok(peer)
+            if peer.store == identity.info().store
+                && !has_started(store_dir)
+                && status.borrow().members.is_empty() =>
+        {
+            return Ok(Err(Stop::usage(format!(
+                "{address} is this node's own address. Give `join` the address of a running member"
+            ))));
+        }
         Ok(peer) => identity.expect_cluster(peer.cluster),
         Err(refusal) => return Ok(Err(refusal.to_stop())),
     }

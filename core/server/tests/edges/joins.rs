@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use raftbare_kit::Link;
 use raftbare_kit::wait::{TIMEOUT, until};
-use raftbare_server::{Error, Problem, Service, Stop};
+use raftbare_server::{Error, Problem, Service, Stop, StopKind};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
@@ -99,4 +99,20 @@ async fn followers_and_leaders_remove_themselves() {
         cluster.kill(id).await;
         agree(&cluster).await;
     }
+}
+
+#[tokio::test]
+async fn a_join_at_the_own_address_is_refused_and_leaves_the_store_usable() {
+    let mut cluster = running(1).await;
+    // This address is not the advertised one, so only the handshake shows whose it is.
+    let builder = cluster.standalone(2).join(&cluster.host(2).listen);
+    let stop = builder.start().await.unwrap_err();
+    assert!(stop.to_string().contains("own address"), "{stop}");
+    assert_eq!(
+        (stop.kind(), stop.exit_code()),
+        (StopKind::InvalidSettings, 2)
+    );
+    assert!(!cluster.path("2/store/joined").exists());
+    cluster.kill(2).await;
+    cluster.start(2).await;
 }
