@@ -124,6 +124,11 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         self.applier.applied(&self.replica)
     }
 
+    /// Returns the shortest election timeout.
+    pub(crate) fn election_ms(&self) -> u64 {
+        self.options.election_ms
+    }
+
     /// Returns when the store began to write its current batch.
     pub(crate) fn batch_began_ms(&self) -> Option<u64> {
         self.store_latency.began_ms

@@ -79,6 +79,7 @@ mod leader;
 mod members;
 mod migrations;
 mod options;
+mod quorum_time;
 mod receive;
 mod replay;
 mod reports;
@@ -127,6 +128,7 @@ use error::Response;
 use leader::LeaderState;
 use members::{ChangeExecutor, PendingChanges};
 use migrations::Migrations;
+use quorum_time::QuorumTime;
 use reports::Reports;
 use requests::Requests;
 
@@ -163,6 +165,7 @@ pub struct Engine<M, P> {
     /// The schema migrations. `None` unless the state is in a database.
     migrations: Option<Box<Migrations>>,
     clock: Clock,
+    quorum_time: QuorumTime,
     random: Random,
     /// The frames to send at the end of the turn.
     pub(crate) frames: Vec<(NodeId, Vec<u8>)>,
@@ -215,6 +218,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             proposed: (Term::ZERO, 0),
             migrations: None,
             clock: Clock::default(),
+            quorum_time: QuorumTime::new(Term::ZERO),
             random,
             frames: Vec::new(),
             responses: Vec::new(),
@@ -272,7 +276,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// Returns this node's estimate of the cluster time.
     pub fn time_ms(&self, now_ms: u64) -> u64 {
         self.clock
-            .cluster_time(now_ms)
+            .cluster_time(self.clock_ran_until(now_ms))
             .max(self.replicated().time_ms())
     }
 
@@ -379,7 +383,10 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         if self.requests.has_unsent_reads(leader) {
             return now_ms;
         }
-        let wake_ms = self.wakes_at().filter(|_| !self.leader_state.is_waking());
+        let is_clock_running = self.clock_ran_until(now_ms) == now_ms;
+        let wake_ms = self
+            .wakes_at()
+            .filter(|_| is_clock_running && !self.leader_state.is_waking());
         let wake_ms = wake_ms.map(|at| self.clock.local_time(at));
         // If the timer is overdue, the leader could not append the entry, and retries shortly.
         let soon_ms = now_ms.saturating_add(Self::SOON_MS);
@@ -393,7 +400,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Returns the cluster time at which this node must wake the state machine.
     fn wakes_at(&self) -> Option<u64> {
-        (self.is_leader() && self.takes_commands()).then(|| self.machine().wakes_at_raw())?
+        let wake_ms =
+            (self.is_leader() && self.takes_commands()).then(|| self.machine().wakes_at_raw())?;
+        wake_ms.map(|it| self.checkpoint_before(it))
     }
 
     pub(crate) fn entry_at(&self, index: u64) -> Option<Entry<'_>> {

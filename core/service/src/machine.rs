@@ -21,7 +21,7 @@ pub struct Context {
     /// The cluster time in milliseconds.
     ///
     /// The cluster time is monotonic, and stops while all nodes are down. It is a duration, not a date: use it for
-    /// leases and timeouts.
+    /// leases and timeouts. With [`StateMachine::QUORUM_TIME_SINCE`], it also stops while there is no quorum.
     pub time_ms: u64,
     /// The [version](StateMachine::VERSION) that the cluster had finalized when the command entered the log.
     pub version: u32,
@@ -91,6 +91,17 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     /// take a snapshot as soon as a version is finalized, and need no older version after that. A backup keeps the
     /// version at which it was taken.
     const OLDEST_VERSION: u32 = 0;
+
+    /// The [version](Self::VERSION) from which on the cluster time stops while there is no quorum. Default: none.
+    ///
+    /// Set this if leases must survive an outage, during which nobody can renew them. A new service uses `Some(0)`. For an
+    /// existing service, raise `VERSION`, and name the new version here. Keep the value in later versions.
+    ///
+    /// [`Context::time_ms`] then counts at most two election timeouts of an outage. A new leader continues from the time of
+    /// the last log entry, so a leader change can prolong a lease. While [`wakes_at`](Self::wakes_at) returns a time, an idle
+    /// leader appends one entry per minute to limit that.
+    #[doc(alias("lease", "pause_time"))]
+    const QUORUM_TIME_SINCE: Option<u32> = None;
 
     /// The maximum nesting depth of a command. Each collection, struct, enum and `Some` is a level.
     ///

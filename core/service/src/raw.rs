@@ -67,6 +67,15 @@ pub trait RawMachine: 'static {
         let _ = context;
     }
 
+    /// See [`StateMachine::QUORUM_TIME_SINCE`].
+    #[must_use]
+    fn quorum_time_since_raw() -> Option<u32>
+    where
+        Self: Sized,
+    {
+        None
+    }
+
     #[doc(hidden)]
     fn agree_raw(&mut self, version: u32, forbids_cascades: bool) {
         let _ = (version, forbids_cascades);
@@ -143,6 +152,16 @@ impl<M: StateMachine> RawMachine for M {
 
     fn wake_raw(&mut self, context: &Context) {
         self.wake(context);
+    }
+
+    fn quorum_time_since_raw() -> Option<u32> {
+        const {
+            assert!(
+                !matches!(M::QUORUM_TIME_SINCE, Some(since) if since > M::VERSION),
+                "QUORUM_TIME_SINCE must not be above VERSION"
+            );
+            M::QUORUM_TIME_SINCE
+        }
     }
 
     fn agree_raw(&mut self, version: u32, forbids_cascades: bool) {

@@ -32,6 +32,7 @@ enum Command {
 impl StateMachine for Locks {
     type Command = Command;
     type Answer = bool;
+    const QUORUM_TIME_SINCE: Option<u32> = Some(0);
 
     /// Returns whether `owner` held the lock or got it.
     fn apply(&mut self, command: Command, context: &Context) -> bool {

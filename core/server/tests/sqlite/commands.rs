@@ -1,10 +1,11 @@
 //! Commands that fail, panic, or differ between nodes.
 
 use raftbare_kit::wait::until;
-use raftbare_server::Problem;
+use raftbare_server::sqlite::Sqlite;
+use raftbare_server::{Problem, StateMachine as _};
 
 use crate::cluster::{assert_invalid, names, running};
-use crate::scripts::{NAMES, add, script};
+use crate::scripts::{NAMES, Scripts, add, script};
 
 #[tokio::test]
 async fn a_command_that_fails_changes_nothing_and_says_why() {
@@ -149,4 +150,9 @@ async fn the_tables_wake_up_without_a_command() {
         .unwrap();
     let mut alarms = node.watch_query("SELECT count(*) FROM alarms".into());
     while alarms.next().await.unwrap() != "1" {}
+}
+
+#[test]
+fn a_database_can_stop_the_time_without_a_quorum() {
+    assert_eq!(Sqlite::<Scripts<3>>::QUORUM_TIME_SINCE, Some(2));
 }

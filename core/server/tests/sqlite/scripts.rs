@@ -23,6 +23,7 @@ impl<const VERSION: usize> Database for Scripts<VERSION> {
     type Answer = u64;
     const SERVICE_NAME: &str = "scripts";
     const SCHEMA: &[&str] = STEPS.split_at(VERSION).0;
+    const QUORUM_TIME_SINCE: Option<u32> = if VERSION >= 2 { Some(2) } else { None };
 
     fn apply(tables: &Connection, script: Vec<String>, _: &Context) -> Result<u64> {
         // The name of a node's thread ends with its node ID.

@@ -176,6 +176,11 @@ pub(super) struct ChangeExecutor {
 }
 
 impl ChangeExecutor {
+    /// Forgets the deadline that refers to the old clock.
+    pub(super) fn on_clock_reset(&mut self) {
+        self.leaving = None;
+    }
+
     /// Executes the next step of a change. Returns `None` if this node is not the leader.
     pub(super) fn step<P: Payload>(
         &mut self,

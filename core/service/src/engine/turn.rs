@@ -100,6 +100,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.driver.begin_turn(now_ms)?;
         // Loading a snapshot can have advanced the cluster time.
         self.clock.set(self.time_ms(now_ms), now_ms);
+        self.probe_quorum(now_ms);
         self.exchange_reports(now_ms);
         self.forward_requests(admission, now_ms);
         self.forward_changes(now_ms);
@@ -262,7 +263,12 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             Event::Rejected(ticket) | Event::Unknown(ticket) => {
                 leader_state.on_proposal_done(ticket);
             }
-            Event::ReadReady(ticket) => reads.extend(leader_state.take_read_origin(ticket)),
+            Event::ReadReady(ticket) => {
+                if M::quorum_time_since_raw().is_some() {
+                    self.quorum_time.on_read_ready(ticket, now_ms);
+                }
+                reads.extend(leader_state.take_read_origin(ticket));
+            }
             Event::ReadLost(ticket) => drop(leader_state.take_read_origin(ticket)),
         });
         writes.into_iter().for_each(|it| self.respond(it));

@@ -8,6 +8,7 @@ mod members;
 mod migrations;
 mod narrow;
 mod panics;
+mod quorum_time;
 mod versions;
 mod witness;
 

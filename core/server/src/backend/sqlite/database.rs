@@ -46,6 +46,9 @@ pub trait Database: 'static {
     #[doc(alias = "migrations")]
     const SCHEMA: &'static [&'static str];
 
+    /// See [`StateMachine::QUORUM_TIME_SINCE`](crate::StateMachine::QUORUM_TIME_SINCE). The version is a number of steps.
+    const QUORUM_TIME_SINCE: Option<u32> = None;
+
     /// Applies a committed command, in a transaction.
     ///
     /// If this returns an error, all its changes are rolled back, and the sender gets

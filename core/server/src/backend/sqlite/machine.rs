@@ -16,6 +16,7 @@ impl<D: Database> StateMachine for Sqlite<D> {
         assert!(!D::SCHEMA.is_empty(), "SCHEMA must have a step");
         D::SCHEMA.len() as u32
     };
+    const QUORUM_TIME_SINCE: Option<u32> = D::QUORUM_TIME_SINCE;
     const HOOKS: Hooks<Self> = Hooks::Database {
         apply: Self::apply_bytes,
         migrate: Self::migrate,
