@@ -26,6 +26,7 @@ mod session;
 
 pub use queries::WatchQuery;
 
+use connection::Responder;
 use nodes::Nodes;
 use session::Sessions;
 
@@ -95,7 +96,7 @@ impl<M: StateMachine> Client<M> {
     async fn connect_with(addresses: Vec<String>, tls: Option<Tls>) -> Result<Self, Error> {
         let timeout = Duration::from_secs(10);
         Ok(Self {
-            nodes: Nodes::connect(addresses, M::SERVICE_NAME, tls, timeout).await?,
+            nodes: Nodes::connect(addresses, (M::SERVICE_NAME, M::VERSION), tls, timeout).await?,
             sessions: Sessions::new(),
             state: Mutex::new(None),
             machine: PhantomData,
@@ -120,7 +121,7 @@ impl<M: StateMachine> Client<M> {
         loop {
             let mut write = self.sessions.begin_write();
             let left = self.timeout.saturating_sub(started.elapsed());
-            let (response, _) = self
+            let response = self
                 .nodes
                 .send_request(left, |_| write.request(&command))
                 .await?;
@@ -145,6 +146,9 @@ impl<M: StateMachine + Send + Sync> Client<M> {
     ///
     /// If the state has changed since the last call, the whole state is transferred. Above about 100 kB, use
     /// [`query`](Self::query). A state of more than 64 MiB is refused.
+    ///
+    /// The state of a node with an older [`VERSION`](StateMachine::VERSION) goes through [`upgrade`](StateMachine::upgrade).
+    /// So when the type of the state changes, upgrade the clients before the nodes.
     pub async fn read<T>(&self, read: impl FnOnce(&M) -> T) -> Result<T, Error> {
         let known = lock(&self.state).clone();
         let known = known.and_then(|it| it.downcast::<State<M>>().ok());
@@ -176,23 +180,46 @@ impl<M: StateMachine + Send + Sync> Client<M> {
         &self,
         request: impl FnMut(u64) -> Request,
     ) -> Result<Option<Arc<State<M>>>, Error> {
-        match self.nodes.send_request(self.timeout, request).await? {
-            (Response::NotModified, _) => Ok(None),
-            (Response::State { index, bytes }, incarnation) => {
-                let machine =
-                    read_state(&bytes).map_err(|error| Error::Invalid(error.to_string()))?;
+        let decode = |response, node: Responder| match response {
+            Response::NotModified => Ok(None),
+            Response::State { index, bytes } => {
                 let state = Arc::new(State {
-                    incarnation,
+                    incarnation: node.incarnation,
                     index,
                     checksum: checksum(&bytes),
-                    machine,
+                    machine: decode_state(&bytes, node.version)?,
                 });
                 *lock(&self.state) = Some(state.clone());
                 Ok(Some(state))
             }
-            _ => Err(Error::TimedOut),
-        }
+            _ => Err("the node has not responded with a state".to_owned()),
+        };
+        self.nodes
+            .send_and_decode(self.timeout, request, decode)
+            .await
     }
+}
+
+/// Decodes the state of a node whose binary has this version. Nodes before 0.1.5 do not tell their version.
+fn decode_state<M: StateMachine>(bytes: &[u8], version: Option<u32>) -> Result<M, String> {
+    let own = M::VERSION;
+    let older = version.filter(|it| *it < own);
+    if let Some(state) = older.and_then(|it| M::upgrade(it, bytes)) {
+        return Ok(state);
+    }
+    // Many versions leave the type of the state unchanged.
+    read_state(bytes).map_err(|error| match version {
+        Some(version) if version != own => {
+            let remedy = match version > own {
+                true => "upgrade this client",
+                false => "decode that version in `upgrade`",
+            };
+            format!(
+                "a client of version {own} cannot read the state of version {version}: {remedy}"
+            )
+        }
+        _ => error.to_string(),
+    })
 }
 
 /// A subscription to the state of a cluster, created by [`Client::watch`].
@@ -204,7 +231,8 @@ pub struct Watch<'a, M> {
 impl<M: StateMachine + Send + Sync> Watch<'_, M> {
     /// The first call returns the current state. Later calls wait for a newer state, and may skip intermediate states.
     ///
-    /// After an error you can call this again.
+    /// If the node loses contact with a quorum or with this client, the watch moves to another node within two seconds. It
+    /// fails if no node can serve it for the client's [timeout](Client::with_timeout). After an error you can call this again.
     pub async fn next(&mut self) -> Result<&M, Error> {
         loop {
             let request = |incarnation| match &self.state {

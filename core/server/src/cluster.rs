@@ -9,6 +9,7 @@ pub(crate) mod join;
 pub(crate) mod peer_list;
 pub(crate) mod peer_troubles;
 pub(crate) mod problems;
+pub(crate) mod quorum_probe;
 pub(crate) mod reachability;
 pub(crate) mod status;
 pub(crate) mod witness_links;

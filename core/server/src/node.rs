@@ -26,6 +26,7 @@ use crate::backend::Backend;
 use crate::cluster::address_book::AddressBook;
 use crate::cluster::bootstrap::Bootstrap;
 use crate::cluster::problems;
+use crate::cluster::quorum_probe::QuorumProbe;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::{Callback, Export, Input, Inside, LastStep};
 use crate::net::frames::Frame;
@@ -78,6 +79,7 @@ struct Node<M> {
     /// Backups and state transfers that are queued but not started.
     exports: Vec<Export>,
     bootstrap: Bootstrap,
+    quorum_probe: QuorumProbe,
     /// Problems found in the last round of peer discovery.
     discovery_problems: Vec<Problem>,
     recording: Recorders,
@@ -299,6 +301,7 @@ impl<M: StateMachine + Send> Node<M> {
         // Publish first, so that a caller who gets a result finds its effects in the status.
         self.publish(false);
         self.backend.resume_reads(&self.engine);
+        self.quorum_probe.step(&mut self.engine, &answers, now_ms);
         self.complete_calls(answers);
         Ok(())
     }

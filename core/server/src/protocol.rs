@@ -17,6 +17,9 @@ use serde::{Deserialize, Serialize};
 /// The long-poll timeout: how long a node holds a watch before the client must renew it.
 pub(crate) const WATCH_TIMEOUT: Duration = Duration::from_secs(20);
 
+/// During a long poll, a node sends an empty frame this often, if the client's handshake allows that.
+pub(crate) const WATCH_KEEPALIVE: Duration = Duration::from_millis(500);
+
 /// A watched query runs at most this often.
 pub(crate) const WATCH_PAUSE: Duration = Duration::from_millis(10);
 

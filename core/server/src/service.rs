@@ -17,6 +17,7 @@ use tokio::time::timeout;
 
 use crate::backend;
 use crate::cluster::problems::exclusion;
+use crate::cluster::quorum_probe::Quorum;
 use crate::inbox::{Call, Completion, Input};
 use crate::net::peers::Peers;
 use crate::util::deadline;
@@ -63,6 +64,7 @@ pub struct Service<M: StateMachine + Send> {
     pub(crate) status: watch::Receiver<Status>,
     stop: watch::Receiver<Option<Stop>>,
     pub(crate) peers: Arc<Peers>,
+    quorum: Quorum,
     /// Whether this is the application's handle, with which the node ends.
     is_owner: bool,
 }
@@ -74,6 +76,7 @@ impl<M: StateMachine + Send> Service<M> {
         status: watch::Receiver<Status>,
         stop: watch::Receiver<Option<Stop>>,
         peers: Arc<Peers>,
+        quorum: Quorum,
     ) -> Self {
         Self {
             inbox,
@@ -83,6 +86,7 @@ impl<M: StateMachine + Send> Service<M> {
             status,
             stop,
             peers,
+            quorum,
             is_owner: true,
         }
     }
@@ -96,6 +100,7 @@ impl<M: StateMachine + Send> Service<M> {
             status,
             stop,
             self.peers.clone(),
+            self.quorum.clone(),
         );
         handle.is_owner = false;
         handle

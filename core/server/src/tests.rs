@@ -21,6 +21,8 @@ use crate::storage::open::deferred;
 use crate::storage::open::{open, owner};
 use crate::{Context, Error, Service, StateMachine, Stop, StopKind};
 
+mod client_versions;
+
 /// All numbers that were written.
 #[derive(Default, Serialize, Deserialize)]
 struct Numbers(Vec<u64>);

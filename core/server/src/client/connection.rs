@@ -20,11 +20,25 @@ use crate::protocol::{MAX_FRAME, Members, Request, Response};
 /// The extra timeout for each byte of a command, which assumes a link of 1 Mbit/s.
 const TIMEOUT_PER_BYTE: Duration = Duration::from_micros(8);
 
+/// What the handshake says about the node of a connection.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Responder {
+    /// See [`Details::incarnation`].
+    pub(super) incarnation: u64,
+    /// See [`Details::version`].
+    pub(super) version: Option<u32>,
+}
+
+impl Responder {
+    pub(super) fn sends_keepalives(self) -> bool {
+        self.version.is_some()
+    }
+}
+
 #[derive(Debug)]
 pub(super) struct Connection {
     stream: BufReader<Stream>,
-    /// See [`Details::incarnation`].
-    pub(super) incarnation: u64,
+    pub(super) node: Responder,
     /// Whether the node is from before version 0.1.4.
     is_legacy: bool,
 }
@@ -33,11 +47,12 @@ impl Connection {
     /// Connects and performs the handshake. An error of the kind `InvalidData` is a permanent refusal.
     pub(super) async fn open(
         address: &str,
-        service: &str,
+        (service, version): (&str, u32),
         tls: Option<&Tls>,
     ) -> io::Result<(Self, Members)> {
         let own = Details {
             service: service.to_owned(),
+            version: Some(version),
             ..Details::default()
         };
         let (stream, welcome, details) = dial(address, &Hello::Client, &own, tls).await?;
@@ -49,6 +64,7 @@ impl Connection {
         let incarnation = details
             .as_ref()
             .map_or_else(|| RandomState::new().hash_one(()), |it| it.incarnation);
+        let version = details.as_ref().and_then(|it| it.version);
         let is_legacy = details.is_none();
         let members = Members {
             cluster: peer.cluster,
@@ -57,7 +73,10 @@ impl Connection {
         Ok((
             Self {
                 stream: buffered(stream),
-                incarnation,
+                node: Responder {
+                    incarnation,
+                    version,
+                },
                 is_legacy,
             },
             members,
@@ -88,7 +107,7 @@ impl Connection {
             Request::Write { command, .. } => u32::try_from(command.len()).unwrap_or(u32::MAX),
             Request::Query { .. } if self.is_legacy => {
                 let text = "the node answers no queries: upgrade all nodes, with `.queries()` in their builders";
-                return Ok((Response::Invalid(text.into()), None));
+                return Err(io::Error::new(io::ErrorKind::Unsupported, text));
             }
             _ => 0,
         };
@@ -100,7 +119,13 @@ impl Connection {
             deadline,
             idle_timeout,
         };
-        decode(&read_frame(&mut reader, MAX_FRAME + MAX_HANDSHAKE).await?)
+        loop {
+            let frame = read_frame(&mut reader, MAX_FRAME + MAX_HANDSHAKE).await?;
+            // An empty frame is a keepalive.
+            if !frame.is_empty() {
+                return decode(&frame);
+            }
+        }
     }
 }
 

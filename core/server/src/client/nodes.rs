@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
-use super::connection::Connection;
+use super::connection::{Connection, Responder};
 use crate::Error;
 use crate::net::tls::Tls;
 use crate::protocol::{Members, Request, Response, WATCH_TIMEOUT};
@@ -16,6 +16,8 @@ use crate::util::lock::lock;
 
 /// How long a node may be silent before the client fails over. Each timeout of that node within a call adds this much again.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(2);
+/// A node without a quorum ends a long poll sooner than this.
+const HEALTHY_POLL: Duration = Duration::from_secs(2);
 const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// The nodes that a client can send requests to.
@@ -23,7 +25,8 @@ const RETRY_DELAY: Duration = Duration::from_millis(50);
 pub(super) struct Nodes {
     /// The addresses that the application has passed to `connect`. Never empty.
     pub(super) seeds: Vec<String>,
-    service: &'static str,
+    /// The name and the version of the client's state machine.
+    service: (&'static str, u32),
     tls: Option<Tls>,
     routing: Mutex<Routing>,
 }
@@ -38,11 +41,24 @@ struct Routing {
     idle: Vec<Connection>,
 }
 
+impl Routing {
+    /// Returns the seeds, and then the addresses of the other members.
+    fn addresses<'a>(&'a self, seeds: &'a [String]) -> Vec<&'a String> {
+        let mut all = Vec::new();
+        for it in seeds.iter().chain(self.members.nodes.values()) {
+            if !all.contains(&it) {
+                all.push(it);
+            }
+        }
+        all
+    }
+}
+
 impl Nodes {
     /// Tries the seeds in turn until one accepts a connection.
     pub(super) async fn connect(
         seeds: Vec<String>,
-        service: &'static str,
+        service: (&'static str, u32),
         tls: Option<Tls>,
         limit: Duration,
     ) -> Result<Self, Error> {
@@ -77,15 +93,26 @@ impl Nodes {
         Err(failures.into_error(&this.seeds))
     }
 
-    /// Sends a request, with retries and failover, for at most `limit`. Returns the response and the responder's
-    /// incarnation.
+    /// Sends a request, with retries and failover, for at most `limit`.
     ///
     /// `request` builds the request for each attempt from the incarnation of the target node.
     pub(super) async fn send_request(
         &self,
         limit: Duration,
+        request: impl FnMut(u64) -> Request,
+    ) -> Result<Response, Error> {
+        self.send_and_decode(limit, request, |response, _| Ok(response))
+            .await
+    }
+
+    /// Like [`send_request`](Self::send_request), but also fails over if `decode` fails, because another node may run
+    /// another version.
+    pub(super) async fn send_and_decode<T>(
+        &self,
+        limit: Duration,
         mut request: impl FnMut(u64) -> Request,
-    ) -> Result<(Response, u64), Error> {
+        decode: impl Fn(Response, Responder) -> Result<T, String>,
+    ) -> Result<T, Error> {
         let (mut started, mut failures) = (Instant::now(), Failures::default());
         while started.elapsed() < limit {
             let address = lock(&self.routing).current.clone();
@@ -93,24 +120,30 @@ impl Nodes {
             let attempt = async {
                 let left = || limit.saturating_sub(started.elapsed());
                 let mut connection = timeout(left(), self.checkout(&address)).await??;
-                let request = request(connection.incarnation);
+                let node = connection.node;
+                let request = request(node.incarnation);
                 let result = if request.is_watch() {
                     // A long poll is no failure, so its time does not count against the limit, unless an attempt has failed.
                     let sent = Instant::now();
-                    let result = connection
-                        .send_request(&request, WATCH_TIMEOUT + idle_timeout)
-                        .await;
-                    if failures.0.is_empty() {
+                    let silence = match node.sends_keepalives() {
+                        true => idle_timeout,
+                        false => WATCH_TIMEOUT + idle_timeout,
+                    };
+                    let result = connection.send_request(&request, silence).await;
+                    if node.sends_keepalives() && sent.elapsed() > HEALTHY_POLL + silence {
+                        // The cluster has worked since the earlier failures.
+                        (started, failures) = (Instant::now(), Failures::default());
+                    } else if failures.0.is_empty() {
                         started += sent.elapsed();
                     }
                     result
                 } else {
                     timeout(left(), connection.send_request(&request, idle_timeout)).await?
                 };
-                let ((response, members), incarnation) = (result?, connection.incarnation);
+                let (response, members) = result?;
                 self.release(&address, connection);
                 self.update_members(members.unwrap_or_default());
-                Ok((response, incarnation))
+                Ok((response, node))
             };
             let error = match attempt.await {
                 Ok((Response::Invalid(reason), _)) => return Err(Error::Invalid(reason)),
@@ -118,10 +151,18 @@ impl Nodes {
                 Ok((Response::Excluded(reason), _)) => {
                     io::Error::new(ErrorKind::InvalidData, reason)
                 }
-                Ok(result) => return Ok(result),
+                Ok((response, node)) => match decode(response, node) {
+                    Ok(value) => return Ok(value),
+                    Err(reason) => io::Error::new(ErrorKind::Unsupported, reason),
+                },
                 Err(error) => error,
             };
             self.fail_over(address, error, &mut failures);
+            if let Some(mismatch) = failures.version_mismatch()
+                && failures.rules_out(&lock(&self.routing).addresses(&self.seeds))
+            {
+                return Err(mismatch);
+            }
             sleep(RETRY_DELAY).await;
         }
         Err(failures.into_error(&self.seeds))
@@ -181,12 +222,7 @@ impl Nodes {
     fn fail_over(&self, address: String, error: io::Error, failures: &mut Failures) {
         let mut routing = lock(&self.routing);
         if routing.current == address {
-            let mut all = Vec::new();
-            for it in self.seeds.iter().chain(routing.members.nodes.values()) {
-                if !all.contains(&it) {
-                    all.push(it);
-                }
-            }
+            let all = routing.addresses(&self.seeds);
             let next = all
                 .iter()
                 .position(|it| **it == address)
@@ -218,6 +254,22 @@ impl Failures {
         IDLE_TIMEOUT * self.0.get(address).map_or(1, |it| it.1 + 1)
     }
 
+    /// Returns whether all of `addresses` have failed, and none is merely slow or busy.
+    fn rules_out(&self, addresses: &[&String]) -> bool {
+        let is_lasting =
+            |it: &io::Error| !matches!(it.kind(), ErrorKind::TimedOut | ErrorKind::Other);
+        addresses
+            .iter()
+            .all(|it| self.0.get(*it).is_some_and(|it| is_lasting(&it.0)))
+    }
+
+    /// Returns the error of a node whose version does not fit the request, if there is such a node.
+    fn version_mismatch(&self) -> Option<Error> {
+        let mut errors = self.0.values().map(|it| &it.0);
+        let error = errors.find(|it| it.kind() == ErrorKind::Unsupported)?;
+        Some(Error::Invalid(error.to_string()))
+    }
+
     /// If all of `addresses` have refused this client, returns the last address with its reason.
     fn refusal(&self, addresses: &[String]) -> Option<String> {
         let of = |address: &String| {
@@ -231,7 +283,10 @@ impl Failures {
         for (address, (error, _)) in &self.0 {
             warn!(address, %error, "no node has answered in time");
         }
-        self.refusal(seeds).map_or(Error::TimedOut, Error::Excluded)
+        let refusal = self.refusal(seeds).map(Error::Excluded);
+        refusal
+            .or_else(|| self.version_mismatch())
+            .unwrap_or(Error::TimedOut)
     }
 }
 

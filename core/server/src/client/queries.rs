@@ -45,7 +45,7 @@ impl<M: Queries> Client<M> {
             query: query.clone(),
         };
         loop {
-            return match self.nodes.send_request(self.timeout, request).await?.0 {
+            return match self.nodes.send_request(self.timeout, request).await? {
                 Response::NotModified => continue,
                 Response::Found { digest, bytes } => {
                     decode(&bytes).map(|it| (digest, it)).ok_or_else(|| {
@@ -80,7 +80,8 @@ pub struct WatchQuery<'a, M> {
 impl<M: Queries> WatchQuery<'_, M> {
     /// The first call is a linearizable query. Later calls wait for a different result, and may skip intermediate results.
     ///
-    /// After an error you can call this again.
+    /// If the node loses contact with a quorum or with this client, the watch moves to another node within two seconds. It
+    /// fails if no node can serve it for the client's [timeout](Client::with_timeout). After an error you can call this again.
     pub async fn next(&mut self) -> Result<M::Found, Error> {
         let (digest, found) = self.client.find(self.query.clone(), self.when).await?;
         self.when = When::Changed(digest);

@@ -86,12 +86,18 @@ pub(crate) struct Details {
     /// The addresses of the members. Only set in a response, and towards a witness.
     pub(crate) nodes: BTreeMap<u64, String>,
     /// Only sent by and to nodes with a peer list. Since version 0.1.5.
-    #[serde(deserialize_with = "trailing", skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "trailing")]
     pub(crate) survey: Option<Survey>,
+    /// The [`VERSION`](crate::StateMachine::VERSION) of the sender's binary. Only sent by and to clients. If both ends send
+    /// it, the node sends keepalives during a long poll. Since version 0.1.5.
+    #[serde(deserialize_with = "trailing")]
+    pub(crate) version: Option<u32>,
 }
 
-/// Decodes a last field that the sender may have left out.
-fn trailing<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Survey>, D::Error> {
+/// Decodes a trailing field that the sender may have left out.
+fn trailing<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
+    deserializer: D,
+) -> Result<Option<T>, D::Error> {
     Ok(Option::deserialize(deserializer).unwrap_or(None))
 }
 

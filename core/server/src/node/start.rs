@@ -24,6 +24,7 @@ use crate::cluster::address_book::AddressBook;
 use crate::cluster::bootstrap::{self, Bootstrap};
 use crate::cluster::join::{self, join};
 use crate::cluster::peer_list::waiting;
+use crate::cluster::quorum_probe::QuorumProbe;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::inbox::Input;
 use crate::net::handshake::verify_peer::{Dialect, Identity};
@@ -91,8 +92,15 @@ pub(crate) async fn launch<M: StateMachine + Send>(
             Ok(created) => created,
             Err(error) => return drop(started.send(Err(error))),
         };
-        let peers = connections.peers.clone();
-        let service = Service::new(inbox, timeout, status_receiver, stop_receiver, peers);
+        let (peers, quorum) = (connections.peers.clone(), connections.quorum.clone());
+        let service = Service::new(
+            inbox,
+            timeout,
+            status_receiver,
+            stop_receiver,
+            peers,
+            quorum,
+        );
         node.sync_witness_links();
         node.publish(false);
         let admin = AdminServer::start(&admin, &service, &connections);
@@ -242,6 +250,7 @@ fn create_node<M: StateMachine + Send>(
         stale_reads: Vec::new(),
         exports: Vec::new(),
         bootstrap,
+        quorum_probe: QuorumProbe::new(connections.quorum.clone()),
         discovery_problems: Vec::new(),
         recording,
         work: Work::default(),

@@ -1,6 +1,7 @@
 //! [`Connections`]: the handshake of an incoming connection, and its dispatch by kind of peer.
 
 use std::net::IpAddr;
+use std::pin::pin;
 use std::sync::mpsc::Sender;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -12,15 +13,16 @@ use raftbare_service::engine::Member;
 use tokio::io::BufReader;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use tracing::info;
 
 use crate::Status;
 use crate::backend::state_transfer;
+use crate::cluster::quorum_probe::Quorum;
 use crate::inbox::batcher::Batcher;
 use crate::inbox::{Call, Callback, Input, export};
 use crate::net::accept::{ClientLimit, ConnectionPermit};
-use crate::net::frames::{read_frame, read_value, write_long, write_value};
+use crate::net::frames::{read_frame, read_value, write_frame, write_long, write_value};
 use crate::net::handshake::refusal_log::RefusalLog;
 use crate::net::handshake::survey::Survey;
 use crate::net::handshake::verify_peer::Identity;
@@ -33,7 +35,7 @@ use crate::net::progress::ProgressReader;
 use crate::net::stream::Stream;
 use crate::net::tls::Tls;
 use crate::protocol::format::Format;
-use crate::protocol::{Members, Request};
+use crate::protocol::{Members, Request, Response, WATCH_KEEPALIVE, WATCH_TIMEOUT};
 use crate::rpc::read_sharing::ReadSharing;
 use crate::util::queue_limit::QueueLimit;
 use crate::util::tasks::Task;
@@ -60,6 +62,7 @@ pub(crate) struct Connections<M> {
     pub(crate) peers: Arc<Peers>,
     pub(crate) inbox: Sender<Input<M>>,
     pub(crate) status: watch::Receiver<Status>,
+    pub(crate) quorum: Quorum,
     /// Backpressure for frames from peers.
     frame_limit: QueueLimit,
     /// Batches the calls of clients on their way to the inbox.
@@ -85,6 +88,7 @@ impl<M> Clone for Connections<M> {
             peers: self.peers.clone(),
             inbox: self.inbox.clone(),
             status: self.status.clone(),
+            quorum: self.quorum.clone(),
             frame_limit: self.frame_limit.clone(),
             calls: self.calls.clone(),
             request_limit: self.request_limit.clone(),
@@ -116,6 +120,7 @@ impl<M: StateMachine + Send> Connections<M> {
             calls: Batcher::new(move |all| drop(calls.send(Input::Calls(all)))),
             inbox,
             status,
+            quorum: Quorum::default(),
             frame_limit: QueueLimit::new(),
             request_limit: QueueLimit::new(),
             query_limit: QueueLimit::new(),
@@ -174,6 +179,8 @@ impl<M: StateMachine + Send> Connections<M> {
         if welcome.is_ok() {
             own.nodes = self.members().nodes;
         }
+        let has_keepalives = details.as_ref().is_some_and(|it| it.version.is_some());
+        own.version = has_keepalives.then_some(M::VERSION);
         let listed = match details.and_then(|it| it.survey) {
             Some(Survey::Request { peers }) => Some(peers),
             _ => None,
@@ -193,7 +200,7 @@ impl<M: StateMachine + Send> Connections<M> {
         match (welcome, hello) {
             (Ok(_), Hello::Node { peer, .. }) => self.forward_frames(stream, peer).await,
             (Ok(_), Hello::Join(peer)) => self.add(stream, peer, is_old, listed).await,
-            (Ok(_), Hello::Client) => self.serve_requests(stream, is_old).await,
+            (Ok(_), Hello::Client) => self.serve_requests(stream, is_old, has_keepalives).await,
             (Ok(_), Hello::Admin(member)) => {
                 if let Some(ServeAdmin(serve)) = self.admin.get() {
                     serve(Box::new(stream), member).await;
@@ -307,8 +314,31 @@ impl<M: StateMachine + Send> Connections<M> {
             .send(Input::Frame(NodeId::new(from), response, permit));
     }
 
+    /// Handles a watch, and sends keepalives meanwhile, so that the client can tell a quiet state from a lost link.
+    async fn long_poll(
+        &self,
+        stream: &mut BufReader<Stream>,
+        request: Request,
+    ) -> io::Result<Response> {
+        let begun = Instant::now();
+        let mut response = pin!(self.handle_request(request, Format::Postcard));
+        // The keepalives end, so that a node that hangs does not hold the client forever.
+        while begun.elapsed() < WATCH_TIMEOUT {
+            match timeout(WATCH_KEEPALIVE, &mut response).await {
+                Ok(response) => return Ok(response),
+                Err(_) => write_frame(stream, &[], 0).await?,
+            }
+        }
+        Ok(response.await)
+    }
+
     /// Serves the requests of a client, one at a time. `is_old` marks a client from before 0.1.4.
-    async fn serve_requests(&self, mut stream: BufReader<Stream>, is_old: bool) -> io::Result<()> {
+    async fn serve_requests(
+        &self,
+        mut stream: BufReader<Stream>,
+        is_old: bool,
+        has_keepalives: bool,
+    ) -> io::Result<()> {
         let (mut sent, max) = (None, self.max_frame);
         loop {
             let request = timeout(IDLE, read_value(&mut stream, max)).await??;
@@ -317,7 +347,10 @@ impl<M: StateMachine + Send> Connections<M> {
                 return state_transfer::send(&mut stream, state.ok_or(io::ErrorKind::BrokenPipe)??)
                     .await;
             }
-            let response = self.handle_request(request, Format::Postcard).await;
+            let response = match has_keepalives && request.is_watch() {
+                true => self.long_poll(&mut stream, request).await?,
+                false => self.handle_request(request, Format::Postcard).await,
+            };
             let response = if is_old {
                 response.for_old_client()
             } else {

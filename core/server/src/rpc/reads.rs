@@ -16,6 +16,8 @@ use crate::rpc::read_sharing::Budget;
 
 /// The longest time that a read is throttled. After two seconds, a client would try another node.
 const MAX_DELAY: Duration = Duration::from_secs(1);
+/// How long a node without a quorum holds a new watch, so that clients do not flood the nodes with connections.
+const NO_QUORUM_DELAY: Duration = Duration::from_millis(500);
 /// The debt below which reads are not throttled.
 const CREDIT: Duration = Duration::from_secs(1);
 /// The estimated cost of a request, apart from the work on the read copy.
@@ -55,6 +57,19 @@ impl<M: StateMachine + Send> Connections<M> {
             }
             Ok(None) => Response::Failed,
             Err(_) => self.unchanged(),
+        }
+    }
+
+    /// Serves a watch, but sends the client to another node if this node loses the quorum, and so may miss changes.
+    pub(crate) async fn with_quorum(&self, watch: impl Future<Output = Response>) -> Response {
+        let mut is_lost = self.quorum.is_lost.subscribe();
+        if *is_lost.borrow() {
+            sleep(NO_QUORUM_DELAY).await;
+        }
+        tokio::select! {
+            biased;
+            _ = is_lost.wait_for(|it| *it) => Response::Failed,
+            response = watch => response,
         }
     }
 

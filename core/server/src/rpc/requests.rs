@@ -4,16 +4,26 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{ClientWrite, Error};
 use tokio::sync::oneshot;
 
-use crate::backend;
 use crate::cluster::problems::exclusion;
 use crate::inbox::{Call, Completion, LastStep, visit};
 use crate::protocol::format::Format;
-use crate::protocol::{MAX_CONTENT, Request, Response};
+use crate::protocol::{MAX_CONTENT, Request, Response, When};
 use crate::rpc::connection::Connections;
+use crate::{Problem, backend};
 
 impl<M: StateMachine + Send> Connections<M> {
     pub(crate) async fn handle_request(&self, request: Request, format: Format) -> Response {
-        if let Some(problem) = exclusion(&self.status.borrow()) {
+        // A node that waits at a poison command still has the state before that command.
+        let is_stale_read = matches!(
+            request,
+            Request::Query {
+                when: When::Old,
+                ..
+            }
+        );
+        if let Some(problem) = exclusion(&self.status.borrow())
+            && !(is_stale_read && matches!(problem, Problem::CommandPanicked { .. }))
+        {
             return Response::Excluded(problem.to_string());
         }
         match request {
@@ -42,7 +52,13 @@ impl<M: StateMachine + Send> Connections<M> {
                 )
             }
             Request::Read { known } => self.read_state(known, format).await,
-            Request::Watch { known } => self.watch_state(known, format).await,
+            // The first state of a watch is a stale read.
+            Request::Watch { known: 0 } => self.watch_state(0, format).await,
+            Request::Watch { known } => self.with_quorum(self.watch_state(known, format)).await,
+            Request::Query {
+                when: when @ When::Changed(_),
+                query,
+            } => self.with_quorum(self.query(query, when, format)).await,
             Request::Query { when, query } => self.query(query, when, format).await,
             Request::End {
                 session,

@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use raftbare_service::{Queries, StateMachine};
+use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::Service;
@@ -58,6 +59,7 @@ impl<M: StateMachine + Send> Service<M> {
         Changes {
             service: self,
             read,
+            is_quorum_lost: self.quorum.is_lost.subscribe(),
             index: 0,
             value: None,
         }
@@ -72,6 +74,7 @@ type Read<M, T> = Arc<dyn Fn(&M) -> Result<T, String> + Send + Sync>;
 pub struct Changes<'a, M: StateMachine + Send, T> {
     service: &'a Service<M>,
     read: Read<M, T>,
+    is_quorum_lost: watch::Receiver<bool>,
     index: u64,
     value: Option<T>,
 }
@@ -79,6 +82,9 @@ pub struct Changes<'a, M: StateMachine + Send, T> {
 impl<M: StateMachine + Send, T: PartialEq + Send + 'static> Changes<'_, M, T> {
     /// The first call returns the current value, by a linearizable read. Each later call waits for a different value, and
     /// may skip intermediate values.
+    ///
+    /// Fails with [`Error::TimedOut`] within two seconds if this node loses contact with a quorum, because it may be missing
+    /// changes. The next call is then like the first, so it tells you when the contact is back.
     ///
     /// After an error you can call this again.
     pub async fn next(&mut self) -> Result<&T, Error> {
@@ -88,9 +94,14 @@ impl<M: StateMachine + Send, T: PartialEq + Send + 'static> Changes<'_, M, T> {
                 sleep(WATCH_PAUSE).await;
                 let (mut status, index) = (self.service.status.clone(), self.index);
                 // If the node has stopped or is excluded, the call below returns the error.
-                let _ = status
-                    .wait_for(|it| it.applied > index || exclusion(it).is_some())
-                    .await;
+                tokio::select! {
+                    biased;
+                    _ = self.is_quorum_lost.wait_for(|it| *it) => {
+                        self.value = None;
+                        return Err(self.service.timed_out());
+                    }
+                    _ = status.wait_for(|it| it.applied > index || exclusion(it).is_some()) => {}
+                }
             }
             let call = self
                 .service

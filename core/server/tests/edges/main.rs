@@ -18,4 +18,5 @@ mod serial;
 mod strangers;
 mod upgrades;
 mod users;
+mod watches;
 mod witnesses;

@@ -8,6 +8,7 @@ use raftbare_server::{Context, Problem, Service, StateMachine};
 use serde::{Deserialize, Serialize};
 
 use crate::numbers::{agree, assert_invalid, push, running};
+use crate::queries::Query;
 
 fn stalled_at<M: StateMachine + Send>(node: &Service<M>) -> Option<u64> {
     node.status().problems.into_iter().find_map(|it| match it {
@@ -59,6 +60,8 @@ async fn an_operator_skips_a_command_while_a_member_is_down() {
     let skip = async {
         until("the node names the command", || stalled().is_some()).await;
         assert_eq!(node.peek(|it| it.0.clone()).await, Ok(vec![0]));
+        let client = cluster.client(1..=3).await;
+        assert_eq!(client.query_old(Query::Highest).await.unwrap(), "0");
         node.skip_command(stalled().unwrap()).await.unwrap();
     };
     assert_invalid(

@@ -72,7 +72,18 @@ async fn a_watch_returns_only_answers_that_have_changed() {
         node.write(push(0)).await?;
         node.write(push(5)).await
     };
-    let (remote, local, _) = tokio::try_join!(remote.next(), local.next(), write).unwrap();
+    let local = async {
+        let mut is_restarted = false;
+        loop {
+            match local.next().await {
+                // On a busy machine, the election can take long enough to count as a quorum loss.
+                Err(Error::TimedOut) => is_restarted = true,
+                Ok(found) if std::mem::take(&mut is_restarted) && found == "0" => {}
+                result => return result.cloned(),
+            }
+        }
+    };
+    let (remote, local, _) = tokio::try_join!(remote.next(), local, write).unwrap();
     assert!(remote == "5" && local == "5");
 }
 

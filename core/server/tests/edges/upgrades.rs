@@ -215,3 +215,26 @@ async fn the_leadership_moves_on_request() {
     leader.transfer_leadership(id % 3 + 1).await.unwrap();
     assert_eq!(leader.status().leader, Some(id % 3 + 1));
 }
+
+#[tokio::test]
+async fn clients_read_the_state_of_other_versions() {
+    let mut nodes = Nodes(prepared(2), BTreeMap::new());
+    nodes.start::<Jobs>(1).await;
+    let node = nodes.start::<Counting>(2).await;
+    node.write(Command::Add("job".into())).await.unwrap();
+    // The old client begins at the new node.
+    let old = Client::<Jobs>::connect([2, 1].map(|id| nodes.0.address(id))).await;
+    let old = old.unwrap().with_timeout(TIMEOUT);
+    assert_eq!(old.read(|it| it.jobs.len()).await, Ok(1));
+
+    nodes.start::<Jobs>(2).await;
+    let new = Client::<Counting>::connect([nodes.0.address(1)]).await;
+    let new = new.unwrap().with_timeout(TIMEOUT);
+    assert_eq!(new.read(|it| it.0.jobs.len()).await, Ok(1));
+    assert_eq!(new.watch().next().await.unwrap().1, [0]);
+
+    nodes.start::<Counting>(1).await;
+    nodes.start::<Counting>(2).await;
+    assert_eq!(new.read(|it| it.0.jobs.len()).await, Ok(1));
+    assert_invalid(old.read(|_| ()).await, "version 2: upgrade this client");
+}

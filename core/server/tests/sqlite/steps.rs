@@ -119,6 +119,9 @@ async fn a_step_that_fails_on_the_data_waits_for_a_corrected_program() {
     let node: Node<3> = start(&cluster, 1).await;
     until_problem(&node, |it| matches!(it, Problem::CommandPanicked { .. })).await;
     logged("step 3 of SCHEMA has failed: UNIQUE constraint failed: items.data").await;
+    let client = cluster.client([1]).await;
+    let count = client.query_old("SELECT count(*) FROM items".into()).await;
+    assert_eq!(count.unwrap(), "2");
     node.shutdown().await.unwrap();
 
     let node = cluster

@@ -1,0 +1,66 @@
+//! Watches at a node that is partitioned.
+
+use std::time::Duration;
+
+use raftbare_kit::wait::TIMEOUT;
+use raftbare_kit::{Link, Proxy};
+use raftbare_server::{Client, Error};
+use tokio::time::timeout;
+
+use crate::numbers::{Numbers, push, running};
+use crate::queries::Query;
+
+/// After 20 s, a long poll ends even if nobody notices the partition.
+const BEFORE_RENEWAL: Duration = Duration::from_secs(19);
+
+#[tokio::test]
+async fn watches_notice_that_their_node_has_lost_the_quorum() {
+    for is_leader in [false, true] {
+        let cluster = running(3).await;
+        let leader = cluster.leader().await;
+        let id = if is_leader { leader } else { leader % 3 + 1 };
+        let other = id % 3 + 1;
+        // The client bypasses the node's proxy.
+        let client = Client::<Numbers>::connect([&cluster.host(id).listen, cluster.address(other)]);
+        let client = client.await.unwrap().with_timeout(TIMEOUT);
+        let (mut state, mut query) = (client.watch(), client.watch_query(Query::Highest));
+        let mut local = cluster[id].watch(|it| it.0[0]);
+        tokio::try_join!(state.next(), query.next(), local.next()).unwrap();
+
+        cluster.proxy(id).set(Link::Stalled);
+        assert_eq!(
+            timeout(TIMEOUT, local.next()).await,
+            Ok(Err(Error::TimedOut))
+        );
+        cluster[other].write(push(1)).await.unwrap();
+        let state = async { while state.next().await.unwrap().0 != [0, 1] {} };
+        let moved = timeout(BEFORE_RENEWAL, async {
+            tokio::join!(query.next(), state).0
+        });
+        assert_eq!(moved.await, Ok(Ok("1".into())));
+
+        cluster.proxy(id).set(Link::Open);
+        assert_eq!(timeout(TIMEOUT, local.next()).await, Ok(Ok(&0)));
+    }
+}
+
+#[tokio::test]
+async fn a_client_tells_a_quiet_state_from_a_lost_link() {
+    let cluster = running(1).await;
+    let link = Proxy::new(cluster.address(1));
+    let client = Client::<Numbers>::connect([link.address(), cluster.address(1)]);
+    let client = client.await.unwrap().with_timeout(TIMEOUT);
+    let mut remote = client.watch_query(Query::Highest);
+    let mut local = cluster[1].watch_query(Query::Highest);
+    tokio::try_join!(remote.next(), local.next()).unwrap();
+    let cut = async {
+        // A slow call that blocks the node is no quorum loss either.
+        let block = cluster[1].peek(|_| std::thread::sleep(Duration::from_secs(2)));
+        let (quiet, _) = tokio::join!(timeout(Duration::from_secs(3), local.next()), block);
+        assert!(quiet.is_err(), "{quiet:?}");
+        link.set(Link::Stalled);
+        cluster[1].write(push(1)).await.unwrap();
+    };
+    let (found, ()) = tokio::join!(timeout(BEFORE_RENEWAL, remote.next()), cut);
+    assert_eq!(found, Ok(Ok("1".into())));
+}
