@@ -24,6 +24,7 @@ use crate::util::deadline;
 use crate::util::queue_limit::QueueLimit;
 use crate::{Error, Problem, Status, Stop, StopKind};
 
+mod leader_task;
 mod operations;
 mod queries;
 

@@ -14,6 +14,7 @@ pages! {
     core_readme "core/README.md"
     boards "docs/guides/boards.md"
     core_guide "docs/guides/core.md"
+    leases "docs/guides/leases.md"
     monitoring "docs/guides/monitoring.md"
     operations "docs/guides/operations.md"
     peers "docs/guides/peers.md"

@@ -7,6 +7,7 @@ mod bootstrap_cases;
 mod clients;
 mod faults;
 mod joins;
+mod leader_tasks;
 mod numbers;
 mod panics;
 mod problems;
