@@ -5,6 +5,8 @@
 use std::fmt;
 use std::num::NonZero;
 use std::path::PathBuf;
+#[cfg(feature = "http")]
+use std::sync::Arc;
 use std::thread::available_parallelism;
 use std::time::Duration;
 
@@ -23,7 +25,9 @@ use crate::storage::blank::is_blank;
 use crate::storage::log::LogStore;
 use crate::storage::markers;
 use crate::storage::open::{Open, STORE, deferred, open, stored_id};
-use crate::{Service, Status, Stop};
+#[cfg(feature = "http")]
+use crate::telemetry::http::HttpServer;
+use crate::{Monitor, Service, Status, Stop};
 
 mod peers;
 mod plan;
@@ -53,6 +57,12 @@ pub struct Builder<M> {
     read_share: u32,
     /// The node's status. It exists before the node does, so that a start that waits can say why.
     status: watch::Sender<Status>,
+    monitor: Monitor,
+    #[cfg(feature = "http")]
+    http: Option<String>,
+    /// The server at `http`. It outlives the attempts of a start, and ends with the node.
+    #[cfg(feature = "http")]
+    http_server: Option<Arc<HttpServer>>,
 }
 
 impl<M: StateMachine + Send> Service<M> {
@@ -67,6 +77,10 @@ impl<M: StateMachine + Send> Service<M> {
 
 impl<M: StateMachine + Send> Builder<M> {
     fn new(id: u64, data_dir: PathBuf) -> Self {
+        let status = watch::Sender::new(Status {
+            id,
+            ..Status::new()
+        });
         Self {
             id,
             data_dir,
@@ -86,10 +100,12 @@ impl<M: StateMachine + Send> Builder<M> {
             web: None,
             find: find_nothing,
             read_share: 2 * available_parallelism().map_or(1, NonZero::get).min(50) as u32,
-            status: watch::Sender::new(Status {
-                id,
-                ..Status::new()
-            }),
+            monitor: Monitor::new(status.subscribe()),
+            status,
+            #[cfg(feature = "http")]
+            http: None,
+            #[cfg(feature = "http")]
+            http_server: None,
         }
     }
 
@@ -108,6 +124,11 @@ impl<M: StateMachine + Send> Builder<M> {
             #[cfg(feature = "web")]
             web: self.web.clone(),
             status: self.status.clone(),
+            monitor: self.monitor.clone(),
+            #[cfg(feature = "http")]
+            http: self.http.clone(),
+            #[cfg(feature = "http")]
+            http_server: self.http_server.clone(),
             ..*self
         }
     }
@@ -320,6 +341,23 @@ impl<M: StateMachine + Send> Builder<M> {
         self
     }
 
+    /// Serves `/livez`, `/readyz`, `/metrics` and `/status` over HTTP at this address, as `HOST:PORT`. Default: off.
+    ///
+    /// The routes return the results of a [`Monitor`]. The port opens when [`start`](Self::start) begins, and closes when the
+    /// node has stopped. It is read-only, but has neither encryption nor authentication. This method needs the feature `http`.
+    #[doc(alias("livez", "readyz", "prometheus"))]
+    #[cfg(feature = "http")]
+    pub fn http(mut self, listen: impl Into<String>) -> Self {
+        self.http = Some(listen.into());
+        self
+    }
+
+    /// Returns the probes, metrics and status of this node. They already answer while [`start`](Self::start) waits.
+    #[must_use]
+    pub fn monitor(&self) -> Monitor {
+        self.monitor.clone()
+    }
+
     /// Starts the node. It resumes from the store in its data directory, or creates a new store.
     ///
     /// Returns once the node is running. The other nodes need not be up yet: requests wait for them.
@@ -329,7 +367,15 @@ impl<M: StateMachine + Send> Builder<M> {
     /// [`allow_bootstrap`](Self::allow_bootstrap) is the guarantee.
     ///
     /// A node with a [peer list](Service::with_peers) and no data first waits until it is a voter, without a timeout.
-    pub async fn start(self) -> Result<Service<M>, Stop> {
+    #[cfg_attr(
+        not(feature = "http"),
+        allow(unused_mut, reason = "only `http` needs it")
+    )]
+    pub async fn start(mut self) -> Result<Service<M>, Stop> {
+        #[cfg(feature = "http")]
+        if let Some(address) = self.http.take() {
+            self.http_server = Some(Arc::new(HttpServer::start(address, self.monitor()).await?));
+        }
         if self.peers.is_some() {
             return Box::pin(self.start_with_peers()).await;
         }

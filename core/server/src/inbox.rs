@@ -11,7 +11,7 @@ use std::time::Duration;
 use raftbare::replica::NewSnapshot;
 use raftbare::{LogPosition, NodeId};
 use raftbare_service::engine::{Change, Checksum, ClientWrite, Engine, Error, Replicated};
-use tokio::sync::oneshot;
+use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use crate::Stop;
 use crate::cluster::discovery;
@@ -55,14 +55,27 @@ pub(crate) enum Input<M> {
     WakeBackend,
     /// Another thread has failed, so the node must stop.
     Failed(Stop),
-    /// Asks for the metrics in Prometheus's text format.
-    Metrics(oneshot::Sender<String>),
+    /// A request of a [`Monitor`](crate::Monitor).
+    Inquiry(Inquiry),
     /// Runs a function on the node thread.
     Visit(Visit<M>),
     /// Shuts down gracefully: transfers leadership, completes the pending requests, and stops.
     ShutDown,
     /// Stops immediately.
     Abort,
+}
+
+/// Unlike a [`Call`], an inquiry neither counts in the metrics nor delays a shutdown.
+pub(crate) enum Inquiry {
+    /// Asks for the metrics in Prometheus's text format.
+    Metrics(oneshot::Sender<String>),
+    Read(ReadProbe),
+}
+
+/// Asks whether a linearizable read succeeds.
+pub(crate) struct ReadProbe {
+    pub(crate) sender: oneshot::Sender<bool>,
+    pub(crate) _permit: OwnedSemaphorePermit,
 }
 
 /// A request for a copy of the state.

@@ -78,7 +78,7 @@ mod admin;
 // The messages to the node thread.
 mod inbox;
 
-// Metrics and recordings.
+// Probes, metrics and recordings.
 mod telemetry;
 
 // A voter that stores no log.
@@ -131,4 +131,5 @@ pub use raftbare::replica::{Problem, Trouble};
 pub use raftbare_service::engine::{Cause, LeaderChange};
 pub use raftbare_service::{Context, Difference, Queries, StateMachine, check, decode};
 pub use service::{Changes, Service};
+pub use telemetry::monitor::{Monitor, StatusChanges, Unhealthy};
 pub use witness::{Witness, WitnessBuilder};

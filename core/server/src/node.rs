@@ -3,6 +3,7 @@
 //! May import `service` and the modules before it in `lib.rs`.
 
 mod calls;
+mod inquiries;
 mod jobs;
 mod maintenance;
 pub(crate) mod network;
@@ -28,7 +29,7 @@ use crate::cluster::bootstrap::Bootstrap;
 use crate::cluster::problems;
 use crate::cluster::quorum_probe::QuorumProbe;
 use crate::cluster::witness_links::WitnessLinks;
-use crate::inbox::{Callback, Export, Input, Inside, LastStep};
+use crate::inbox::{Callback, Export, Input, Inside, LastStep, ReadProbe};
 use crate::net::frames::Frame;
 use crate::net::handshake::PeerInfo;
 use crate::node::maintenance::LoggedMaintenance;
@@ -36,9 +37,10 @@ use crate::node::network::Network;
 use crate::storage::disk::{Disk, Payload};
 use crate::storage::open::failure;
 use crate::telemetry::gauges::Gauges;
-use crate::telemetry::metrics::{Kind, RequestCounts, Work, render};
+use crate::telemetry::metrics::{Kind, RequestCounts, Work};
 use crate::telemetry::recorder::EventKind;
 use crate::telemetry::watch_feed::Recorders;
+use crate::telemetry::watchdog::Watchdog;
 use crate::util::tasks::discard;
 use crate::{Problem, Status, Stop};
 
@@ -57,6 +59,8 @@ struct Node<M> {
     pending_calls: HashMap<RequestId, (Kind, Callback<M>)>,
     /// Stale reads. They complete after the next turn, unless the state is being rebuilt.
     stale_reads: Vec<(Kind, Callback<M>)>,
+    /// The reads of readiness probes that have no result yet.
+    read_probes: HashMap<RequestId, ReadProbe>,
     /// Responses of completed calls, batched for the network thread. The batch is empty between turns.
     last_steps: Vec<LastStep>,
     /// Counters of completed calls, for the metrics.
@@ -70,6 +74,9 @@ struct Node<M> {
     maintenance: LoggedMaintenance,
     diagnostics: Diagnostics,
     gauges: Gauges,
+    watchdog: Watchdog,
+    /// The role and the term at the last turn. The watchdog can overwrite the role in the status.
+    last_role: (Role, u64),
     witness_links: WitnessLinks,
     network: Network,
     address_book: AddressBook,
@@ -84,6 +91,9 @@ struct Node<M> {
     discovery_problems: Vec<Problem>,
     recording: Recorders,
     work: Work,
+    /// Keeps the HTTP port open until the node has stopped.
+    #[cfg(feature = "http")]
+    _http_server: Option<std::sync::Arc<crate::telemetry::http::HttpServer>>,
 }
 
 impl<M> fmt::Debug for Node<M> {
@@ -198,7 +208,7 @@ impl<M: StateMachine + Send> Node<M> {
             }
             Input::WakeBackend => {}
             Input::Failed(stop) => return Err(stop),
-            Input::Metrics(sender) => drop(sender.send(self.render_metrics())),
+            Input::Inquiry(inquiry) => self.on_inquiry(inquiry, now_ms),
             Input::Visit(visit) => visit(Inside {
                 engine: &mut self.engine,
                 now_ms,
@@ -226,17 +236,6 @@ impl<M: StateMachine + Send> Node<M> {
         }
     }
 
-    fn render_metrics(&self) -> String {
-        render(
-            &self.engine,
-            &self.requests,
-            self.disk.times(),
-            &self.work,
-            &self.status.borrow().problems,
-            self.diagnostics.history(),
-        )
-    }
-
     /// Bootstraps a cluster of these nodes, unless this node already has one.
     fn bootstrap_cluster(&mut self, nodes: Vec<PeerInfo>, now_ms: u64) {
         let voters: Vec<_> = nodes.iter().map(|it| NodeId::new(it.id)).collect();
@@ -258,7 +257,7 @@ impl<M: StateMachine + Send> Node<M> {
 
     /// Runs one turn of the engine: fires timers, sends messages, starts I/O jobs and completes calls.
     fn turn(&mut self, now_ms: u64) -> Result<(), Stop> {
-        let times = self.gauges.read(now_ms);
+        let times = self.gauges.read(now_ms, &self.watchdog);
         let leader_change = self.diagnostics.step(&mut self.engine, now_ms, times);
         self.backend.before_turn(&mut self.engine, now_ms)?;
         self.maintenance.step(&mut self.engine, now_ms);
@@ -329,8 +328,11 @@ impl<M: StateMachine + Send> Node<M> {
         self.witness_links
             .add_problems(engine.replica(), &mut problems);
         self.backend.add_problems(&mut problems);
+        self.watchdog.on_turn();
+        let mut new_version = None;
+        // Do not log in here: a log that blocks would block all readers of the status.
         self.status.send_if_modified(|status| {
-            let (before, version) = ((status.role, status.term), status.version);
+            let version = status.version;
             let is_changed = status.update(
                 engine,
                 consistency_check,
@@ -338,18 +340,17 @@ impl<M: StateMachine + Send> Node<M> {
                 has_new_addresses,
                 problems,
             ) | status.update_changes(self.diagnostics.history());
-            let (role, term) = (status.role, status.term);
-            if before != (role, term) && (role == Role::Leader || before.0 == Role::Leader) {
-                info!(%role, term, "the role of this node has changed");
-            }
-            if status.version > version {
-                info!(
-                    version = status.version,
-                    "the cluster has finalized a version"
-                );
-            }
+            new_version = Some(status.version).filter(|it| *it > version);
             is_changed
         });
+        let (role, term) = (node.role(), node.current_term().get());
+        let before = std::mem::replace(&mut self.last_role, (role, term));
+        if before != (role, term) && (role == Role::Leader || before.0 == Role::Leader) {
+            info!(%role, term, "the role of this node has changed");
+        }
+        if let Some(version) = new_version {
+            info!(version, "the cluster has finalized a version");
+        }
     }
 
     /// Tells the witness links and the replica which members are witnesses.

@@ -22,7 +22,7 @@ use crate::inbox::{Call, Completion, Input};
 use crate::net::peers::Peers;
 use crate::util::deadline;
 use crate::util::queue_limit::QueueLimit;
-use crate::{Error, Problem, Status, Stop, StopKind};
+use crate::{Error, Monitor, Problem, Status, Stop, StopKind};
 
 mod leader_task;
 mod operations;
@@ -62,6 +62,7 @@ pub struct Service<M: StateMachine + Send> {
     /// Backpressure for queries, which must not use up the permits for writes when they pile up behind a slow query.
     query_limit: QueueLimit,
     timeout: Duration,
+    monitor: Monitor,
     pub(crate) status: watch::Receiver<Status>,
     stop: watch::Receiver<Option<Stop>>,
     pub(crate) peers: Arc<Peers>,
@@ -74,7 +75,7 @@ impl<M: StateMachine + Send> Service<M> {
     pub(crate) fn new(
         inbox: Sender<Input<M>>,
         timeout: Duration,
-        status: watch::Receiver<Status>,
+        monitor: Monitor,
         stop: watch::Receiver<Option<Stop>>,
         peers: Arc<Peers>,
         quorum: Quorum,
@@ -84,7 +85,8 @@ impl<M: StateMachine + Send> Service<M> {
             call_limit: QueueLimit::new(),
             query_limit: QueueLimit::new(),
             timeout,
-            status,
+            status: monitor.status.clone(),
+            monitor,
             stop,
             peers,
             quorum,
@@ -94,11 +96,11 @@ impl<M: StateMachine + Send> Service<M> {
 
     /// Returns a second handle, with its own queue limits. The node keeps running when that handle is dropped.
     pub(crate) fn borrowed(&self) -> Self {
-        let (status, stop) = (self.status.clone(), self.stop.clone());
+        let (monitor, stop) = (self.monitor.clone(), self.stop.clone());
         let mut handle = Self::new(
             self.inbox.clone(),
             self.timeout,
-            status,
+            monitor,
             stop,
             self.peers.clone(),
             self.quorum.clone(),
@@ -166,6 +168,12 @@ impl<M: StateMachine + Send> Service<M> {
         self.status.borrow().clone()
     }
 
+    /// Returns a handle for liveness and readiness probes, and for watching the status.
+    #[must_use]
+    pub fn monitor(&self) -> Monitor {
+        self.monitor.clone()
+    }
+
     /// Waits until this node has stopped, and returns the reason.
     ///
     /// A node stops when its store fails, for example. Your process should end then, with [`Stop::exit_code`].
@@ -217,6 +225,7 @@ impl<M: StateMachine + Send> Service<M> {
         len: usize,
         then: impl FnOnce(Completion<'_, M>) -> T + Send + 'static,
     ) -> Result<T, Error> {
+        let _timer = self.monitor.request_times().start(&call);
         let (sender, answer) = oneshot::channel();
         let mut is_sent = false;
         let answer = async {
@@ -262,7 +271,7 @@ impl<M: StateMachine + Send> Drop for Service<M> {
 impl<M: StateMachine + Send> fmt::Debug for Service<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Service")
-            .field("status", &*self.status.borrow())
+            .field("status", &self.status())
             .finish_non_exhaustive()
     }
 }

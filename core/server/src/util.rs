@@ -4,7 +4,9 @@
 
 pub(crate) mod checksum;
 pub(crate) mod deadline;
+pub(crate) mod histogram;
 pub(crate) mod lock;
 pub(crate) mod panics;
+pub(crate) mod progress;
 pub(crate) mod queue_limit;
 pub(crate) mod tasks;

@@ -203,7 +203,7 @@ impl fmt::Display for Problem {
             ),
             Self::MemberSilent(id) => write!(
                 f,
-                "node {id} does not answer: start it, check its network, or remove it"
+                "node {id} does not answer: start it, check its status and network, or remove it"
             ),
             Self::MemberTakesNothing(id) => write!(
                 f,

@@ -82,7 +82,9 @@ impl<M: StateMachine + Send> Builder<M> {
         (self.address, self.peers) = (Some(address.clone()), Some(surveyor.peers.clone()));
         let mut locked_since = None;
         loop {
-            match self.attempt(&address, &surveyor).await {
+            let result = self.attempt(&address, &surveyor).await;
+            self.monitor.set_wait(None);
+            match result {
                 Ok(Some(service)) => return Ok(service),
                 Ok(None) => locked_since = None,
                 Err(stop)
@@ -247,6 +249,7 @@ impl<M: StateMachine + Send> Builder<M> {
                 }
                 Err(wait) => wait,
             };
+            self.monitor.set_wait(Some(wait.problem(self.id)));
             log.log(self.id, &wait);
             sleep(log.pause()).await;
         }

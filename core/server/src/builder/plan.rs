@@ -20,6 +20,7 @@ use crate::node::start::NodeConfig;
 use crate::protocol::MAX_FRAME;
 use crate::rpc::read_sharing::ReadSharing;
 use crate::storage::open::{Open, STORE};
+use crate::telemetry::monitor::MAX_PROBES;
 use crate::telemetry::watch_feed::Recorders;
 use crate::util::queue_limit::QueueLimit;
 
@@ -71,6 +72,9 @@ impl<M: StateMachine + Send> Builder<M> {
             record: self.record,
             recording: Recorders::default(),
             status: self.status,
+            monitor: self.monitor,
+            #[cfg(feature = "http")]
+            http_server: self.http_server,
             admin: AdminConfig {
                 socket: self.data_dir.join(socket::NAME),
                 is_remote: self.is_admin_remote,
@@ -86,7 +90,7 @@ impl<M: StateMachine + Send> Builder<M> {
         let timeout = self.timeout.saturating_add(Duration::from_secs(1));
         options.timeout_ms = u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX);
         // There are four queues: local calls, local queries, client requests and client queries.
-        options.max_requests = 4 * QueueLimit::PERMITS;
+        options.max_requests = 4 * QueueLimit::PERMITS + MAX_PROBES;
         options.driver.election_ms = 400;
         // The size of the log usually triggers a snapshot before this count does.
         options.driver.replica.snapshot_after = 1_000_000;

@@ -1,5 +1,6 @@
 //! [`Status`]: a node's view of itself and its cluster.
 
+pub(crate) mod blocked;
 mod json;
 pub(crate) mod problem_kind;
 
@@ -22,7 +23,7 @@ use crate::net::links::Links;
 pub struct Status {
     /// The node ID of this node. It is 0 while a starting node has none yet.
     pub id: u64,
-    /// The role of this node.
+    /// The role of this node. While its thread is blocked, a node that has other voters is a follower without a leader.
     #[serde(serialize_with = "json::role")]
     pub role: Role,
     /// The leader, if this node knows one.

@@ -7,6 +7,7 @@ use super::Node;
 use crate::backend;
 use crate::inbox::{Call, Callback, Completion};
 use crate::telemetry::metrics::Kind;
+use crate::util::progress;
 use crate::util::tasks::task;
 
 impl<M: StateMachine + Send> Node<M> {
@@ -37,6 +38,8 @@ impl<M: StateMachine + Send> Node<M> {
             if let Some((kind, then)) = self.pending_calls.remove(&id) {
                 self.requests.record(kind, answer.is_ok());
                 self.complete_call(kind, then, answer);
+            } else if let Some(probe) = self.read_probes.remove(&id) {
+                let _ = probe.sender.send(answer.is_ok());
             }
         }
         let has_state = self.engine.check_version();
@@ -53,6 +56,7 @@ impl<M: StateMachine + Send> Node<M> {
     }
 
     fn complete_call(&mut self, kind: Kind, then: Callback<M>, answer: Result<Vec<u8>, Error>) {
+        progress::step();
         let is_slow_read = matches!(kind, Kind::Read) && backend::of::<M>().has_slow_reads;
         if (is_slow_read || matches!(kind, Kind::Query)) && answer.is_ok() {
             return self.backend.read(&self.engine, then);

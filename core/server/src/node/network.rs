@@ -8,7 +8,7 @@ use std::thread::{self, JoinHandle};
 use raftbare_service::StateMachine;
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Runtime};
-use tokio::sync::{oneshot, watch};
+use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tracing::info;
 
@@ -25,7 +25,7 @@ use crate::net::tls::Tls;
 use crate::rpc::connection::Connections;
 use crate::rpc::read_sharing::ReadSharing;
 use crate::util::tasks::{job, task};
-use crate::{Status, Stop, StopKind};
+use crate::{Monitor, Stop, StopKind};
 
 const SETTINGS: Settings = Settings {
     id: "the ID of this node",
@@ -79,7 +79,7 @@ impl Network {
         config: NetworkConfig,
         identity: Arc<Identity>,
         inbox: Sender<Input<M>>,
-        status: watch::Receiver<Status>,
+        monitor: Monitor,
         readers: ReadSharing<M>,
     ) -> Result<(Self, Connections<M>), Stop> {
         let cannot = |error| Stop::cannot_start("the network", error);
@@ -106,7 +106,7 @@ impl Network {
         let (end, ended) = oneshot::channel();
         let (opened, is_open) = channel();
         let thread = thread::Builder::new().name(format!("raft-net-{}", config.id));
-        let connections = Connections::new(peers.clone(), inbox, status, max_frame, tls, readers);
+        let connections = Connections::new(peers.clone(), inbox, monitor, max_frame, tls, readers);
         let shared = connections.clone();
         let run = move || {
             run(runtime, &config, &connections, ended, |result| {

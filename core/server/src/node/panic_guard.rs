@@ -14,6 +14,7 @@ use tracing::error;
 
 use crate::storage::data_dir;
 use crate::util::panics::text_of;
+use crate::util::progress;
 
 const MARKER_PREFIX: &str = "panicked-";
 
@@ -105,6 +106,7 @@ fn marker(index: u64) -> Option<PathBuf> {
 pub(crate) fn guard(index: u64, apply: &mut dyn FnMut()) {
     APPLYING.set(Some(index));
     let result = panic::catch_unwind(AssertUnwindSafe(apply));
+    progress::step();
     TRIED.set(TRIED.get().max(index));
     if APPLYING.take().is_none() {
         let _ = marker(index).map(fs::remove_file);

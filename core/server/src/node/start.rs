@@ -8,8 +8,8 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use raftbare::NodeId;
 use raftbare::replica::Snapshot;
+use raftbare::{NodeId, Role};
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{
     Diagnostics, Engine, Membership, NodeInfo, Options, PoisonRecovery, Replicated,
@@ -39,12 +39,16 @@ use crate::storage::disk::Disk;
 use crate::storage::log::{Payload, Store};
 use crate::storage::open::{DAMAGED, MAX_MEMBERSHIP, Open, failure};
 use crate::telemetry::gauges::Gauges;
+#[cfg(feature = "http")]
+use crate::telemetry::http::HttpServer;
 use crate::telemetry::metrics::{RequestCounts, Work};
 use crate::telemetry::recorder::{EventKind, Recorder};
 use crate::telemetry::watch_feed::Recorders;
+use crate::telemetry::watchdog::Watchdog;
 use crate::util::panics::text_of;
+use crate::util::progress::LongWork;
 use crate::util::tasks::job;
-use crate::{Service, Status, Stop, StopKind};
+use crate::{Monitor, Service, Status, Stop, StopKind};
 
 /// The validated configuration of a node.
 pub(crate) struct NodeConfig<M> {
@@ -64,6 +68,9 @@ pub(crate) struct NodeConfig<M> {
     pub(crate) record: Option<PathBuf>,
     pub(crate) recording: Recorders,
     pub(crate) status: watch::Sender<Status>,
+    pub(crate) monitor: Monitor,
+    #[cfg(feature = "http")]
+    pub(crate) http_server: Option<Arc<HttpServer>>,
     pub(crate) admin: AdminConfig,
 }
 
@@ -75,7 +82,7 @@ pub(crate) async fn launch<M: StateMachine + Send>(
     let thread = thread::Builder::new().name(format!("raft-{}", config.network.id));
     let run = move || {
         let (inbox, inputs) = channel();
-        let (status, status_receiver) = (config.status.clone(), config.status.subscribe());
+        let (status, monitor) = (config.status.clone(), config.monitor.clone());
         let (stop, stop_receiver) = watch::channel(None);
         let (timeout, admin) = (config.timeout, config.admin.clone());
         let (id, has_peer_list) = (config.network.id, !config.network.peer_list.is_empty());
@@ -87,20 +94,14 @@ pub(crate) async fn launch<M: StateMachine + Send>(
             inbox: inbox.clone(),
             inputs,
             status,
+            monitor: monitor.clone(),
         };
         let (mut node, connections) = match create_node(config, channels) {
             Ok(created) => created,
             Err(error) => return drop(started.send(Err(error))),
         };
         let (peers, quorum) = (connections.peers.clone(), connections.quorum.clone());
-        let service = Service::new(
-            inbox,
-            timeout,
-            status_receiver,
-            stop_receiver,
-            peers,
-            quorum,
-        );
+        let service = Service::new(inbox, timeout, monitor, stop_receiver, peers, quorum);
         node.sync_witness_links();
         node.publish(false);
         let admin = AdminServer::start(&admin, &service, &connections);
@@ -154,6 +155,7 @@ struct Channels<M> {
     inbox: Sender<Input<M>>,
     inputs: Receiver<Input<M>>,
     status: watch::Sender<Status>,
+    monitor: Monitor,
 }
 
 /// An open store, and the engine that has restarted from it.
@@ -230,6 +232,10 @@ fn create_node<M: StateMachine + Send>(
         &channels,
     )?;
 
+    let watchdog = Watchdog::start(id, channels.status.clone());
+    let watchdog = watchdog.map_err(|error| Stop::cannot_start("a thread", error))?;
+    let inquire = move |it| drop(channels.inbox.send(Input::Inquiry(it)));
+    channels.monitor.attach(Box::new(inquire));
     let node = Node {
         engine,
         started: Instant::now(),
@@ -238,12 +244,15 @@ fn create_node<M: StateMachine + Send>(
         backend,
         maintenance: LoggedMaintenance::new(poison_recovery),
         diagnostics,
-        gauges: Gauges::start(network.links.runtime()),
+        gauges: Gauges::start(),
+        watchdog,
+        last_role: (Role::Follower, 0),
         witness_links: WitnessLinks::new(witnesses, witness_task::spawner(connections.clone())),
         network,
         address_book: AddressBook::new(membership, last_index),
         status: channels.status,
         pending_calls: HashMap::new(),
+        read_probes: HashMap::new(),
         last_steps: Vec::new(),
         requests: RequestCounts::default(),
         shutdown: None,
@@ -254,6 +263,8 @@ fn create_node<M: StateMachine + Send>(
         discovery_problems: Vec::new(),
         recording,
         work: Work::default(),
+        #[cfg(feature = "http")]
+        _http_server: config.http_server,
     };
     Ok((node, connections))
 }
@@ -406,14 +417,14 @@ fn start_threads<M: StateMachine + Send>(
     store: Box<dyn Store>,
     store_dir: &Path,
     engine: &mut Engine<M, Payload>,
-    Channels { inbox, status, .. }: &Channels<M>,
+    Channels { inbox, monitor, .. }: &Channels<M>,
 ) -> Result<Threads<M>, Stop> {
     let id = config.id;
     let (network, connections) = Network::start(
         config,
         Arc::new(identity),
         inbox.clone(),
-        status.subscribe(),
+        monitor.clone(),
         readers,
     )?;
     // A custom store can be a single file.
@@ -453,6 +464,7 @@ fn run_until_stopped<M: StateMachine + Send>(
     });
     node.status.send_modify(Status::stop);
     admin.stop(&stop);
+    let _closing = LongWork::begin();
     node.backend.close(&mut node.engine);
     drop(node);
     let stop = advise(stop);

@@ -37,6 +37,7 @@ use crate::net::tls::Tls;
 use crate::protocol::format::Format;
 use crate::protocol::{Members, Request, Response, WATCH_KEEPALIVE, WATCH_TIMEOUT};
 use crate::rpc::read_sharing::ReadSharing;
+use crate::telemetry::monitor::Monitor;
 use crate::util::queue_limit::QueueLimit;
 use crate::util::tasks::Task;
 
@@ -63,6 +64,7 @@ pub(crate) struct Connections<M> {
     pub(crate) inbox: Sender<Input<M>>,
     pub(crate) status: watch::Receiver<Status>,
     pub(crate) quorum: Quorum,
+    pub(super) monitor: Monitor,
     /// Backpressure for frames from peers.
     frame_limit: QueueLimit,
     /// Batches the calls of clients on their way to the inbox.
@@ -89,6 +91,7 @@ impl<M> Clone for Connections<M> {
             inbox: self.inbox.clone(),
             status: self.status.clone(),
             quorum: self.quorum.clone(),
+            monitor: self.monitor.clone(),
             frame_limit: self.frame_limit.clone(),
             calls: self.calls.clone(),
             request_limit: self.request_limit.clone(),
@@ -107,7 +110,7 @@ impl<M: StateMachine + Send> Connections<M> {
     pub(crate) fn new(
         peers: Arc<Peers>,
         inbox: Sender<Input<M>>,
-        status: watch::Receiver<Status>,
+        monitor: Monitor,
         max_frame: usize,
         tls: Option<Tls>,
         readers: ReadSharing<M>,
@@ -119,8 +122,9 @@ impl<M: StateMachine + Send> Connections<M> {
             // If the node has stopped, this drops the senders of the answers.
             calls: Batcher::new(move |all| drop(calls.send(Input::Calls(all)))),
             inbox,
-            status,
             quorum: Quorum::default(),
+            status: monitor.status.clone(),
+            monitor,
             frame_limit: QueueLimit::new(),
             request_limit: QueueLimit::new(),
             query_limit: QueueLimit::new(),

@@ -90,6 +90,7 @@ impl<M: StateMachine + Send> Connections<M> {
         call: Call,
         then: impl FnOnce(Completion<'_, M>) -> T + Send + 'static,
     ) -> Option<Result<T, Error>> {
+        let _timer = self.monitor.request_times().start(&call);
         // Queries that pile up behind a slow query must not use up the permits for writes.
         let limit = if matches!(call, Call::Query { .. }) {
             &self.query_limit

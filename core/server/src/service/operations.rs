@@ -6,18 +6,16 @@ use std::path::PathBuf;
 use raftbare::NodeId;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{Change, describe, read_command};
-use tokio::sync::oneshot;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::Service;
 use crate::cluster::bootstrap;
 use crate::cluster::reachability::{check_removal, check_transfer};
-use crate::inbox::{Call, Exported, Input, Inside, export, visit};
+use crate::inbox::{Call, Exported, Inside, export, visit};
 use crate::storage::backup;
 use crate::storage::log::LogStore;
 use crate::storage::open::STORE;
-use crate::telemetry::metrics::render_stopped;
 use crate::util::tasks::{job, task};
 use crate::{Error, Member, Role, Status, StopKind};
 
@@ -109,7 +107,8 @@ impl<M: StateMachine + Send> Service<M> {
     /// Returns metrics of this node in the text format of Prometheus.
     ///
     /// Serve them over HTTP with the content type `text/plain; version=0.0.4`. Each metric has a help line. If the node has
-    /// stopped, `raftbare_running` is 0 and the other metrics are missing.
+    /// stopped, `raftbare_running` is 0 and the other metrics are missing. If the node's thread is blocked, this call returns
+    /// after about three seconds at most, with only the role, the term, the leader, the voters, the problems and the latencies.
     ///
     /// ```no_run
     /// # use raftbare_server::{Context, Service, StateMachine};
@@ -126,9 +125,7 @@ impl<M: StateMachine + Send> Service<M> {
     /// ```
     #[doc(alias = "prometheus")]
     pub async fn metrics(&self) -> String {
-        let (sender, metrics) = oneshot::channel();
-        let _ = self.inbox.send(Input::Metrics(sender));
-        metrics.await.unwrap_or_else(|_| render_stopped())
+        self.monitor.metrics().await
     }
 
     /// Transfers the leadership to the voter `to`, and waits until that voter leads. Call this on the leader.

@@ -1,15 +1,20 @@
 //! [`render`]: a node's metrics in Prometheus's text format.
 
+use std::collections::BTreeMap;
 use std::fmt::{Display, Write as _};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use raftbare::replica::{Problem, Snapshot};
-use raftbare::{Node, Role};
+use raftbare::{Node, NodeId, Role};
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Cause, Engine, History};
+use raftbare_service::engine::{Cause, Diagnostics, Engine, History};
 
+use crate::cluster::reachability::witness_problem;
+use crate::cluster::status::problem_kind;
 use crate::inbox::Call;
 use crate::storage::disk::{Payload, StoreTimes};
+use crate::util::histogram::Histogram;
+use crate::{Member, Status};
 
 const RUNNING: &str = "Whether the node is running.";
 
@@ -20,35 +25,46 @@ pub(crate) fn render_stopped() -> String {
     text.0
 }
 
+/// Returns the metrics that do not need the node's thread.
+pub(crate) fn render_status(status: &Status) -> String {
+    let mut text = Text::default();
+    text.gauge("running", RUNNING, 1);
+    let roles = [Role::Follower, Role::Candidate, Role::Leader];
+    let roles = roles.map(|it| (format!("role=\"{it}\""), u8::from(status.role == it)));
+    text.family("role", "gauge", "1 for the role of the node.", &roles);
+    text.gauge("term", "Number of the current term.", status.term);
+    let has_leader = u8::from(status.leader.is_some());
+    text.gauge("has_leader", "Whether the node knows a leader.", has_leader);
+    let voters = status.members.iter().filter(|it| it.is_voter).count();
+    text.gauge("voters", "Number of voters, including witnesses.", voters);
+    write_problems(&status.problems, &mut text);
+    text.0
+}
+
 /// Returns the metrics of a node that is running.
 pub(crate) fn render<M: StateMachine>(
     engine: &Engine<M, Payload>,
     requests: &RequestCounts,
     times: &StoreTimes,
     work: &Work,
-    problems: &[Problem],
-    history: &History,
+    status: &Status,
+    diagnostics: &Diagnostics,
 ) -> String {
-    let mut text = Text::default();
-    text.gauge("running", RUNNING, 1);
+    let mut text = Text(render_status(status));
     write_raft(engine, &mut text);
-    write_health(engine, problems, &mut text);
+    write_versions(engine, &mut text);
+    write_reachable_voters(status, diagnostics, &mut text);
     write_work(work, &mut text);
     write_member_lag(engine.replica().node(), &mut text);
     write_requests(requests, &mut text);
     write_store_times(times, &mut text);
-    write_leader_changes(history, &mut text);
+    write_leader_changes(diagnostics.history(), &mut text);
     text.0
 }
 
 fn write_raft<M: StateMachine>(engine: &Engine<M, Payload>, text: &mut Text) {
     let replica = engine.replica();
     let (raft, snapshot) = (replica.node(), replica.snapshot());
-    let roles = [Role::Follower, Role::Candidate, Role::Leader];
-    let roles = roles.map(|it| (format!("role=\"{it}\""), u8::from(raft.role() == it)));
-    text.family("role", "gauge", "1 for the role of the node.", &roles);
-    let term = raft.current_term().get();
-    text.gauge("term", "Number of the current term.", term);
     let commit = raft.commit_index().get();
     text.gauge("commit_index", "Index of the last committed entry.", commit);
     let help = "Index of the last entry that the state contains.";
@@ -62,13 +78,28 @@ fn write_raft<M: StateMachine>(engine: &Engine<M, Payload>, text: &mut Text) {
     text.gauge("snapshot_bytes", "Length of the snapshot.", len);
 }
 
-fn write_health<M: StateMachine>(
-    engine: &Engine<M, Payload>,
-    problems: &[Problem],
-    text: &mut Text,
-) {
+fn write_reachable_voters(status: &Status, diagnostics: &Diagnostics, text: &mut Text) {
+    let is_reachable = |it: &Member| match it.is_witness {
+        true => witness_problem(status, it.id).is_none(),
+        false => it.id == status.id || diagnostics.hears(NodeId::new(it.id)),
+    };
+    let voters = status
+        .members
+        .iter()
+        .filter(|it| it.is_voter && is_reachable(it));
+    let help = "Number of voters that this node hears, including itself.";
+    text.gauge("reachable_voters", help, voters.count());
+}
+
+fn write_problems(problems: &[Problem], text: &mut Text) {
     let help = "Number of problems that an operator should look at.";
     text.gauge("problems", help, problems.len());
+    let mut kinds = BTreeMap::new();
+    for kind in problems.iter().copied().map(problem_kind::of) {
+        *kinds.entry(format!("kind=\"{kind}\"")).or_insert(0) += 1;
+    }
+    let help = "Number of problems, for each kind that is present.";
+    text.family("problems_by_kind", "gauge", help, &Vec::from_iter(kinds));
     let differing = problems
         .iter()
         .filter(|it| matches!(it, Problem::StatesDiffer { .. }));
@@ -77,6 +108,9 @@ fn write_health<M: StateMachine>(
         "Number of members with another state than this node.",
         differing.count(),
     );
+}
+
+fn write_versions<M: StateMachine>(engine: &Engine<M, Payload>, text: &mut Text) {
     text.gauge(
         "program_version",
         "Version of the state machine in this binary.",
@@ -171,6 +205,42 @@ impl RequestCounts {
     }
 }
 
+/// The latencies of requests as their callers see them, indexed by [`Kind`].
+pub(crate) struct RequestTimes([Histogram; 4]);
+
+impl RequestTimes {
+    const LIMITS_MS: [u16; 13] = [
+        1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000,
+    ];
+
+    pub(crate) fn new() -> Self {
+        Self(Kind::NAMES.map(|_| Histogram::new(&Self::LIMITS_MS)))
+    }
+
+    pub(crate) fn start(&self, call: &Call) -> Timer<'_> {
+        Timer(&self.0[Kind::of(call) as usize], Instant::now())
+    }
+
+    pub(crate) fn render(&self) -> String {
+        let mut text = Text::default();
+        let help = "Time for a request at this node, including queues, whatever its result.";
+        text.head("request_seconds", "histogram", help);
+        for (times, kind) in self.0.iter().zip(Kind::NAMES) {
+            text.histogram("request_seconds", &format!("kind=\"{kind}\""), times);
+        }
+        text.0
+    }
+}
+
+/// Records a latency when it is dropped, so that abandoned requests count too.
+pub(crate) struct Timer<'a>(&'a Histogram, Instant);
+
+impl Drop for Timer<'_> {
+    fn drop(&mut self) {
+        self.0.record(self.1.elapsed());
+    }
+}
+
 /// A counter must never decrease, so a leader change is counted only once its cause is final.
 fn write_leader_changes(history: &History, text: &mut Text) {
     let count = |&(cause, label)| (format!("cause=\"{label}\""), history.count(cause));
@@ -188,15 +258,7 @@ fn write_store_times(times: &StoreTimes, text: &mut Text) {
         "histogram",
         "Time to store a batch durably.",
     );
-    let limits = StoreTimes::LIMITS_MS.map(|it| (f64::from(it) / 1_000.0).to_string());
-    let limits = limits.into_iter().chain(["+Inf".into()]);
-    let mut sum = 0;
-    for (count, limit) in times.counts().zip(limits) {
-        sum += count;
-        text.sample("store_seconds_bucket", &format!("le=\"{limit}\""), sum);
-    }
-    text.sample("store_seconds_sum", "", times.sum().as_secs_f64());
-    text.sample("store_seconds_count", "", sum);
+    text.histogram("store_seconds", "", &times.0);
 }
 
 /// Metrics in the format of Prometheus.
@@ -214,6 +276,25 @@ impl Text {
             "" => writeln!(self.0, "raftbare_{name} {value}"),
             _ => writeln!(self.0, "raftbare_{name}{{{labels}}} {value}"),
         };
+    }
+
+    fn histogram(&mut self, name: &str, labels: &str, times: &Histogram) {
+        let limits = times
+            .limits_ms
+            .iter()
+            .map(|it| (f64::from(*it) / 1_000.0).to_string());
+        let mut total = 0;
+        for (count, limit) in times.counts().zip(limits.chain(["+Inf".into()])) {
+            total += count;
+            let labels = format!("{labels},le=\"{limit}\"");
+            self.sample(
+                &format!("{name}_bucket"),
+                labels.trim_start_matches(','),
+                total,
+            );
+        }
+        self.sample(&format!("{name}_sum"), labels, times.sum().as_secs_f64());
+        self.sample(&format!("{name}_count"), labels, total);
     }
 
     fn gauge(&mut self, name: &str, help: &str, value: impl Display) {

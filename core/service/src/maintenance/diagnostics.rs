@@ -156,6 +156,13 @@ impl Diagnostics {
         announcement
     }
 
+    /// Returns whether a packet has arrived from this peer within the last two seconds.
+    #[must_use]
+    pub fn hears(&self, peer: NodeId) -> bool {
+        let silence_ms = self.peers.silence_ms(peer, 0, self.stall_log.now_ms);
+        silence_ms.is_some_and(|it| it < 2_000)
+    }
+
     /// Returns the recent leader changes.
     #[must_use]
     pub fn history(&self) -> &History {

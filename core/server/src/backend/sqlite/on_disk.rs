@@ -30,6 +30,7 @@ use crate::storage::database::wal::check_library;
 use crate::storage::disk::Disk;
 use crate::storage::markers;
 use crate::storage::spool::Spool;
+use crate::util::progress::LongWork;
 use crate::{Problem, Stop, StopKind, Trouble};
 
 /// A transaction batches commands for this long, unless a read needs them earlier.
@@ -181,6 +182,7 @@ impl<D: Database> SqliteBackend<D> {
 
     /// Replaces the database with the staged copy, and resumes from that copy.
     fn replace(&mut self, engine: &mut SqliteEngine<D>) -> Result<()> {
+        let _work = LongWork::begin();
         open::take_writer(engine);
         self.pending_reads
             .extend(self.open.take().into_iter().flat_map(OpenDatabase::close));

@@ -7,6 +7,7 @@ use rusqlite::{Batch, Connection, Error, ErrorCode, OptionalExtension as _};
 use super::authorizer::{self, Authorizer, Mode};
 use super::cascades::Cascade;
 use super::writer::Writer;
+use crate::util::progress::LongWork;
 use crate::{Stop, StopKind};
 
 /// Runs a step, and rolls back its changes if it fails. Returns `None` if the database has failed.
@@ -15,6 +16,7 @@ pub(super) fn run(
     step: &str,
     forbids_cascades: bool,
 ) -> Option<rusqlite::Result<()>> {
+    let _work = LongWork::begin();
     run_with(writer, step, |it| {
         match forbids_cascades && it.changes_rows && it.has_rows(&writer.connection)? {
             true => Err(user_error(it.to_string())),

@@ -26,7 +26,7 @@ impl Wait {
         Self { trouble, detail }
     }
 
-    fn problem(&self, id: u64) -> Problem {
+    pub(crate) fn problem(&self, id: u64) -> Problem {
         let (node, trouble) = (NodeId::new(id), self.trouble);
         Problem::Troubled { node, trouble }
     }

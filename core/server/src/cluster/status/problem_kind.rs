@@ -2,6 +2,7 @@
 
 use raftbare::replica::{Problem, Trouble};
 
+use super::blocked::{HUNG, LONG_WORK};
 use crate::cluster::peer_troubles;
 use crate::cluster::witness_links::{RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED};
 
@@ -49,6 +50,8 @@ fn of_trouble(trouble: Trouble) -> &'static str {
         Trouble::STARVED => "starved",
         Trouble::BUSY => "busy",
         Trouble::LAGGING => "lagging",
+        HUNG => "hung",
+        LONG_WORK => "long_work",
         RECOVERED_ELSEWHERE => "recovered_elsewhere",
         RECOVERY_UNFINISHED => "recovery_unfinished",
         SUPERSEDED => "witness_superseded",

@@ -1,0 +1,53 @@
+//! The status of a node whose thread completes no turn, and therefore cannot update that status itself.
+
+use raftbare::{NodeId, Role};
+
+use super::Status;
+use crate::{Problem, Trouble};
+
+pub(crate) const HUNG: Trouble = Trouble::new(
+    "hangs: one call has blocked its thread for over 3 s. Look for a loop, a lock or I/O in `apply` or in a read, and for a \
+     log that nobody reads. A restart applies the same command again",
+);
+pub(crate) const LONG_WORK: Trouble = Trouble::new(
+    "has served no request for over 3 s, because it works through slow commands, or migrates, replaces or closes its \
+     database: wait, because a restart repeats that work",
+);
+
+impl Status {
+    /// Returns [`HUNG`] or [`LONG_WORK`], if this node has that problem.
+    pub(crate) fn blockage(&self) -> Option<Problem> {
+        self.problems.iter().copied().find(is_blockage)
+    }
+
+    /// Sets or clears the blockage, until the node's next turn. Returns whether the status has changed.
+    pub(crate) fn set_blockage(&mut self, trouble: Option<Trouble>) -> bool {
+        let node = NodeId::new(self.id);
+        let problem = trouble.map(|trouble| Problem::Troubled { node, trouble });
+        if problem == self.blockage() {
+            return false;
+        }
+        self.problems.retain(|it| !is_blockage(it));
+        self.problems.splice(..0, problem);
+        // The other voters have had the time for several elections.
+        if self
+            .members
+            .iter()
+            .any(|it| it.is_voter && it.id != self.id)
+        {
+            (self.role, self.leader) = (Role::Follower, None);
+            self.members.iter_mut().for_each(|it| it.lag = None);
+        }
+        true
+    }
+}
+
+fn is_blockage(problem: &Problem) -> bool {
+    matches!(
+        problem,
+        Problem::Troubled {
+            trouble: HUNG | LONG_WORK,
+            ..
+        }
+    )
+}

@@ -1,0 +1,27 @@
+//! Answers the inquiries of a [`Monitor`](crate::Monitor) on the node's thread.
+
+use raftbare_service::StateMachine;
+
+use super::Node;
+use crate::inbox::Inquiry;
+use crate::telemetry::metrics::render;
+
+impl<M: StateMachine + Send> Node<M> {
+    pub(super) fn on_inquiry(&mut self, inquiry: Inquiry, now_ms: u64) {
+        match inquiry {
+            Inquiry::Metrics(sender) => drop(sender.send(render(
+                &self.engine,
+                &self.requests,
+                self.disk.times(),
+                &self.work,
+                &self.status.borrow(),
+                &self.diagnostics,
+            ))),
+            Inquiry::Read(_) if self.shutdown.is_some() => {}
+            Inquiry::Read(probe) => match self.engine.read(now_ms) {
+                Ok(id) => drop(self.read_probes.insert(id, probe)),
+                Err(_) => drop(probe.sender.send(false)),
+            },
+        }
+    }
+}

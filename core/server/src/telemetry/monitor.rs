@@ -1,0 +1,216 @@
+//! [`Monitor`]: the probes, metrics and status of a node, from before its start until after its stop.
+
+use std::fmt;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use tokio::sync::{Semaphore, oneshot, watch};
+use tokio::time::timeout;
+
+use super::metrics::{RequestTimes, render_status, render_stopped};
+use crate::cluster::problems::exclusion;
+use crate::cluster::status::blocked::HUNG;
+use crate::inbox::{Inquiry, ReadProbe};
+use crate::util::lock::lock;
+use crate::{Problem, Status};
+
+/// How long a readiness probe waits for its read. An ordinary election is shorter.
+const READ_TIMEOUT: Duration = Duration::from_secs(2);
+/// The most reads that readiness probes have in flight.
+pub(crate) const MAX_PROBES: usize = 64;
+
+/// The probes, metrics and status of a node, for your own HTTP server.
+///
+/// Take it from [`Builder::monitor`](crate::Builder::monitor), and it already answers while `start` waits. It also answers
+/// while `apply` hangs. Clones are cheap, and do not keep the node running.
+#[doc(alias("health", "healthz", "probe"))]
+#[derive(Clone)]
+pub struct Monitor {
+    /// The channel closes when the node has stopped, or its start has failed.
+    pub(crate) status: watch::Receiver<Status>,
+    shared: Arc<Shared>,
+}
+
+/// Sends an inquiry to the node's thread.
+type Inbox = Box<dyn Fn(Inquiry) + Send>;
+
+struct Shared {
+    /// `None` until the node has opened its store.
+    inbox: Mutex<Option<Inbox>>,
+    /// Why `start` still waits, although the node has a store.
+    wait: Mutex<Option<Problem>>,
+    probe_limit: Arc<Semaphore>,
+    request_times: RequestTimes,
+}
+
+impl Monitor {
+    pub(crate) fn new(status: watch::Receiver<Status>) -> Self {
+        let shared = Arc::new(Shared {
+            inbox: Mutex::new(None),
+            wait: Mutex::new(None),
+            probe_limit: Arc::new(Semaphore::new(MAX_PROBES)),
+            request_times: RequestTimes::new(),
+        });
+        Self { status, shared }
+    }
+
+    /// Fails if the node has stopped, or if one call has blocked its thread for three seconds and still does.
+    ///
+    /// A node is live while it waits for peers or a quorum, loads a snapshot, replays its log or migrates its database.
+    /// **One slow command looks like a hang,** and a restart applies that command again. So restart a node only after this
+    /// call has failed for longer than your slowest command takes.
+    #[doc(alias("livez", "liveness"))]
+    pub fn live(&self) -> Result<(), Unhealthy> {
+        if self.has_stopped() {
+            return Err(Unhealthy::new("the node has stopped", []));
+        }
+        match self.status.borrow().blockage() {
+            Some(it @ Problem::Troubled { trouble: HUNG, .. }) => Err(Unhealthy::new(it, [])),
+            _ => Ok(()),
+        }
+    }
+
+    /// Succeeds if the node is a voter, and completes a linearizable read within two seconds. It then reaches a quorum, and
+    /// has applied every write that was acknowledged before this call.
+    #[doc(alias("readyz", "readiness"))]
+    pub async fn ready(&self) -> Result<(), Unhealthy> {
+        self.check_status()?;
+        let reason = match timeout(READ_TIMEOUT, self.read()).await {
+            Ok(Some(true)) => return Ok(()),
+            Ok(None) => "the node is shutting down",
+            Ok(Some(false)) | Err(_) => {
+                "the node cannot complete a linearizable read: it is busy, is catching up, or reaches no quorum"
+            }
+        };
+        self.check_status()?;
+        Err(Unhealthy::new(reason, self.status().problems))
+    }
+
+    /// Returns the metrics in the text format of Prometheus: see [`Service::metrics`](crate::Service::metrics).
+    pub async fn metrics(&self) -> String {
+        let mut status = self.status.clone();
+        let from_node = async {
+            let (sender, metrics) = oneshot::channel();
+            self.send(Inquiry::Metrics(sender));
+            metrics.await.ok()
+        };
+        let metrics = tokio::select! {
+            // In this order, inquiries do not pile up in the inbox of a blocked node.
+            biased;
+            _ = status.wait_for(|it| it.blockage().is_some()) => None,
+            metrics = from_node => metrics,
+        };
+        match self.has_stopped() {
+            true => render_stopped(),
+            false => {
+                metrics.unwrap_or_else(|| render_status(&self.status()))
+                    + &self.request_times().render()
+            }
+        }
+    }
+
+    /// Returns the current status.
+    #[must_use]
+    pub fn status(&self) -> Status {
+        self.status.borrow().clone()
+    }
+
+    /// Watches the status for changes.
+    #[doc(alias = "subscribe")]
+    pub fn watch_status(&self) -> StatusChanges {
+        let mut status = self.status.clone();
+        status.mark_changed();
+        StatusChanges(status)
+    }
+
+    /// Connects this monitor to a node whose event loop is about to run.
+    pub(crate) fn attach(&self, inbox: Inbox) {
+        *lock(&self.shared.inbox) = Some(inbox);
+    }
+
+    pub(crate) fn set_wait(&self, reason: Option<Problem>) {
+        *lock(&self.shared.wait) = reason;
+    }
+
+    pub(crate) fn request_times(&self) -> &RequestTimes {
+        &self.shared.request_times
+    }
+
+    fn has_stopped(&self) -> bool {
+        self.status.has_changed().is_err()
+    }
+
+    /// Drops the inquiry if no node is running.
+    fn send(&self, inquiry: Inquiry) {
+        if let Some(inbox) = &*lock(&self.shared.inbox) {
+            inbox(inquiry);
+        }
+    }
+
+    /// Fails if no read is needed to tell that the node is not ready.
+    fn check_status(&self) -> Result<(), Unhealthy> {
+        self.live()?;
+        let (status, wait) = (self.status(), *lock(&self.shared.wait));
+        match status.blockage().or(wait).or_else(|| exclusion(&status)) {
+            Some(problem) => Err(Unhealthy::new(problem, [])),
+            None if status.has_vote => Ok(()),
+            None => {
+                let problems = status
+                    .problems
+                    .into_iter()
+                    .filter(|it| *it != Problem::NoLeader);
+                Err(Unhealthy::new("the node is starting", problems))
+            }
+        }
+    }
+
+    /// Returns whether a linearizable read succeeds, or `None` if the node accepts no more requests.
+    async fn read(&self) -> Option<bool> {
+        let _permit = self.shared.probe_limit.clone().acquire_owned().await.ok()?;
+        let (sender, result) = oneshot::channel();
+        self.send(Inquiry::Read(ReadProbe { sender, _permit }));
+        result.await.ok()
+    }
+}
+
+impl fmt::Debug for Monitor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Monitor").finish_non_exhaustive()
+    }
+}
+
+/// A watch on a node's status. [`Monitor::watch_status`] creates it.
+#[derive(Debug)]
+#[must_use = "nothing happens until you call `next`"]
+pub struct StatusChanges(watch::Receiver<Status>);
+
+impl StatusChanges {
+    /// The first call returns the current status. Each later call waits for an update, and may skip intermediate updates.
+    /// Each write is an update, because it raises [`Status::applied`].
+    ///
+    /// Returns `None` after the last status of a node that has stopped. This method is cancel safe.
+    pub async fn next(&mut self) -> Option<Status> {
+        self.0.changed().await.ok()?;
+        Some(self.0.borrow_and_update().clone())
+    }
+}
+
+/// Why a node is not [live](Monitor::live) or not [ready](Monitor::ready). It displays one reason in each line.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Unhealthy(String);
+
+impl Unhealthy {
+    fn new(reason: impl fmt::Display, problems: impl IntoIterator<Item = Problem>) -> Self {
+        let mut text = reason.to_string();
+        text.extend(problems.into_iter().map(|it| format!("\n{it}")));
+        Self(text)
+    }
+}
+
+impl fmt::Display for Unhealthy {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl std::error::Error for Unhealthy {}
