@@ -9,3 +9,4 @@ pub(crate) mod restore;
 pub(crate) mod socket;
 #[cfg(feature = "ctl")]
 pub(crate) mod verify;
+pub(crate) mod waiting;

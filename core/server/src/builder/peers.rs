@@ -9,6 +9,7 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::Builder;
+use crate::admin;
 use crate::cluster::join::request_join;
 use crate::cluster::peer_list::empty_node::{Assignment, EmptyNode};
 use crate::cluster::peer_list::rule::{self, StoredStep};
@@ -78,7 +79,9 @@ impl<M: StateMachine + Send> Service<M> {
 impl<M: StateMachine + Send> Builder<M> {
     pub(super) async fn start_with_peers(mut self) -> Result<Service<M>, Stop> {
         let surveyor = self.surveyor()?;
-        let address = self.own_address(&surveyor.peers).await?;
+        let address = self
+            .with_admin_socket("", self.own_address(&surveyor.peers))
+            .await?;
         (self.address, self.peers) = (Some(address.clone()), Some(surveyor.peers.clone()));
         let mut locked_since = None;
         loop {
@@ -156,9 +159,7 @@ impl<M: StateMachine + Send> Builder<M> {
         let peers = peer_list::parse(self.peers.as_deref().unwrap_or_default());
         let peers = peers.map_err(Stop::usage)?;
         self.witness_endpoints(&self.initial_cluster()?)?;
-        if let Some(tls) = &self.tls {
-            tls.check().map_err(Stop::usage)?;
-        }
+        self.check_tls()?;
         Ok(Surveyor {
             service: M::SERVICE_NAME,
             peers,
@@ -211,7 +212,7 @@ impl<M: StateMachine + Send> Builder<M> {
             id,
             store,
             initial_cluster,
-        }) = assignment.await
+        }) = self.with_admin_socket(address, assignment).await
         else {
             return Ok(());
         };
@@ -220,10 +221,20 @@ impl<M: StateMachine + Send> Builder<M> {
             false => warn!(
                 id,
                 "bootstrapping a new, empty cluster, because no listed peer has data. Losing every volume looks the same, so \
-                 forbid the bootstrap from now on: `allow_bootstrap(false)`, or `--no-bootstrap`"
+                 forbid the bootstrap from now on: `allow_bootstrap(false)`, or `--allow-bootstrap false`"
             ),
         }
         blocking(move || blank::create(&data_dir, (id, store), &initial_cluster)).await
+    }
+
+    /// Tells admin tools why this node waits, until `wait` completes.
+    async fn with_admin_socket<T>(&self, address: &str, wait: impl Future<Output = T>) -> T {
+        let status = self.status.subscribe();
+        tokio::select! {
+            biased;
+            result = wait => result,
+            never = admin::waiting::serve(&self.data_dir, M::SERVICE_NAME, address, status) => match never {},
+        }
     }
 
     /// Waits until a running node is a voter and has data. Returns `false` if its store is useless, or the node has stopped.

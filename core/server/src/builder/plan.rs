@@ -31,6 +31,7 @@ impl<M: StateMachine + Send> Builder<M> {
         let max_frame = options.driver.replica.max_envelope_bytes().max(MAX_FRAME);
         let nodes = self.initial_cluster()?;
         let witnesses = self.witness_endpoints(&nodes)?;
+        self.check_tls()?;
         let own = self.address.or_else(|| nodes.get(&self.id).cloned());
         if self.join.is_some() && (own.is_none() || !nodes.is_empty()) {
             let text = "`join` needs `address`, and replaces `first_nodes`";
@@ -39,13 +40,6 @@ impl<M: StateMachine + Send> Builder<M> {
         let others = nodes.iter().filter(|it| *it.0 != self.id).map(|it| it.1);
         for address in others.chain(&self.join) {
             check_address(address).map_err(Stop::usage)?;
-        }
-        if let Some(tls) = &self.tls {
-            tls.check().map_err(Stop::usage)?;
-        }
-        if self.is_admin_remote && self.tls.is_none() {
-            let text = "`remote_admin` needs `tls`, or everybody who reaches the port could administer the cluster";
-            return Err(Stop::usage(text));
         }
         let network = NetworkConfig {
             id: self.id,
@@ -81,6 +75,17 @@ impl<M: StateMachine + Send> Builder<M> {
             },
             store_dir: self.data_dir.join(STORE),
         })
+    }
+
+    pub(super) fn check_tls(&self) -> Result<(), Stop> {
+        if let Some(tls) = &self.tls {
+            tls.check().map_err(Stop::usage)?;
+        }
+        if self.is_admin_remote && self.tls.is_none() {
+            let text = "`remote_admin` needs `tls`, or everybody who reaches the port could administer the cluster";
+            return Err(Stop::usage(text));
+        }
+        Ok(())
     }
 
     fn engine_options(&self) -> Options {

@@ -88,9 +88,12 @@ async fn connect_to_socket(path: &Path) -> Outcome<Stream> {
     }))
 }
 
-/// Returns whether a node answers at an admin socket in this directory.
+/// Returns whether a node listens at the admin socket of this directory. A node that still waits for a store does not count.
 pub(super) async fn is_running(data_dir: &Path) -> bool {
-    socket::connect(&data_dir.join(socket::NAME)).await.is_ok()
+    match socket::connect(&data_dir.join(socket::NAME)).await {
+        Ok(stream) => !Session::begin(stream).await.is_ok_and(|it| it.node.id == 0),
+        Err(_) => false,
+    }
 }
 
 fn sockets_in(dir: &Path) -> io::Result<Vec<PathBuf>> {

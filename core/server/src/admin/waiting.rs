@@ -1,0 +1,53 @@
+//! The admin socket of a node that has no store yet. It can only say why the node waits.
+
+use std::convert::Infallible;
+use std::io;
+use std::path::Path;
+
+use tokio::sync::watch;
+
+use super::protocol::{self, MemberReport, NodeInfo, NodeReport, Reply, Request, State};
+use super::socket;
+use crate::Status;
+use crate::net::stream::Stream;
+use crate::util::tasks::task;
+
+/// Serves the socket until the future is dropped. `address` is empty if the node does not know it.
+pub(crate) async fn serve(
+    data_dir: &Path,
+    service: &'static str,
+    address: &str,
+    status: watch::Receiver<Status>,
+) -> Infallible {
+    let (path, address) = (data_dir.join(socket::NAME), address.to_owned());
+    // This node holds no lock, so it must leave the socket of another process alone.
+    if data_dir.is_dir() && socket::connect(&path).await.is_err() {
+        let serve = move |stream| {
+            let answered = answer(stream, service, address.clone(), status.borrow().clone());
+            task(async { drop(answered.await) })
+        };
+        socket::serve(&path, serve).await;
+    }
+    std::future::pending().await
+}
+
+async fn answer(
+    mut stream: Stream,
+    service: &str,
+    address: String,
+    status: Status,
+) -> io::Result<()> {
+    let service = service.to_owned();
+    if let Request::Cluster = protocol::accept(&mut stream, NodeInfo { id: 0, service }).await? {
+        let node = NodeReport {
+            state: State::NotServing,
+            error: None,
+            status: serde_json::to_value(status).ok(),
+        };
+        let members = [MemberReport::unlisted(0, address, node)];
+        return protocol::send(&mut stream, &Reply::Ok(members)).await;
+    }
+    let problems = String::from_iter(status.problems.iter().map(|it| format!("\n{it}")));
+    let reason = format!("this node is not a member yet: run the command at a member{problems}");
+    protocol::refuse(&mut stream, reason).await
+}
