@@ -10,23 +10,39 @@ use std::io::Write as _;
 use std::process::ExitCode;
 
 use clap::Parser as _;
+use raftbare_server::ctl;
+use tracing::level_filters::LevelFilter;
 
-use self::args::{Cli, ClusterArgs, Command, Peers, RecoverArgs, ServeArgs, WitnessArgs};
+use self::args::{
+    AnyCommand, Cli, ClusterArgs, Command, Peers, RecoverArgs, ServeArgs, WitnessArgs,
+};
 use crate::client::survey;
 use crate::lab::{bench, check, cluster, growth, watched};
-use crate::pairs::{Outcome, Write};
+use crate::pairs::{Outcome, Pairs, Write};
 use crate::server::{self, recovery, witness};
 use crate::util::failure::Failure;
 use crate::util::output::print_line;
+use crate::v1::store;
 
 /// Runs the subcommand in the arguments of this process.
 #[must_use]
 pub fn main() -> ExitCode {
     let cli = Cli::parse_from(lists::join_cut(std::env::args_os()));
+    let admin = match cli.command {
+        AnyCommand::Own(command) => return run_to_exit(command, cli.log),
+        AnyCommand::Backup(args) => ctl::Command::Backup(args),
+        AnyCommand::Verify(args) => ctl::Command::Verify(args),
+        AnyCommand::Restore(args) => ctl::Command::Restore(args.with_layout(store::layout)),
+        AnyCommand::Skip(args) => ctl::Command::Skip(args),
+    };
+    admin.run_for::<Pairs>()
+}
+
+fn run_to_exit(command: Command, log: LevelFilter) -> ExitCode {
     tracing_subscriber::fmt()
         // Otherwise the subscriber panics once standard error is closed.
         .log_internal_errors(false)
-        .with_max_level(cli.log)
+        .with_max_level(log)
         .with_writer(std::io::stderr)
         .with_ansi(std::io::IsTerminal::is_terminal(&std::io::stderr()))
         .init();
@@ -35,7 +51,7 @@ pub fn main() -> ExitCode {
         .build();
     let result = match runtime {
         Ok(runtime) => {
-            let result = runtime.block_on(run(cli.command));
+            let result = runtime.block_on(run(command));
             // Threads that are still blocked on a disk or on DNS must not delay the exit.
             runtime.shutdown_background();
             result

@@ -12,16 +12,17 @@ pub mod recovery;
 pub mod witness;
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftbare::LogIndex;
 use raftbare::replica::Stored;
-use raftbare::{LogIndex, NodeId};
-use raftbare_server::Service;
 use raftbare_server::custom::Custom;
 use raftbare_server::internal::accept::raise_file_limit;
-use raftbare_server::internal::store::{Payload, Store};
+use raftbare_server::internal::store::{Owner, Payload, Store};
+use raftbare_server::{Service, StateMachine as _};
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use tracing::{info, warn};
@@ -228,8 +229,15 @@ pub(crate) fn open_store(
     form: Form,
     syncs: bool,
 ) -> Result<OpenedStore, Failure> {
-    let id = NodeId::new(id);
-    let path = dir.join(format!("node-{id}.redb"));
+    let (log, path, Owner { id, .. }) = store::layout(dir, id);
+    let restored = fs::read_to_string(dir.join("store/service"));
+    if restored.is_ok_and(|it| it == Machine::SERVICE_NAME) && !log.exists() && !path.exists() {
+        let message = format!(
+            "{} was restored by `raftbare-ctl`, whose stores this server cannot use: run `raftbare-kv restore` with another --dir",
+            dir.display()
+        );
+        return Err(Failure::new(Failure::STORE, message));
+    }
     let failed = |error: &dyn std::fmt::Display| {
         let message = format!("the store {} cannot be used: {error}", path.display());
         Failure::new(Failure::STORE, message)

@@ -9,4 +9,5 @@ pub(crate) mod lock;
 pub(crate) mod panics;
 pub(crate) mod progress;
 pub(crate) mod queue_limit;
+pub(crate) mod signals;
 pub(crate) mod tasks;

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
+use raftbare_server::ctl;
 use tracing::level_filters::LevelFilter;
 
 use super::lists::{self, List, Peer};
@@ -22,7 +23,7 @@ const CHECK_EXIT_CODES: &str =
 #[command(name = "raftbare-kv", version, about = "A durable replicated key-value server", after_help = EXIT_CODES)]
 pub(crate) struct Cli {
     #[command(subcommand)]
-    pub(crate) command: Command,
+    pub(crate) command: AnyCommand,
     /// The level of the log on standard error
     #[arg(
         long,
@@ -31,6 +32,20 @@ pub(crate) struct Cli {
         value_name = "off|error|warn|info|debug"
     )]
     pub(crate) log: LevelFilter,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum AnyCommand {
+    #[command(flatten)]
+    Own(Command),
+    /// Write a backup while the cluster keeps serving
+    Backup(ctl::Backup),
+    /// Check that a backup is complete and undamaged
+    Verify(ctl::Verify),
+    /// Create the first node of a new cluster from a backup. Later writes are lost
+    Restore(ctl::Restore),
+    /// Make all nodes skip a command that they cannot apply. This can lose an acknowledged write
+    Skip(ctl::Skip),
 }
 
 #[derive(Debug, Subcommand)]

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use raftbare_server::custom::{self, Witnesses};
 
 use crate::server::open_store;
-use crate::store::Form;
+use crate::store::{self, Form};
 use crate::util::failure::Failure;
 
 #[derive(Debug, Clone)]
@@ -23,7 +23,7 @@ pub struct Options {
 /// Makes this server the only member of its cluster.
 pub async fn run(options: Options) -> Result<(), Failure> {
     let id = options.id;
-    let path = options.dir.join(format!("node-{id}.store"));
+    let (path, ..) = store::layout(&options.dir, id);
     if !path.is_dir() {
         return Err(Failure::usage(format!(
             "there is no store {}: correct --id or --dir. A store of the form redb cannot be recovered",

@@ -2,6 +2,7 @@
 
 use std::{io, thread};
 
+use raftbare_server::internal::signals;
 use tokio::sync::oneshot;
 
 use crate::util::failure::Failure;
@@ -11,43 +12,18 @@ use crate::util::failure::Failure;
 /// Once this value has been created, these signals no longer terminate the process. Keep calling [`next`](Self::next) during
 /// shutdown, so that a second Ctrl-C has an effect.
 #[derive(Debug)]
-pub struct StopSignals {
-    #[cfg(unix)]
-    interrupt: tokio::signal::unix::Signal,
-    #[cfg(unix)]
-    terminate: tokio::signal::unix::Signal,
-    #[cfg(windows)]
-    interrupt: tokio::signal::windows::CtrlC,
-}
+pub struct StopSignals(signals::StopSignals);
 
 impl StopSignals {
     pub fn new() -> Result<Self, Failure> {
-        #[cfg(unix)]
-        let signals = || {
-            use tokio::signal::unix::{SignalKind, signal};
-            Ok(Self {
-                interrupt: signal(SignalKind::interrupt())?,
-                terminate: signal(SignalKind::terminate())?,
-            })
-        };
-        #[cfg(windows)]
-        let signals = || {
-            let interrupt = tokio::signal::windows::ctrl_c()?;
-            Ok(Self { interrupt })
-        };
-        let cannot = |error: io::Error| format!("cannot install the signal handlers: {error}");
-        signals().map_err(|error| Failure::failed(cannot(error)))
+        let cannot =
+            |error| Failure::failed(format!("cannot install the signal handlers: {error}"));
+        signals::StopSignals::new().map(Self).map_err(cannot)
     }
 
     /// Waits for the next signal.
     pub async fn next(&mut self) {
-        #[cfg(unix)]
-        tokio::select! {
-            _ = self.interrupt.recv() => {}
-            _ = self.terminate.recv() => {}
-        }
-        #[cfg(windows)]
-        let _ = self.interrupt.recv().await;
+        self.0.next().await;
     }
 
     /// Waits for the next signal or, if `also_by_stdin` is set, for standard input to close.

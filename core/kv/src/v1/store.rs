@@ -11,12 +11,12 @@ mod tables;
 
 use std::fs::{self, File};
 use std::io::{Read as _, Write as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
 use raftbare::NodeId;
 use raftbare::replica::Snapshot;
-use raftbare_server::internal::store::{LogStore, Store};
+use raftbare_server::internal::store::{LogStore, Owner, Store};
 use tracing::info;
 
 use crate::folder;
@@ -37,6 +37,12 @@ pub enum Form {
     Log,
     /// The format of version 0.1.0
     Redb,
+}
+
+/// Returns the paths of a node's log and of its redb file, and the owner of the log.
+pub(crate) fn layout(dir: &Path, id: u64) -> (PathBuf, PathBuf, Owner) {
+    let file = dir.join(format!("node-{id}.redb"));
+    (file.with_extension("store"), file, owner(NodeId::new(id)))
 }
 
 /// Opens the store at `path`, or creates it if the file does not exist. A store in the other format is converted first.

@@ -1,6 +1,8 @@
 //! One process and its user: what it says when something is wrong, how it stops, and that it comes back.
 
 #[cfg(unix)]
+mod admin;
+#[cfg(unix)]
 mod bootstrap_cases;
 #[cfg(unix)]
 mod check;

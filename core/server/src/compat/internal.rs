@@ -73,6 +73,10 @@ pub mod record {
     }
 }
 
+pub mod signals {
+    pub use crate::util::signals::StopSignals;
+}
+
 pub mod store {
     pub use crate::storage::log::{
         Cause, Directory as Folder, DiskDirectory as DiskFolder, LogStore, Owner, Payload,

@@ -11,6 +11,7 @@ use super::tls_flags::TlsFlags;
 use crate::admin::recover::Recovery;
 use crate::admin::restore::{check_no_store, restore_into};
 use crate::cluster::witness_links::WitnessEndpoint;
+use crate::storage::log::Owner;
 use crate::storage::markers;
 use crate::storage::open::{STORE, owner};
 use crate::{Stop, StopKind};
@@ -37,17 +38,36 @@ pub struct Restore {
     accept_data_loss: bool,
     #[command(flatten)]
     service: ServiceFlag,
+    #[arg(skip)]
+    layout: Option<Layout>,
 }
 
+/// Returns, for a data directory and a node ID, the path of the store, the path of a store in an older format, and the owner.
+type Layout = fn(&Path, u64) -> (PathBuf, PathBuf, Owner);
+
 impl Restore {
+    /// Restores the store of a [custom](crate::custom) node. This is not a stable API.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_layout(self, layout: Layout) -> Self {
+        let layout = Some(layout);
+        Self { layout, ..self }
+    }
+
     pub(super) async fn run(self, service: &str) -> Outcome {
         check_stopped(&self.data_dir).await?;
-        let (store, owner) = (&self.data_dir.join(STORE), owner(self.id));
         let (shown, id) = (self.file.display(), self.id);
         let cannot =
             |it: Stop| it.map_text(|it| format!("cannot restore the backup {shown}: {it}"));
         check_user(&self.data_dir)?;
-        check_no_store(store).map_err(cannot)?;
+        let (store, owner) = match self.layout.map(|it| it(&self.data_dir, id)) {
+            Some((store, older, owner)) => {
+                check_no_store(&older).map_err(cannot)?;
+                (store, owner)
+            }
+            None => (self.data_dir.join(STORE), owner(id)),
+        };
+        check_no_store(&store).map_err(cannot)?;
         let summary = verified(&self.file).map_err(cannot)?;
         self.service
             .check(service, &format!("the backup {shown}"), &summary.service)?;
@@ -59,7 +79,7 @@ impl Restore {
             )));
         }
         let progress = spinner("restoring");
-        restore_into(&self.file, &self.data_dir, store, owner).map_err(cannot)?;
+        restore_into(&self.file, &self.data_dir, &store, owner).map_err(cannot)?;
         drop(progress);
         print(format_args!(
             "Restored {content}. Node {id} is the only member of a new cluster.\n\
@@ -148,7 +168,7 @@ impl Recover {
 }
 
 /// Parses `ID=ENDPOINT`.
-fn parse_witness(text: &str) -> Result<(u64, String), String> {
+pub(crate) fn parse_witness(text: &str) -> Result<(u64, String), String> {
     let parts = text.split_once('=');
     let parts = parts.and_then(|(id, at)| Some((id.trim().parse().ok()?, at.trim())));
     let (id, endpoint) = parts.ok_or("write it as ID=HOST:PORT, or as ID=/dev/ttyACM0")?;
