@@ -37,14 +37,14 @@ type Part = (&'static str, &'static str, fn() -> Result<Vec<File>>);
 const PARTS: [Part; 3] = [
     (
         "server",
-        "the key-value server and the witness for this machine",
+        "the admin tool, the key-value server and the witness for this machine",
         server,
     ),
     ("npm", "the npm package", package),
     ("firmware", "the firmware of each board", images),
 ];
 
-const PROGRAMS: [&str; 2] = ["raftbare-kv", "raftbare-witness"];
+const PROGRAMS: [&str; 3] = ["raftbare-ctl", "raftbare-kv", "raftbare-witness"];
 
 pub(crate) fn run() -> Result<()> {
     javascript::require_node()?;

@@ -21,7 +21,8 @@ pub(crate) use package::test as npm;
 /// Runs the released programs for this machine, and clusters of released and current servers.
 pub(crate) fn run() -> Result<()> {
     let mut build = cargo_build();
-    build.args(["--bin=raftbare-kv", "--bin=raftbare-witness", "--examples"]);
+    build.args(["ctl", "kv", "witness"].map(|it| format!("--bin=raftbare-{it}")));
+    build.arg("--examples");
     let compiler = Compiler::for_host(Libraries::of(&mut build, None)?);
     programs::test(&compiler)?;
     servers::test(&compiler)

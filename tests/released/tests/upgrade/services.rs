@@ -205,3 +205,19 @@ fn witness(first: Version, second: Version) {
     let _witness = cluster.witness_program(second, 2);
     cluster.expect_progress([&mut nodes[1]]);
 }
+
+#[test]
+#[ignore = "needs the released servers: run `cargo xtask released`"]
+fn the_admin_tool_works_beside_a_released_node() {
+    for (mut cluster, released) in clusters() {
+        let mut old = cluster.found(released, 1, 1);
+        cluster.expect_progress([&mut old]);
+        let mut new = cluster.join(Today, 2, 1);
+        cluster.expect_progress([&mut new]);
+        cluster.expect_ctl("status --dir 1", 1, "0.1.5 or newer");
+        cluster.expect_ctl("status --dir 2", 0, "older raftbare");
+        cluster.expect_ctl("backup by-tool --dir 2", 0, "Wrote");
+        cluster.expect_ctl("remove 1 --dir 2", 0, "removed");
+        cluster.expect_progress([&mut new]);
+    }
+}

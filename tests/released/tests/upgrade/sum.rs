@@ -91,6 +91,21 @@ impl Cluster {
         Process::start(&mut command)
     }
 
+    /// Repeats a command of today's `raftbare-ctl` until it has this exit code, and prints this text.
+    #[track_caller]
+    pub(crate) fn expect_ctl(&self, arguments: &str, code: i32, text: &str) {
+        let mut command = Command::new(Version::Today.program("CTL"));
+        command
+            .args(arguments.split(' '))
+            .current_dir(&self.directory);
+        wait::blocking(&format!("`{arguments}` says {text:?}"), || {
+            let output = command.output().unwrap();
+            let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+            print!("{printed}");
+            (output.status.code() == Some(code) && printed.contains(text)).then_some(())
+        });
+    }
+
     /// Starts a client that is given the address of one node.
     pub(crate) fn client(&self, version: Version, node: usize) -> Process {
         self.start(version, "client", [node])

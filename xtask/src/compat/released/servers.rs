@@ -21,6 +21,7 @@ type Program = (&'static str, &'static str);
 const KV_MAIN: Program = ("KV", "core/examples/kv/src/main.rs");
 /// The key-value server has moved since 0.1.4, so a later release also needs this path.
 const KV_MAIN_TODAY: Program = ("KV", "core/kv/src/main.rs");
+const CTL: Program = ("CTL", "core/ctl/src/main.rs");
 const SUM: Program = ("SUM", "tests/released/examples/sum.rs");
 const SUM_SQLITE: Program = ("SUM_SQLITE", "tests/released/examples/sum_sqlite.rs");
 const WITNESS: Program = ("WITNESS", "core/witness/src/main.rs");
@@ -47,7 +48,7 @@ const THREADS: &str = "--test-threads=4";
 
 pub(super) fn test(today: &Compiler) -> Result<()> {
     let mut programs = Vec::new();
-    for (name, source) in [KV_MAIN_TODAY, SUM, SUM_SQLITE, WITNESS] {
+    for (name, source) in [CTL, KV_MAIN_TODAY, SUM, SUM_SQLITE, WITNESS] {
         let built = today.libraries.program(&root().join(source));
         let built = built.with_context(|| format!("cargo has not built {source}"))?;
         programs.push((variable(name, "today"), built.clone()));
