@@ -8,6 +8,7 @@ pub(crate) mod examples;
 pub(crate) mod faults;
 pub(crate) mod fuzz;
 pub(crate) mod host;
+pub(crate) mod jobs;
 pub(crate) mod lint;
 pub(crate) mod paper;
 pub(crate) mod search;

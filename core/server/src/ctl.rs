@@ -34,11 +34,14 @@ use std::process::ExitCode;
 
 use raftbare_service::StateMachine;
 
+use crate::Stop;
 pub use backup::{Backup, Verify};
 pub use changes::{Remove, Skip, Transfer};
 pub use offline::{Recover, Restore};
 use output::{Failure, Outcome};
 pub use status::ShowStatus;
+#[cfg(feature = "cli")]
+pub(crate) use {offline::parse_witness, tls_flags::TlsFlags};
 
 /// The exit codes of the admin subcommands, for a help text.
 pub const EXIT_CODES: &str = "\
@@ -88,6 +91,9 @@ impl Command {
     }
 
     fn run_as(self, service: &str) -> ExitCode {
+        if let Err(stop) = check_no_runtime() {
+            return output::finish(Err(stop.into()));
+        }
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build();
@@ -113,5 +119,15 @@ impl Command {
             Self::Restore(it) => it.run(service).await,
             Self::Recover(it) => it.run(service).await,
         }
+    }
+}
+
+/// Fails where starting a runtime would panic.
+pub(crate) fn check_no_runtime() -> Result<(), Stop> {
+    match tokio::runtime::Handle::try_current() {
+        Ok(_) => Err(Stop::usage(
+            "this command starts its own tokio runtime: call it from a plain `fn main`, without `#[tokio::main]`",
+        )),
+        Err(_) => Ok(()),
     }
 }

@@ -106,6 +106,10 @@ mod builder;
 #[cfg(feature = "ctl")]
 pub mod ctl;
 
+// A production `main`.
+#[cfg(feature = "cli")]
+pub mod cli;
+
 // Hidden interfaces for the key-value server.
 mod compat;
 

@@ -18,6 +18,7 @@ pages! {
     monitoring "docs/guides/monitoring.md"
     operations "docs/guides/operations.md"
     peers "docs/guides/peers.md"
+    production "docs/guides/production.md"
     upgrades "docs/guides/upgrades.md"
     witness "docs/guides/witness.md"
 }

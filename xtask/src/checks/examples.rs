@@ -1,7 +1,7 @@
 //! `cargo xtask examples`: runs the examples to their end.
 
 use crate::{
-    checks::shop,
+    checks::{jobs, shop},
     util::{
         process::{self, root, run_and_read, target_dir},
         workspace,
@@ -17,6 +17,7 @@ pub(crate) fn run() -> Result<()> {
     three_nodes(&mut example("three_nodes")?)?;
     counter(&mut example("counter")?)?;
     cluster(&target_dir().join("cluster-example"))?;
+    jobs::run()?;
     shop::run(&target_dir().join("shop-example"))?;
     process::run(&mut example("your_integration")?)
 }

@@ -1,89 +1,88 @@
-//! A job queue with leases and a status page. Run `cargo run -p raftbare-server --example jobs node 1`, and the same with 2
-//! and 3 in other terminals. Open <http://127.0.0.1:7211>. Then run it with `add TEXT…`, and with `work`.
+//! A job queue with leases. Flags, signals, logs, probes and administration all come from the feature `cli`.
 //!
-//! To keep the jobs in SQLite, run all nodes with `--features sqlite --example jobs -- node 1 --sqlite`.
+//! ```sh
+//! cargo build -p raftbare-server --features cli --example jobs
+//! export RAFTBARE_PEERS=127.0.0.1:7201,127.0.0.1:7202,127.0.0.1:7203
+//! for n in 1 2 3; do target/debug/examples/jobs serve --data-dir jobs-$n --address 127.0.0.1:720$n & done
+//! target/debug/examples/jobs add sweep mop
+//! target/debug/examples/jobs work
+//! target/debug/examples/jobs status --data-dir jobs-1
+//! ```
+//!
+//! To keep the jobs in SQLite, build with `--features cli,sqlite`, and run all nodes with `--sqlite`.
 
 mod queue;
 #[cfg(feature = "sqlite")]
 mod tables;
 
-use std::error::Error;
-use std::sync::Arc;
+use std::process::ExitCode;
 
+use clap::{Args, Parser};
 use queue::{Command, Jobs};
 #[cfg(feature = "sqlite")]
 use raftbare_server::sqlite::Sqlite;
-use raftbare_server::{Client, Queries, Service};
-use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
-use tokio::net::{TcpListener, TcpStream};
+use raftbare_server::{Builder, Client, Error, Queries, cli, ctl};
 
-const NODES: [&str; 3] = ["127.0.0.1:7201", "127.0.0.1:7202", "127.0.0.1:7203"];
+/// A replicated job queue
+#[derive(Parser)]
+enum Cli {
+    /// Run a node
+    Serve {
+        /// Keep the jobs in SQLite
+        #[cfg(feature = "sqlite")]
+        #[arg(long)]
+        sqlite: bool,
+        #[command(flatten)]
+        node: cli::Serve,
+    },
+    /// Add jobs
+    Add {
+        #[arg(required = true)]
+        texts: Vec<String>,
+        #[command(flatten)]
+        cluster: Cluster,
+    },
+    /// Run jobs until none is available
+    Work(Cluster),
+    #[command(flatten)]
+    Admin(ctl::Command),
+}
 
-type Outcome = Result<(), Box<dyn Error + Send + Sync>>;
+#[derive(Args)]
+struct Cluster {
+    /// The nodes
+    #[arg(long, env = "RAFTBARE_PEERS", value_delimiter = ',', required = true)]
+    peers: Vec<String>,
+}
 
-/// The queue in memory, or in SQLite.
-trait Queue: Queries<Query = (u64, usize), Found = (usize, Vec<(u64, String)>)> + Send {}
+fn main() -> Result<ExitCode, Error> {
+    match Cli::parse() {
+        #[cfg(feature = "sqlite")]
+        Cli::Serve { node, sqlite: true } => Ok(serve::<Sqlite<tables::JobTables>>(node)),
+        Cli::Serve { node, .. } => Ok(serve::<Jobs>(node)),
+        Cli::Add { texts, cluster } => add(cluster, texts).map(|()| ExitCode::SUCCESS),
+        Cli::Work(cluster) => work(cluster).map(|()| ExitCode::SUCCESS),
+        Cli::Admin(command) => Ok(command.run_for::<Jobs>()),
+    }
+}
 
-impl Queue for Jobs {}
-#[cfg(feature = "sqlite")]
-impl Queue for Sqlite<tables::JobTables> {}
+fn serve<Q: Queries + Send>(node: cli::Serve) -> ExitCode {
+    node.run(Builder::<Q>::queries, async |_, _| Ok(()))
+}
 
 #[tokio::main]
-async fn main() -> Outcome {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    match &arguments[..] {
-        [what, id] if what == "node" => node::<Jobs>(id.parse()?, "jobs").await,
-        #[cfg(feature = "sqlite")]
-        [what, id, flag] if what == "node" && flag == "--sqlite" => {
-            node::<Sqlite<tables::JobTables>>(id.parse()?, "jobs-sqlite").await
-        }
-        #[cfg(not(feature = "sqlite"))]
-        [.., flag] if flag == "--sqlite" => Err("build with `--features sqlite`".into()),
-        [what, texts @ ..] if what == "add" => add(texts).await,
-        [what] if what == "work" => work().await,
-        _ => Err("usage: jobs node 1|2|3 [--sqlite], jobs add TEXT…, or jobs work".into()),
-    }
-}
-
-async fn node<Q: Queue>(id: u64, name: &str) -> Outcome {
-    tracing_subscriber::fmt::init();
-    let builder = Service::<Q>::builder(id, format!("{name}-{id}")).queries();
-    let jobs = Arc::new(builder.first_nodes((1..).zip(NODES)).start().await?);
-    let listener = TcpListener::bind(format!("127.0.0.1:{}", 7210 + id)).await?;
-    loop {
-        tokio::select! {
-            visitor = listener.accept() => drop(tokio::spawn(page(jobs.clone(), visitor?.0))),
-            stop = jobs.stopped() => return Err(stop.into()),
-        }
-    }
-}
-
-async fn page(jobs: Arc<Service<impl Queue>>, mut visitor: TcpStream) -> Outcome {
-    let mut request = BufReader::new(&mut visitor).lines();
-    while request.next_line().await?.is_some_and(|it| !it.is_empty()) {}
-    let status = jobs.status();
-    let mut lines = vec![format!("{}, version {}", status.role, status.version)];
-    lines.extend(status.problems.iter().map(ToString::to_string));
-    if let Ok((count, first)) = jobs.query_old((0, 20)).await {
-        lines.push(format!("\n{count} jobs"));
-        lines.extend(first.iter().map(|(id, text)| format!("{id:>8}  {text}")));
-    }
-    let head = "HTTP/1.0 200 OK\r\nContent-Type: text/plain; charset=utf-8\r\nRefresh: 1";
-    let answer = format!("{head}\r\n\r\n{}\n", lines.join("\n"));
-    Ok(visitor.write_all(answer.as_bytes()).await?)
-}
-
-async fn add(texts: &[String]) -> Outcome {
-    let jobs = Client::<Jobs>::connect(NODES).await?;
+async fn add(cluster: Cluster, texts: Vec<String>) -> Result<(), Error> {
+    let jobs = Client::<Jobs>::connect(cluster.peers).await?;
     for text in texts {
-        jobs.write(Command::Add(text.clone())).await?;
+        jobs.write(Command::Add(text)).await?;
     }
     Ok(())
 }
 
-/// Runs jobs until none is available. If this worker dies, its lease expires after five seconds, and another worker gets the job.
-async fn work() -> Outcome {
-    let jobs = Client::<Jobs>::connect(NODES).await?;
+/// If this worker dies, its lease expires after five seconds, and another worker gets the job.
+#[tokio::main]
+async fn work(cluster: Cluster) -> Result<(), Error> {
+    let jobs = Client::<Jobs>::connect(cluster.peers).await?;
     while let Some(id) = jobs.write(Command::Take { lease_ms: 5_000 }).await? {
         let (_, page) = jobs.query((id, 1)).await?;
         if let Some((_, text)) = page.first().filter(|it| it.0 == id) {

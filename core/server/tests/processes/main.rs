@@ -2,6 +2,8 @@
 //!
 //! This executable starts itself as the nodes. Each node writes numbers, and prints the acknowledged ones.
 
+#[cfg(unix)]
+mod cli;
 mod peers;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,6 +22,7 @@ struct Numbers(Vec<u64>);
 impl StateMachine for Numbers {
     type Command = u64;
     type Answer = usize;
+    const SERVICE_NAME: &str = "numbers";
 
     fn apply(&mut self, number: u64, _context: &Context) -> usize {
         self.0.push(number);

@@ -1,0 +1,62 @@
+//! A production `main`: flags, signals, logging, exit codes and the admin subcommands. This module needs the feature `cli`.
+//!
+//! ```no_run
+//! # use raftbare_server::{Context, StateMachine};
+//! # #[derive(Default, serde::Serialize, serde::Deserialize)]
+//! # struct Counter(i64);
+//! # impl StateMachine for Counter {
+//! #     type Command = i64;
+//! #     type Answer = i64;
+//! #     fn apply(&mut self, add: i64, _: &Context) -> i64 { self.0 += add; self.0 }
+//! # }
+//! fn main() -> std::process::ExitCode {
+//!     raftbare_server::cli::main::<Counter>(|builder| builder)
+//! }
+//! ```
+//!
+//! For your own flags, subcommands or tasks, put [`Serve`] and [`ctl::Command`] into your own clap parser.
+
+// May import `ctl` and the modules before it in `lib.rs`.
+
+mod log;
+mod serve;
+mod supervisor;
+
+use std::process::ExitCode;
+
+use clap::Parser;
+use raftbare_service::StateMachine;
+
+use crate::{Builder, ctl};
+pub use serve::Serve;
+pub use supervisor::{ApplicationError, Shutdown};
+
+/// Runs a node of this service, or administers its cluster
+#[derive(Debug, Parser)]
+#[command(after_help = ctl::EXIT_CODES)]
+enum Cli {
+    /// Run a node
+    Serve(Serve),
+    #[command(flatten)]
+    Admin(ctl::Command),
+}
+
+/// Parses the arguments of this process, and runs `serve` or an admin subcommand. `configure` adds the settings that have no
+/// flag, such as [`Builder::queries`].
+///
+/// Call this from a plain `fn main`, without `#[tokio::main]`, and return its result.
+#[must_use]
+pub fn main<M: StateMachine + Send>(configure: impl FnOnce(Builder<M>) -> Builder<M>) -> ExitCode {
+    match Cli::parse() {
+        Cli::Serve(node) => node.run(configure, async |_, _| Ok(())),
+        Cli::Admin(command) => command.run_for::<M>(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn no_two_arguments_conflict() {
+        <super::Cli as clap::CommandFactory>::command().debug_assert();
+    }
+}

@@ -1,0 +1,196 @@
+//! [`Serve`]: the flags of a node.
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::sync::Arc;
+
+use clap::builder::BoolishValueParser;
+use clap::{ArgAction, Args};
+use raftbare_service::StateMachine;
+use tracing::level_filters::LevelFilter;
+
+use super::log::Log;
+use super::supervisor::{self, ApplicationError, Shutdown};
+use crate::ctl::{TlsFlags, parse_witness};
+use crate::net::accept::raise_file_limit;
+use crate::{Builder, Service, Stop, StopKind};
+
+const EXIT_CODES: &str = "\
+Exit codes:
+  0  stopped by SIGTERM or Ctrl-C
+  1  failed; a restart can help
+  2  wrong flags or settings; do not restart
+  3  the data directory cannot be used, or the node was removed; do not restart";
+
+/// The flags of a node that starts from a [peer list](Service::with_peers). Each is also an environment variable.
+///
+/// ```no_run
+/// # use raftbare_server::{Context, StateMachine};
+/// # #[derive(Default, serde::Serialize, serde::Deserialize)]
+/// # struct Counter(i64);
+/// # impl StateMachine for Counter {
+/// #     type Command = i64;
+/// #     type Answer = i64;
+/// #     fn apply(&mut self, add: i64, _: &Context) -> i64 { self.0 += add; self.0 }
+/// # }
+/// use clap::Parser;
+/// use raftbare_server::{Builder, cli, ctl};
+///
+/// #[derive(Parser)]
+/// enum Cli {
+///     /// Run a node
+///     Serve {
+///         /// Add this number at each start
+///         #[arg(long, default_value_t = 1)]
+///         add: i64,
+///         #[command(flatten)]
+///         node: cli::Serve,
+///     },
+///     #[command(flatten)]
+///     Admin(ctl::Command),
+/// }
+///
+/// fn main() -> std::process::ExitCode {
+///     match Cli::parse() {
+///         Cli::Serve { add, node } => node.run(|it: Builder<Counter>| it, async move |counter, _shutdown| {
+///             println!("{:?}", counter.write(add).await);
+///             Ok(())
+///         }),
+///         Cli::Admin(command) => command.run_for::<Counter>(),
+///     }
+/// }
+/// ```
+#[derive(Debug, Args)]
+#[command(about = None, long_about = None, after_help = EXIT_CODES)]
+// Otherwise, clap's group for this struct would clash with that of a variant named `Serve`.
+#[group(skip)]
+pub struct Serve {
+    /// The data directory of this node
+    #[arg(
+        long,
+        short,
+        alias = "dir",
+        env = "RAFTBARE_DATA_DIR",
+        value_name = "DIR"
+    )]
+    data_dir: PathBuf,
+    /// All servers, including this one. Give every node the same list
+    #[arg(long, env = "RAFTBARE_PEERS", value_name = "HOST:PORT,...", required = true, num_args = 1..)]
+    peers: Vec<String>,
+    /// Which of the peers this node is [default: the peer whose name resolves to this machine]
+    #[arg(long, env = "RAFTBARE_ADDRESS", value_name = "HOST:PORT")]
+    address: Option<String>,
+    /// Listen here for peers and clients [default: follows from the address]
+    #[arg(long, env = "RAFTBARE_LISTEN", value_name = "HOST:PORT")]
+    listen: Option<String>,
+    /// Serve /livez, /readyz, /metrics and /status here
+    #[arg(long, env = "RAFTBARE_HTTP", value_name = "HOST:PORT")]
+    http: Option<String>,
+    /// Whether to create a new cluster if no peer has data. Set it to false once the cluster exists
+    #[arg(
+        long,
+        env = "RAFTBARE_ALLOW_BOOTSTRAP",
+        value_name = "true|false",
+        default_value_t = true,
+        action = ArgAction::Set,
+        value_parser = BoolishValueParser::new(),
+        hide_possible_values = true
+    )]
+    allow_bootstrap: bool,
+    /// The third voter of two servers: an unused node ID, and a HOST:PORT or a serial device
+    #[arg(long, env = "RAFTBARE_WITNESS", value_name = "ID=ENDPOINT", value_parser = parse_witness)]
+    witness: Option<(u64, String)>,
+    /// The level of the log on standard error
+    #[arg(
+        long,
+        env = "RAFTBARE_LOG_LEVEL",
+        default_value = "info",
+        value_name = "off|error|warn|info|debug"
+    )]
+    log_level: LevelFilter,
+    #[command(flatten)]
+    tls: TlsFlags,
+    /// Let every certificate of the CA administer the cluster through this node's port. Needs TLS
+    #[cfg(feature = "tls")]
+    #[arg(long, env = "RAFTBARE_REMOTE_ADMIN", value_parser = BoolishValueParser::new(), display_order = 904)]
+    remote_admin: bool,
+}
+
+impl Serve {
+    /// Runs the node until SIGTERM, Ctrl-C or a failure. Call this from a plain `fn main`, and return its result.
+    ///
+    /// `configure` adds the settings that have no flag. `application` starts on a multi-threaded tokio runtime once the node
+    /// is a voter. If it returns `Ok`, the node and the tasks that it has spawned keep running. If it fails or panics, the
+    /// node shuts down, and the exit code is 1.
+    ///
+    /// Unless you have installed a `tracing` subscriber, this installs one, and replaces the panic hook. Both write to
+    /// standard error, and drop lines instead of blocking. Install your own panic hook in `configure`.
+    #[must_use]
+    pub fn run<M, F>(
+        self,
+        configure: impl FnOnce(Builder<M>) -> Builder<M>,
+        application: impl FnOnce(Arc<Service<M>>, Shutdown) -> F + Send + 'static,
+    ) -> ExitCode
+    where
+        M: StateMachine + Send,
+        F: Future<Output = Result<(), ApplicationError>> + Send + 'static,
+    {
+        let log = Log::install(self.log_level);
+        raise_file_limit();
+        let result = supervisor::run(configure(self.builder()), application);
+        match &result {
+            Ok(()) => log.print_and_flush(""),
+            Err(stop) => log.print_and_flush(&format!("error: {}\n", with_flags(stop))),
+        }
+        result.map_or_else(|stop| exit_code(&stop), |()| 0).into()
+    }
+
+    fn builder<M: StateMachine + Send>(self) -> Builder<M> {
+        // Templates of environment files leave unused variables empty.
+        let given =
+            |value: Option<String>| Some(value?.trim().to_owned()).filter(|it| !it.is_empty());
+        let mut builder = Service::with_peers(self.data_dir, self.peers);
+        if let Some(address) = given(self.address) {
+            builder = builder.address(address);
+        }
+        if let Some(address) = given(self.listen) {
+            builder = builder.listen(address);
+        }
+        if let Some(address) = given(self.http) {
+            builder = builder.http(address);
+        }
+        if let Some((id, endpoint)) = self.witness {
+            builder = builder.witness(id, endpoint);
+        }
+        #[cfg(feature = "tls")]
+        {
+            builder = builder.remote_admin(self.remote_admin);
+            if let Some(tls) = self.tls.tls() {
+                builder = builder.tls(tls);
+            }
+        }
+        builder.allow_bootstrap(self.allow_bootstrap)
+    }
+}
+
+/// Returns 1 if a restart can help. [`Stop::exit_code`] must keep its released codes, which do not always say that.
+fn exit_code(stop: &Stop) -> u8 {
+    match stop.kind() {
+        StopKind::Unreachable => 1,
+        StopKind::UnreadableData => 3,
+        _ => stop.exit_code(),
+    }
+}
+
+/// Returns the message with flags in place of the builder's methods.
+fn with_flags(stop: &Stop) -> String {
+    let flags = [
+        ("`address`", "--address"),
+        ("`listen`", "--listen"),
+        ("`http`", "--http"),
+        ("`remote_admin`", "--remote-admin"),
+        ("`tls`", "--tls-ca, --tls-certificate and --tls-key"),
+    ];
+    let replace = |text: String, (method, flag)| text.replace::<&str>(method, flag);
+    flags.into_iter().fold(stop.to_string(), replace)
+}

@@ -1,0 +1,208 @@
+//! A binary on `cli::Serve`: its signals, its log and its exit codes.
+
+use std::net::TcpListener;
+use std::process::{self, Command, ExitCode};
+use std::{fs, io, iter};
+
+use clap::Parser;
+use raftbare_kit::process::{Process, Signal, child_settings, stdin_lines, this_test};
+use raftbare_kit::{Processes, wait};
+use raftbare_server::{Builder, cli, ctl};
+
+use crate::{Numbers, POISON};
+
+#[derive(Parser)]
+enum Cli {
+    Serve {
+        #[command(flatten)]
+        node: cli::Serve,
+    },
+    #[command(flatten)]
+    Admin(ctl::Command),
+}
+
+/// The application obeys the lines of standard input, and prints a line for each.
+fn serve(node: cli::Serve) -> ExitCode {
+    let configure = |it: Builder<Numbers>| it.timeout(wait::TIMEOUT);
+    node.run(configure, async |numbers, shutdown| {
+        let mut input = stdin_lines();
+        while let Some(line) = input.recv().await {
+            match line.as_str() {
+                "write" => println!("{:?}", numbers.write(1).await),
+                "poison" => println!("{}", numbers.write(POISON).await.is_ok()),
+                "log" => {
+                    (0..20_000).for_each(|_| tracing::info!("filler"));
+                    println!("logged");
+                }
+                "drain" => {
+                    let requested = shutdown.requested();
+                    println!("waiting");
+                    requested.await;
+                }
+                "hang" => {
+                    let hang = |_: &Numbers| {
+                        println!("hanging");
+                        std::thread::sleep(wait::TIMEOUT);
+                    };
+                    numbers.read(hang).await?;
+                }
+                "return" => return Ok(()),
+                "fail" => return Err("no licence".into()),
+                _ => panic!("no such order"),
+            }
+        }
+        Err("the test has ended".into())
+    })
+}
+
+/// Returns the command that runs the binary on this host.
+fn binary(hosts: &Processes, host: u64, arguments: &str) -> Command {
+    let mut command = this_test("cli::a_leader_hands_over_at_sigterm", &arguments);
+    let peers = hosts.addresses.values().map(|it| format!("{it}, "));
+    command.env("RAFTBARE_PEERS", String::from_iter(peers));
+    command.env("RAFTBARE_ADDRESS", &hosts.addresses[&host]);
+    command.env("RAFTBARE_DATA_DIR", hosts.data_dir(host));
+    command
+        .env("RAFTBARE_LISTEN", "")
+        .env("RUST_BACKTRACE", "0");
+    command
+}
+
+fn start(hosts: &Processes, host: u64) -> Process {
+    Process::start(&mut binary(hosts, host, "serve"))
+}
+
+/// Returns the exit code of a command, and all that it has printed.
+fn run(hosts: &Processes, host: u64, arguments: &str) -> (i32, String) {
+    let mut process = Process::start(&mut binary(hosts, host, arguments));
+    let code = process.wait().code().unwrap();
+    let output = String::from_iter(iter::from_fn(|| process.next_line()));
+    (code, output + &process.log())
+}
+
+fn ask(node: &mut Process, order: &str) -> String {
+    node.send_line(order);
+    node.read_line()
+}
+
+#[track_caller]
+fn assert_exits(mut node: Process, code: i32, text: &str) {
+    assert_eq!(node.wait().code(), Some(code));
+    assert!(node.log().contains(text), "{text}");
+}
+
+#[test]
+fn a_leader_hands_over_at_sigterm() {
+    if let Some(arguments) = child_settings::<String>() {
+        let code = match Cli::parse_from(["numbers"].into_iter().chain(arguments.split(' '))) {
+            Cli::Serve { node } => serve(node),
+            Cli::Admin(command) => command.run_for::<Numbers>(),
+        };
+        process::exit(
+            (0..=5)
+                .find(|it| code == ExitCode::from(*it))
+                .unwrap()
+                .into(),
+        );
+    }
+    let hosts = Processes::new(3);
+    let mut nodes = [1, 2, 3].map(|host| start(&hosts, host));
+    // A rolling restart reaches the leader, even if a busy machine causes an election meanwhile.
+    let (mut turns, mut writes) = ((0..3).cycle(), 0..);
+    wait::blocking("a leader has handed over", || {
+        for (node, place) in nodes.iter_mut().zip(&mut writes) {
+            assert_eq!(ask(node, "write"), format!("Ok({place})"));
+        }
+        if nodes
+            .iter()
+            .any(|it| it.log().contains("handed over, because it was shut down"))
+        {
+            return Some(());
+        }
+        let turn = turns.next()?;
+        nodes[turn].signal(Signal::TERM);
+        assert!(nodes[turn].wait().success());
+        nodes[turn] = start(&hosts, turn as u64 + 1);
+        None
+    });
+}
+
+#[test]
+fn an_application_can_finish_its_requests() {
+    let hosts = Processes::new(1);
+    let mut node = start(&hosts, 1);
+    assert_eq!(ask(&mut node, "drain"), "waiting");
+    node.signal(Signal::TERM);
+    node.wait_for_log("shutting down");
+    assert_eq!(ask(&mut node, "write"), "Ok(0)");
+    node.send_line("return");
+    assert_exits(node, 0, "shut down");
+}
+
+#[test]
+fn a_second_signal_ends_a_node_that_hangs() {
+    let hosts = Processes::new(1);
+    let mut node = start(&hosts, 1);
+    assert_eq!(ask(&mut node, "hang"), "hanging");
+    node.signal(Signal::TERM);
+    node.wait_for_log("shutting down");
+    node.signal(Signal::INT);
+    assert_exits(node, 1, "a second signal");
+}
+
+#[test]
+fn a_full_log_pipe_blocks_neither_the_node_nor_its_exit() {
+    let (hosts, (_unread, pipe)) = (Processes::new(1), io::pipe().unwrap());
+    let mut node = Process::start_with(&mut binary(&hosts, 1, "serve"), |it| it.stderr(pipe));
+    assert_eq!(ask(&mut node, "write"), "Ok(0)");
+    assert_eq!(ask(&mut node, "log"), "logged");
+    assert_eq!(ask(&mut node, "poison"), "false");
+    assert_eq!(ask(&mut node, "write"), "Ok(1)");
+    node.signal(Signal::TERM);
+    assert!(node.wait().success());
+}
+
+#[test]
+fn a_waiting_node_says_why_and_can_be_stopped() {
+    let hosts = Processes::new(2);
+    let mut node = start(&hosts, 1);
+    node.wait_for_log("waits for all listed peers");
+    for (command, expected) in [("status", 5), ("remove 2", 1)] {
+        let (code, output) = run(&hosts, 1, command);
+        assert!(
+            code == expected && output.contains("waits for all"),
+            "{output}"
+        );
+    }
+    // The node waits for a restore, so it must not count as running.
+    let (_, output) = run(&hosts, 1, "restore missing.backup");
+    assert!(output.contains("missing.backup"), "{output}");
+    node.signal(Signal::TERM);
+    assert_exits(node, 0, "during the start");
+}
+
+#[test]
+fn the_exit_code_says_whether_a_restart_can_help() {
+    let hosts = Processes::new(1);
+    let fails = |arguments, code, text| {
+        assert_exits(
+            Process::start(&mut binary(&hosts, 1, arguments)),
+            code,
+            text,
+        );
+    };
+    fails("serve --peers 127.0.0.1:1, 127.0.0.1", 2, "has no port");
+    fails("serve --remote-admin --log-level=off", 2, "needs --tls-ca");
+    assert!(!hosts.data_dir(1).exists());
+    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
+    let listen = format!("serve --listen {}", taken.local_addr().unwrap());
+    fails(&listen, 1, "in use");
+    for (order, text) in [("fail", "failed: no licence"), ("panic", "panicked at")] {
+        let mut node = start(&hosts, 1);
+        node.send_line(order);
+        assert_exits(node, 1, text);
+    }
+    fs::write(hosts.data_dir(1).join("store/service"), "other").unwrap();
+    fails("serve", 3, "\"other\"");
+    fails("recover", 3, "\"other\"");
+}
