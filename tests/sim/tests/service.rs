@@ -32,7 +32,6 @@ enum Command {
 impl StateMachine for Locks {
     type Command = Command;
     type Answer = bool;
-    const QUORUM_TIME_SINCE: Option<u32> = Some(0);
 
     /// Returns whether `owner` held the lock or got it.
     fn apply(&mut self, command: Command, context: &Context) -> bool {
@@ -238,6 +237,7 @@ impl StateMachine for Forgetful {
     type Answer = ();
     const VERSION: u32 = 3;
     const OLDEST_VERSION: u32 = 3;
+    const QUORUM_TIME_SINCE: Option<u32> = Some(3);
 
     fn apply(&mut self, command: Option<u64>, context: &Context) {
         assert_eq!(context.version, 3);
