@@ -3,6 +3,7 @@
 //! May import only `util`.
 
 pub(crate) mod debian;
+pub(crate) mod deploy;
 pub(crate) mod engines;
 pub(crate) mod javascript;
 pub(crate) mod python;

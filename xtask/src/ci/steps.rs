@@ -1,7 +1,7 @@
 //! The steps of `cargo xtask test`. Each is also a subcommand.
 
 use crate::{
-    checks::{engines, examples, host, lint, targets, tutorials, windows},
+    checks::{deploy, engines, examples, host, lint, targets, tutorials, windows},
     compat::{released, upstream},
     firmware::{self, chips, pico},
     measure::{bench, failover, panics},
@@ -53,6 +53,7 @@ pub(super) const REAL_TIME: &[Step] = &[
     step("released", "released Rust programs, and clusters of mixed versions", released::run, &[History, Sqlite]),
     step("released-npm", "released JavaScript programs", released::npm, &[History, Cross, Node, Browser, Namespaces]),
     step("released-boards", "released firmware", released::boards, &[History, Cross, Qemu, Node]).long_only(),
+    step("deploy", "the files for systemd, Kubernetes and Prometheus", deploy::check, &[Deploy]).long_only(),
     step("incidents", "the reported causes of 100 provoked elections", host::incidents, &[]).long_only(),
 ];
 

@@ -3,7 +3,7 @@
 use crate::{
     setup::{
         debian::{Found, has_package, install, is_debian_root},
-        engines, javascript, python, toolchain,
+        deploy, engines, javascript, python, toolchain,
     },
     util::process::{ask, cargo, is_installed, program},
 };
@@ -17,6 +17,8 @@ pub(crate) enum Tool {
     Clippy,
     /// The standard library for microcontrollers and WebAssembly.
     Cross,
+    /// What checks the deployment files, or downloads their checkers.
+    Deploy,
     /// Firefox and WebKit.
     Engines,
     /// The git history, with the released versions.
@@ -63,6 +65,7 @@ impl Tool {
                 "Chromium is missing: install it, or say where it is with the environment variable CHROMIUM",
             ),
             Self::Cross => toolchain::find(),
+            Self::Deploy => deploy::find(),
             Self::Engines => engines::find(),
             Self::History => {
                 let shallow = ask(program("git").args(["rev-parse", "--is-shallow-repository"]));

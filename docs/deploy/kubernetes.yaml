@@ -1,0 +1,122 @@
+# Three nodes of the example `jobs`: see ../guides/deployment.md.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: jobs
+data:
+  RAFTBARE_PEERS: jobs-0.jobs:7100,jobs-1.jobs:7100,jobs-2.jobs:7100
+  # A subdirectory, so that it belongs to the node's user and you can move it aside.
+  RAFTBARE_DATA_DIR: /data/jobs
+  # In an IPv6 cluster, use [::] for both addresses, and put the values in quotes.
+  RAFTBARE_LISTEN: 0.0.0.0:7100
+  RAFTBARE_HTTP: 0.0.0.0:7180
+  RAFTBARE_ALLOW_BOOTSTRAP: "false"
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: jobs
+spec:
+  clusterIP: None
+  # Nodes become ready only after they have found each other.
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: jobs
+  ports:
+    - { name: raft, port: 7100 }
+    - { name: http, port: 7180 }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: jobs
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: jobs
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: jobs
+spec:
+  serviceName: jobs
+  replicas: 3
+  # The first pod cannot become ready alone. Updates still replace one pod at a time.
+  podManagementPolicy: Parallel
+  minReadySeconds: 5
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: jobs
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: jobs
+    spec:
+      # The node gives up its graceful shutdown after 20 seconds.
+      terminationGracePeriodSeconds: 30
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: jobs
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10000
+        runAsGroup: 10000
+        fsGroup: 10000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      containers:
+        - name: jobs
+          image: jobs:1.0.0 # Replace this with your image.
+          command: [/usr/local/bin/jobs, serve]
+          envFrom:
+            - configMapRef: { name: jobs }
+            # This map exists only during the first start, and overrides the map above.
+            - configMapRef: { name: jobs-bootstrap, optional: true }
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+            - name: RAFTBARE_ADDRESS
+              value: $(POD_NAME).jobs:7100
+          ports:
+            - { name: raft, containerPort: 7100 }
+            - { name: http, containerPort: 7180 }
+          readinessProbe:
+            httpGet: { path: /readyz, port: http }
+            periodSeconds: 5
+            timeoutSeconds: 3
+            failureThreshold: 2
+          # Ten minutes. This must exceed your slowest command, or all pods restart at that command forever.
+          livenessProbe:
+            httpGet: { path: /livez, port: http }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 60
+          # A node needs up to three times the memory of its state. Set no CPU limit: throttling causes elections.
+          resources:
+            requests: { cpu: 500m, memory: 1Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          terminationMessagePolicy: FallbackToLogsOnError
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: tmp, mountPath: /tmp }
+      volumes:
+        - { name: tmp, emptyDir: {} }
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 10Gi }

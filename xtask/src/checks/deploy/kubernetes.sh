@@ -1,0 +1,60 @@
+# Usage: kubernetes.sh BINARIES MANIFEST
+# Applies the manifest to a control plane without a kubelet. `cargo xtask deploy` runs this in an empty directory.
+set -eu
+[ $$ = 1 ] || { echo "this script needs its own namespaces: run cargo xtask deploy" >&2; exit 2; }
+export PATH="$1:$PATH:/usr/sbin:/sbin" KUBECONFIG="$PWD/kubeconfig" KUBECACHEDIR="$PWD/cache"
+ip link set lo up
+
+# Usage: await TEXT COMMAND...
+# Repeats the command until a line of its output is this text.
+await() {
+    expected=$1
+    shift
+    for _ in $(seq 120); do
+        "$@" >output 2>&1 || true
+        if grep -Fx -- "$expected" output; then return; fi
+        sleep 1
+    done
+    tail -n 10 ./*.log output >&2
+    echo "expected '$expected' from: $*" >&2
+    exit 1
+}
+
+openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out certificate.pem \
+    -subj /CN=test/O=system:masters -addext subjectAltName=IP:127.0.0.1 2>openssl.log
+kubectl config set-cluster test --server=https://127.0.0.1:6443 --certificate-authority=certificate.pem
+kubectl config set-credentials test --client-certificate=certificate.pem --client-key=key.pem
+kubectl config set-context test --cluster=test --user=test
+kubectl config use-context test
+
+etcd >etcd.log 2>&1 &
+kube-apiserver --etcd-servers=http://127.0.0.1:2379 --bind-address=127.0.0.1 --advertise-address=127.0.0.1 \
+    --endpoint-reconciler-type=none --service-cluster-ip-range=10.0.0.0/24 \
+    --tls-cert-file=certificate.pem --tls-private-key-file=key.pem --client-ca-file=certificate.pem \
+    --service-account-issuer=https://127.0.0.1:6443 --service-account-key-file=key.pem \
+    --service-account-signing-key-file=key.pem >apiserver.log 2>&1 &
+await ok kubectl get --raw /readyz
+kube-controller-manager --kubeconfig="$KUBECONFIG" --leader-elect=false --secure-port=0 \
+    --controllers=statefulset,disruption,serviceaccount >controllers.log 2>&1 &
+await serviceaccount/default kubectl get serviceaccount default -o name
+
+kubectl label namespace default pod-security.kubernetes.io/enforce=restricted pod-security.kubernetes.io/warn=restricted
+kubectl apply --validate=strict --warnings-as-errors -f "$2"
+
+# The pods of the Service exist although none is ready, and their DNS names are the peers.
+selector=$(kubectl get service jobs -o go-template='{{range $key, $value := .spec.selector}}{{$key}}={{$value}},{{end}}')
+await "$(kubectl get configmap jobs -o jsonpath='{.data.RAFTBARE_PEERS}')," kubectl get pods -l "${selector%,}" \
+    -o jsonpath='{range .items[*]}{.spec.hostname}.{.spec.subdomain}:{.spec.containers[0].ports[0].containerPort},{end}'
+
+# Report the pods as ready, as a kubelet would. A drain may then take only one of them.
+for pod in $(kubectl get pods -o name); do
+    kubectl patch "$pod" --subresource=status -p '{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"True"}]}}'
+done
+await "3 healthy, 1 to spare" kubectl get pdb jobs \
+    -o jsonpath='{.status.currentHealthy} healthy, {.status.disruptionsAllowed} to spare'
+evict() {
+    printf '{"apiVersion":"policy/v1","kind":"Eviction","metadata":{"name":"%s"}}' "$1" |
+        kubectl create --raw "/api/v1/namespaces/default/pods/$1/eviction" -f -
+}
+evict jobs-0
+evict jobs-1 2>&1 | grep "disruption budget" || { echo "the budget has not refused a second eviction" >&2; exit 1; }
