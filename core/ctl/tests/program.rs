@@ -112,6 +112,23 @@ async fn a_follower_shows_and_changes_its_cluster() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn status_shows_a_node_that_hangs() {
+    let _turn = TURN.lock().await;
+    let cluster = Cluster::<Sum>::running(3).await;
+    let dirs = [1, 2].map(|id| cluster.path(id));
+    eventually(&dirs[0], "status", 0, "healthy");
+    let (release, released) = std::sync::mpsc::channel::<()>();
+    let operator = tokio::task::spawn_blocking(move || {
+        for dir in dirs {
+            eventually(&dir, "status", 4, "node 1 hangs");
+        }
+        drop(release);
+    });
+    let _ = cluster[1].peek(move |_| released.recv()).await;
+    operator.await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_backup_is_verified_and_restored() {
     let _turn = TURN.lock().await;
     let cluster = Cluster::<Sum>::running(1).await;

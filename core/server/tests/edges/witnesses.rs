@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use raftbare::NodeId;
 use raftbare_kit::log::logged;
-use raftbare_kit::wait::{TIMEOUT, until};
+use raftbare_kit::wait::{TIMEOUT, until, until_some};
 use raftbare_server::{
     Member, Problem, Service, StopKind, Witness, WitnessBuilder, recover, recover_without_witness,
 };
@@ -36,6 +36,20 @@ async fn with_witness() -> (Cluster, Witness) {
     start_server(&mut cluster, 2).await;
     await_witness(&cluster, 3).await;
     (cluster, witness)
+}
+
+#[tokio::test]
+async fn a_witness_counts_among_the_reachable_voters() {
+    let (cluster, witness) = with_witness().await;
+    let await_count = async |count| {
+        let line = format!("raftbare_reachable_voters {count}");
+        for node in cluster.nodes.values() {
+            until_some(&line, async || node.metrics().await.find(&line)).await;
+        }
+    };
+    await_count(3).await;
+    drop(witness);
+    await_count(2).await;
 }
 
 /// Waits until the witness is a voter at all nodes, and all are healthy.

@@ -5,4 +5,5 @@ mod client;
 mod cluster;
 mod members;
 mod metrics;
+mod probes;
 mod web;

@@ -1,6 +1,9 @@
 //! The metrics of a node, read as Prometheus does, and its recording.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
+use std::thread;
+use std::time::Duration;
 
 use raftbare_kit::Cluster;
 use raftbare_kit::wait::until_some;
@@ -10,20 +13,40 @@ use serde_json::Value;
 
 /// The number of writes.
 #[derive(Default, serde::Serialize, serde::Deserialize)]
-struct Count(u64);
+pub(crate) struct Count(pub(crate) u64);
+
+#[derive(serde::Serialize, serde::Deserialize)]
+pub(crate) enum Apply {
+    Quickly,
+    /// Takes half a second while [`IS_SLOW`] is set.
+    Slowly,
+    /// Blocks a node while it is the [`HANGING_NODE`].
+    Hanging,
+}
+
+pub(crate) static IS_SLOW: AtomicBool = AtomicBool::new(false);
+pub(crate) static HANGING_NODE: AtomicU64 = AtomicU64::new(0);
 
 impl StateMachine for Count {
-    type Command = ();
+    type Command = Apply;
     type Answer = u64;
 
-    fn apply(&mut self, (): (), _context: &Context) -> u64 {
+    fn apply(&mut self, how: Apply, _context: &Context) -> u64 {
+        let hangs =
+            || thread::current().name() == Some(&format!("raft-{}", HANGING_NODE.load(SeqCst)));
+        while matches!(how, Apply::Hanging) && hangs() {
+            thread::sleep(Duration::from_millis(10));
+        }
+        if matches!(how, Apply::Slowly) && IS_SLOW.load(SeqCst) {
+            thread::sleep(Duration::from_millis(500));
+        }
         self.0 += 1;
         self.0
     }
 }
 
 /// Checks each line, and returns the values by names with labels.
-fn parse(text: &str) -> BTreeMap<String, f64> {
+pub(crate) fn parse(text: &str) -> BTreeMap<String, f64> {
     let is_name = |name: &str| name.bytes().all(|it| it.is_ascii_lowercase() || it == b'_');
     let (mut values, mut family) = (BTreeMap::new(), ("", ""));
     let mut lines = text.lines();
@@ -62,7 +85,7 @@ fn parse(text: &str) -> BTreeMap<String, f64> {
 async fn every_line_is_one_of_prometheus() {
     let cluster = Cluster::<Count>::running(3).await;
     for count in 1..=20 {
-        assert_eq!(cluster[1].write(()).await, Ok(count));
+        assert_eq!(cluster[1].write(Apply::Quickly).await, Ok(count));
     }
     for _ in 0..7 {
         assert_eq!(cluster[1].read(|it| it.0).await, Ok(20));
@@ -90,6 +113,24 @@ async fn every_line_is_one_of_prometheus() {
     let stored = values["raftbare_store_seconds_count"];
     assert!(stored > 0.0 && values["raftbare_store_seconds_sum"] > 0.0);
     assert_eq!(values["raftbare_store_seconds_bucket{le=\"+Inf\"}"], stored);
+    assert_eq!(
+        values["raftbare_request_seconds_bucket{kind=\"read\",le=\"+Inf\"}"],
+        7.0
+    );
+    assert!(values["raftbare_request_seconds_sum{kind=\"write\"}"] > 0.0);
+    let writes = "raftbare_request_seconds_count{kind=\"write\"}";
+    assert_eq!(values[writes], 20.0);
+    cluster
+        .client([1])
+        .await
+        .write(Apply::Quickly)
+        .await
+        .unwrap();
+    let mut total = 0.0;
+    for node in cluster.nodes.values() {
+        total += parse(&node.metrics().await)[writes];
+    }
+    assert!(total > 20.0);
 
     cluster[1].shutdown().await.unwrap();
     let values = parse(&cluster[1].metrics().await);
@@ -112,7 +153,7 @@ async fn in_the_recordings_each_message_has_left_before_it_arrives() {
     );
     let first = cluster.builder(1).record(file(1)).start().await.unwrap();
     let second = cluster.builder(2).record(file(2)).start().await.unwrap();
-    second.write(()).await.unwrap();
+    second.write(Apply::Quickly).await.unwrap();
     first.shutdown().await.unwrap();
     second.shutdown().await.unwrap();
 

@@ -197,3 +197,20 @@ pub(super) fn first_changed(
     }
     Ok(None)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::util::progress::Progress;
+
+    #[test]
+    fn a_running_step_is_no_hang() {
+        let (writer, progress) = (Writer::in_memory().unwrap(), Progress::of_this_thread());
+        let (sender, samples) = std::sync::mpsc::channel();
+        let sample = move |_, _: &str, _: &str, _| sender.send(progress.take()).unwrap();
+        writer.connection.update_hook(Some(sample)).unwrap();
+        let step = "CREATE TABLE items (id); INSERT INTO items VALUES (1), (2)";
+        assert_eq!(run(&writer, step, false), Some(Ok(())));
+        assert_eq!(Vec::from_iter(samples.try_iter()), [true, true]);
+    }
+}
