@@ -89,9 +89,11 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let start = Instant::now();
     prepare::prepare(&chosen)?;
     if let (Some(_), [step]) = (&options.only, &chosen[..]) {
-        return process::run(&mut runner::command(step, options.long)?);
+        return process::run(&mut runner::command(step, options.long, false)?);
     }
+    let directory = tempfile::tempdir()?;
     let runner = Runner {
+        directory: directory.path(),
         chosen: &chosen,
         keeps_going: options.keep_going,
         is_long: options.long,

@@ -16,6 +16,7 @@ use crate::{
     util::{
         console,
         long::share_of,
+        once::once_per_run,
         process::{npm, program, root, run, run_and_read, target_dir},
         workspace,
     },
@@ -202,6 +203,11 @@ pub(crate) fn find_browser() -> Result<PathBuf> {
 /// Installs the development dependencies and makes the package. Returns the packed file, which is always
 /// `npm/raftbare.tgz` in the target directory.
 pub(crate) fn pack_all() -> Result<PathBuf> {
+    // Cargo keeps only the last build of a `cdylib`, so each call would compile all four modules again.
+    once_per_run("npm", pack).map(|()| packed())
+}
+
+fn pack() -> Result<()> {
     require_node()?;
     install_packages(&js())?;
     let bindgen = workspace::binary("raftbare-bindgen")?;
@@ -215,8 +221,7 @@ pub(crate) fn pack_all() -> Result<PathBuf> {
     }
     run(program("node")
         .arg(js().join("scripts/pack.mjs"))
-        .arg(directory()))?;
-    Ok(packed())
+        .arg(directory()))
 }
 
 /// The file that [`pack_all`] writes.

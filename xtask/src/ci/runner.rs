@@ -1,9 +1,10 @@
 //! Runs the steps. Each step is a child process whose output goes to a log file, so that two steps can run at once.
 
-use super::steps::{CROSS, HOST, REAL_TIME, Step};
+use super::steps::{BACKGROUND, CROSS, HOST, REAL_TIME, Step};
 use crate::util::{
     console::{self, Look, paint},
     long::LONG,
+    once::RUN_DIRECTORY,
     process::target_dir,
 };
 use anyhow::{Context, Result};
@@ -47,6 +48,8 @@ pub(super) struct Runner<'a> {
     /// Whether further steps start after a failure.
     pub(super) keeps_going: bool,
     pub(super) is_long: bool,
+    /// See [`RUN_DIRECTORY`].
+    pub(super) directory: &'a Path,
 }
 
 type Outcomes = Mutex<Vec<Outcome>>;
@@ -57,11 +60,13 @@ impl Runner<'_> {
         fs::create_dir_all(logs())?;
         let outcomes = Outcomes::default();
         thread::scope(|scope| {
-            let cross = scope.spawn(|| self.run_list(CROSS, &outcomes));
-            self.run_list(HOST, &outcomes)?;
-            cross.join().expect("the runner does not panic")
+            let host = scope.spawn(|| self.run_list(HOST, &outcomes));
+            self.run_list(CROSS, &outcomes)?;
+            let background = scope.spawn(|| self.run_list(BACKGROUND, &outcomes));
+            host.join().expect("the runner does not panic")?;
+            self.run_list(REAL_TIME, &outcomes)?;
+            background.join().expect("the runner does not panic")
         })?;
-        self.run_list(REAL_TIME, &outcomes)?;
         Ok(lock(&outcomes).drain(..).collect())
     }
 
@@ -83,7 +88,9 @@ impl Runner<'_> {
     fn run_step(&self, step: &'static Step) -> Result<Outcome> {
         let log = logs().join(step.name).with_extension("log");
         let file = File::create(&log).with_context(|| format!("cannot write {}", log.display()))?;
-        let mut command = command(step, self.is_long)?;
+        let is_background = BACKGROUND.iter().any(|it| it.name == step.name);
+        let mut command = command(step, self.is_long, is_background)?;
+        command.env(RUN_DIRECTORY, self.directory);
         command.stdout(file.try_clone()?).stderr(file);
         let mut child = command.spawn().context("cannot start xtask again")?;
         let (start, mut shown) = (Instant::now(), Instant::now());
@@ -109,8 +116,13 @@ impl Runner<'_> {
 }
 
 /// The command `cargo xtask STEP`.
-pub(super) fn command(step: &Step, is_long: bool) -> Result<Command> {
-    let mut command = Command::new(env::current_exe()?);
+pub(super) fn command(step: &Step, is_long: bool, is_background: bool) -> Result<Command> {
+    let xtask = env::current_exe()?;
+    let mut command = Command::new(&xtask);
+    if is_background && cfg!(unix) {
+        command = Command::new("nice");
+        command.args(["-n", "19"]).arg(xtask);
+    }
     command.arg(step.name).stdin(Stdio::null());
     command.envs(is_long.then_some((LONG, "1")));
     Ok(command)

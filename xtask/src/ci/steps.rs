@@ -18,9 +18,6 @@ pub(super) const HOST: &[Step] = &[
     step("clippy", "lints of the workspace, with and without features", lint::workspace, &[Clippy]),
     step("rust", "plain `cargo test`", host::test, &[]),
     step("docs", "`cargo doc`, without warnings", host::docs, &[]),
-    step("package", "the packaged crates: their links, and applications that use them", lint::packages, &[Cross, Node]),
-    step("limits", "limits for instruction counts", bench::check_limits, &[Valgrind]),
-    step("compat", "the test suite of raftbare 0.2.2", upstream::run, &[]),
     step("compare", "the same scenarios on other Raft crates", host::compare, &[Clippy]).long_only(),
     step("windows", "the servers compile for Windows", windows::check, &[Cross]).long_only(),
     step("bench-lint", "lints of the benchmarks against other servers", lint::benchmarks, &[Clippy]).long_only(),
@@ -33,14 +30,23 @@ pub(super) const CROSS: &[Step] = &[
     step("links", "links between the pages of the manual", lint::links, &[Node]),
     step("page", "packs the npm package; types and unit tests of the visualizer", visualizer::test_units, &[Cross, Node]),
     step("images", "all firmware, within its size limits", firmware::build_all, &[Cross]),
+    step("pico", "Pico firmware on emulated chips", pico::tests, &[Cross, Node]),
+    step("package", "the packaged crates: their links, and applications that use them", lint::packages, &[Cross, Node]),
+];
+
+/// Steps without timeouts, whose results no other step needs. They follow [`CROSS`] at the lowest priority, and so use the
+/// time that real-time tests spend waiting.
+#[rustfmt::skip]
+pub(super) const BACKGROUND: &[Step] = &[
     step("cross-lint", "lints of the firmware and of each WebAssembly module", lint::cross, &[Cross, Clippy]),
     step("targets", "the core with defmt, and the simulator, for a Cortex-M0", targets::strictest, &[Cross]),
     step("panics", "panics, code size and stack of the core on a microcontroller", panics::run_all, &[Cross]),
-    step("pico", "Pico firmware on emulated chips", pico::tests, &[Cross, Node]),
+    step("limits", "limits for instruction counts", bench::check_limits, &[Valgrind]),
+    step("compat", "the test suite of raftbare 0.2.2", upstream::run, &[]),
     step("chips", "firmware of the other boards on models of their chips", chips::tests, &[Cross, Python]),
 ];
 
-/// Steps that run in real time on the results of both other lists. They run last, in order, with nothing beside them.
+/// Steps that run in real time on the results of [`HOST`] and [`CROSS`]. They run last, in order.
 #[rustfmt::skip]
 pub(super) const REAL_TIME: &[Step] = &[
     step("examples", "the examples, and the README's first command", examples::run, &[Sqlite]),
@@ -114,7 +120,7 @@ impl Step {
 }
 
 pub(super) fn all() -> impl Iterator<Item = &'static Step> {
-    [HOST, CROSS, REAL_TIME].into_iter().flatten()
+    [HOST, CROSS, BACKGROUND, REAL_TIME].into_iter().flatten()
 }
 
 /// The step with this name or alias.

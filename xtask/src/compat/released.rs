@@ -17,6 +17,8 @@ use compiler::Compiler;
 pub(crate) use firmware::test as boards;
 use libraries::Libraries;
 pub(crate) use package::test as npm;
+use std::thread;
+use versions::RELEASES;
 
 /// Runs the released programs for this machine, and clusters of released and current servers.
 pub(crate) fn run() -> Result<()> {
@@ -24,6 +26,14 @@ pub(crate) fn run() -> Result<()> {
     build.args(["ctl", "kv", "witness"].map(|it| format!("--bin=raftbare-{it}")));
     build.arg("--examples");
     let compiler = Compiler::for_host(Libraries::of(&mut build, None)?);
-    programs::test(&compiler)?;
-    servers::test(&compiler)
+    // Both threads below read these.
+    for release in RELEASES {
+        release.sources()?;
+    }
+    let servers = thread::scope(|scope| {
+        let servers = scope.spawn(|| servers::build(&compiler));
+        programs::test(&compiler)?;
+        servers.join().expect("the build does not panic")
+    })?;
+    servers::test(&compiler, servers)
 }

@@ -8,6 +8,9 @@ use crate::{
 use anyhow::Result;
 use std::fs;
 
+/// The packages of the boards that have a model.
+const MODELLED: [&str; 4] = ["esp32-c3", "nrf52840-dk", "nucleo-g474re", "pico2"];
+
 const CHECKS: [&[&str]; 4] = [
     &["ruff", "format", "--check"],
     &["ruff", "check"],
@@ -19,7 +22,8 @@ pub(crate) fn tests() -> Result<()> {
     // This comes first, because the normal image then takes its path.
     let fast = build::fast_board("nucleo-g474re")?;
     fs::copy(&fast, fast.with_file_name("nucleo-g474re-fast.elf"))?;
-    super::build_all()?;
+    // Other steps can be using the images of the Pico and of QEMU.
+    build::build(|board| MODELLED.contains(&board.package) && board.features.is_empty())?;
     let directory = root().join("tests/chips");
     let python = python::environment(
         &target_dir().join("chips/venv"),

@@ -14,6 +14,9 @@ use std::{
 pub(crate) fn add(board: &str, image: &Path) -> Result<PathBuf> {
     let directory = target_dir().join("firmware/images");
     fs::create_dir_all(&directory)?;
+    // Two steps can add images at once.
+    let lock = fs::File::create(directory.with_extension("lock"))?;
+    lock.lock()?;
     for name in names(&directory)? {
         if is_image_of(board, &name) {
             fs::remove_file(directory.join(name))?;

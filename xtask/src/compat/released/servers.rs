@@ -46,7 +46,8 @@ const NO_SITE: &str = "mod site {
 /// The tests spend most of their time waiting for elections.
 const THREADS: &str = "--test-threads=4";
 
-pub(super) fn test(today: &Compiler) -> Result<()> {
+/// Builds the servers of all versions. Returns each with its environment variable.
+pub(super) fn build(today: &Compiler) -> Result<Vec<(String, PathBuf)>> {
     let mut programs = Vec::new();
     for (name, source) in [CTL, KV_MAIN_TODAY, SUM, SUM_SQLITE, WITNESS] {
         let built = today.libraries.program(&root().join(source));
@@ -58,6 +59,11 @@ pub(super) fn test(today: &Compiler) -> Result<()> {
     for &release in &RELEASES[3..] {
         programs.extend(later_servers(today, release)?);
     }
+    Ok(programs)
+}
+
+/// Runs the tests on the result of [`build`].
+pub(super) fn test(today: &Compiler, mut programs: Vec<(String, PathBuf)>) -> Result<()> {
     let mut compiler = today.clone();
     let adapted = kv(&mut compiler)?;
     kv_tests(&compiler, &adapted)?;
