@@ -175,6 +175,15 @@ async fn a_long_replay_is_live() {
 
 static IS_LOG_FULL: AtomicBool = AtomicBool::new(true);
 
+/// Unblocks the log when dropped, so that a failing test ends.
+struct Unblock;
+
+impl Drop for Unblock {
+    fn drop(&mut self) {
+        IS_LOG_FULL.store(false, SeqCst);
+    }
+}
+
 /// A log that blocks at a change of the role, which the node finds while it updates its status.
 struct FullLog;
 
@@ -197,6 +206,7 @@ async fn a_blocked_log_does_not_block_the_status() {
     let http = ports::address();
     cluster.start_with(1, cluster.builder(1).http(&http)).await;
     cluster.start(2).await;
+    let unblock = Unblock;
     let install = |_: &Count| {
         let log = tracing_subscriber::fmt().with_writer(|| FullLog).finish();
         mem::forget(tracing::subscriber::set_default(log));
@@ -223,7 +233,7 @@ async fn a_blocked_log_does_not_block_the_status() {
         () = transfer => {}
         _ = await_response(&http, "GET /status", 200, "node 1 hangs") => {}
     }
-    IS_LOG_FULL.store(false, SeqCst);
+    drop(unblock);
     await_response(&http, "GET /readyz", 200, "ok").await;
 }
 

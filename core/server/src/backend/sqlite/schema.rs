@@ -205,7 +205,7 @@ mod tests {
 
     #[test]
     fn a_running_step_is_no_hang() {
-        let (writer, progress) = (Writer::in_memory().unwrap(), Progress::of_this_thread());
+        let (mut writer, progress) = (Writer::in_memory().unwrap(), Progress::of_this_thread());
         let (sender, samples) = std::sync::mpsc::channel();
         let sample = move |_, _: &str, _: &str, _| sender.send(progress.take()).unwrap();
         writer.connection.update_hook(Some(sample)).unwrap();
