@@ -207,7 +207,11 @@ mod tests {
     fn a_running_step_is_no_hang() {
         let (mut writer, progress) = (Writer::in_memory().unwrap(), Progress::of_this_thread());
         let (sender, samples) = std::sync::mpsc::channel();
-        let sample = move |_, _: &str, _: &str, _| sender.send(progress.take()).unwrap();
+        let sample = move |_, _: &str, table: &str, _| {
+            if table == "items" {
+                sender.send(progress.take()).unwrap();
+            }
+        };
         writer.connection.update_hook(Some(sample)).unwrap();
         let step = "CREATE TABLE items (id); INSERT INTO items VALUES (1), (2)";
         assert_eq!(run(&writer, step, false), Some(Ok(())));
