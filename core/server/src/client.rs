@@ -14,6 +14,7 @@ use tokio::time::Instant;
 use tracing::warn;
 
 use crate::Error;
+use crate::net::peer_list;
 use crate::net::tls::Tls;
 use crate::protocol::{MAX_CONTENT, Request, Response};
 use crate::util::checksum::checksum;
@@ -75,6 +76,8 @@ struct State<M> {
 
 impl<M: StateMachine> Client<M> {
     /// Connects to a cluster through the addresses of some of its nodes. One reachable node is enough.
+    ///
+    /// An element can be a list, separated by commas or white space.
     pub async fn connect<A: Into<String>>(
         nodes: impl IntoIterator<Item = A>,
     ) -> Result<Self, Error> {
@@ -95,6 +98,7 @@ impl<M: StateMachine> Client<M> {
 
     async fn connect_with(addresses: Vec<String>, tls: Option<Tls>) -> Result<Self, Error> {
         let timeout = Duration::from_secs(10);
+        let addresses = peer_list::split(&addresses).map(str::to_owned).collect();
         Ok(Self {
             nodes: Nodes::connect(addresses, (M::SERVICE_NAME, M::VERSION), tls, timeout).await?,
             sessions: Sessions::new(),

@@ -51,7 +51,7 @@ enum Cli {
 #[derive(Args)]
 struct Cluster {
     /// The nodes
-    #[arg(long, env = "RAFTBARE_PEERS", value_delimiter = ',', required = true)]
+    #[arg(long, env = "RAFTBARE_PEERS", required = true)]
     peers: Vec<String>,
 }
 

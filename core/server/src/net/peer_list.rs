@@ -8,12 +8,17 @@ use tokio::task::JoinSet;
 use super::listen::is_local;
 use super::resolve::{resolve, resolve_literal};
 
-/// Returns the addresses in these texts, normalized and sorted. Commas and white space separate addresses.
-pub(crate) fn parse(texts: &[String]) -> Result<Vec<String>, String> {
+/// Returns the addresses in these texts, which commas and white space separate.
+pub(crate) fn split(texts: &[String]) -> impl Iterator<Item = &str> {
     let is_separator = |it: char| it == ',' || it == '\u{feff}' || it.is_whitespace();
-    let words = texts.iter().flat_map(|it| it.split(is_separator));
+    let words = texts.iter().flat_map(move |it| it.split(is_separator));
+    words.filter(|it| !it.is_empty())
+}
+
+/// Returns the addresses in these texts, normalized and sorted.
+pub(crate) fn parse(texts: &[String]) -> Result<Vec<String>, String> {
     let mut peers = BTreeSet::new();
-    for word in words.filter(|it| !it.is_empty()) {
+    for word in split(texts) {
         // A repeated address is probably a typo for another one, and ignoring it would bootstrap a smaller cluster.
         if let Some(twice) = peers.replace(normalize(word)?) {
             return Err(format!(
