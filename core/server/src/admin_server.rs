@@ -115,6 +115,9 @@ impl<M: StateMachine + Send> AdminServer<M> {
         let request = protocol::accept(stream, info).await?;
         if !matches!(request, Request::Cluster | Request::Node) {
             info!(?request, "received an admin request");
+            if let Some(problem) = self.service.status().blockage() {
+                return protocol::refuse(stream, problem.to_string()).await;
+            }
         }
         let mut stopping = self.stopping.subscribe();
         let service = &self.service;

@@ -8,7 +8,6 @@ use raftbare_service::StateMachine;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
-use crate::Service;
 use crate::admin::protocol::{self, BackupHeader, Reply};
 use crate::cluster::bootstrap;
 use crate::inbox::Exported;
@@ -17,9 +16,12 @@ use crate::net::stream::Stream;
 use crate::storage::backup;
 use crate::storage::spool::Spool;
 use crate::util::tasks::job;
+use crate::{Error, Service};
 
 /// The timeout for each frame. It bounds how long a stuck receiver keeps the copy of the state.
 const FRAME_TIMEOUT: Duration = Duration::from_secs(30);
+const NO_QUORUM: &str =
+    "a backup needs a quorum, and none has answered in time: `status` has the remedy";
 
 pub(super) async fn send<M: StateMachine + Send>(
     service: &Service<M>,
@@ -27,7 +29,13 @@ pub(super) async fn send<M: StateMachine + Send>(
 ) -> io::Result<()> {
     let exported = match service.export_backup().await {
         Ok(exported) => exported,
-        Err(error) => return protocol::refuse(to, error.to_string()).await,
+        Err(error) => {
+            let reason = match error.get_ref().and_then(|it| it.downcast_ref()) {
+                Some(Error::TimedOut) => NO_QUORUM.to_owned(),
+                _ => error.to_string(),
+            };
+            return protocol::refuse(to, reason).await;
+        }
     };
     let may_lack_volume = bootstrap::may_lack_volume(&service.status());
     let header = |len| {

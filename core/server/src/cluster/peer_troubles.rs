@@ -19,8 +19,8 @@ pub(crate) const LISTS_DIFFER: Trouble = Trouble::new(
     "cannot bootstrap a cluster, because the peer lists differ: give all nodes the same list. Its log shows both lists",
 );
 pub(crate) const BOOTSTRAP_FORBIDDEN: Trouble = Trouble::new(
-    "finds no data at any listed peer, and a peer does not allow a bootstrap: mount the volumes, or restore a backup on one \
-     node. Allow the bootstrap only for the first start of a new cluster",
+    "finds no data at any listed peer, and not all nodes allow a bootstrap: mount the volumes, or restore a backup on one \
+     node. Only for the first start of a new cluster, allow it on all nodes: `--allow-bootstrap true`, or `allow_bootstrap(true)`",
 );
 pub(crate) const CLAIMED: Trouble = Trouble::new(
     "has no data, but an unlisted node of an existing cluster expects a member at its address: mount the volume, or list \

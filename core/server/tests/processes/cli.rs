@@ -144,6 +144,12 @@ fn a_second_signal_ends_a_node_that_hangs() {
     let hosts = Processes::new(1);
     let mut node = start(&hosts, 1);
     assert_eq!(ask(&mut node, "hang"), "hanging");
+    node.wait_for_log("node 1 hangs");
+    let (code, output) = run(&hosts, 1, "skip 3");
+    assert!(
+        code == 1 && output.contains("a corrected binary"),
+        "{output}"
+    );
     node.signal(Signal::TERM);
     node.wait_for_log("shutting down");
     node.signal(Signal::INT);

@@ -362,7 +362,13 @@ fn is_snapshot(name: &str) -> bool {
 }
 
 fn cannot_open(error: std::io::Error) -> StoreError {
-    StoreError::new(Stop::of_file(error).map_text(|it| format!("cannot open it: {it}")))
+    let remedy = match error.kind() {
+        ErrorKind::PermissionDenied => {
+            ". Run this as the owner of the data directory, or change the owner with `chown -R`"
+        }
+        _ => "",
+    };
+    StoreError::new(Stop::of_file(error).map_text(|it| format!("cannot open it: {it}{remedy}")))
 }
 
 /// An open snapshot file, or `None` if the store has no snapshot.
