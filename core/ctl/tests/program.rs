@@ -238,6 +238,23 @@ async fn a_witness_relays_commands_to_a_server() {
     eventually(&dir, "transfer 3", 1, "is a witness");
     eventually(&dir, "transfer 2", 0, "leads");
     eventually(&dir, "backup b", 0, "Wrote");
+    eventually(&cluster.path(1), "remove 3", 0, "removed");
+    eventually(&cluster.path(1), "status", 4, "tolerate no failure");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_saves_the_state_of_a_deleted_store() {
+    let _turn = TURN.lock().await;
+    let cluster = Cluster::<Sum>::running(1).await;
+    let (dir, new) = (cluster.path(1), cluster.path("new"));
+    assert_eq!(cluster[1].write(5).await, Ok(5));
+    fs::remove_dir_all(dir.join("store")).unwrap();
+    fs::remove_file(dir.join("admin.sock")).unwrap();
+    eventually(&dir, "status", 4, "take a backup before");
+    expect(&dir, "backup b", 0, "Wrote");
+    expect(&new, "restore b --accept-data-loss", 0, "Restored");
+    let restored = Service::<Sum>::builder(1, new).start().await.unwrap();
+    assert_eq!(restored.write(0).await, Ok(5));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -9,6 +9,7 @@ mod maintenance;
 pub(crate) mod network;
 mod panic_guard;
 pub(crate) mod start;
+mod store_watch;
 mod witness_task;
 
 use std::collections::HashMap;
@@ -34,6 +35,7 @@ use crate::net::frames::Frame;
 use crate::net::handshake::PeerInfo;
 use crate::node::maintenance::LoggedMaintenance;
 use crate::node::network::Network;
+use crate::node::store_watch::StoreWatch;
 use crate::storage::disk::{Disk, Payload};
 use crate::storage::open::failure;
 use crate::telemetry::gauges::Gauges;
@@ -75,6 +77,7 @@ struct Node<M> {
     diagnostics: Diagnostics,
     gauges: Gauges,
     watchdog: Watchdog,
+    store_watch: StoreWatch,
     /// The role and the term at the last turn. The watchdog can overwrite the role in the status.
     last_role: (Role, u64),
     witness_links: WitnessLinks,
@@ -328,6 +331,7 @@ impl<M: StateMachine + Send> Node<M> {
         self.witness_links
             .add_problems(engine.replica(), &mut problems);
         self.backend.add_problems(&mut problems);
+        problems.extend(self.store_watch.problem(node.id()));
         self.watchdog.on_turn();
         let mut new_version = None;
         // Do not log in here: a log that blocks would block all readers of the status.

@@ -38,13 +38,17 @@ mod platform {
     use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _, PermissionsExt as _};
     use std::os::unix::net::SocketAddr;
     use std::path::PathBuf;
+    use std::time::Duration;
 
     use tokio::net::{UnixListener, UnixStream};
-    use tokio::task::JoinSet;
-    use tokio::time::sleep;
+    use tokio::task::{JoinSet, spawn_blocking};
+    use tokio::time::{sleep, timeout};
 
     use super::{Path, Stream, Task, io};
     use crate::net::stream::CONNECT_TIMEOUT;
+    use crate::util::tasks::job;
+
+    const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
     pub(super) struct Listener {
         listener: UnixListener,
@@ -66,11 +70,24 @@ mod platform {
             })
         }
 
-        pub(super) async fn run(self, serve: impl Fn(Stream) -> Task) {
+        /// After an `rm -r`, a backup through this socket can save the last copy of the state.
+        async fn replace_if_deleted(&mut self) {
+            let path = self.path.clone();
+            let rebind = move || matches!(path.try_exists(), Ok(false)).then(|| Self::bind(&path));
+            if let Ok(Some(Ok(new))) = spawn_blocking(job(rebind)).await {
+                *self = new;
+            }
+        }
+
+        pub(super) async fn run(mut self, serve: impl Fn(Stream) -> Task) {
             let user = rustix::process::geteuid().as_raw();
             let mut connections = JoinSet::new();
             loop {
-                let Ok((stream, _)) = self.listener.accept().await else {
+                let Ok(accepted) = timeout(CHECK_INTERVAL, self.listener.accept()).await else {
+                    self.replace_if_deleted().await;
+                    continue;
+                };
+                let Ok((stream, _)) = accepted else {
                     sleep(CONNECT_TIMEOUT).await;
                     continue;
                 };

@@ -38,7 +38,7 @@ impl<M: StateMachine + Send> Service<M> {
     ///
     /// | Data directory | Peers | [`start`](Builder::start) |
     /// |---|---|---|
-    /// | has data | any | resumes |
+    /// | has data | any | resumes. The only server of a cluster waits while a peer has another cluster |
     /// | is empty | have a leader | joins under a new node ID, and replaces the member that had this address |
     /// | is empty | all respond, are empty, and have the same list | bootstraps a cluster |
     /// | is empty | anything else | waits without a timeout, and logs why |
@@ -124,9 +124,15 @@ impl<M: StateMachine + Send> Builder<M> {
                 .await
                 .is_ok()
         };
+        let is_started = async {
+            let is_voter = tokio::select! {
+                true = is_working => true,
+                is_voter = self.become_voter(&node, surveyor) => is_voter?,
+            };
+            Ok(is_voter && self.await_one_cluster(&node, surveyor).await)
+        };
         let failure = tokio::select! {
-            true = is_working => return Ok(Some(service)),
-            is_voter = self.become_voter(&node, surveyor) => match is_voter {
+            is_started = is_started => match is_started {
                 Ok(true) => return Ok(Some(service)),
                 other => other.err(),
             },
@@ -235,6 +241,29 @@ impl<M: StateMachine + Send> Builder<M> {
             result = wait => result,
             never = admin::waiting::serve(&self.data_dir, M::SERVICE_NAME, address, status) => match never {},
         }
+    }
+
+    /// Waits while this node is a cluster of its own beside another one, as after a mistaken `restore`. Returns `false` if the
+    /// node has stopped.
+    ///
+    /// Each node listens before it asks, so of two such nodes that reach each other, at least one waits.
+    async fn await_one_cluster(&self, node: &Connections<M>, surveyor: &Surveyor) -> bool {
+        let mut log = WaitLog::new();
+        while surveyor.peers.len() > 1 && node.status.borrow().is_only_server() {
+            let Some(state) = node.store_state().await else {
+                return false;
+            };
+            let own = (node.identity.info(), state);
+            let Err(wait) = rule::check_one_cluster(own, surveyor.round().await) else {
+                break;
+            };
+            self.monitor.set_wait(Some(wait.problem(self.id)));
+            log.log(self.id, &wait);
+            // Discovery then reports the problem, which turns clients away.
+            node.peers.changed.notify_one();
+            sleep(log.pause()).await;
+        }
+        true
     }
 
     /// Waits until a running node is a voter and has data. Returns `false` if its store is useless, or the node has stopped.

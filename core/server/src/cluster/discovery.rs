@@ -100,6 +100,7 @@ impl Discovery {
                     .await
                     .is_ok();
                 if is_woken
+                    || (self.listed.len() > 1 && self.status.borrow().is_only_server())
                     || !self.unreachable.is_empty()
                     || !self.status.borrow().problems.is_empty()
                 {
@@ -142,7 +143,7 @@ impl Discovery {
                 }
             }
         }
-        problems.extend(self.find_other_cluster(&own, &members).await);
+        problems.extend(self.ask_listed(&members).await);
         let ids = Vec::from_iter(own.first_nodes.unwrap_or_default().into_keys());
         // The handshake fails with a peer that has another initial cluster.
         let is_new = |id| {
@@ -157,18 +158,24 @@ impl Discovery {
         }
     }
 
-    /// Asks the listed peers that are not among `members` for their cluster. Otherwise, two nodes that were both restored
-    /// would never meet.
-    async fn find_other_cluster(
-        &mut self,
-        own: &PeerInfo,
-        members: &[PeerInfo],
-    ) -> Option<Problem> {
-        let cluster = own.cluster?;
+    /// Asks the listed peers that are not among `members` who they are. That finds members that have all moved at once, and
+    /// other clusters: two nodes that were both restored would otherwise never meet.
+    async fn ask_listed(&mut self, members: &[PeerInfo]) -> Option<Problem> {
         let mut others = self.listed.clone();
         others.retain(|address| members.iter().all(|it| it.address != *address));
         let service = self.peers.identity.details().service;
         let found = identify_all(others, &service, self.peers.tls.as_ref()).await;
+        for (address, peer) in &found {
+            let store = self
+                .peers
+                .identity
+                .with_membership(|it| Some(it.get(peer.id)?.store));
+            if store == Some(peer.store) {
+                self.gossip.push((peer.id, address.clone()));
+            }
+        }
+        let own = self.peers.identity.info();
+        let cluster = own.cluster?;
         let is_foreign = |it: &(String, PeerInfo)| it.1.cluster.is_some_and(|it| it != cluster);
         let foreign = found.into_iter().find(is_foreign).map(|it| it.0);
         if let Some(address) = foreign.as_ref().filter(|_| foreign != self.foreign) {

@@ -3,13 +3,19 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftbare::replica::{Payload, Problem, Replica};
+use raftbare::replica::{Payload, Problem, Replica, Trouble};
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
 use crate::Status;
+use crate::cluster::peer_troubles::TWO_CLUSTERS;
 use crate::net::handshake::verify_peer::Identity;
+
+pub(crate) const STORE_MISSING: Trouble = Trouble::new(
+    "has lost its store while running, so its writes are not durable, and its memory can be the last copy. If the store \
+     was moved, move it back. Otherwise, take a backup before you stop and replace this node",
+);
 
 /// Returns the problems of the replica and of its membership, followed by those from peer discovery.
 pub(crate) fn of<P: Payload>(
@@ -46,6 +52,13 @@ pub(crate) fn exclusion(status: &Status) -> Option<Problem> {
         is_stall(it)
             || matches!(it, Problem::LostData | Problem::NotJoined)
             || (!status.has_vote && matches!(it, Problem::FetchingDatabase { .. }))
+            || (matches!(
+                it,
+                Problem::Troubled {
+                    trouble: TWO_CLUSTERS,
+                    ..
+                }
+            ) && status.is_only_server())
             || (has_no_majority && is_refusal(it))
     })
 }

@@ -26,8 +26,12 @@ pub(crate) async fn check_server(peers: &Peers, id: u64) -> Result<String, Strin
 
 /// Returns the problem that keeps a witness from voting, as its link has found it.
 pub(crate) fn witness_problem(status: &Status, id: u64) -> Option<Problem> {
-    status.problems.iter().copied().find(|it| {
-        matches!(it, Problem::Unreachable { node } | Problem::WitnessForeign { witness: node } if node.get() == id)
+    status.problems.iter().copied().find(|it| match it {
+        Problem::Unreachable { node }
+        | Problem::RefusedBy { node }
+        | Problem::MemberLostData(node)
+        | Problem::WitnessForeign { witness: node } => node.get() == id,
+        _ => false,
     })
 }
 

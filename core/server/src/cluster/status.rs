@@ -163,6 +163,12 @@ impl Status {
         old != new || !is_same || !has_same_problems
     }
 
+    /// Returns whether this node is the only member with data, as after `restore`.
+    pub(crate) fn is_only_server(&self) -> bool {
+        let servers = self.members.iter().filter(|it| !it.is_witness);
+        servers.map(|it| it.id).eq([self.id])
+    }
+
     /// Refreshes the leader changes. Returns whether they differ.
     pub(crate) fn update_changes(&mut self, history: &History) -> bool {
         let is_same = history.changes().eq(self.leader_changes.iter().copied());

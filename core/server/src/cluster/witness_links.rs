@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use raftbare::NodeId;
-use raftbare::replica::{Payload, Problem, Replica};
+use raftbare::replica::{Payload, Problem, Replica, Trouble};
 use raftbare_service::engine::{MemberState, Membership};
 use tokio::sync::mpsc::{self, Receiver, Sender};
 use tokio::task::AbortHandle;
@@ -25,6 +25,11 @@ pub(crate) use verify_witness::{
 /// The most messages queued for a link. Further messages are dropped, and the next heartbeat makes up for them.
 const MAX_QUEUED: usize = 16;
 
+pub(crate) const ID_USED: Trouble = Trouble::new(
+    "is configured as the witness, but its node ID is used up, so the two servers tolerate no failure: give the witness a \
+     node ID that was never used, in the settings of both servers",
+);
+
 /// Spawns the task of a link, given the witness's node ID, its endpoint, and the queue of messages for it.
 pub(crate) type SpawnTask =
     Arc<dyn Fn(u64, WitnessEndpoint, Receiver<Vec<u8>>) -> AbortHandle + Send + Sync>;
@@ -33,6 +38,8 @@ pub(crate) type SpawnTask =
 pub(crate) struct WitnessLinks {
     /// The configured endpoints. They override the endpoints in the membership.
     configured: BTreeMap<u64, WitnessEndpoint>,
+    /// The configured node IDs that belong to a server or to a removed member.
+    used_ids: Vec<u64>,
     links: BTreeMap<u64, Link>,
     spawn: SpawnTask,
 }
@@ -56,6 +63,7 @@ impl WitnessLinks {
         let links = BTreeMap::new();
         Self {
             configured,
+            used_ids: Vec::new(),
             links,
             spawn,
         }
@@ -63,8 +71,11 @@ impl WitnessLinks {
 
     /// Opens and closes links to match the membership, and tells the replica which members are witnesses.
     pub(crate) fn follow<P: Payload>(&mut self, membership: &Membership, replica: &mut Replica<P>) {
-        self.configured
-            .retain(|&id, _| is_free_for_witness(id, membership));
+        self.configured.retain(|&id, _| {
+            let is_free = is_free_for_witness(id, membership);
+            self.used_ids.extend((!is_free).then_some(id));
+            is_free
+        });
         let listed = membership.members().iter().filter_map(|member| {
             let address = member.witness_address()?;
             Some((member.id, WitnessEndpoint::from_member_address(address)))
@@ -120,6 +131,10 @@ impl WitnessLinks {
                     .retain(|it| ![problem, Problem::MemberSilent(NodeId::new(id))].contains(it));
                 problems.push(problem);
             }
+        }
+        if node.config().voters.len() == 2 && self.links.is_empty() {
+            let (nodes, trouble) = (self.used_ids.iter().copied().map(NodeId::new), ID_USED);
+            problems.extend(nodes.map(|node| Problem::Troubled { node, trouble }));
         }
         let is_ahead = |link: &Link| {
             let needed = link.report.record.map(|it| it.position_for(node.id()));

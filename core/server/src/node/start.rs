@@ -32,6 +32,7 @@ use crate::node::Node;
 use crate::node::maintenance::LoggedMaintenance;
 use crate::node::network::{Network, NetworkConfig};
 use crate::node::panic_guard;
+use crate::node::store_watch::StoreWatch;
 use crate::node::witness_task;
 use crate::rpc::connection::Connections;
 use crate::rpc::read_sharing::ReadSharing;
@@ -246,6 +247,7 @@ fn create_node<M: StateMachine + Send>(
         diagnostics,
         gauges: Gauges::start(),
         watchdog,
+        store_watch: StoreWatch::start(&store_dir, network.links.runtime()),
         last_role: (Role::Follower, 0),
         witness_links: WitnessLinks::new(witnesses, witness_task::spawner(connections.clone())),
         network,

@@ -68,6 +68,10 @@ impl<M: StateMachine + Send> Hosts<M> {
         self.path(host).join("store").exists()
     }
 
+    pub(crate) fn is_waiting(&self, host: usize) -> bool {
+        !self.starting[&host].is_finished()
+    }
+
     /// Each host spells the list in another order.
     pub(crate) fn builder(&self, host: usize) -> Builder<M> {
         let mut peers = self.addresses[..self.listed].to_vec();

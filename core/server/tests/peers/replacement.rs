@@ -219,3 +219,15 @@ async fn a_database_is_replaced_over_tls() {
     };
     assert_eq!(hosts[0].read(count).await.unwrap(), Ok(1));
 }
+
+#[tokio::test]
+async fn all_nodes_move_at_once() {
+    let mut hosts = Hosts::running(3).await;
+    for host in 0..3 {
+        hosts.kill(host).await;
+    }
+    hosts.addresses.reverse();
+    hosts.start(0..3).await;
+    hosts.assert_numbers(&[7]).await;
+    hosts.await_voters(&[1, 2, 3]).await;
+}

@@ -4,11 +4,11 @@ use std::fs;
 
 use raftbare_kit::log::logged;
 use raftbare_kit::ports;
-use raftbare_kit::wait::until;
-use raftbare_server::{Context, Service, StateMachine, StopKind, recover, restore};
+use raftbare_kit::wait::{TIMEOUT, until};
+use raftbare_server::{Client, Context, Service, StateMachine, StopKind, recover, restore};
 use serde::{Deserialize, Serialize};
 
-use crate::hosts::Hosts;
+use crate::hosts::{Hosts, Numbers};
 
 #[tokio::test]
 async fn after_the_loss_of_two_volumes_nodes_wait_until_the_survivor_is_recovered() {
@@ -91,20 +91,28 @@ async fn a_node_joins_neither_of_two_clusters() {
     hosts[0].backup(hosts.path("backup")).await.unwrap();
     restore(hosts.path("backup"), 1, hosts.path(1)).unwrap();
     hosts.listed = 3;
-    hosts.start([1]).await;
-    hosts.begin(2);
-    let addresses = &hosts.addresses;
+    let builder = hosts.builder(1);
+    let restored = builder.monitor();
+    hosts.begin_with(1, builder);
+    let is_reported = || format!("{:?}", restored.status()).contains("two different clusters");
+    until("the restored node reports it", is_reported).await;
+    assert!(restored.ready().await.is_err());
+    let both = format!("{}, {}", hosts.addresses[1], hosts.addresses[0]);
+    let client = Client::<Numbers>::connect([both]).await.unwrap();
+    client.with_timeout(TIMEOUT).write(8).await.unwrap();
+    hosts.assert_numbers(&[7, 8]).await;
+
+    let builder = hosts.builder(2);
+    let empty = builder.monitor();
+    hosts.begin_with(2, builder);
+    let is_reported = || format!("{:?}", empty.status()).contains("two different clusters");
+    until("the empty node reports it", is_reported).await;
     logged(&format!(
         "{} and {} belong to different",
-        addresses[0], addresses[1]
+        hosts.addresses[0], hosts.addresses[1]
     ))
     .await;
-    let is_reported = || {
-        let mut problems = hosts[1].status().problems.into_iter();
-        problems.any(|it| it.to_string().contains("two different clusters"))
-    };
-    until("the running node reports it", is_reported).await;
-    assert!(!hosts.has_store(2));
+    assert!(hosts.is_waiting(1) && !hosts.has_store(2));
     hosts.kill(1).await;
     hosts.start([]).await;
     hosts.await_voters(&[1, 2]).await;

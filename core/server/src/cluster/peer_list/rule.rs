@@ -126,6 +126,15 @@ pub(crate) fn with_store(
     }
 }
 
+/// Fails if this node and its peers have data of different clusters.
+pub(crate) fn check_one_cluster(
+    (own, state): (PeerInfo, StoreState),
+    mut findings: Findings,
+) -> Result<(), Wait> {
+    findings.insert(own.address.clone(), Found::Stored(own, state));
+    leader(&findings).map(drop)
+}
+
 /// Records this node at its own address, unless another node responds there. Behind NAT, a node may not reach itself.
 fn insert_own(findings: &mut Findings, own: &PeerInfo, found: Found) -> Result<(), Wait> {
     let before = findings.insert(own.address.clone(), found);

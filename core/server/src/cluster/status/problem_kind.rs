@@ -4,7 +4,10 @@ use raftbare::replica::{Problem, Trouble};
 
 use super::blocked::{HUNG, LONG_WORK};
 use crate::cluster::peer_troubles;
-use crate::cluster::witness_links::{RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED};
+use crate::cluster::problems::STORE_MISSING;
+use crate::cluster::witness_links::{
+    ID_USED, RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED,
+};
 
 /// Returns the kind of a problem.
 pub(crate) fn of(problem: Problem) -> &'static str {
@@ -50,6 +53,9 @@ fn of_trouble(trouble: Trouble) -> &'static str {
         Trouble::STARVED => "starved",
         Trouble::BUSY => "busy",
         Trouble::LAGGING => "lagging",
+        STORE_MISSING => "store_missing",
+        peer_troubles::TWO_CLUSTERS => "two_clusters",
+        ID_USED => "witness_id_used",
         HUNG => "hung",
         LONG_WORK => "long_work",
         RECOVERED_ELSEWHERE => "recovered_elsewhere",

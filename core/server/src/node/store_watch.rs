@@ -1,0 +1,48 @@
+//! [`StoreWatch`]: notices that the store of a running node was deleted or moved. Writes to its open files still succeed.
+
+use std::path::{self, Path};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::Duration;
+
+use raftbare::NodeId;
+use tokio::runtime::Handle;
+use tokio::task::spawn_blocking;
+use tokio::time::sleep;
+
+use crate::Problem;
+use crate::cluster::problems::STORE_MISSING;
+use crate::util::tasks::{job, task};
+
+const INTERVAL: Duration = Duration::from_secs(1);
+
+pub(super) struct StoreWatch {
+    is_missing: Arc<AtomicBool>,
+}
+
+impl StoreWatch {
+    /// Watches until the runtime ends. A custom store, which has no such directory, is not watched.
+    pub(super) fn start(store_dir: &Path, runtime: &Handle) -> Self {
+        let is_missing = Arc::new(AtomicBool::new(false));
+        if let Some(path) = path::absolute(store_dir).ok().filter(|it| it.is_dir()) {
+            let flag = is_missing.clone();
+            let check = move || flag.store(matches!(path.try_exists(), Ok(false)), Relaxed);
+            runtime.spawn(task(async move {
+                loop {
+                    sleep(INTERVAL).await;
+                    // A disk that hangs must not block the network thread.
+                    let _ = spawn_blocking(job(check.clone())).await;
+                }
+            }));
+        }
+        Self { is_missing }
+    }
+
+    /// The node only reports the loss. Stopping would destroy its state in memory, which can be the last copy.
+    pub(super) fn problem(&self, node: NodeId) -> Option<Problem> {
+        let trouble = STORE_MISSING;
+        self.is_missing
+            .load(Relaxed)
+            .then_some(Problem::Troubled { node, trouble })
+    }
+}
