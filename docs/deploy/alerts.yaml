@@ -50,6 +50,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has another state than a member. Its /status names that member."
 
+      - alert: RaftbareDataAtRisk
+        expr: raftbare_problems_by_kind{kind=~"store_missing|two_clusters"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.kind }}. Read its /status before you stop a node."
+
       - alert: RaftbareProblem
         expr: raftbare_problems_by_kind{kind!="hung"} > 0
         for: 5m

@@ -129,3 +129,16 @@ tests:
           - exp_labels: { severity: warning, job: jobs, instance: a, kind: write }
             exp_annotations:
               summary: The p99 of writes at a exceeds 500 ms. Check the disks, the links and the load.
+
+  - interval: 1m
+    input_series:
+      - { series: 'raftbare_problems_by_kind{job="jobs",instance="a",kind="slow_disk"}', values: 1x50 }
+      - { series: 'raftbare_problems_by_kind{job="jobs",instance="a",kind="two_clusters"}', values: _x20 1x30 }
+    alert_rule_test:
+      - { alertname: RaftbareDataAtRisk, eval_time: 10m }
+      - alertname: RaftbareDataAtRisk
+        eval_time: 21m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: jobs, instance: a, kind: two_clusters }
+            exp_annotations:
+              summary: a reports two_clusters. Read its /status before you stop a node.

@@ -46,6 +46,12 @@ selector=$(kubectl get service jobs -o go-template='{{range $key, $value := .spe
 await "$(kubectl get configmap jobs -o jsonpath='{.data.RAFTBARE_PEERS}')," kubectl get pods -l "${selector%,}" \
     -o jsonpath='{range .items[*]}{.spec.hostname}.{.spec.subdomain}:{.spec.containers[0].ports[0].containerPort},{end}'
 
+# The guide's repair pod has the volume. It has no probe that would restart it, and no label that would put it in the Service.
+kubectl debug jobs-0 --copy-to=repair --container=jobs --same-node --profile=restricted -- sleep infinity
+await "sleep data-jobs-0" kubectl get pod repair \
+    -o jsonpath='{.spec.containers[0].command[0]} {..claimName}{.spec.containers[0].livenessProbe}{.metadata.labels}'
+kubectl delete pod repair
+
 # Report the pods as ready, as a kubelet would. A drain may then take only one of them.
 for pod in $(kubectl get pods -o name); do
     kubectl patch "$pod" --subresource=status -p '{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"True"}]}}'
