@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftbare::replica::{Payload, Problem, Replica, Trouble};
+use raftbare::replica::{Payload, Problem, Replica};
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::{info, warn};
@@ -11,11 +11,6 @@ use tracing::{info, warn};
 use crate::Status;
 use crate::cluster::peer_troubles::TWO_CLUSTERS;
 use crate::net::handshake::verify_peer::Identity;
-
-pub(crate) const STORE_MISSING: Trouble = Trouble::new(
-    "has lost its store while running, so its writes are not durable, and its memory can be the last copy. If the store \
-     was moved, move it back. Otherwise, take a backup before you stop and replace this node",
-);
 
 /// Returns the problems of the replica and of its membership, followed by those from peer discovery.
 pub(crate) fn of<P: Payload>(

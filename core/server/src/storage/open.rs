@@ -5,7 +5,7 @@ use std::io;
 use std::path::Path;
 
 use raftbare::NodeId;
-use raftbare::replica::Stored;
+use raftbare::replica::{Stored, Trouble};
 use tracing::warn;
 
 use crate::Stop;
@@ -30,6 +30,11 @@ pub(crate) const DAMAGED: &str = "Leave this node off, and keep its data directo
      it with an empty directory: it has forgotten its votes, and the cluster could lose data. If the other nodes have a leader, \
      remove this node, and let a new one join with a node ID that was never used. If no other node is left, restore a backup \
      into a new directory";
+
+pub(crate) const STORE_MISSING: Trouble = Trouble::new(
+    "has lost its store while running, so its writes are not durable, and its memory can be the last copy. If the store \
+     was moved, move it back. Otherwise, take a backup before you stop and replace this node",
+);
 
 /// Opens the store in this data directory. Creates both if necessary.
 pub(crate) fn open(id: u64, dir: &Path) -> Opened {

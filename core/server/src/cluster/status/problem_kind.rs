@@ -4,10 +4,10 @@ use raftbare::replica::{Problem, Trouble};
 
 use super::blocked::{HUNG, LONG_WORK};
 use crate::cluster::peer_troubles;
-use crate::cluster::problems::STORE_MISSING;
 use crate::cluster::witness_links::{
     ID_USED, RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED,
 };
+use crate::storage::open::STORE_MISSING;
 
 /// Returns the kind of a problem.
 pub(crate) fn of(problem: Problem) -> &'static str {
