@@ -89,7 +89,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     let start = Instant::now();
     prepare::prepare(&chosen)?;
     if let (Some(_), [step]) = (&options.only, &chosen[..]) {
-        return process::run(&mut runner::command(step, options.long, false)?);
+        return process::run(&mut runner::command(step, options.long)?);
     }
     let directory = tempfile::tempdir()?;
     let runner = Runner {
@@ -180,7 +180,7 @@ mod tests {
         assert_eq!(chosen("--only host"), ["rust"]);
         assert_eq!(
             chosen("--long --from released-boards"),
-            all[all.len() - 2..]
+            ["released-boards", "deploy", "incidents"]
         );
         assert_eq!(chosen("--long --skip docs,kv").len(), all.len() - 2);
     }

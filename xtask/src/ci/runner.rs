@@ -88,8 +88,7 @@ impl Runner<'_> {
     fn run_step(&self, step: &'static Step) -> Result<Outcome> {
         let log = logs().join(step.name).with_extension("log");
         let file = File::create(&log).with_context(|| format!("cannot write {}", log.display()))?;
-        let is_background = BACKGROUND.iter().any(|it| it.name == step.name);
-        let mut command = command(step, self.is_long, is_background)?;
+        let mut command = command(step, self.is_long)?;
         command.env(RUN_DIRECTORY, self.directory);
         command.stdout(file.try_clone()?).stderr(file);
         let mut child = command.spawn().context("cannot start xtask again")?;
@@ -116,10 +115,10 @@ impl Runner<'_> {
 }
 
 /// The command `cargo xtask STEP`.
-pub(super) fn command(step: &Step, is_long: bool, is_background: bool) -> Result<Command> {
+pub(super) fn command(step: &Step, is_long: bool) -> Result<Command> {
     let xtask = env::current_exe()?;
     let mut command = Command::new(&xtask);
-    if is_background && cfg!(unix) {
+    if step.has_low_priority && cfg!(unix) {
         command = Command::new("nice");
         command.args(["-n", "19"]).arg(xtask);
     }

@@ -29,21 +29,20 @@ pub(super) const CROSS: &[Step] = &[
     step("js-lint", "lints and formatting of TypeScript and JavaScript", lint::javascript, &[Node]),
     step("links", "links between the pages of the manual", lint::links, &[Node]),
     step("page", "packs the npm package; types and unit tests of the visualizer", visualizer::test_units, &[Cross, Node]),
-    step("images", "all firmware, within its size limits", firmware::build_all, &[Cross]),
+    step("images", "all firmware, within its size limits", firmware::build_all, &[Cross]).low_priority(),
     step("pico", "Pico firmware on emulated chips", pico::tests, &[Cross, Node]),
     step("package", "the packaged crates: their links, and applications that use them", lint::packages, &[Cross, Node]),
 ];
 
-/// Steps without timeouts, whose results no other step needs. They follow [`CROSS`] at the lowest priority, and so use the
-/// time that real-time tests spend waiting.
+/// Steps whose results no other step needs. They follow [`CROSS`], and use the time that real-time tests spend waiting.
 #[rustfmt::skip]
 pub(super) const BACKGROUND: &[Step] = &[
-    step("cross-lint", "lints of the firmware and of each WebAssembly module", lint::cross, &[Cross, Clippy]),
-    step("targets", "the core with defmt, and the simulator, for a Cortex-M0", targets::strictest, &[Cross]),
-    step("panics", "panics, code size and stack of the core on a microcontroller", panics::run_all, &[Cross]),
-    step("limits", "limits for instruction counts", bench::check_limits, &[Valgrind]),
-    step("compat", "the test suite of raftbare 0.2.2", upstream::run, &[]),
-    step("chips", "firmware of the other boards on models of their chips", chips::tests, &[Cross, Python]),
+    step("cross-lint", "lints of the firmware and of each WebAssembly module", lint::cross, &[Cross, Clippy]).low_priority(),
+    step("targets", "the core with defmt, and the simulator, for a Cortex-M0", targets::strictest, &[Cross]).low_priority(),
+    step("panics", "panics, code size and stack of the core on a microcontroller", panics::run_all, &[Cross]).low_priority(),
+    step("limits", "limits for instruction counts", bench::check_limits, &[Valgrind]).low_priority(),
+    step("compat", "the test suite of raftbare 0.2.2", upstream::run, &[]).low_priority(),
+    step("chips", "firmware of the other boards on models of their chips", chips::tests, &[Cross, Python]).low_priority(),
 ];
 
 /// Steps that run in real time on the results of [`HOST`] and [`CROSS`]. They run last, in order.
@@ -88,6 +87,8 @@ pub(crate) struct Step {
     /// The tools that the step needs besides Rust and a C compiler.
     pub(super) tools: &'static [Tool],
     pub(super) is_long_only: bool,
+    /// Whether the step gets only the CPU time that other steps leave. Such a step must have no timeouts.
+    pub(super) has_low_priority: bool,
 }
 
 const fn step(
@@ -102,6 +103,7 @@ const fn step(
         run,
         tools,
         is_long_only: false,
+        has_low_priority: false,
     }
 }
 
@@ -109,6 +111,13 @@ impl Step {
     const fn long_only(self) -> Self {
         Self {
             is_long_only: true,
+            ..self
+        }
+    }
+
+    const fn low_priority(self) -> Self {
+        Self {
+            has_low_priority: true,
             ..self
         }
     }
