@@ -15,6 +15,7 @@ use std::{io, thread};
 use raftbare_service::StateMachine;
 use serde::Serialize;
 use tokio::sync::watch;
+use tokio::time::sleep;
 use tracing::{debug, info};
 
 use crate::admin::protocol::{self, NodeInfo, Reply, Request, Session};
@@ -27,6 +28,8 @@ use crate::{Error, Service, Stop, StopKind};
 
 /// How long a node waits for the leader to which it has forwarded a request.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
+/// A new cluster of custom nodes begins in the older format, and leaves it shortly after its first election.
+const FORMAT_WAIT: Duration = Duration::from_secs(3);
 /// How long a stopping node waits until the open requests have their replies.
 const DRAIN: Duration = Duration::from_millis(500);
 
@@ -150,7 +153,7 @@ impl<M: StateMachine + Send> AdminServer<M> {
             Request::Backup => {
                 // A stopping node need not wait for a backup.
                 drop(stopping);
-                match self.check_format() {
+                match self.check_format().await {
                     Ok(()) => backup::send(service, stream).await,
                     Err(reason) => protocol::refuse(stream, reason).await,
                 }
@@ -176,7 +179,7 @@ impl<M: StateMachine + Send> AdminServer<M> {
     }
 
     async fn remove(&self, id: u64) -> Reply<()> {
-        self.check_format()?;
+        self.check_format().await?;
         let removed = self.service.remove_node(id).await;
         removed.map_err(|it| it.to_string())
     }
@@ -193,9 +196,15 @@ impl<M: StateMachine + Send> AdminServer<M> {
     }
 
     /// Fails if a [custom](crate::custom) node still has its older format, which a membership entry would end.
-    fn check_format(&self) -> Reply<()> {
+    async fn check_format(&self) -> Reply<()> {
         let identity = &self.service.peers.identity;
-        match identity.dialect.is_some() && identity.with_membership(|it| it.cluster().is_none()) {
+        let is_old =
+            || identity.dialect.is_some() && identity.with_membership(|it| it.cluster().is_none());
+        let begun = Instant::now();
+        while is_old() && begun.elapsed() < FORMAT_WAIT {
+            sleep(FORMAT_WAIT / 100).await;
+        }
+        match is_old() {
             true => Err(
                 "this needs a cluster with a leader and the format of version 0.1.4: upgrade all nodes, and start them \
                  without the option that keeps the old format"
