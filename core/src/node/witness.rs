@@ -3,6 +3,7 @@
 use super::{Node, RoleState};
 use crate::{
     ClusterConfig, Log, LogEntries, LogIndex, LogPosition, Message, MessageHeader, MessageSeqNo,
+    StepDown,
 };
 
 impl Node {
@@ -10,6 +11,19 @@ impl Node {
     pub(crate) fn keep_only(&mut self, position: LogPosition) {
         self.log = Log::new(ClusterConfig::new(), LogEntries::new(position));
         self.commit_index = LogIndex::ZERO;
+    }
+
+    /// thesis §6.2: steps down if this node leads, because it hears no majority of servers.
+    pub(crate) fn resign(&mut self) {
+        self.begin_input();
+        if self.role().is_leader() {
+            self.actions.set_election_timeout = true;
+            self.step_down(StepDown::Silence);
+        }
+    }
+
+    pub(crate) fn set_never_leads(&mut self, never_leads: bool) {
+        self.options.never_leads = never_leads;
     }
 
     /// The number of the newest call.

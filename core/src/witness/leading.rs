@@ -21,6 +21,8 @@ use crate::{LogEntries, LogIndex, LogPosition, Message, MessageSeqNo, Node, Node
 pub struct Witnesses {
     rows: Vec<Row>,
     patience: u8,
+    /// See [`set_limit`](Self::set_limit).
+    limit: LogIndex,
     /// The term of leadership to which the rows and the other fields belong.
     term: Option<Term>,
     /// A server keeps up if it has reached this mark. `None`: the term is too young to say.
@@ -41,6 +43,7 @@ impl Default for Witnesses {
 impl Witnesses {
     /// A new leader waits this number of heartbeats at most. The election has shown who is there, and clients have waited.
     const FIRST_PATIENCE: u8 = 2;
+    const NO_LIMIT: LogIndex = LogIndex::new(u64::MAX);
 
     /// Creates an empty list. The witnesses step in for a server that is behind or silent for one to two times `heartbeats`.
     /// After as many positions in a term, they let a leader that is alone go on without further ones.
@@ -49,6 +52,7 @@ impl Witnesses {
         Self {
             rows: Vec::new(),
             patience: heartbeats,
+            limit: Self::NO_LIMIT,
             term: None,
             due: None,
             next: (Mark::ZERO, 0),
@@ -62,6 +66,14 @@ impl Witnesses {
         for id in ids {
             self.rows.push(Row::new(id));
         }
+    }
+
+    /// Lets the witnesses stand in only for entries up to this index. Later entries wait for the servers, and the witnesses
+    /// become idle when the servers have reached the index. `None`, the default, sets no limit.
+    ///
+    /// A leader uses this to slow down for a server that lags. Lift the limit if that server stops, or writes stop with it.
+    pub fn set_limit(&mut self, limit: Option<LogIndex>) {
+        self.limit = limit.unwrap_or(Self::NO_LIMIT);
     }
 
     /// Returns whether this node is a witness.
@@ -155,6 +167,18 @@ impl Witnesses {
         self.rows.iter().find(is_used).map(|row| row.id)
     }
 
+    /// Returns whether this leader has sent a witness a position that no other server has, or has asked it for a grant.
+    /// That witness may then refuse to vote for the other servers.
+    #[must_use]
+    pub fn may_be_ahead(&self, node: &Node) -> bool {
+        let servers = node
+            .peers()
+            .filter(|&id| !self.contains(id) && node.config().is_voter(id));
+        let best = servers.filter_map(|id| node.match_index(id)).max();
+        let is_ahead = |row: &Row| row.alone != Alone::No || Some(row.highest) > best;
+        self.term == Some(node.current_term()) && self.rows.iter().any(is_ahead)
+    }
+
     pub(crate) fn ids(&self) -> impl Iterator<Item = NodeId> {
         self.rows.iter().map(|row| row.id)
     }
@@ -177,13 +201,13 @@ impl Witnesses {
         self.term.is_some()
     }
 
-    /// Returns whether this server has reached the mark and `index`. One that answers heartbeats but takes no entries does
-    /// not keep up, and neither does one that is far behind.
+    /// Returns whether this server has reached `index`, and the mark or the limit. One that answers heartbeats but takes no
+    /// entries does not keep up, and neither does one that is far behind.
     fn keeps_up(&self, node: &Node, id: NodeId, index: LogIndex) -> bool {
         let due = self.due.filter(|_| self.term == Some(node.current_term()));
         let has = |index| node.match_index(id) >= Some(index);
         let has_reached = |it: Mark| node.last_answer(id) >= Some(it.seqno) && has(it.index);
-        !self.contains(id) && has(index) && due.is_none_or(has_reached)
+        !self.contains(id) && has(index) && (due.is_none_or(has_reached) || has(self.limit))
     }
 
     /// Returns whether the servers that keep up are a majority without the witnesses.
@@ -195,16 +219,18 @@ impl Witnesses {
 
     fn need(&self, node: &Node) -> Need {
         let helps = |id| node.config().is_voter(id) && self.keeps_up(node, id, LogIndex::ZERO);
+        let end = node.durable_index().min(self.limit);
         Need {
-            index: self.position(node).index,
+            index: self.position(node, end).index,
+            end,
             is_alone: !self.do_servers_keep_up(node, LogIndex::ZERO) && !node.peers().any(helps),
         }
     }
 
     /// §5.4.2: the position that the witnesses must store, or zero. It is on the leader's disk, has its term, and waits for a
     /// commit that the servers cannot make alone.
-    fn position(&self, node: &Node) -> LogPosition {
-        let durable = node.log().entries().position_at(node.durable_index());
+    fn position(&self, node: &Node, end: LogIndex) -> LogPosition {
+        let durable = node.log().entries().position_at(end);
         let waits = |it: &LogPosition| {
             it.term == node.current_term()
                 && it.index > node.commit_index()

@@ -16,7 +16,7 @@ pub(super) struct Row {
     /// The index in the newest call, or 0.
     index: LogIndex,
     /// The highest index in any call.
-    highest: LogIndex,
+    pub(super) highest: LogIndex,
     /// Number of different positions so far, up to 255.
     positions: u8,
     /// The latest calls that were the first to follow an append, since the request for a grant. Oldest first.
@@ -59,6 +59,8 @@ pub(super) enum Alone {
 pub(super) struct Need {
     /// The index that waits for them, or 0.
     pub(super) index: LogIndex,
+    /// The last entry for which they may count. It is on the leader's disk.
+    pub(super) end: LogIndex,
     /// No other server keeps up.
     pub(super) is_alone: bool,
 }
@@ -92,10 +94,10 @@ impl Row {
         self.is_answered(node, self.sent.max(newest.seqno))
     }
 
-    /// Returns whether the leader has stored entries since the newest call in the window, and the window has room.
-    fn can_extend_window(&self, node: &Node) -> bool {
+    /// Returns whether the witness may count for more entries than at the newest call in the window, and the window has room.
+    fn can_extend_window(&self, node: &Node, need: Need) -> bool {
         let [oldest, .., newest] = self.window;
-        node.durable_index() > newest.index && self.is_answered(node, oldest.seqno)
+        need.end > newest.index && self.is_answered(node, oldest.seqno)
     }
 
     /// Returns whether the witness must store or confirm something that no call has asked for yet.
@@ -103,7 +105,7 @@ impl Row {
         match self.alone {
             Alone::No => self.is_free(node) && need.index > self.index,
             Alone::Asked => !need.is_alone,
-            Alone::Granted => !need.is_alone || self.can_extend_window(node),
+            Alone::Granted => !need.is_alone || self.can_extend_window(node, need),
             Alone::Ending => self.is_free(node),
         }
     }
@@ -130,9 +132,11 @@ impl Row {
         if self.index > self.highest {
             (self.highest, self.positions) = (self.index, self.positions.saturating_add(1));
         }
-        if matches!(self.alone, Alone::Asked | Alone::Granted) && self.can_extend_window(node) {
+        if matches!(self.alone, Alone::Asked | Alone::Granted) && self.can_extend_window(node, need)
+        {
             let [_, second, third, fourth] = self.window;
-            self.window = [second, third, fourth, Mark::of(node)];
+            let (seqno, index) = (node.seqno(), need.end);
+            self.window = [second, third, fourth, Mark { seqno, index }];
         }
         self.needs_heartbeat = false;
         self.index
