@@ -195,6 +195,7 @@ mod tickets;
 pub use batch::{Batch, Change, Record, Value};
 pub use chunks::{ChunkToSend, ChunkToStore};
 pub use envelope::Envelope;
+pub use members::QuorumCheck;
 pub use options::ReplicaOptions;
 pub use outputs::{Output, Outputs};
 pub use payloads::Payload;
@@ -236,6 +237,8 @@ pub struct Replica<P> {
     /// How the other members answer, while this node leads.
     contacts: Contacts,
     exclusion: Exclusion,
+    /// See [`failed_elections`](Self::failed_elections).
+    failed_elections: u8,
     /// The answer to the newest chunk, or a notice. It leaves with the next batch.
     chunk_reply: Option<(NodeId, ChunkReply)>,
     /// Kept for their capacity: the list of a batch, and that of a call.

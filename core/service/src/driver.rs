@@ -42,6 +42,9 @@ pub(crate) use apply::command_at;
 use snapshots::Snapshots;
 use store_latency::StoreLatency;
 
+/// The election timeout doubles after each failed election, at most this often.
+const MAX_DOUBLINGS: u8 = 3;
+
 /// A replica with its timer, its storage jobs and its state.
 #[derive(Debug)]
 pub struct Driver<S, P> {
@@ -177,6 +180,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
             .catch_up(&self.replica, self.commands_per_turn, emit);
         // A node whose apply is halted lets the other nodes win elections.
         let timeout_factor = if self.stall().is_some() { 3 } else { 1 };
+        let doublings = self.replica.failed_elections().min(MAX_DOUBLINGS);
         let outputs = match self.stored.take() {
             Some(batch) => {
                 self.store_latency.end();
@@ -190,6 +194,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
                 replica::Output::SetTimer(role) => {
                     let wait_ms = timeout(
                         role,
+                        doublings,
                         &self.options,
                         &mut self.random,
                         &mut self.store_latency,
@@ -306,6 +311,7 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
 /// Returns the heartbeat interval of a leader, or a randomized election timeout for the other roles.
 fn timeout(
     role: Role,
+    doublings: u8,
     options: &Options,
     random: &mut Random,
     store_latency: &mut StoreLatency,
@@ -315,5 +321,5 @@ fn timeout(
         Role::Candidate => options.random_timeout(random) >> 1,
         Role::Follower => options.random_timeout(random),
     };
-    wait_ms.saturating_add(store_latency.extra_timeout_ms())
+    (wait_ms << doublings).saturating_add(store_latency.extra_timeout_ms())
 }

@@ -95,6 +95,21 @@ impl Node {
         }
     }
 
+    /// thesis §9.6: returns whether this message grants a pre-vote of a round that has timed out.
+    pub(crate) fn is_late_pre_vote(&self, msg: &Message) -> bool {
+        let (
+            RoleState::PreCandidate(votes),
+            Message::RequestVoteReply {
+                header,
+                vote_granted,
+            },
+        ) = (&self.role, msg)
+        else {
+            return false;
+        };
+        *vote_granted && header.term > self.current_term && header.seqno != votes.call()
+    }
+
     /// thesis §9.6: starts an election once a majority would vote for this node.
     fn count_pre_votes(&mut self) {
         let RoleState::PreCandidate(votes) = &self.role else {

@@ -29,7 +29,11 @@ impl<P: Payload> Replica<P> {
     /// # Ok::<(), raftbare::codec::DecodeError>(())
     /// ```
     pub fn receive(&mut self, envelope: &[u8]) -> Result<(), DecodeError> {
-        match Received::decode(envelope, &self.output.options.envelope_limits())? {
+        let received = Received::decode(envelope, &self.output.options.envelope_limits())?;
+        if let Received::Message(message, _) = &received {
+            self.count_failed_election(self.node.is_late_pre_vote(message));
+        }
+        match received {
             Received::Message(reply, _) if self.is_witness(reply.from()) => {
                 self.output.witnesses.handle_reply(&mut self.node, reply);
                 self.follow_log(|_| None);
@@ -152,6 +156,9 @@ impl<P: Payload> Replica<P> {
         if self.store != Store::Idle {
             self.stall.note_timeout(self.batches);
         }
+        self.count_failed_election(
+            self.node.role().is_candidate() && !self.node.is_pre_candidate(),
+        );
         self.node.handle_election_timeout();
         self.output.witnesses.note_timeout(&self.node);
         self.follow_log(|_| None);
@@ -173,6 +180,29 @@ impl<P: Payload> Replica<P> {
         self.node
             .note_silences(|id| self.contacts.silent_timeouts(id));
         self.continue_change();
+    }
+
+    /// §5.2: the number of elections that have timed out since this node last knew a leader.
+    ///
+    /// Double the election timeout for each, up to a limit, or a voter that is slower than the timeout prevents every
+    /// election. A pre-vote counts only if it is granted too late, so that an outage does not delay the election after it.
+    ///
+    /// ```
+    /// # use raftbare::replica::{Replica, ReplicaOptions};
+    /// # use raftbare::NodeId;
+    /// # let mut replica = Replica::<Vec<u8>>::start(NodeId::new(1), ReplicaOptions::default());
+    /// replica.create_cluster(&[NodeId::new(1), NodeId::new(2)]);
+    /// replica.handle_timeout(); // node 2 has not voted in time
+    /// assert_eq!(replica.failed_elections(), 1);
+    /// ```
+    #[must_use]
+    pub fn failed_elections(&self) -> u8 {
+        self.node.leader_id().map_or(self.failed_elections, |_| 0)
+    }
+
+    /// Call this before the node gets an input, which can make it forget its leader.
+    fn count_failed_election(&mut self, has_failed: bool) {
+        self.failed_elections = self.failed_elections().saturating_add(has_failed.into());
     }
 
     /// Sends a notice with the next batch, unless another notice or the reply to a chunk is pending.

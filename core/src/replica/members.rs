@@ -6,7 +6,14 @@ use super::payloads::Payload;
 use super::progress::{Kind, MemberChange};
 use super::tickets::{Refusal, Ticket};
 use crate::quorum::is_majority;
-use crate::{ClusterConfig, NodeId};
+use crate::{ClusterConfig, LogPosition, MessageSeqNo, NodeId};
+
+/// A moment in the term of a leader, for [`Replica::has_quorum_without`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct QuorumCheck {
+    last_position: LogPosition,
+    last_call: MessageSeqNo,
+}
 
 impl<P: Payload> Replica<P> {
     /// Adds a voter (§6). Writes continue meanwhile, even if the new node never answers.
@@ -89,6 +96,30 @@ impl<P: Payload> Replica<P> {
         }
         let position = self.append_config(config)?;
         Ok(self.begin_change(MemberChange::finishing(Kind::Remove, id, position)))
+    }
+
+    /// Begins a check for [`has_quorum_without`](Self::has_quorum_without). This sends nothing: the next heartbeat does.
+    #[must_use]
+    pub fn begin_quorum_check(&self) -> QuorumCheck {
+        QuorumCheck {
+            last_position: self.node.log().last_position(),
+            last_call: self.node.seqno(),
+        }
+    }
+
+    /// §6: returns whether a majority of the voters other than `id` has answered a call that was sent after the check
+    /// began. The servers among them must also have stored the log as it was then.
+    ///
+    /// [`remove_member`](Self::remove_member) counts a voter as running until it has missed many heartbeats. If that voter
+    /// has just failed, the removal of another voter can stop the cluster. To rule that out, wait for this check first.
+    #[must_use]
+    pub fn has_quorum_without(&self, id: NodeId, check: QuorumCheck) -> bool {
+        let (node, LogPosition { term, index }) = (&self.node, check.last_position);
+        let has_log = |id| self.is_witness(id) || node.match_index(id) >= Some(index);
+        let works =
+            |id| id == node.id() || (node.last_answer(id) > Some(check.last_call) && has_log(id));
+        term == node.current_term()
+            && is_majority(&node.config().to_joint_consensus(&[], &[id]), &works)
     }
 
     /// Takes the next step of the change that this leader has begun, if the time for it has come.

@@ -88,6 +88,7 @@ impl<P: Payload> Replica<P> {
             incoming: None,
             contacts: Contacts::default(),
             exclusion: Exclusion::default(),
+            failed_elections: 0,
             chunk_reply: None,
             spare_payloads: Vec::new(),
             spare_given: Vec::new(),
