@@ -81,6 +81,7 @@ mod migrations;
 mod options;
 mod quorum_time;
 mod receive;
+mod removal_check;
 mod replay;
 mod reports;
 mod requests;
@@ -129,6 +130,7 @@ use leader::LeaderState;
 use members::{ChangeExecutor, PendingChanges};
 use migrations::Migrations;
 use quorum_time::QuorumTime;
+use removal_check::RemovalCheck;
 use reports::Reports;
 use requests::Requests;
 
@@ -159,6 +161,7 @@ pub struct Engine<M, P> {
     leader_state: LeaderState,
     changes: PendingChanges,
     change_executor: ChangeExecutor,
+    removal_check: Option<RemovalCheck>,
     pub(crate) reports: Reports,
     /// The last version that this node has proposed as the leader, with the term of the proposal.
     proposed: (Term, u32),
@@ -214,6 +217,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             leader_state: LeaderState::new(options.max_writers),
             changes: PendingChanges::default(),
             change_executor: ChangeExecutor::default(),
+            removal_check: None,
             reports: Reports::default(),
             proposed: (Term::ZERO, 0),
             migrations: None,

@@ -108,7 +108,7 @@ pub enum Refused {
     NumberUsed,
     /// The new node has not responded, and was removed again.
     Silent,
-    /// No node would be left, or there would be too many nodes.
+    /// No majority would be left, or there would be too many nodes.
     Impossible,
 }
 
@@ -117,7 +117,7 @@ impl fmt::Display for Refused {
         f.write_str(match self {
             Self::NumberUsed => "the node ID belongs to a node that was removed: use a new node ID",
             Self::Silent => "the new node does not answer: check its power and its wires",
-            Self::Impossible => "the cluster would have no nodes, or more than seven",
+            Self::Impossible => "the cluster would have no majority, or more than seven nodes",
         })
     }
 }

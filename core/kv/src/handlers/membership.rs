@@ -147,6 +147,7 @@ pub(crate) async fn remove<M: StateMachine + Send>(node: &Access<M>, id: NodeId)
             .await
         {
             Some(Ok(())) => Answer::Changed,
+            Some(Err(Error::Refused(reason))) => Answer::Refused(reason.to_string()),
             _ => not_committed(),
         };
     }
@@ -155,6 +156,12 @@ pub(crate) async fn remove<M: StateMachine + Send>(node: &Access<M>, id: NodeId)
         if committed_config(replica).is_some_and(|it| !it.contains(id)) {
             return Answer::Changed;
         }
+        match inside.engine.may_remove(id, inside.now_ms) {
+            Ok(true) => {}
+            Ok(false) => return refused(Refusal::NoMajority),
+            Err(reason) => return Answer::Refused(reason.to_string()),
+        }
+        let replica = inside.engine.replica_mut();
         match replica.remove_member(id) {
             Ok(_) => not_committed(),
             Err(Refusal::Config) if replica.node().config().voters.len() > 1 => {

@@ -84,7 +84,7 @@ pub enum Refused {
     NumberUsed,
     /// The new node has not responded, and was removed again.
     Silent,
-    /// The cluster would have no members, or too many.
+    /// The cluster would have no working majority, no members, or too many members.
     Impossible,
 }
 
@@ -98,7 +98,7 @@ impl fmt::Display for Refused {
                 "the new node does not answer: check that it is running, and that the members can reach its address"
             }
             Self::Impossible => {
-                "the cluster would have no members, or too many"
+                "the cluster would have no working majority, or too many members: repair or remove failed members first"
             }
         })
     }

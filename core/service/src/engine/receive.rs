@@ -62,7 +62,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 }
             }
             Frame::Read { read_id } => LeaderRequest::Read { read_id },
-            frame => return self.on_frame(from, frame, time_ms, now_ms),
+            frame => return self.on_frame(from, frame, now_ms),
         };
         let (replica, state) = self.driver.parts();
         if let Some(Rejected {
@@ -87,7 +87,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Handles every frame but a forwarded write or read.
-    fn on_frame(&mut self, from: NodeId, frame: Frame<'_>, time_ms: u64, now_ms: u64) {
+    fn on_frame(&mut self, from: NodeId, frame: Frame<'_>, now_ms: u64) {
         match frame {
             Frame::Write { .. } | Frame::Read { .. } => {}
             Frame::WriteResult {
@@ -109,7 +109,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             } => self.fail_write(session, seq, rejection.into()),
             Frame::ReadIndex { read_id, index } => self.requests.on_read_index(read_id, index),
             Frame::Change { id, change } => {
-                let progress = self.step_change(&change, time_ms);
+                let progress = self.step_change(&change, now_ms);
                 if let (Some(id), Some(progress)) = (id, progress) {
                     self.send(from, &Frame::ChangeProgress { id, progress });
                 }

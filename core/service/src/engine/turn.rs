@@ -65,11 +65,17 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     /// Executes the next step of a membership change, if this node is the leader.
-    pub(super) fn step_change(&mut self, change: &Change, time_ms: u64) -> Option<Progress> {
+    pub(super) fn step_change(&mut self, change: &Change, now_ms: u64) -> Option<Progress> {
         // Each step is derived from the membership, so the state must not be behind.
         if !self.driver.is_current() {
             return None;
         }
+        if let Change::Remove(id) = *change
+            && let progress @ (Ok(false) | Err(_)) = self.may_remove(NodeId::new(id), now_ms)
+        {
+            return Some(progress);
+        }
+        let time_ms = self.time_ms(now_ms);
         let (replica, state) = self.driver.parts();
         self.change_executor
             .step(replica, state.membership(), change, time_ms)
@@ -202,14 +208,13 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         {
             due.push((None, Change::Remove(gone)));
         }
-        let time_ms = self.time_ms(now_ms);
         for (request, change) in due {
             if leader != id {
                 let id = request;
                 self.send(leader, &Frame::Change { id, change });
                 continue;
             }
-            let progress = self.step_change(&change, time_ms);
+            let progress = self.step_change(&change, now_ms);
             if let (Some(request), Some(progress)) = (request, progress) {
                 self.on_change_progress(request, progress, now_ms);
             }

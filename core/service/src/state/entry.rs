@@ -29,7 +29,7 @@ pub(crate) enum Entry<'a> {
         #[serde(serialize_with = "format::at_once")]
         command: &'a [u8],
     },
-    /// Only advances the cluster time, for a state machine whose timer is due.
+    /// Only advances the cluster time, for a state machine whose timer is due, or to test the disks of the voters.
     Wake {
         time_ms: u64,
     },

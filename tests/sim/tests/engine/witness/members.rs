@@ -1,7 +1,7 @@
 //! The witness joins and leaves under load, and takes no part in agreements on versions.
 
 use raftbare::NodeId;
-use raftbare_service::engine::{Change, Member};
+use raftbare_service::engine::{Change, Member, NodeInfo};
 use raftbare_sim::service::cluster::{SEAT, WITNESS};
 
 use super::site::Site;
@@ -99,4 +99,46 @@ fn the_servers_agree_on_a_version_without_the_witness() {
         };
         assert_eq!(problems, Vec::from_iter((agreed == 0).then_some(waits)));
     }
+}
+
+#[test]
+fn a_removal_that_would_stop_the_cluster_is_refused_at_any_time_after_a_failure() {
+    for (third, failed, removed) in [
+        (WITNESS, 2, WITNESS),
+        (WITNESS, WITNESS, 2),
+        (WITNESS, 2, 1),
+        (3, 2, 3),
+    ] {
+        for after_ms in [0, 1, 60, 400, 1_000, 2_900, 4_000] {
+            let mut site = Site::new(after_ms, &[1, 2, third], |_| {});
+            site.stop(failed);
+            site.pass(after_ms);
+            assert_refused(&mut site, removed);
+            site.start(failed);
+            site.pass(1_000);
+            assert_eq!(site.engine(1).replica().node().config().voters.len(), 3);
+        }
+    }
+}
+
+#[test]
+fn a_removal_is_refused_if_a_disk_of_an_idle_cluster_hangs() {
+    let mut site = Site::new(6, &[1, 2, WITNESS], |it| {
+        it.clients.every_ms = 0;
+        let (address, store) = ("node-1".into(), 1);
+        it.host(1).config.options.about = Some(NodeInfo { address, store });
+    });
+    site.host(2).config.disk_ms = 1_000_000;
+    assert_refused(&mut site, WITNESS);
+}
+
+#[track_caller]
+fn assert_refused(site: &mut Site, id: u64) {
+    let request = site.call(1, |it, now_ms| {
+        it.change_members(Change::Remove(id), now_ms)
+    });
+    site.pass(3_500);
+    assert_eq!(site.ends.get(&(1, request.expect("room"))), Some(&false));
+    site.clients.every_ms = 20;
+    assert!(site.pass(500) <= 50);
 }
