@@ -18,6 +18,7 @@ use crate::backend;
 use crate::cluster::bootstrap;
 use crate::net::tls::Tls;
 use crate::node::start::start;
+use crate::node::witness_policy::ConnectivityCheck;
 use crate::protocol::format::{Find, find, find_nothing};
 #[cfg(feature = "web")]
 use crate::rpc::web::Web;
@@ -31,6 +32,7 @@ use crate::{Monitor, Service, Status, Stop};
 
 mod peers;
 mod plan;
+mod witness;
 
 /// The configuration of a node. [`Service::builder`] creates it.
 #[doc(alias = "Config")]
@@ -43,6 +45,8 @@ pub struct Builder<M> {
     peers: Option<Vec<String>>,
     allows_bootstrap: bool,
     witnesses: Vec<(u64, String)>,
+    throttles_writes: bool,
+    connectivity_check: Option<ConnectivityCheck>,
     address: Option<String>,
     join: Option<String>,
     listen: Option<String>,
@@ -88,6 +92,8 @@ impl<M: StateMachine + Send> Builder<M> {
             peers: None,
             allows_bootstrap: true,
             witnesses: Vec::new(),
+            throttles_writes: true,
+            connectivity_check: None,
             address: None,
             join: None,
             listen: None,
@@ -116,6 +122,7 @@ impl<M: StateMachine + Send> Builder<M> {
             first_nodes: self.first_nodes.clone(),
             peers: self.peers.clone(),
             witnesses: self.witnesses.clone(),
+            connectivity_check: self.connectivity_check.clone(),
             address: self.address.clone(),
             join: self.join.clone(),
             listen: self.listen.clone(),
@@ -155,20 +162,6 @@ impl<M: StateMachine + Send> Builder<M> {
     /// joins its cluster by itself.
     pub fn allow_bootstrap(mut self, is_allowed: bool) -> Self {
         self.allows_bootstrap = is_allowed;
-        self
-    }
-
-    /// Adds a witness: a third voter that stores no data, so that a cluster of two servers survives the loss of either
-    /// server.
-    ///
-    /// `endpoint` is the serial port of a board with the witness firmware, such as `/dev/ttyACM0` or `COM3`, or the
-    /// `HOST:PORT` of a [`Witness`](crate::Witness). Configure the witness on both servers, with a node ID that was never
-    /// used, and leave it out of `first_nodes`. The cluster adds the witness as soon as it responds and all servers are up.
-    ///
-    /// **While one server is down, new writes are on one disk.** The other server cannot take over until it has them.
-    #[doc(alias("arbiter", "tiebreaker"))]
-    pub fn witness(mut self, id: u64, endpoint: impl Into<String>) -> Self {
-        self.witnesses.push((id, endpoint.into()));
         self
     }
 

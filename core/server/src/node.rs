@@ -10,6 +10,7 @@ pub(crate) mod network;
 mod panic_guard;
 pub(crate) mod start;
 mod store_watch;
+pub(crate) mod witness_policy;
 mod witness_task;
 
 use std::collections::HashMap;
@@ -36,6 +37,7 @@ use crate::net::handshake::PeerInfo;
 use crate::node::maintenance::LoggedMaintenance;
 use crate::node::network::Network;
 use crate::node::store_watch::StoreWatch;
+use crate::node::witness_policy::PolicyRunner;
 use crate::storage::disk::{Disk, Payload};
 use crate::storage::open::failure;
 use crate::telemetry::gauges::Gauges;
@@ -50,6 +52,8 @@ use crate::{Problem, Status, Stop};
 const INPUTS_PER_TURN: usize = 1_024;
 /// The most time for the inputs between two turns. An input can be expensive, and the thread can be preempted.
 pub(crate) const INPUT_TIME: Duration = Duration::from_millis(2);
+/// How often a leader looks for the result of a connectivity check.
+const CHECK_POLL: Duration = Duration::from_millis(5);
 /// How often a node checks during a graceful shutdown whether it can stop.
 const SHUTDOWN_POLL: Duration = Duration::from_millis(20);
 /// An upper bound for the duration of an election while a majority is up.
@@ -74,6 +78,7 @@ struct Node<M> {
     disk: Disk,
     backend: Box<dyn Backend<M>>,
     maintenance: LoggedMaintenance,
+    witness_policy: PolicyRunner,
     diagnostics: Diagnostics,
     gauges: Gauges,
     watchdog: Watchdog,
@@ -126,6 +131,9 @@ impl<M: StateMachine + Send> Node<M> {
         if self.shutdown.is_some() {
             wait = wait.min(SHUTDOWN_POLL);
         }
+        if self.witness_policy.awaits_check() {
+            wait = wait.min(CHECK_POLL);
+        }
         let first = self.inbox.recv_timeout(wait);
         let begun = Instant::now();
         if let Ok(input) = first {
@@ -171,6 +179,7 @@ impl<M: StateMachine + Send> Node<M> {
             }
             Input::FrameProgress(from) => {
                 self.diagnostics.on_packet(from, &[]);
+                self.witness_policy.policy.on_packet(from, now_ms);
                 self.engine.replica_mut().handle_partial_envelope(from);
             }
             Input::Call(call, then) if self.shutdown.is_none() => {
@@ -232,6 +241,7 @@ impl<M: StateMachine + Send> Node<M> {
     fn on_frame(&mut self, from: NodeId, bytes: &[u8], now_ms: u64) {
         let is_accepted = self.backend.accepts_frame(&self.engine, bytes);
         self.diagnostics.on_packet(from, bytes);
+        self.witness_policy.policy.on_packet(from, now_ms);
         if is_accepted {
             self.engine.receive(from, bytes, now_ms);
             let node = self.engine.replica().node();
@@ -264,6 +274,8 @@ impl<M: StateMachine + Send> Node<M> {
         let leader_change = self.diagnostics.step(&mut self.engine, now_ms, times);
         self.backend.before_turn(&mut self.engine, now_ms)?;
         self.maintenance.step(&mut self.engine, now_ms);
+        self.witness_policy
+            .step(&mut self.engine, &self.network.links, now_ms);
         let send = |to: NodeId, frame: Frame| {
             if !self.witness_links.send(to.get(), frame.content()) {
                 self.network.links.send(to.get(), frame);

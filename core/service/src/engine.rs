@@ -45,6 +45,7 @@
 //!   [record](ConsistencyCheck::record). It is required if your [guard](crate::driver::Options::guard) catches panics.
 //! - [`Diagnostics::step`] explains leader changes. It also needs [each packet](Diagnostics::on_packet), and has its own
 //!   [deadline](Diagnostics::deadline).
+//! - [`WitnessPolicy::step`] makes a leader with a witness slow down for a lagging server, and give way without a network.
 //! - [`GracefulShutdown`](crate::driver::GracefulShutdown) transfers the leadership before the node stops.
 //!
 //! # Example
@@ -101,6 +102,7 @@ pub use crate::maintenance::consistency_check::ConsistencyCheck;
 pub use crate::maintenance::diagnostics::{Cause, Diagnostics, History, LeaderChange, Times};
 pub use crate::maintenance::poison_recovery::PoisonRecovery;
 pub use crate::maintenance::session_expiry::SessionExpiry;
+pub use crate::maintenance::witness_policy::WitnessPolicy;
 #[doc(hidden)]
 pub use crate::predecessor::{LastWrite, Predecessor};
 pub use crate::state::membership::{Member, MemberState, Membership};

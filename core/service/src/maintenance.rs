@@ -7,6 +7,7 @@
 //! | `session_expiry` | bounds the memory of idle sessions |
 //! | `consistency_check` | detects divergence between members |
 //! | `diagnostics` | explains leader changes and health problems; not a part of [`Maintenance`] |
+//! | `witness_policy` | decides when a leader relies on its witness; not a part of [`Maintenance`] |
 //!
 //! May import `engine`, `state`, `driver` and `codec`. The engine re-exports these types, but never calls them.
 
@@ -20,6 +21,7 @@ pub(crate) mod consistency_check;
 pub(crate) mod diagnostics;
 pub(crate) mod poison_recovery;
 pub(crate) mod session_expiry;
+pub(crate) mod witness_policy;
 
 use consistency_check::ConsistencyCheck;
 use poison_recovery::PoisonRecovery;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use raftbare::StableLeadership;
 use raftbare_service::StateMachine;
-use raftbare_service::engine::Options;
+use raftbare_service::engine::{Options, WitnessPolicy};
 
 use super::Builder;
 use crate::Stop;
@@ -17,6 +17,7 @@ use crate::cluster::witness_links::WitnessEndpoint;
 use crate::net::handshake::check_address;
 use crate::node::network::NetworkConfig;
 use crate::node::start::NodeConfig;
+use crate::node::witness_policy::PolicyRunner;
 use crate::protocol::MAX_FRAME;
 use crate::rpc::read_sharing::ReadSharing;
 use crate::storage::open::{Open, STORE};
@@ -28,6 +29,7 @@ impl<M: StateMachine + Send> Builder<M> {
     /// Validates the settings. The node gets its store from `open`.
     pub(crate) fn into_config(self, open: Open) -> Result<NodeConfig<M>, Stop> {
         let options = self.engine_options();
+        let witness_policy = self.witness_policy();
         let max_frame = options.driver.replica.max_envelope_bytes().max(MAX_FRAME);
         let nodes = self.initial_cluster()?;
         let witnesses = self.witness_endpoints(&nodes)?;
@@ -60,6 +62,7 @@ impl<M: StateMachine + Send> Builder<M> {
             network,
             timeout: self.timeout,
             options,
+            witness_policy,
             open,
             allows_bootstrap: self.allows_bootstrap,
             dialect: None,
@@ -104,6 +107,13 @@ impl<M: StateMachine + Send> Builder<M> {
         let silent_timeouts = 60;
         options.driver.replica.node.stable_leadership = Some(StableLeadership { silent_timeouts });
         options
+    }
+
+    fn witness_policy(&self) -> PolicyRunner {
+        let share_ms = u64::try_from(self.timeout.as_millis() * 3 / 4).unwrap_or(u64::MAX);
+        let max_delay_ms = share_ms.min(WitnessPolicy::MAX_DELAY_MS);
+        let policy = WitnessPolicy::new(self.throttles_writes.then_some(max_delay_ms));
+        PolicyRunner::new(policy, self.connectivity_check.clone())
     }
 
     /// Parses the configured witnesses, and checks that their node IDs and endpoints are unique.

@@ -33,6 +33,7 @@ use crate::node::maintenance::LoggedMaintenance;
 use crate::node::network::{Network, NetworkConfig};
 use crate::node::panic_guard;
 use crate::node::store_watch::StoreWatch;
+use crate::node::witness_policy::PolicyRunner;
 use crate::node::witness_task;
 use crate::rpc::connection::Connections;
 use crate::rpc::read_sharing::ReadSharing;
@@ -58,6 +59,7 @@ pub(crate) struct NodeConfig<M> {
     /// How long a call waits for its result, and a join for a member that works on it.
     pub(crate) timeout: Duration,
     pub(crate) options: Options,
+    pub(crate) witness_policy: PolicyRunner,
     /// Opens the store. It runs on the node's thread.
     pub(crate) open: Open,
     pub(crate) allows_bootstrap: bool,
@@ -244,6 +246,7 @@ fn create_node<M: StateMachine + Send>(
         disk,
         backend,
         maintenance: LoggedMaintenance::new(poison_recovery),
+        witness_policy: config.witness_policy,
         diagnostics,
         gauges: Gauges::start(),
         watchdog,

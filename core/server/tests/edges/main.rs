@@ -4,6 +4,8 @@
 mod addresses;
 mod bootstrap;
 mod bootstrap_cases;
+#[cfg(target_os = "linux")]
+mod cables;
 mod clients;
 mod faults;
 mod joins;

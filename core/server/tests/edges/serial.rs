@@ -18,13 +18,13 @@ use crate::numbers::{prepared, push};
 use crate::witnesses::{await_problem, await_witness, numbers};
 
 /// The device for a server. Its far end is served while this is open.
-struct Port {
-    path: String,
+pub(crate) struct Port {
+    pub(crate) path: String,
     file: File,
 }
 
 /// Opens a port. Every fifth reply has a wrong bit, and text comes in between.
-fn port(board: Arc<Mutex<Engine>>, started: Instant) -> Port {
+pub(crate) fn port(board: Arc<Mutex<Engine>>, started: Instant) -> Port {
     let mut far = File::from(openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap());
     grantpt(&far).and_then(|()| unlockpt(&far)).unwrap();
     let path = ptsname(&far, []).unwrap().into_string().unwrap();

@@ -2,10 +2,13 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use raftbare::NodeId;
 use raftbare_kit::log::logged;
+use raftbare_kit::proxy::Link;
 use raftbare_kit::wait::{TIMEOUT, until, until_some};
 use raftbare_server::{
     Member, Problem, Service, StopKind, Witness, WitnessBuilder, recover, recover_without_witness,
@@ -50,6 +53,41 @@ async fn a_witness_counts_among_the_reachable_voters() {
     await_count(3).await;
     drop(witness);
     await_count(2).await;
+}
+
+#[tokio::test]
+async fn a_leader_gives_way_if_the_check_of_the_user_fails() {
+    let (mut cluster, offline) = (prepared(2), Arc::new(AtomicU64::new(0)));
+    let _witness = witness_in(&cluster, "witness").start().await.unwrap();
+    for id in [1, 2] {
+        let (builder, offline) = (
+            cluster.builder(id).witness(3, cluster.address(HOST)),
+            offline.clone(),
+        );
+        cluster
+            .start_with(
+                id,
+                builder.connectivity_check(move || offline.load(Relaxed) != id),
+            )
+            .await;
+    }
+    // On a busy machine, the witness can come into use just before the cut. Then the leader rightly stays.
+    until_some("the other server takes over", async || {
+        await_witness(&cluster, 3).await;
+        let leader = cluster.leader().await;
+        let set = |link, id| {
+            [1, 2]
+                .into_iter()
+                .for_each(|it| cluster.proxy(it).set(link));
+            offline.store(id, Relaxed);
+        };
+        set(Link::Cut, leader);
+        let written = timeout(Duration::from_secs(10), cluster[3 - leader].write(push(1))).await;
+        set(Link::Open, 0);
+        written.ok()?.ok()
+    })
+    .await;
+    logged("so it gives way").await;
 }
 
 /// Waits until the witness is a voter at all nodes, and all are healthy.

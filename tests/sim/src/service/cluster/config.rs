@@ -3,9 +3,9 @@
 use core::cell::Cell;
 
 use raftbare::StableLeadership;
-use raftbare_service::engine::Options;
+use raftbare_service::engine::{Options, WitnessPolicy};
 
-/// The settings of a host. Changes to `disk_ms` and `binary` apply at once, the others from the next start on.
+/// The settings of a host. Changes to `disk_ms`, `is_disk_full`, `is_connected` and `binary` apply at once, the others from the next start on.
 #[derive(Debug, Clone)]
 pub struct Config {
     /// The seed is replaced at each start.
@@ -17,6 +17,8 @@ pub struct Config {
     pub disk_ms: u64,
     /// Every job takes a random time up to `disk_ms` instead, so jobs overtake each other.
     pub has_disk_jitter: bool,
+    /// Storing a batch fails.
+    pub is_disk_full: bool,
     /// The node catches panics, runs `Maintenance`, and takes the state of another node if it must.
     pub has_maintenance: bool,
     /// The node computes checksums for the consistency check. This needs maintenance and a second copy of the state.
@@ -25,6 +27,10 @@ pub struct Config {
     pub has_diagnostics: bool,
     /// The node treats [`WITNESS`](super::WITNESS) as a witness.
     pub has_witness: bool,
+    /// The argument of `WitnessPolicy::new`. A node with a witness and diagnostics runs that policy.
+    pub max_throttle_ms: Option<u64>,
+    /// The result of the node's connectivity check. `None`: the check hangs.
+    pub is_connected: Option<bool>,
 }
 
 impl Default for Config {
@@ -35,10 +41,13 @@ impl Default for Config {
             clock_rate: 1_000,
             disk_ms: 0,
             has_disk_jitter: false,
+            is_disk_full: false,
             has_maintenance: false,
             has_checksums: false,
             has_diagnostics: false,
             has_witness: false,
+            max_throttle_ms: Some(WitnessPolicy::MAX_DELAY_MS),
+            is_connected: Some(true),
         }
     }
 }

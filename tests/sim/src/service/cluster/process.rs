@@ -12,7 +12,7 @@ use raftbare_service::RawMachine;
 use raftbare_service::driver::{GracefulShutdown, ReplicatedState as _};
 use raftbare_service::engine::{
     Diagnostics, Done, Engine, Error, Job, LeaderChange, Maintenance, Output, PoisonRecovery,
-    Replicated, RequestId, Stop, Times,
+    Replicated, RequestId, Stop, Times, WitnessPolicy,
 };
 use raftbare_service::witness::{Frame, Reader};
 
@@ -72,6 +72,7 @@ pub struct Process<M> {
     jobs: Vec<(u64, Option<u64>, Job<Vec<u8>>)>,
     shutdown: Option<GracefulShutdown>,
     witness_reader: Reader,
+    witness_policy: Option<WitnessPolicy>,
 }
 
 impl<M: RawMachine + Default> Process<M> {
@@ -108,6 +109,8 @@ impl<M: RawMachine + Default> Process<M> {
             jobs: Vec::new(),
             shutdown: None,
             witness_reader: Reader::default(),
+            witness_policy: (config.has_witness && config.has_diagnostics)
+                .then(|| WitnessPolicy::new(config.max_throttle_ms)),
         }
     }
 
@@ -190,6 +193,13 @@ impl<M: RawMachine + Default> Process<M> {
         if let Some(maintenance) = &mut self.maintenance {
             maintenance.step(engine, now_ms);
         }
+        if let Some(policy) = &mut self.witness_policy {
+            policy.step(engine, now_ms);
+            if let Some(is_connected) = config.is_connected.filter(|_| policy.wants_check()) {
+                policy.on_check(is_connected, now_ms, now_ms);
+                self.has_input = true;
+            }
+        }
         let result = engine.outputs(now_ms, |output| match output {
             Output::Send(to, packet) => {
                 let mut bytes = Vec::new();
@@ -225,6 +235,7 @@ impl<M: RawMachine + Default> Process<M> {
             return;
         }
         (self.diagnostics.iter_mut()).for_each(|it| it.on_packet(sender, bytes));
+        (self.witness_policy.iter_mut()).for_each(|it| it.on_packet(sender, self.now_ms));
         match bytes {
             [] => engine.replica_mut().handle_partial_envelope(sender),
             _ => engine.receive(sender, bytes, self.now_ms),
@@ -255,6 +266,7 @@ impl<M: RawMachine + Default> Process<M> {
     fn end_jobs(&mut self, config: &Config, disk: &mut Disk, turn: &mut Turn) {
         for (.., job) in (self.jobs).extract_if(.., |it| has_ended(it, config, self.now_ms)) {
             self.engine.finish(match job {
+                Job::Store(batch) if config.is_disk_full => Done::Failed(batch),
                 Job::Store(batch) => {
                     disk.store(&batch);
                     Done::Stored(batch)

@@ -23,6 +23,10 @@ pub struct Board {
     flash: Vec<u8>,
     /// The time to write both copies of a record.
     pub flash_ms: u64,
+    /// A write fails, which stops the witness.
+    pub is_flash_full: bool,
+    /// The witness handles no frames, which queue up.
+    pub is_frozen: bool,
     /// Number of records that the witness has stored.
     pub writes: u64,
     /// Whether the witness has stored that it left the cluster.
@@ -42,6 +46,8 @@ impl Board {
             started_ms: 0,
             flash: Record::new(SEAT).encode(),
             flash_ms: 2,
+            is_flash_full: false,
+            is_frozen: false,
             writes: 0,
             has_left: false,
             readers: BTreeMap::new(),
@@ -80,13 +86,17 @@ impl Board {
 
     /// Returns the next reply that is ready, and the server on whose link it leaves.
     pub(super) fn next_reply(&mut self, now_ms: u64) -> Option<(u64, Vec<u8>)> {
-        if self.writing.is_none() {
+        if self.writing.is_none() && !self.is_frozen {
             let (server, frame) = self.waiting.pop_front()?;
             let step = (self.engine.as_mut()?).receive(frame, now_ms - self.started_ms);
             let end_ms = now_ms + step.record.map_or(0, |_| self.flash_ms);
             self.writing = Some((end_ms, server, step));
         }
         let (_, server, step) = self.writing.take_if(|it| it.0 <= now_ms)?;
+        if self.is_flash_full && step.record.is_some() {
+            self.stop(false);
+            return None;
+        }
         self.store(&step);
         Some((server, step.reply))
     }

@@ -66,8 +66,12 @@ struct Request {
 
 #[derive(Default)]
 pub(super) struct Clients {
-    /// Each server gets a request this often, unless it has 64 open ones. 0: never.
+    /// Each server gets a request this often, unless it has too many open ones. 0: never.
     pub(super) every_ms: u64,
+    /// The most open requests at a server, if that is not 64.
+    pub(super) concurrency: BTreeMap<u64, usize>,
+    /// Number of requests that have failed.
+    pub(super) errors: u64,
     pub(super) reads_per_mille: u64,
     /// The highest count that any client has seen.
     pub(super) count: u64,
@@ -90,7 +94,9 @@ impl Clients {
     pub(super) fn ask(&mut self, cluster: &mut Cluster<Tally>, server: u64) {
         let (random, now_ms) = (&mut cluster.random, cluster.now_ms);
         let open = self.open.entry(server).or_default();
-        if now_ms.checked_rem(self.every_ms) != Some(0) || open.len() >= 64 {
+        if now_ms.checked_rem(self.every_ms) != Some(0)
+            || open.len() >= *self.concurrency.get(&server).unwrap_or(&64)
+        {
             return;
         }
         let request = Request {
@@ -123,7 +129,10 @@ impl Clients {
         let Some(request) = self.open.get_mut(&server).and_then(|it| it.remove(&id)) else {
             return false;
         };
-        let Some(answer) = answer else { return true };
+        let Some(answer) = answer else {
+            self.errors += 1;
+            return true;
+        };
         let is_fenced = self.fenced_ms.is_some_and(|it| it <= request.began_ms);
         assert!(!is_fenced, "server {server} answers after the witness left");
         self.longest_wait_ms = self.longest_wait_ms.max(now_ms - request.began_ms);

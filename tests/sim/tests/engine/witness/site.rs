@@ -7,7 +7,7 @@ use raftbare::replica::{Problem, Replica, ReplicaOptions};
 use raftbare::{NodeId, Term};
 use raftbare_service::engine::RequestId;
 use raftbare_service::witness::Frame;
-use raftbare_sim::service::cluster::{Cluster, Config, SEAT, WITNESS};
+use raftbare_sim::service::cluster::{Cluster, Config, Process, SEAT, WITNESS};
 
 use super::clients::{Clients, Tally};
 
@@ -44,6 +44,28 @@ impl Site {
     /// Two servers and the witness, under a light load.
     pub(super) fn pair(seed: u64) -> Self {
         Self::new(seed, &[1, 2, WITNESS], |_| {})
+    }
+
+    /// Like [`pair`](Self::pair), with the timeouts and the witness policy of `raftbare-server`. It has run for a random time.
+    pub(super) fn of_servers(seed: u64, tune: impl FnOnce(&mut Self)) -> Self {
+        let mut site = Self::new(seed, &[1, 2, WITNESS], |it| {
+            (
+                it.config.has_diagnostics,
+                it.config.options.driver.election_ms,
+            ) = (true, 400);
+            tune(it);
+        });
+        let ms = site.random.below(600);
+        site.pass(ms);
+        site
+    }
+
+    /// Returns whether the leader commits with the witness.
+    pub(super) fn is_witness_in_use(&mut self) -> bool {
+        let problems = self.replica_problems(self.leader().expect("somebody leads"));
+        problems
+            .iter()
+            .any(|it| matches!(it, Problem::WitnessInUse { .. }))
     }
 
     /// The options of servers that do not exist yet.
@@ -114,10 +136,12 @@ impl Site {
         clients.ask(cluster, id);
         while cluster.turn(id) {}
         let answers = std::mem::take(&mut cluster.answers);
-        let engine = &cluster
-            .running(id)
-            .expect("it has no reason to stop")
-            .engine;
+        let Some(Process { engine, .. }) = cluster.running(id) else {
+            return assert!(
+                cluster.host(id).config.is_disk_full,
+                "node {id} has stopped"
+            );
+        };
         let (node, state) = (engine.replica().node(), engine.machine());
         if node.role().is_leader() && !is_recovered {
             let first = *self.leaders.entry(node.current_term()).or_insert(id);

@@ -1,0 +1,48 @@
+//! The settings of a server whose cluster has a witness.
+
+use std::sync::Arc;
+
+use raftbare_service::StateMachine;
+
+use super::Builder;
+
+impl<M: StateMachine + Send> Builder<M> {
+    /// Adds a witness: a third voter that stores no data, so that a cluster of two servers survives the loss of either
+    /// server.
+    ///
+    /// `endpoint` is the serial port of a board with the witness firmware, such as `/dev/ttyACM0` or `COM3`, or the
+    /// `HOST:PORT` of a [`Witness`](crate::Witness). Configure the witness on both servers, with a node ID that was never
+    /// used, and leave it out of `first_nodes`. The cluster adds the witness as soon as it responds and all servers are up.
+    ///
+    /// **While one server is down, new writes are on one disk.** The other server cannot take over until it has them.
+    #[doc(alias("arbiter", "tiebreaker"))]
+    pub fn witness(mut self, id: u64, endpoint: impl Into<String>) -> Self {
+        self.witnesses.push((id, endpoint.into()));
+        self
+    }
+
+    /// Sets whether this node, as the leader of a cluster with a [witness](Self::witness), slows down to the pace of the other
+    /// server while that server makes progress. Default: `true`.
+    ///
+    /// A write waits at most 1.5 s for the other server, or three quarters of a shorter [timeout](Self::timeout). With `false`,
+    /// the witness stands in for a server that is 0.3 to 0.6 s behind, and **a slower server may never catch up**.
+    #[doc(alias("flow_control", "backpressure"))]
+    pub fn throttle_writes(mut self, throttles: bool) -> Self {
+        self.throttles_writes = throttles;
+        self
+    }
+
+    /// Sets how this node finds out whether it has a network, for example by connecting to the gateway. Default: the carrier
+    /// of the interface that leads to the other server.
+    ///
+    /// A leader that has lost the other server runs the check before it relies on the [witness](Self::witness). If the check
+    /// returns `false`, the leader gives way, so that the other server can take over. A new leader repeats the check twice
+    /// a second until it passes, and does not give way before that.
+    ///
+    /// The check runs on a thread of its own, and may block. If it panics or takes over a second, it has failed.
+    #[doc(alias("ping", "gateway", "carrier"))]
+    pub fn connectivity_check(mut self, check: impl Fn() -> bool + Send + Sync + 'static) -> Self {
+        self.connectivity_check = Some(Arc::new(check));
+        self
+    }
+}

@@ -1,0 +1,130 @@
+//! [`WitnessPolicy`]: decides when a leader relies on its witness.
+//!
+//! | The other servers | The leader |
+//! |---|---|
+//! | make progress | slows down to their pace (`throttle`) |
+//! | are silent or stuck (`servers`) | checks its own network (`connectivity`), and then uses the witness or gives way |
+//!
+//! Safety does not depend on any of this: the policy only delays commits, and lets a leader step down.
+
+use raftbare::replica::Payload;
+use raftbare::{NodeId, Term};
+
+use crate::engine::Engine;
+use crate::raw::RawMachine;
+
+mod connectivity;
+mod servers;
+mod throttle;
+
+use connectivity::{Connectivity, Verdict};
+use servers::Servers;
+use throttle::Throttle;
+
+/// Keeps writes on two disks where that is possible, and the leadership on a server that has a network.
+///
+/// It needs [`Diagnostics`](crate::engine::Diagnostics) on all servers: their health reports tell a slow server from a dead one.
+#[derive(Debug)]
+pub struct WitnessPolicy {
+    max_delay_ms: Option<u64>,
+    /// `None` unless this node leads a cluster with a witness.
+    leadership: Option<Leadership>,
+    /// Until this time, this node starts no election.
+    gives_way_until_ms: Option<u64>,
+}
+
+#[derive(Debug)]
+struct Leadership {
+    term: Term,
+    servers: Servers,
+    throttle: Throttle,
+    connectivity: Connectivity,
+}
+
+impl WitnessPolicy {
+    /// A suitable delay for clients that try another node after two seconds.
+    pub const MAX_DELAY_MS: u64 = 1_500;
+    /// A check of the network that takes longer has failed.
+    pub const CHECK_TIMEOUT_MS: u64 = connectivity::TIMEOUT_MS;
+
+    /// Creates a policy that delays a write for at most `max_delay_ms`. With `None`, the leader does not slow down.
+    #[must_use]
+    pub fn new(max_delay_ms: Option<u64>) -> Self {
+        Self {
+            max_delay_ms,
+            leadership: None,
+            gives_way_until_ms: None,
+        }
+    }
+
+    /// Call this when a packet, or a part of a packet, arrives from another node.
+    pub fn on_packet(&mut self, from: NodeId, now_ms: u64) {
+        if let Some(it) = &mut self.leadership {
+            it.servers.on_packet(from, now_ms);
+        }
+    }
+
+    /// Returns whether the runtime should begin to check its network, unless a check is running.
+    #[must_use]
+    pub fn wants_check(&self) -> bool {
+        self.leadership
+            .as_ref()
+            .is_some_and(|it| it.connectivity.wants_check())
+    }
+
+    /// Reports the result of the check that began at `began_ms`.
+    pub fn on_check(&mut self, is_connected: bool, began_ms: u64, now_ms: u64) {
+        if let Some(it) = &mut self.leadership {
+            it.connectivity.on_check(is_connected, began_ms, now_ms);
+        }
+    }
+
+    /// Call this before each turn. Returns whether this node has just given way.
+    pub fn step<M: RawMachine, P: Payload>(
+        &mut self,
+        engine: &mut Engine<M, P>,
+        now_ms: u64,
+    ) -> bool {
+        // Twice the longest election timeout.
+        let give_way_ms = engine.driver.election_ms().saturating_mul(4);
+        let replica = engine.replica_mut();
+        if self
+            .gives_way_until_ms
+            .take_if(|it| *it <= now_ms)
+            .is_some()
+        {
+            replica.give_way(false);
+        }
+        let (node, term) = (replica.node(), replica.node().current_term());
+        let applies = node.role().is_leader() && node.peers().any(|id| replica.is_witness(id));
+        self.leadership.take_if(|it| !applies || it.term != term);
+        if !applies {
+            replica.set_witness_limit(None);
+            return false;
+        }
+        let it = self.leadership.get_or_insert_with(|| Leadership {
+            term,
+            servers: Servers::default(),
+            throttle: Throttle::default(),
+            connectivity: Connectivity::default(),
+        });
+        // A server is stuck before a write is overdue, so that the check of the network comes first.
+        let stuck_ms =
+            (self.max_delay_ms.unwrap_or(0).saturating_mul(2) / 3).max(Servers::SILENT_MS);
+        let stored = it.servers.step(replica, stuck_ms, now_ms);
+        let limit = self
+            .max_delay_ms
+            .and_then(|delay_ms| it.throttle.limit(replica, stored, delay_ms, now_ms));
+        let is_in_use = replica.witnesses().may_be_ahead(node);
+        let verdict = it.connectivity.step(stored.is_none() && !is_in_use, now_ms);
+        match verdict {
+            Verdict::Proceed => replica.set_witness_limit(limit),
+            Verdict::Wait => replica.set_witness_limit(Some(node.commit_index())),
+            Verdict::GiveWay => {
+                replica.give_way(true);
+                self.gives_way_until_ms = Some(now_ms.saturating_add(give_way_ms));
+            }
+        }
+        verdict == Verdict::GiveWay
+    }
+}
