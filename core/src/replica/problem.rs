@@ -271,7 +271,7 @@ impl fmt::Display for Problem {
             ),
             Self::WitnessAhead { node } => write!(
                 f,
-                "this node lacks writes that node {node} has made with the witness: start node {node}. If it is lost, \
+                "this node lacks entries that node {node} has committed with the witness: start node {node}. If it is lost, \
                  `recover` gives them up"
             ),
             Self::WitnessForeign { witness } => write!(

@@ -62,9 +62,11 @@ impl Witnesses {
 
     /// Sets the nodes that are witnesses. They need not be members yet.
     pub fn set(&mut self, ids: impl IntoIterator<Item = NodeId>) {
-        self.rows.clear();
+        // A witness that stays keeps its grant, so its row must stay too.
+        let old = core::mem::take(&mut self.rows);
         for id in ids {
-            self.rows.push(Row::new(id));
+            let row = old.iter().find(|row| row.id == id);
+            self.rows.push(row.copied().unwrap_or(Row::new(id)));
         }
     }
 
@@ -223,7 +225,10 @@ impl Witnesses {
         Need {
             index: self.position(node, end).index,
             end,
-            is_alone: !self.do_servers_keep_up(node, LogIndex::ZERO) && !node.peers().any(helps),
+            // A removed leader could never end its grant, and the witness would refuse its successor.
+            is_alone: !node.is_leaving()
+                && !self.do_servers_keep_up(node, LogIndex::ZERO)
+                && !node.peers().any(helps),
         }
     }
 

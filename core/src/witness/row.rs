@@ -15,7 +15,7 @@ pub(super) struct Row {
     sent: MessageSeqNo,
     /// The index in the newest call, or 0.
     index: LogIndex,
-    /// The highest index in any call.
+    /// No call of this term has had a higher index. 0 before the first position.
     pub(super) highest: LogIndex,
     /// Number of different positions so far, up to 255.
     positions: u8,
@@ -130,7 +130,13 @@ impl Row {
             self.index = self.index.min(need.index);
         }
         if self.index > self.highest {
-            (self.highest, self.positions) = (self.index, self.positions.saturating_add(1));
+            // An earlier row of this witness can have sent any position that is on the disk, even beyond the limit.
+            self.highest = if self.positions == 0 {
+                node.durable_index()
+            } else {
+                self.index
+            };
+            self.positions = self.positions.saturating_add(1);
         }
         if matches!(self.alone, Alone::Asked | Alone::Granted) && self.can_extend_window(node, need)
         {
