@@ -16,7 +16,7 @@ use anyhow::Result;
 pub(super) const HOST: &[Step] = &[
     step("fmt", "formatting of the Rust code", lint::format, &[Rustfmt]),
     step("clippy", "lints of the workspace, with and without features", lint::workspace, &[Clippy]),
-    step("rust", "plain `cargo test`", host::test, &[]),
+    step("rust", "plain `cargo test`", host::test, &[Namespaces]),
     step("docs", "`cargo doc`, without warnings", host::docs, &[]),
     step("compare", "the same scenarios on other Raft crates", host::compare, &[Clippy]).long_only(),
     step("windows", "the servers compile for Windows", windows::check, &[Cross]).long_only(),

@@ -55,7 +55,7 @@ pub(super) fn find_program(names: &[&str]) -> Option<PathBuf> {
     candidates.into_iter().find(|path| path.is_file())
 }
 
-pub(crate) const NO_NAMESPACES: &str = "WebRTC is not tested: that needs Linux with user namespaces, `unshare` (util-linux) and `ip` (iproute2)";
+pub(crate) const NO_NAMESPACES: &str = "WebRTC and pulled cables are not tested: that needs Linux with user namespaces, `unshare` (util-linux) and `ip` (iproute2)";
 
 /// Whether a test can get a network of its own. Elsewhere, WebRTC would use the real networks of this machine.
 pub(crate) fn has_network_namespaces() -> bool {
