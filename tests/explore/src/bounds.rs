@@ -12,7 +12,7 @@ use raftbare_sim::server::AsyncStorageFlaw;
 use raftbare_sim::state::State;
 
 use crate::budget::Budget;
-use crate::witness::WitnessFlaw;
+use crate::witness::{WITNESSES, WitnessFlaw};
 
 /// Which events can happen, and how often. All numbers are for the whole cluster, and at most 7.
 #[derive(Debug, Clone)]
@@ -43,6 +43,23 @@ pub struct Bounds {
     pub transfers: u8,
     /// The voters that a change is to lead to.
     pub target: Vec<NodeId>,
+    /// The voters that a change leads to after [`target`](Self::target) is reached. Empty: the same again.
+    pub second_target: Vec<NodeId>,
+    /// The most messages that stay in flight during a step. Each choice of these messages is searched, and the others are
+    /// lost. A message can stay for any number of steps. With a limit, servers crash only between steps.
+    pub delayed: Option<u8>,
+    /// Steps before the search, which take nothing from these bounds. Needs a witness. After an opening, each timeout of
+    /// a leader can also be a [stall](crate::step::Input::Stall).
+    pub opening: Option<Opening>,
+    /// Whether a leader with a witness can step down at any time.
+    pub steps_down: bool,
+    /// Whether each server can clear its witnesses and set them again, once.
+    pub resets_witnesses: bool,
+    /// How often each server can change its limit for the witnesses: to none, to an index from the commit index on, or to
+    /// zero, with which every server keeps up.
+    pub limits: u8,
+    /// Whether a server can dismiss the witness, as `recover` does.
+    pub recovers: bool,
     /// Whether the nodes have the option of stable leadership.
     pub is_stable: bool,
     /// Whether storage is asynchronous. A crash then loses pending writes.
@@ -50,7 +67,7 @@ pub struct Bounds {
     /// Whether a crash may take entries from a disk that it has had. There may be one leader then: what is forgotten
     /// between two of them is not found.
     pub forgets: bool,
-    /// Whether node 3 is a [witness](crate::witness). There must be three disks, and that of node 3 must be new.
+    /// Whether node 3, and node 5 if it exists, are [witnesses](crate::witness). Their disks must be new.
     pub has_witness: bool,
     /// The mistake that all servers make.
     pub flaw: Option<Flaw>,
@@ -77,6 +94,13 @@ impl Default for Bounds {
             waits: 0,
             transfers: 0,
             target: Vec::new(),
+            second_target: Vec::new(),
+            delayed: None,
+            opening: None,
+            steps_down: false,
+            resets_witnesses: false,
+            limits: 0,
+            recovers: false,
             is_stable: false,
             has_async_storage: false,
             forgets: false,
@@ -125,6 +149,40 @@ impl Bounds {
         options
     }
 
+    /// Two new servers and a witness, and the further nodes for a change to each of at most two `targets` in turn.
+    #[must_use]
+    pub fn with_witness(targets: &[&[u64]]) -> Self {
+        let ids = |at: usize| {
+            targets
+                .get(at)
+                .into_iter()
+                .copied()
+                .flatten()
+                .copied()
+                .map(NodeId::new)
+                .collect()
+        };
+        let mut bounds = Self {
+            has_witness: true,
+            changes: targets.len() as u8,
+            target: ids(0),
+            second_target: ids(1),
+            ..Self::default()
+        };
+        let count = targets
+            .concat()
+            .into_iter()
+            .fold(3, u64::max)
+            .min(Self::MAX_SERVERS as u64);
+        bounds.disks.resize(count as usize, Disk::default());
+        bounds
+    }
+
+    /// Whether the search checks that a server which has kept up can take over.
+    pub(crate) fn checks_takeover(&self) -> bool {
+        self.opening.is_none() && self.disks.len() == 3
+    }
+
     /// The kind of crashes.
     #[must_use]
     pub(crate) const fn crash(&self) -> Crash {
@@ -138,10 +196,12 @@ impl Bounds {
 
 impl fmt::Display for Bounds {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let exists = |id: &&NodeId| self.has_witness && id.get() <= self.disks.len() as u64;
+        let witnesses = WITNESSES.iter().filter(exists).count();
         write!(
             f,
             "{} servers, terms up to {}",
-            self.disks.len() - usize::from(self.has_witness),
+            self.disks.len() - witnesses,
             self.max_term
         )?;
         for (count, what) in self.counts().into_iter().zip(Budget::NAMES) {
@@ -149,12 +209,27 @@ impl fmt::Display for Bounds {
                 write!(f, ", {count} {what}")?;
             }
         }
-        if self.changes > 0 {
-            let target: Vec<_> = self.target.iter().map(NodeId::to_string).collect();
-            write!(f, " (to {})", target.join(","))?;
+        for target in [&self.target, &self.second_target] {
+            if self.changes > 0 && !target.is_empty() {
+                let target: Vec<_> = target.iter().map(NodeId::to_string).collect();
+                write!(f, " (to {})", target.join(","))?;
+            }
+        }
+        if self.limits > 0 {
+            write!(f, ", {} limits", self.limits)?;
+        }
+        if let Some(count) = self.delayed {
+            write!(f, ", {count} delayed messages")?;
+        }
+        if let Some(opening) = self.opening {
+            write!(f, ", opening {opening:?}")?;
         }
         let switches = [
-            (self.has_witness, "a witness"),
+            (witnesses == 1, "a witness"),
+            (witnesses == 2, "two witnesses"),
+            (self.steps_down, "leaders that step down"),
+            (self.resets_witnesses, "witnesses that are set again"),
+            (self.recovers, "recover"),
             (self.is_stable, "stable leadership"),
             (self.has_async_storage, "asynchronous storage"),
             (self.forgets, "disks that forget"),
@@ -163,6 +238,17 @@ impl fmt::Display for Bounds {
         on.into_iter()
             .try_for_each(|(_, what)| write!(f, ", {what}"))
     }
+}
+
+/// The state in which a search with a witness starts. Each opening continues the previous one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum Opening {
+    /// Server 1 leads term 1, and both servers have its first entry.
+    Leader,
+    /// Server 2 has missed a command, and the witness has stored its position.
+    Position,
+    /// Server 2 has missed another command, and the witness has stored a grant.
+    Grant,
 }
 
 /// The effect of a crash.

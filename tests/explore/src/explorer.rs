@@ -4,7 +4,7 @@
 //! the cluster is the row of the numbers of each server and its messages, of the history and of the budget. The rows
 //! are numbered in the order in which they were found, so that they are the queue of the search, too.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::fmt;
 use std::time::{Duration, Instant};
 
@@ -19,10 +19,12 @@ use crate::budget::Budget;
 use crate::history::History;
 use crate::rows::Rows;
 use crate::step::Local;
-use crate::witness::Part;
+use crate::witness::{Elector, Milestone, Part};
 
 mod moves;
 mod observe;
+mod opening;
+mod witnesses;
 
 use moves::Label;
 pub use moves::Move;
@@ -44,6 +46,8 @@ pub struct Report {
     pub depth: u32,
     /// Whether there is no other state within the bounds.
     pub is_complete: bool,
+    /// The milestones that the search has reached.
+    pub reached: BTreeSet<Milestone>,
     /// Distinct states of one server.
     pub locals: usize,
     /// Distinct messages and snapshots.
@@ -60,8 +64,13 @@ impl fmt::Display for Report {
         let rate = |count: f64| count / seconds.max(1e-6) / 1e6;
         write!(
             f,
-            "{} states, {} transitions, depth {}, {seconds:.1} s ({:.2} million states, {:.2} million transitions \
+            "{}: {} states, {} transitions, depth {}, {seconds:.1} s ({:.2} million states, {:.2} million transitions \
              per second); {} local states, {} messages, {} histories",
+            if self.is_complete {
+                "complete"
+            } else {
+                "incomplete"
+            },
             self.states,
             self.transitions,
             self.depth,
@@ -70,7 +79,11 @@ impl fmt::Display for Report {
             self.locals,
             self.messages,
             self.histories,
-        )
+        )?;
+        if !self.reached.is_empty() {
+            write!(f, "; reached {:?}", self.reached)?;
+        }
+        Ok(())
     }
 }
 
@@ -79,7 +92,7 @@ impl fmt::Display for Report {
 pub struct Found {
     /// The violated property.
     pub violation: Violation,
-    /// A shortest way there, from the start: the last step breaks it.
+    /// The opening, and a shortest way from there: the last step breaks it.
     pub path: Vec<Move>,
     /// The states that were found before.
     pub report: Box<Report>,
@@ -94,6 +107,10 @@ pub struct Explorer {
     /// Sets of messages, as rising numbers.
     inboxes: Numbered<Box<[u32]>>,
     histories: Numbered<History>,
+    /// The state before the opening.
+    start: Row,
+    opening: Vec<Move>,
+    reached: BTreeSet<Milestone>,
     rows: Rows,
     /// From which state each state was found first.
     parents: Vec<u32>,
@@ -118,8 +135,9 @@ struct Memory {
     next: Vec<Row>,
     /// Pairs of local states that fit together.
     fitting: HashSet<(u32, u32), FixedState>,
-    /// Local states of two servers and a witness that can elect a leader.
-    available: HashSet<[u32; 3], FixedState>,
+    electors: Numbered<Elector>,
+    /// The electors of all members, followed by a history, whose elections are checked.
+    elections: HashSet<[u32; Bounds::MAX_SERVERS + 1], FixedState>,
 }
 
 impl Explorer {
@@ -142,6 +160,9 @@ impl Explorer {
             payloads: Numbered::default(),
             inboxes: Numbered::default(),
             histories: Numbered::default(),
+            start: Row::default(),
+            opening: Vec::new(),
+            reached: BTreeSet::new(),
             parents: Vec::new(),
             transitions: 0,
             memory: Memory::default(),
@@ -156,12 +177,12 @@ impl Explorer {
             let mut server = server.with_async_storage_flaw(explorer.bounds.async_storage_flaw);
             server.disk = explorer.bounds.disks[place].clone();
             let mut local = Local::start(server, explorer.bounds.node_options());
-            let part = || Part::new(id, explorer.bounds.witness_flaw);
+            let part = || Part::new(id, &explorer.bounds);
             local.part = explorer.bounds.has_witness.then(part);
             row[2 * place] = explorer.number_of(local);
         }
         row[2 * count + 1] = Budget::new(&explorer.bounds).bits();
-        explorer.note(&row, 0);
+        explorer.start = row;
         explorer
     }
 
@@ -173,13 +194,24 @@ impl Explorer {
     ///
     /// # Panics
     ///
-    /// If a node panics.
+    /// If a node panics, or the opening is not reached.
     pub fn run(
         &mut self,
         states: usize,
         mut progress: impl FnMut(&Report),
     ) -> Result<Report, Box<Found>> {
         let start = Instant::now();
+        self.opening.clear();
+        let first = self
+            .bounds
+            .opening
+            .map_or(Ok(self.start), |it| self.open(self.start, it));
+        let first = first.map_err(|violation| Found {
+            violation,
+            path: self.opening.clone(),
+            report: Box::new(self.report(start)),
+        })?;
+        self.note(&first, 0);
         let mut report = self.report(start);
         let mut next = 0_u32;
         let mut end_of_level = 1;
@@ -227,6 +259,7 @@ impl Explorer {
             transitions: self.transitions,
             depth: 0,
             is_complete: false,
+            reached: self.reached.clone(),
             locals: self.locals.len(),
             messages: self.payloads.len(),
             histories: self.histories.len(),
@@ -248,6 +281,10 @@ impl Explorer {
 
     fn width(&self) -> usize {
         2 * self.bounds.disks.len() + 2
+    }
+
+    fn history(&self, row: &Row) -> &History {
+        &self.histories[row[self.width() - 2] as usize]
     }
 
     /// Notes a state; says whether it is new.
@@ -296,6 +333,7 @@ impl Explorer {
             path.extend(made.map(|label| self.describe(label)));
             number = parent;
         }
+        path.extend(self.opening.iter().rev().cloned());
         path.reverse();
         path
     }

@@ -14,6 +14,12 @@ use crate::properties::violation;
 pub struct History {
     leaders: BTreeMap<Term, NodeId>,
     committed: Vec<Committed>,
+    /// The term of the first commit under a grant.
+    pub(crate) grant_term: Option<Term>,
+    /// The server that has dismissed the witness.
+    pub(crate) recovering: Option<NodeId>,
+    /// The commands that were proposed after the dismissal.
+    pub(crate) fenced: Vec<LogPosition>,
 }
 
 /// An entry that was found committed.
@@ -47,8 +53,8 @@ impl History {
             }
         });
         Self {
-            leaders: BTreeMap::new(),
             committed: committed.collect(),
+            ..Self::default()
         }
     }
 
@@ -56,6 +62,12 @@ impl History {
     #[must_use]
     pub fn commit_index(&self) -> LogIndex {
         LogIndex::new(self.committed.len() as u64)
+    }
+
+    pub(crate) fn last_committed(&self) -> LogPosition {
+        self.committed
+            .last()
+            .map_or(LogPosition::ZERO, |it| it.position)
     }
 
     /// Looks at a server, and returns the history with what is new.
@@ -97,6 +109,11 @@ impl History {
                 );
             };
             let position = LogPosition { term, index };
+            if self.fenced.contains(&position) {
+                let detail =
+                    format!("{position} is from after the dismissal, and committed on {node}");
+                return violation("The old leader is fenced", detail);
+            }
             let place = index.get() as usize - 1;
             match self.committed.get(place) {
                 None if place == self.committed.len() => {

@@ -9,7 +9,8 @@
 //!   loses all that is not on the disk ([`step`]).
 //! - A disk may take its time: then what it is to write waits in the server's state, and that it writes and reports is
 //!   a step of its own. A crash leaves any number of the writes that waited, the last of them in part.
-//! - The third of three members can be a [`witness`].
+//! - Members 3 and 5 can be [`witness`]es. A grant is too many steps away for a search of all orders of all messages. So a
+//!   search can start after an [`Opening`](bounds::Opening), and limit the [delayed](bounds::Bounds::delayed) messages.
 //! - A message may be lost (it just never arrives), overtaken, and, within the bounds, arrive twice or cut short. Two
 //!   equal messages in flight at the same time are one.
 //! - Local states, messages and histories are numbered, and a step of a server is computed once: after that it is a

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use raftbare::NodeId;
-use raftbare_explore::bounds::{Bounds, disks};
+use raftbare_explore::bounds::{Bounds, Opening, disks};
 use raftbare_explore::explorer::{Explorer, Report};
 use raftbare_explore::trace;
 
@@ -39,9 +39,16 @@ struct Arguments {
         long,
         value_name = "IDS",
         value_delimiter = ',',
-        default_value = "1,2,4"
+        default_value = "1,2,4",
+        default_value_if("witness", "true", "1,2")
     )]
     target: Vec<u64>,
+    /// Voters after a second membership change
+    #[arg(long, value_name = "IDS", value_delimiter = ',')]
+    second_target: Vec<u64>,
+    /// Number of messages that can stay in flight during a step; crashes are then only between steps [default: all]
+    #[arg(long, value_name = "N", value_parser = count())]
+    delayed: Option<u8>,
     /// Number of crashes, between any two actions or during a write
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = count())]
     crashes: u8,
@@ -73,9 +80,24 @@ struct Arguments {
     #[arg(long, alias = "lost-tails")]
     lost_data: bool,
     /// Explore two servers and a witness, and also check that the witness never blocks a server that has kept up. A
-    /// membership change removes the witness
-    #[arg(long, conflicts_with_all = ["start", "target", "lost_data"])]
+    /// membership change removes the witness, unless you pass `--target`: node 4 is a new server, and node 5 a new witness
+    #[arg(long, conflicts_with_all = ["start", "lost_data"])]
     witness: bool,
+    /// Start the search in this state
+    #[arg(long, requires = "witness")]
+    opening: Option<Opening>,
+    /// Let a server dismiss the witness, and check the guarantees of `recover`
+    #[arg(long, requires = "witness")]
+    recover: bool,
+    /// Number of times that each server changes its limit for the witnesses
+    #[arg(long, value_name = "N", default_value_t = 0, value_parser = count(), requires = "witness")]
+    limits: u8,
+    /// Let leaders step down at any time
+    #[arg(long, requires = "witness")]
+    step_down: bool,
+    /// Let each server clear its witnesses and set them again, once
+    #[arg(long, requires = "witness")]
+    reset_witnesses: bool,
     /// Start from this script, with lines `start IDS` and `restart IDS tTERM vote VOTE LOG`, instead of three new
     /// voters and a fourth server
     #[arg(long, value_name = "FILE")]
@@ -95,9 +117,10 @@ fn bounds(arguments: &Arguments) -> Result<Bounds, String> {
         }
         None => START.to_string(),
     };
-    let (disks, target) = match arguments.witness {
-        true => (Bounds::default().disks, &[1, 2][..]),
-        false => (disks(&start)?, &arguments.target[..]),
+    let (target, second_target) = (&arguments.target, &arguments.second_target);
+    let disks = match arguments.witness {
+        true => Bounds::with_witness(&[target, second_target]).disks,
+        false => disks(&start)?,
     };
     if !(1..=Bounds::MAX_SERVERS).contains(&disks.len()) {
         return Err(format!(
@@ -127,6 +150,13 @@ fn bounds(arguments: &Arguments) -> Result<Bounds, String> {
         waits: arguments.waits,
         transfers: arguments.transfers,
         target: target.iter().copied().map(NodeId::new).collect(),
+        second_target: second_target.iter().copied().map(NodeId::new).collect(),
+        delayed: arguments.delayed,
+        opening: arguments.opening,
+        steps_down: arguments.step_down,
+        resets_witnesses: arguments.reset_witnesses,
+        limits: arguments.limits,
+        recovers: arguments.recover,
         is_stable: arguments.stable,
         has_async_storage: arguments.async_storage,
         forgets: arguments.lost_data,

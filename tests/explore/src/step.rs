@@ -15,6 +15,9 @@ use crate::witness::Part;
 
 mod beside;
 
+/// The bound of a read that begins after a dismissal: the recovered server can have committed any number of entries.
+pub(crate) const FENCED: LogIndex = LogIndex::new(u32::MAX as u64);
+
 /// A server, with the read that one of its clients waits for.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Local {
@@ -33,6 +36,16 @@ pub struct Local {
 pub enum Input {
     /// Its timer fires.
     Timeout,
+    /// The timer of a leader with a witness fires many times, so that no other server keeps up.
+    Stall,
+    /// A leader with a witness becomes a follower in its own term.
+    StepDown,
+    /// A leader clears its witnesses and sets them again, and so forgets its calls and its grant.
+    ResetWitnesses,
+    /// A leader calls `Witnesses::set_limit`.
+    Limit(Option<LogIndex>),
+    /// This server dismisses the witness.
+    Dismiss(NodeId),
     /// A client proposes a command.
     Propose,
     /// An operator proposes this configuration.
@@ -113,10 +126,15 @@ impl Local {
     /// All possible results of an input, with crashes only if `crash` allows them.
     #[must_use]
     pub fn outcomes(&self, input: &Input, crash: Crash) -> Vec<Outcome> {
+        self.outcomes_within(input, crash, true)
+    }
+
+    /// As [`outcomes`](Self::outcomes), with pending actions only if `waits` allows them.
+    pub(crate) fn outcomes_within(&self, input: &Input, crash: Crash, waits: bool) -> Vec<Outcome> {
         if let Some(voter) = self.voter() {
             return voter.outcomes(self, input, crash);
         }
-        let mut run = Run::new(self, crash);
+        let mut run = Run::new(self, crash, waits);
         if let Err(violation) = run.give(input) {
             run.end(After::Taken, Err(violation));
         } else {
@@ -135,22 +153,24 @@ struct Run<'a> {
     local: Local,
     sent: Sent,
     crash: Crash,
+    waits: bool,
     /// Actions that are executed.
     taken: u8,
-    /// The state of the server at that time.
-    after_action: Local,
+    /// The state of the server at that time, if it can crash.
+    after_action: Option<Local>,
     outcomes: Vec<Outcome>,
 }
 
 impl<'a> Run<'a> {
-    fn new(before: &'a Local, crash: Crash) -> Self {
+    fn new(before: &'a Local, crash: Crash, waits: bool) -> Self {
         Self {
             before,
             local: before.clone(),
             sent: Vec::new(),
             crash,
+            waits,
             taken: 0,
-            after_action: before.clone(),
+            after_action: None,
             outcomes: Vec::new(),
         }
     }
@@ -190,7 +210,12 @@ impl<'a> Run<'a> {
                 let newest: Vec<_> = server.newest_reports().collect();
                 newest.into_iter().for_each(|report| server.report(report));
             }
-            Input::Take => {}
+            Input::Take
+            | Input::Stall
+            | Input::StepDown
+            | Input::ResetWitnesses
+            | Input::Limit(_)
+            | Input::Dismiss(_) => {}
         }
         let message = match input {
             Input::Receive(Payload::Raft(message, _), _) => Some(message),
@@ -204,11 +229,14 @@ impl<'a> Run<'a> {
     /// may crash, too.
     fn execute_all(&mut self) -> Verdict {
         loop {
-            self.after_action.clone_from(&self.local);
+            self.after_action = (self.crash != Crash::Never).then(|| self.local.clone());
             self.may_crash(0);
             self.may_wait();
             let Some(mut effect) = self.local.server.next_effect() else {
-                self.sent.extend(self.local.call_witness()?);
+                if self.local.part.is_some() {
+                    self.sent.extend(self.local.call_witness()?);
+                    self.check()?;
+                }
                 // Pending writes are not on the disk yet.
                 let server = &self.local.server;
                 return match server.waiting_writes().len() {
@@ -266,6 +294,10 @@ impl<'a> Run<'a> {
         properties::stored_term_never_back(&self.before.server.disk, &server.disk)?;
         if let Some(waiting) = read {
             let status = server.read_status(waiting);
+            if waiting.bound == FENCED && matches!(status, ReadStatus::Ready(_)) {
+                let detail = format!("{} serves a read from after the dismissal", server.id);
+                return properties::violation("The old leader is fenced", detail);
+            }
             Checker::check_read(server.id, waiting.bound, status)?;
             if status != ReadStatus::Pending {
                 *read = None;
@@ -277,7 +309,7 @@ impl<'a> Run<'a> {
 
     /// The remaining actions stay pending. If nothing has happened yet, that is not a step.
     fn may_wait(&mut self) {
-        if self.local != *self.before && !self.local.node().actions().is_empty() {
+        if self.waits && self.local != *self.before && !self.local.node().actions().is_empty() {
             self.end(After::Waits(self.taken), Ok(()));
         }
     }
@@ -316,12 +348,10 @@ impl<'a> Run<'a> {
         local.has_forgotten = self.before.has_forgotten || forgets;
         local.part = self.local.part.as_ref().map(Part::restarted);
         let is_known = self.outcomes.iter().any(|known| {
-            known.local == local
-                && known.sent == self.sent
-                && known.crashed.as_ref() == Some(&self.after_action)
+            known.local == local && known.sent == self.sent && known.crashed == self.after_action
         });
         if !is_known {
-            let crashed = Some(self.after_action.clone());
+            let crashed = self.after_action.clone();
             self.push(After::Crashed(self.taken), local, crashed, Ok(()));
         }
     }

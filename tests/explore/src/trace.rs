@@ -14,7 +14,9 @@ use crate::step::{After, Input, Local};
 pub fn script(bounds: &Bounds, path: &[Move]) -> String {
     let mut lines = Vec::new();
     if bounds.has_witness {
-        lines.push("# Node 3 is a witness: read this script, but do not play it.".to_string());
+        lines.push(
+            "# Node IDs 3 and 5 are witnesses: read this script, but do not play it.".to_string(),
+        );
     }
     for (disk, id) in bounds.disks.iter().zip(1..) {
         lines.push(match *disk == Disk::default() {
@@ -58,6 +60,12 @@ fn input(step: &Move) -> Vec<String> {
     }
     let line = match &step.input {
         Input::Timeout => format!("timeout {id}"),
+        Input::Stall => format!("# many timeouts at {id}"),
+        Input::StepDown => format!("# {id} steps down"),
+        Input::ResetWitnesses => format!("# {id} sets its witnesses again"),
+        Input::Limit(Some(index)) => format!("# {id} limits its witnesses to index {index}"),
+        Input::Limit(None) => format!("# {id} lifts the limit of its witnesses"),
+        Input::Dismiss(server) => format!("# {server} stops, and dismisses {id}"),
         Input::Propose => format!("propose {id}"),
         Input::Config(config) => format!("config {id} {config}"),
         Input::Snapshot => format!("snapshot {id}"),

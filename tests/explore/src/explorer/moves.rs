@@ -1,17 +1,25 @@
 //! The steps that lead out of a state.
 
-use raftbare::{LogIndex, Message, NodeId};
+use raftbare::{LogIndex, Message, Node, NodeId};
 use raftbare_sim::checker::Violation;
 use raftbare_sim::server::Payload;
 
 use super::{Explorer, Row};
+use crate::bounds::Crash;
 use crate::budget::{Budget, Trouble};
-use crate::step::{After, Input, Local, Outcome};
+use crate::step::{After, FENCED, Input, Local, Outcome};
+use crate::witness::{Elector, Part, WITNESS};
 
 /// An input as numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Key {
     Timeout,
+    Stall,
+    StepDown,
+    ResetWitnesses,
+    Limit(Option<u8>),
+    /// By the server at this place.
+    Dismiss(u8),
     Propose,
     Config,
     Snapshot,
@@ -27,18 +35,24 @@ pub(super) enum Key {
 }
 
 impl Key {
-    const WHOLE: u8 = u8::MAX;
+    pub(super) const WHOLE: u8 = u8::MAX;
 
     /// The event that it takes from the bounds.
     const fn cost(self) -> Option<Trouble> {
         match self {
-            Self::Timeout => Some(Trouble::Timeout),
+            Self::Timeout | Self::Stall => Some(Trouble::Timeout),
             Self::Propose => Some(Trouble::Command),
             Self::Config => Some(Trouble::Change),
             Self::Snapshot => Some(Trouble::Snapshot),
             Self::Transfer(_) => Some(Trouble::Transfer),
             Self::Read(_) => Some(Trouble::Read),
-            Self::Receive(_, Self::WHOLE) | Self::Write(_) | Self::Take => None,
+            Self::Receive(_, Self::WHOLE)
+            | Self::Write(_)
+            | Self::Take
+            | Self::StepDown
+            | Self::ResetWitnesses
+            | Self::Limit(_)
+            | Self::Dismiss(_) => None,
             Self::Report => Some(Trouble::Duplicate),
             Self::Receive(..) => Some(Trouble::Cut),
         }
@@ -63,12 +77,12 @@ fn pay(budget: Budget, cost: Option<Trouble>) -> Option<Budget> {
 /// An outcome as numbers: what it sends, with the places of the receivers.
 #[derive(Debug)]
 pub(super) struct Numbers {
-    after: After,
+    pub(super) after: After,
     local: u32,
     sent: Box<[(u8, u32)]>,
     /// Its state before it crashed.
     crashed: Option<u32>,
-    violation: Option<Violation>,
+    pub(super) violation: Option<Violation>,
 }
 
 /// Facts about a local state that the search needs.
@@ -82,16 +96,23 @@ pub(super) struct Facts {
     has_async_storage: bool,
     waiting_writes: u8,
     has_actions: bool,
+    may_propose: bool,
+    may_reset: bool,
+    /// The commit index and the last index, if the limit for the witnesses can change.
+    limits: Option<(u8, u8)>,
+    may_recover: bool,
+    /// The number of its [`Elector`], in a cluster with a witness.
+    pub(super) elector: u32,
 }
 
 /// A step as numbers.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Label {
-    place: usize,
-    key: Key,
-    before: u32,
-    outcome: usize,
-    is_duplicate: bool,
+    pub(super) place: usize,
+    pub(super) key: Key,
+    pub(super) before: u32,
+    pub(super) outcome: usize,
+    pub(super) is_duplicate: bool,
 }
 
 /// A step of the cluster.
@@ -114,45 +135,95 @@ impl Explorer {
     pub(super) fn number_of(&mut self, local: Local) -> u32 {
         let (number, is_new) = self.locals.insert_full(local);
         if is_new {
-            let facts = self.facts_of(&self.locals[number]);
+            let local = &self.locals[number];
+            let elector = local
+                .part
+                .as_ref()
+                .map(|_| self.memory.electors.insert_full(Elector::of(local)).0);
+            let facts = self.facts_of(local, elector.map_or(0, number_from));
             self.memory.facts.push(facts);
         }
         number_from(number)
     }
 
-    fn facts_of(&self, local: &Local) -> Facts {
+    fn facts_of(&self, local: &Local, elector: u32) -> Facts {
         let node = local.node();
         let is_leader = node.role().is_leader();
+        let leading = match &local.part {
+            Some(Part::Server(leading)) if is_leader => Some(leading),
+            _ => None,
+        };
+        // A `Replica` never proposes its own removal, and takes no proposals while it finishes that of an earlier leader.
+        let may_propose = is_leader && (leading.is_none() || node.config().contains(node.id()));
+        let removes_itself = leading.is_some() && !self.target_of(node).contains(&node.id());
+        let indexes = [node.commit_index(), node.log().last_position().index];
         Facts {
             is_leader,
             may_time_out: is_leader || node.current_term().get() < self.bounds.max_term,
             may_snapshot: local.server.state.applied > node.log().snapshot_position().index,
-            may_change: is_leader && !node.config().is_joint_consensus(),
+            may_change: may_propose && !removes_itself && !node.config().is_joint_consensus(),
             may_read: is_leader && local.read.is_none(),
             has_async_storage: local.server.has_async_storage(),
             waiting_writes: local.server.waiting_writes().len() as u8,
             has_actions: !node.actions().is_empty(),
+            may_propose,
+            may_reset: leading.is_some_and(|it| it.may_reset),
+            limits: leading
+                .filter(|it| it.limits > 0)
+                .map(|_| indexes.map(|it| it.get() as u8).into()),
+            may_recover: local.voter().is_none()
+                && [node.id(), WITNESS]
+                    .iter()
+                    .all(|&id| node.config().contains(id)),
+            elector,
+        }
+    }
+
+    /// The voters of the next change at this leader.
+    fn target_of(&self, node: &Node) -> &[NodeId] {
+        let (first, second) = (&self.bounds.target, &self.bounds.second_target);
+        match !second.is_empty() && node.config().voters == first.iter().copied().collect() {
+            true => second,
+            false => first,
         }
     }
 
     /// The inputs of the server at this place.
     fn inputs(&self, row: &Row, place: usize, budget: Budget) -> Vec<Key> {
         let facts = self.memory.facts[row[2 * place] as usize];
-        let history = &self.histories[row[self.width() - 2] as usize];
+        let (history, id) = (self.history(row), NodeId::new(place as u64 + 1));
         let mut keys = Vec::new();
+        let read_bound = match history.recovering {
+            Some(stopped) if stopped == id => return keys,
+            Some(_) => FENCED,
+            None => history.commit_index(),
+        };
+        if self.bounds.recovers && id == WITNESS && history.recovering.is_none() {
+            let may_recover = |&it: &usize| self.memory.facts[row[2 * it] as usize].may_recover;
+            let servers = (0..self.bounds.disks.len()).filter(may_recover);
+            keys.extend(servers.map(|it| Key::Dismiss(it as u8)));
+        }
         let possible = [
             (facts.may_time_out, Key::Timeout),
-            (facts.is_leader, Key::Propose),
+            (facts.is_leader && self.bounds.opening.is_some(), Key::Stall),
+            (facts.is_leader && self.bounds.steps_down, Key::StepDown),
+            (facts.may_reset, Key::ResetWitnesses),
+            (facts.may_propose, Key::Propose),
             (facts.may_change, Key::Config),
             (facts.may_snapshot, Key::Snapshot),
-            (
-                facts.may_read,
-                Key::Read(history.commit_index().get() as u32),
-            ),
+            (facts.may_read, Key::Read(read_bound.get() as u32)),
             (facts.has_async_storage, Key::Report),
             (facts.has_actions || budget.has(Trouble::Crash), Key::Take),
         ];
         keys.extend(possible.iter().filter(|it| it.0).map(|it| it.1));
+        if let Some((commit, last)) = facts.limits {
+            keys.extend(
+                [None, Some(0)]
+                    .into_iter()
+                    .chain((commit..=last).map(Some))
+                    .map(Key::Limit),
+            );
+        }
         keys.extend((1..=facts.waiting_writes).map(Key::Write));
         if facts.is_leader && budget.has(Trouble::Transfer) {
             keys.push(Key::Transfer(None));
@@ -175,10 +246,16 @@ impl Explorer {
     fn input(&self, local: u32, key: Key) -> Input {
         match key {
             Key::Timeout => Input::Timeout,
+            Key::Stall => Input::Stall,
+            Key::StepDown => Input::StepDown,
+            Key::ResetWitnesses => Input::ResetWitnesses,
+            Key::Limit(index) => Input::Limit(index.map(|it| LogIndex::new(it.into()))),
+            Key::Dismiss(place) => Input::Dismiss(NodeId::new(u64::from(place) + 1)),
             Key::Propose => Input::Propose,
             Key::Config => {
-                let mut config = self.locals[local as usize].node().config().clone();
-                config.new_voters = self.bounds.target.iter().copied().collect();
+                let node = self.locals[local as usize].node();
+                let mut config = node.config().clone();
+                config.new_voters = self.target_of(node).iter().copied().collect();
                 Input::Config(config)
             }
             Key::Snapshot => Input::Snapshot,
@@ -195,14 +272,18 @@ impl Explorer {
     }
 
     /// The outcomes of an input: where in the list they are.
-    fn outcomes(&mut self, local: u32, key: Key) -> std::ops::Range<usize> {
+    pub(super) fn outcomes(&mut self, local: u32, key: Key) -> std::ops::Range<usize> {
         if let Some(&(start, end)) = self.memory.steps.get(&(local, key)) {
             return start as usize..end as usize;
         }
         let input = self.input(local, key);
-        let crash = self.bounds.crash();
+        let crash = match self.bounds.delayed {
+            Some(_) if key != Key::Take => Crash::Never,
+            _ => self.bounds.crash(),
+        };
+        let waits = self.bounds.waits > 0;
         let start = self.memory.outcomes.len();
-        for outcome in self.locals[local as usize].outcomes(&input, crash) {
+        for outcome in self.locals[local as usize].outcomes_within(&input, crash, waits) {
             let numbers = self.numbers_of(outcome);
             self.memory.outcomes.push(numbers);
         }
@@ -264,12 +345,12 @@ impl Explorer {
                         continue;
                     }
                     let next = self.follow(row, label, budget).map_err(|it| (label, it))?;
-                    each(&label, &next);
+                    self.lose_messages(&next, outcome, &mut |row| each(&label, row));
                     if let (Key::Receive(..), Some(budget)) = (key, budget.less(Trouble::Duplicate))
                     {
                         label.is_duplicate = true;
                         let next = self.follow(row, label, budget).map_err(|it| (label, it))?;
-                        each(&label, &next);
+                        self.lose_messages(&next, outcome, &mut |row| each(&label, row));
                     }
                 }
             }
@@ -277,8 +358,47 @@ impl Explorer {
         Ok(())
     }
 
+    /// Calls `each` for each choice of as many delayed messages as the bounds allow. Keeping fewer leads to nothing new.
+    fn lose_messages(&mut self, row: &Row, outcome: usize, each: &mut impl FnMut(&Row)) {
+        let Some(limit) = self.bounds.delayed else {
+            return each(row);
+        };
+        let sent = &self.memory.outcomes[outcome].sent;
+        let mut delayed = Vec::new();
+        for place in 0..self.bounds.disks.len() {
+            let inbox = self.inboxes[row[2 * place + 1] as usize].iter();
+            let older = inbox.filter(|&&it| !sent.contains(&(place as u8, it)));
+            delayed.extend(older.map(|&it| (2 * place + 1, it)));
+        }
+        let surplus = delayed.len().saturating_sub(limit.into());
+        self.lose(row, &delayed, surplus, each);
+    }
+
+    /// Calls `each` for each way to lose `count` of these messages, each given with the column of its inbox.
+    fn lose(
+        &mut self,
+        row: &Row,
+        messages: &[(usize, u32)],
+        count: usize,
+        each: &mut impl FnMut(&Row),
+    ) {
+        if count == 0 {
+            return each(row);
+        }
+        for (at, &(inbox, payload)) in messages.iter().enumerate() {
+            let mut next = *row;
+            next[inbox] = self.without(row[inbox], payload);
+            self.lose(&next, &messages[at + 1..], count - 1, each);
+        }
+    }
+
     /// The state that a step leads to.
-    fn follow(&mut self, row: &Row, label: Label, budget: Budget) -> Result<Row, Violation> {
+    pub(super) fn follow(
+        &mut self,
+        row: &Row,
+        label: Label,
+        budget: Budget,
+    ) -> Result<Row, Violation> {
         let (place, width) = (label.place, self.width());
         let mut next = *row;
         if let (Key::Receive(payload, _), false) = (label.key, label.is_duplicate) {
@@ -294,6 +414,9 @@ impl Explorer {
             next[to + 1] = self.alive(next[to], next[to + 1]);
         }
         next[width - 1] = budget.bits();
+        if self.bounds.has_witness {
+            self.note_step(&mut next, label);
+        }
         if let Some(crashed) = self.memory.outcomes[label.outcome].crashed {
             self.observe(&mut next, place, crashed)?;
         }

@@ -6,7 +6,7 @@ use super::moves::number_from;
 use super::{Explorer, Row};
 use crate::properties;
 use crate::step::{Local, is_dead};
-use crate::witness::{self, Voter};
+use crate::witness::Voter;
 
 impl Explorer {
     /// The set of messages with one more.
@@ -76,18 +76,10 @@ impl Explorer {
             }
             self.check_fitting(local, row[2 * other])?;
         }
-        self.check_available([row[0], row[2], row[4]])
-    }
-
-    fn check_available(&mut self, locals: [u32; 3]) -> Result<(), Violation> {
-        if self.bounds.has_witness && !self.memory.available.contains(&locals) {
-            let [one, two, three] = locals.map(|local| &self.locals[local as usize]);
-            let voter = three.voter().expect("it is the witness");
-            witness::guards_commits([one, two], voter)?;
-            witness::is_available([one, two], voter)?;
-            self.memory.available.insert(locals);
+        match self.bounds.has_witness {
+            true => self.check_elections(row),
+            false => Ok(()),
         }
-        Ok(())
     }
 
     fn history_with(&mut self, history: u32, local: u32) -> Result<u32, Violation> {
@@ -102,7 +94,7 @@ impl Explorer {
     }
 
     /// Checks what `local` was the first to find committed, if it has.
-    fn check_committed(&self, row: &Row, before: u32, local: u32) -> Result<(), Violation> {
+    fn check_committed(&mut self, row: &mut Row, before: u32, local: u32) -> Result<(), Violation> {
         let index = |history: u32| self.histories[history as usize].commit_index();
         let newest = index(row[self.width() - 2]);
         if newest == index(before) {
@@ -119,11 +111,18 @@ impl Explorer {
             let leader = locals.clone().find(|it| Some(it.server.id) == alone);
             &leader.unwrap_or(local).server.disk
         };
-        let disks = locals
+        let current = locals
             .clone()
-            .filter(|local| !local.voter().is_some_and(is_stale))
-            .map(|local| (local.server.id, disk_of(local)));
-        properties::committed_is_stored(node, newest, &disks.collect())
+            .filter(|local| !local.voter().is_some_and(is_stale));
+        let disks = current.clone().map(|it| (it.server.id, disk_of(it)));
+        properties::committed_is_stored(node, newest, &disks.collect())?;
+        if self.bounds.has_witness {
+            let disks = current.map(|it| (it.server.id, &it.server.disk));
+            let is_under_grant =
+                properties::committed_is_stored(node, newest, &disks.collect()).is_err();
+            self.note_commit(row, local, newest, is_under_grant);
+        }
+        Ok(())
     }
 
     fn check_fitting(&mut self, one: u32, other: u32) -> Result<(), Violation> {
@@ -136,6 +135,11 @@ impl Explorer {
                 for (leader, follower) in [(one, other), (other, one)] {
                     properties::acknowledged_is_stored(leader, follower)?;
                 }
+            }
+            for (leader, member) in [(one, other), (other, one)] {
+                member
+                    .voter()
+                    .map_or(Ok(()), |it| it.check_counted(leader.node()))?;
             }
             self.memory.fitting.insert(pair);
         }

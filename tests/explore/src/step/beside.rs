@@ -1,11 +1,14 @@
 //! The steps of a server that concern its [witness](crate::witness). Without one, they do nothing.
 
-use raftbare::{LogPosition, Message, NodeId};
+use raftbare::{LogPosition, Message, Node, NodeId, StableLeadership};
 use raftbare_sim::checker::Violation;
 use raftbare_sim::server::Payload;
 
-use super::{Input, Local};
-use crate::witness::{Part, Voter, WITNESS};
+use super::{Input, Local, Sent};
+use crate::witness::{Part, Voter};
+
+/// The number of timeouts in a stall. It exceeds every patience of a leader, also that with a silent majority.
+const STALL: usize = 10;
 
 impl Local {
     /// The witness, if this member is one.
@@ -40,20 +43,26 @@ impl Local {
         is_late && !message.kind().is_pre_vote() && message.term() == self.server.disk.current_term
     }
 
-    /// Handles a timeout or a message of the witness. Returns `false` if the node must still get the input.
+    /// Handles an input that concerns the witness. Returns `false` if the node must still get the input.
     pub(super) fn give_beside_node(&mut self, input: &Input) -> bool {
         let (Some(Part::Server(leading)), Some(node)) = (&mut self.part, &mut self.server.node)
         else {
             return false;
         };
         match input {
-            Input::Timeout => {
-                leading.handle_timeout(node);
-                true
-            }
-            Input::Receive(Payload::Raft(message, _), _) => leading.takes(node, message),
-            _ => false,
+            Input::Timeout => leading.handle_timeout(node),
+            Input::Stall => (0..STALL).for_each(|_| {
+                if node.role().is_leader() {
+                    leading.handle_timeout(node);
+                }
+            }),
+            Input::StepDown => step_down(node),
+            Input::Limit(limit) => leading.set_limit(*limit),
+            Input::ResetWitnesses => leading.reset(),
+            Input::Receive(Payload::Raft(message, _), _) => return leading.takes(node, message),
+            _ => return false,
         }
+        true
     }
 
     /// Returns whether this message of the node is sent.
@@ -64,13 +73,27 @@ impl Local {
         }
     }
 
-    /// Returns the call to the witness that follows the node's actions.
-    pub(super) fn call_witness(&mut self) -> Result<Option<(NodeId, Payload)>, Violation> {
+    /// Returns the calls to the witnesses that follow the node's actions.
+    pub(super) fn call_witness(&mut self) -> Result<Sent, Violation> {
         let (Some(Part::Server(leading)), Some(node)) = (&mut self.part, &mut self.server.node)
         else {
-            return Ok(None);
+            return Ok(Sent::new());
         };
-        let call = leading.next_call(node, &self.server.disk)?;
-        Ok(call.map(|call| (WITNESS, Payload::Raft(call, Vec::new()))))
+        leading.next_calls(node, &self.server.disk)
     }
+}
+
+/// Makes a leader a follower in its own term, by a quorum check whose heartbeats are all lost.
+fn step_down(node: &mut Node) {
+    let before = *node.options();
+    let mut options = before;
+    options.stable_leadership = Some(StableLeadership { silent_timeouts: 2 });
+    node.set_options(options);
+    for _ in 0..STALL {
+        if node.role().is_leader() {
+            node.handle_election_timeout();
+            node.actions_mut().broadcast_message = None;
+        }
+    }
+    node.set_options(before);
 }

@@ -19,4 +19,14 @@ pub enum WitnessFlaw {
     EndsGrantAtItsStart,
     /// Under a grant, the leader takes any reply for the answer to its newest call.
     CountsOldReply,
+    /// Under a grant, the leader counts the witness without a reply, as release 0.1.4 does for writes.
+    GrantOutlivesRecover,
+    /// The witness does not store its dismissal.
+    ForgetsDismissal,
+    /// `recover` makes the witness leave without naming the recovering server, as release 0.1.4 does.
+    DismissalNamesNoServer,
+    /// The witness ends a grant at a delayed call with an earlier position.
+    LateCallEndsGrant,
+    /// A grant stops the witness from voting for server 2, but not for a server that is added later.
+    GrantIgnoresNewServer,
 }

@@ -1,45 +1,85 @@
 //! [`Leading`]: the real `Witnesses` beside a server's node, and a record of whether the other server keeps up.
 
 use raftbare::witness::Witnesses;
-use raftbare::{LogEntries, LogIndex, LogPosition, Message, MessageSeqNo, Node, NodeId};
-use raftbare_sim::checker::Violation;
+use raftbare::{
+    LogEntries, LogIndex, LogPosition, Message, MessageHeader, MessageSeqNo, Node, NodeId,
+};
+use raftbare_sim::checker::{Verdict, Violation};
 use raftbare_sim::disk::Disk;
 use raftbare_sim::server::Payload;
 
-use super::{WITNESS, WitnessFlaw};
+use super::{WITNESSES, WitnessFlaw};
+use crate::bounds::Bounds;
 use crate::properties::violation;
+use crate::step::Sent;
 
 /// The state that a server keeps for its witness. The other fields are the explorer's.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Leading {
     witnesses: Witnesses,
     flaw: Option<WitnessFlaw>,
+    /// Whether the witnesses can be set once more.
+    pub(crate) may_reset: bool,
+    /// How often the limit can still change.
+    pub(crate) limits: u8,
+    /// Whether the search needs `unanswered`, `is_late` and `excused`, which multiply its states.
+    checks_takeover: bool,
     /// The newest call to the other server, until that server has answered it with the end of the log.
     unanswered: Option<MessageSeqNo>,
     is_late: bool,
     /// The position of the newest request to go on alone, if a flaw needs it.
     request: Option<LogPosition>,
-    /// The first call with each new end of the disk, from the first request for a grant in this term.
-    calls: Vec<(MessageSeqNo, LogIndex)>,
-    /// The highest index for which the replies of the witness may count in this term.
-    answered: LogIndex,
+    /// One for each of [`WITNESSES`].
+    evidence: [Evidence; 2],
     /// The newest end of the log while the other server was late. It outlasts crashes.
     pub(crate) excused: LogPosition,
 }
 
+/// The things that the messages between a leader and one witness prove in this term.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+struct Evidence {
+    /// The first call with each new end of the disk, from the first request for a grant.
+    calls: Vec<(MessageSeqNo, LogIndex)>,
+    /// The highest index for which the replies may count.
+    answered: LogIndex,
+    /// The highest index in a call that would end a grant.
+    plain: LogIndex,
+    /// The position of the newest reply, if it is a grant and a flaw needs it.
+    grant: Option<LogPosition>,
+}
+
+impl Evidence {
+    const NONE: Self = Self {
+        calls: Vec::new(),
+        answered: LogIndex::ZERO,
+        plain: LogIndex::ZERO,
+        grant: None,
+    };
+}
+
+fn place_of(witness: NodeId) -> usize {
+    usize::from(witness != WITNESSES[0])
+}
+
+fn new_witnesses() -> Witnesses {
+    // The least patience, so that the witness steps in within the bounds.
+    let mut witnesses = Witnesses::with_patience(1);
+    witnesses.set(WITNESSES);
+    witnesses
+}
+
 impl Leading {
-    pub(super) fn new(flaw: Option<WitnessFlaw>) -> Self {
-        // The least patience, so that the witness steps in within the bounds.
-        let mut witnesses = Witnesses::with_patience(1);
-        witnesses.set([WITNESS]);
+    pub(super) fn new(bounds: &Bounds) -> Self {
         Self {
-            witnesses,
-            flaw,
+            witnesses: new_witnesses(),
+            flaw: bounds.witness_flaw,
+            may_reset: bounds.resets_witnesses,
+            limits: bounds.limits,
+            checks_takeover: bounds.checks_takeover(),
             unanswered: None,
             is_late: false,
             request: None,
-            calls: Vec::new(),
-            answered: LogIndex::ZERO,
+            evidence: [Evidence::NONE; 2],
             excused: LogPosition::ZERO,
         }
     }
@@ -47,20 +87,37 @@ impl Leading {
     /// The state after a crash.
     pub(crate) fn restarted(&self) -> Self {
         Self {
-            excused: self.excused,
-            ..Self::new(self.flaw)
+            witnesses: new_witnesses(),
+            unanswered: None,
+            is_late: false,
+            request: None,
+            evidence: [Evidence::NONE; 2],
+            ..*self
         }
     }
 
+    pub(crate) fn set_limit(&mut self, limit: Option<LogIndex>) {
+        let before = self.witnesses.clone();
+        self.witnesses.set_limit(limit);
+        self.limits -= u8::from(self.witnesses != before);
+    }
+
+    pub(crate) fn reset(&mut self) {
+        self.witnesses.set([]);
+        self.witnesses.set(WITNESSES);
+        self.may_reset = false;
+    }
+
     pub(crate) fn handle_timeout(&mut self, node: &mut Node) {
-        self.is_late |= self.unanswered.is_some() || !node.actions().is_empty();
+        self.is_late |=
+            self.checks_takeover && (self.unanswered.is_some() || !node.actions().is_empty());
         node.handle_election_timeout();
         self.witnesses.note_timeout(node);
     }
 
     /// Takes a message of the witness, or looks at one of the other server. Returns whether it has taken the message.
     pub(crate) fn takes(&mut self, node: &mut Node, message: &Message) -> bool {
-        if message.from() == WITNESS {
+        if WITNESSES.contains(&message.from()) {
             let reply = self.note_reply(node, message.clone());
             self.witnesses.handle_reply(node, reply);
         } else if let Message::AppendEntriesReply {
@@ -73,7 +130,7 @@ impl Leading {
         {
             (self.unanswered, self.is_late) = (None, false);
         }
-        message.from() == WITNESS
+        WITNESSES.contains(&message.from())
     }
 
     /// Notes what a reply of the witness proves. Returns the reply as a faulty leader sees it.
@@ -85,15 +142,20 @@ impl Leading {
             && header.term == node.current_term()
             && last_position.term == header.term
         {
+            let evidence = &mut self.evidence[place_of(header.from)];
             let mut index = last_position.index;
-            if index.get() == u64::MAX {
-                let call = self.calls.iter().rfind(|it| it.0 <= header.seqno);
+            let grants = index.get() == u64::MAX;
+            if grants {
+                let call = evidence.calls.iter().rfind(|it| it.0 <= header.seqno);
                 index = call.map_or(LogIndex::ZERO, |it| it.1);
                 if self.flaw == Some(WitnessFlaw::CountsOldReply) {
-                    header.seqno = self.calls.last().map_or(header.seqno, |it| it.0);
+                    header.seqno = evidence.calls.last().map_or(header.seqno, |it| it.0);
                 }
             }
-            self.answered = self.answered.max(index);
+            if self.flaw == Some(WitnessFlaw::GrantOutlivesRecover) {
+                evidence.grant = grants.then_some(*last_position);
+            }
+            evidence.answered = evidence.answered.max(index);
         }
         reply
     }
@@ -101,8 +163,10 @@ impl Leading {
     /// Looks at a message of the node. Returns whether it is sent.
     pub(crate) fn sends(&mut self, to: NodeId, payload: &Payload) -> bool {
         match payload {
-            Payload::Raft(message, _) if to == WITNESS => return Witnesses::is_passed_on(message),
-            Payload::Raft(call @ Message::AppendEntriesCall { .. }, _) => {
+            Payload::Raft(message, _) if WITNESSES.contains(&to) => {
+                return Witnesses::is_passed_on(message);
+            }
+            Payload::Raft(call @ Message::AppendEntriesCall { .. }, _) if self.checks_takeover => {
                 self.unanswered = Some(call.seqno());
             }
             _ => {}
@@ -110,35 +174,72 @@ impl Leading {
         true
     }
 
-    /// Ends a step in which all actions were executed. Returns the call to the witness.
-    pub(crate) fn next_call(
-        &mut self,
-        node: &mut Node,
-        disk: &Disk,
-    ) -> Result<Option<Message>, Violation> {
+    /// Ends a step in which all actions were executed. Returns the calls to the witnesses.
+    pub(crate) fn next_calls(&mut self, node: &mut Node, disk: &Disk) -> Result<Sent, Violation> {
         if !node.role().is_leader() {
             (self.unanswered, self.is_late) = (None, false);
-            (self.calls, self.answered) = (Vec::new(), LogIndex::ZERO);
+            self.evidence = [Evidence::NONE; 2];
         } else if self.is_late {
             self.excused = node.log().last_position();
         }
-        if let Some(counted) = node.match_index(WITNESS).filter(|it| *it > self.answered) {
-            let (id, answered) = (node.id(), self.answered);
-            let detail = format!("{id} counts the witness up to {counted}, not {answered}");
-            violation("Answered before counted", detail)?;
+        for (witness, &Evidence { answered, .. }) in WITNESSES.into_iter().zip(&self.evidence) {
+            if let Some(counted) = node.match_index(witness).filter(|it| *it > answered) {
+                let id = node.id();
+                let detail =
+                    format!("{id} counts witness {witness} up to {counted}, not {answered}");
+                violation("Answered before counted", detail)?;
+            }
         }
-        let mut call = self.witnesses.next_call(node).map(|(_, call)| call);
-        if let Some(Message::AppendEntriesCall {
+        let mut sent = Sent::new();
+        while let Some((to, mut call)) = self.witnesses.next_call(node) {
+            self.note_call(node, disk, to, &mut call)?;
+            sent.push((to, Payload::Raft(call, Vec::new())));
+        }
+        Ok(sent)
+    }
+
+    /// Checks a call to a witness, after a faulty leader has changed it.
+    fn note_call(
+        &mut self,
+        node: &mut Node,
+        disk: &Disk,
+        to: NodeId,
+        call: &mut Message,
+    ) -> Verdict {
+        if let Message::AppendEntriesCall {
             header,
             entries,
             commit_index,
-        }) = &mut call
+        } = call
         {
+            let evidence = &mut self.evidence[place_of(to)];
             let right = entries.prev_position();
             let asks = *commit_index > right.index;
             let stored = disk.entries.last_position().index;
-            if self.calls.last().map_or(asks, |it| it.1 < stored) {
-                self.calls.push((header.seqno, stored));
+            if evidence.calls.last().map_or(asks, |it| it.1 < stored) {
+                evidence.calls.push((header.seqno, stored));
+            }
+            if !asks {
+                evidence.plain = evidence.plain.max(right.index);
+            } else if right.index <= evidence.plain {
+                let (id, plain) = (node.id(), evidence.plain);
+                let detail =
+                    format!("{id} asks for a grant at {right}, and has sent index {plain} before");
+                violation("No late call ends a grant", detail)?;
+            }
+            if let Some(last_position) = evidence.grant.filter(|_| right == LogPosition::ZERO) {
+                // The evidence is deceived too, so that only the harm of this flaw can reveal it.
+                let header = MessageHeader {
+                    from: to,
+                    ..*header
+                };
+                self.takes(
+                    node,
+                    &Message::AppendEntriesReply {
+                        header,
+                        last_position,
+                    },
+                );
             }
             if asks && self.flaw == Some(WitnessFlaw::EndsGrantAtItsStart) {
                 self.request = Some(right);
@@ -154,7 +255,7 @@ impl Leading {
                 violation("Own disk first", detail)?;
             }
         }
-        Ok(call)
+        Ok(())
     }
 
     /// The position that a faulty leader sends in place of the right one.

@@ -1,11 +1,14 @@
 //! [`Voter`]: the real `Witness` with its store.
 
 use raftbare::witness::{Record, Witness};
-use raftbare::{LogEntries, LogPosition, Message, MessageHeader, MessageSeqNo, NodeId, Term};
+use raftbare::{LogEntries, LogPosition, Message, MessageHeader, MessageSeqNo, Node, NodeId, Term};
+use raftbare_sim::checker::Verdict;
 use raftbare_sim::server::Payload;
 
-use super::{Part, WITNESS, WitnessFlaw};
+use super::dismissal::Dismissal;
+use super::{Part, WitnessFlaw};
 use crate::bounds::Crash;
+use crate::properties::violation;
 use crate::step::{After, Input, Local, Outcome, Sent};
 
 /// The witness, in memory and in its store.
@@ -18,19 +21,21 @@ pub struct Voter {
     stored: Record,
     /// The record that it finds after a crash.
     readable: Record,
+    dismissal: Option<Dismissal>,
     flaw: Option<WitnessFlaw>,
 }
 
 impl Voter {
-    pub(super) fn new(flaw: Option<WitnessFlaw>) -> Self {
-        Self::restart(Record::NEW, flaw)
+    pub(super) fn new(id: NodeId, flaw: Option<WitnessFlaw>) -> Self {
+        Self::restart(id, Record::NEW, flaw)
     }
 
-    fn restart(record: Record, flaw: Option<WitnessFlaw>) -> Self {
+    fn restart(id: NodeId, record: Record, flaw: Option<WitnessFlaw>) -> Self {
         Self {
-            witness: Witness::restart(WITNESS, record),
+            witness: Witness::restart(id, record),
             stored: record,
             readable: record,
+            dismissal: None,
             flaw,
         }
     }
@@ -47,6 +52,23 @@ impl Voter {
         self.stored.alone
     }
 
+    /// Checks that its record covers each entry for which this leader counts it.
+    pub(crate) fn check_counted(&self, leader: &Node) -> Verdict {
+        let (id, term) = (self.witness.node().id(), leader.current_term());
+        let counted = leader.match_index(id).filter(|it| it.get() > 0);
+        let position = self.position();
+        let has_grant = position.term == term && self.alone() == Some(leader.id());
+        match counted {
+            Some(index) if !has_grant && position < (LogPosition { term, index }) => violation(
+                "Acknowledged is stored",
+                format!(
+                    "witness {id} has {position} and no grant, and {leader} counts it up to {index}"
+                ),
+            ),
+            _ => Ok(()),
+        }
+    }
+
     /// Asks a copy of the witness for its vote in the next term.
     pub(super) fn would_vote_for(&self, from: NodeId, last_position: LogPosition) -> bool {
         let term = self.stored.current_term.max(last_position.term);
@@ -59,7 +81,11 @@ impl Voter {
             header,
             last_position,
         };
-        let reply = self.witness.clone().handle_message(call).reply;
+        let reply = self
+            .planted(&call)
+            .unwrap_or_else(|| self.witness.clone())
+            .handle_message(call)
+            .reply;
         matches!(reply, Some(Message::RequestVoteReply { vote_granted, .. }) if vote_granted)
     }
 
@@ -68,6 +94,16 @@ impl Voter {
         let (mut next, mut sent) = (self.clone(), Sent::new());
         match input {
             Input::Receive(Payload::Raft(call, _), _) => next.receive(call, &mut sent),
+            &Input::Dismiss(server) => {
+                next.dismissal = Some(Dismissal {
+                    record: self.stored,
+                    server,
+                    has_restarted: false,
+                    flaw: self.flaw,
+                });
+                // A crash before the reply is a crash before or after this step, and a repeated `recover`.
+                return vec![next.outcome(local, After::Taken, sent)];
+            }
             Input::Take => {}
             _ => return Vec::new(),
         }
@@ -85,7 +121,11 @@ impl Voter {
         let points = [(self, Sent::new()), between, (&next, sent.clone())];
         let mut outcomes = vec![next.outcome(local, After::Taken, sent.clone())];
         for (count, (voter, sent)) in (0..).zip(points).filter(|_| crash != Crash::Never) {
-            let restarted = Self::restart(voter.readable, self.flaw);
+            let mut restarted = Self::restart(local.server.id, voter.readable, self.flaw);
+            restarted.dismissal = voter.dismissal.map(|it| Dismissal {
+                has_restarted: true,
+                ..it
+            });
             // A crash that loses nothing but a message is a loss of that message, which needs no step.
             if restarted != *voter || (count == 1 && replies_first) {
                 outcomes.push(restarted.outcome(local, After::Crashed(count), sent));
@@ -94,7 +134,32 @@ impl Voter {
         outcomes
     }
 
+    /// Returns the witness without its grant, if a flaw overlooks the grant for this call.
+    fn planted(&self, call: &Message) -> Option<Witness> {
+        let overlooks = match (self.flaw?, call) {
+            (WitnessFlaw::GrantIgnoresNewServer, Message::RequestVoteCall { .. }) => {
+                call.from().get() > 2
+            }
+            (WitnessFlaw::LateCallEndsGrant, Message::AppendEntriesCall { entries, .. }) => {
+                entries.prev_position() != LogPosition::ZERO
+                    && entries.prev_position() < self.position()
+            }
+            _ => false,
+        };
+        let record = Record {
+            alone: None,
+            ..self.stored
+        };
+        overlooks.then(|| Witness::restart(self.witness.node().id(), record))
+    }
+
     fn receive(&mut self, call: &Message, sent: &mut Sent) {
+        if self.dismissal.is_some_and(|it| !it.answers(call)) {
+            return;
+        }
+        if let Some(witness) = self.planted(call) {
+            self.witness = witness;
+        }
         let answer = self.witness.handle_message(call.clone());
         self.witness.handle_timeout();
         if let Some(record) = answer.record {
@@ -124,7 +189,7 @@ impl Voter {
             local,
             sent,
             crashed: None,
-            verdict: Ok(()),
+            verdict: self.dismissal.map_or(Ok(()), |it| it.check_exclusive()),
         }
     }
 }

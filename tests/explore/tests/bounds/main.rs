@@ -9,6 +9,7 @@ use raftbare_explore::step::Local;
 use raftbare_explore::trace;
 use raftbare_sim::script::Script;
 
+mod grant;
 mod witness;
 
 fn ids(ids: &[u64]) -> Vec<NodeId> {

@@ -1,4 +1,6 @@
 //! Two servers and a witness, explored to the end of small bounds; and the mistakes that are made with a witness.
+//!
+//! These searches start with new nodes and delay any number of messages. `grant.rs` has those that commit under a grant.
 
 use raftbare_explore::bounds::{Bounds, disks};
 use raftbare_explore::explorer::Explorer;
@@ -22,16 +24,8 @@ fn bounds(max_term: u64, timeouts: u8, change: impl FnOnce(&mut Bounds)) -> Boun
     bounds
 }
 
-fn is_long() -> bool {
+pub(crate) fn is_long() -> bool {
     std::env::var_os("RAFTBARE_LONG").is_some()
-}
-
-/// The leader's `Term` entry is the first position, one command leads to the grant, and the next one is committed with it.
-fn alone() -> Bounds {
-    bounds(1, 2, |it| {
-        it.disks = disks(FIRST_TERM_IS_TAKEN).expect("a start");
-        (it.commands, it.crashes) = (2, 1);
-    })
 }
 
 #[test]
@@ -69,8 +63,7 @@ fn no_state_breaks_a_guarantee_or_keeps_a_server_from_taking_over() {
 fn every_flaw_is_found_as_the_harm_that_it_does() {
     let crash = bounds(1, 2, |it| it.crashes = 1);
     let slow_disk = bounds(1, 2, |it| it.has_async_storage = true);
-    let alone = alone();
-    let mut flaws = vec![
+    let flaws = [
         (
             WitnessFlaw::PositionsAtOnce,
             &crash,
@@ -81,12 +74,6 @@ fn every_flaw_is_found_as_the_harm_that_it_does() {
             &slow_disk,
             "Own disk first",
         ),
-        (WitnessFlaw::ForgetsGrant, &alone, "Committed is stored"),
-        (
-            WitnessFlaw::CountsOldReply,
-            &alone,
-            "Answered before counted",
-        ),
         (WitnessFlaw::VotesBeforeStoring, &crash, "Election Safety"),
         (WitnessFlaw::LosesNewestRecord, &crash, "Election Safety"),
         (
@@ -95,13 +82,6 @@ fn every_flaw_is_found_as_the_harm_that_it_does() {
             "Committed is stored",
         ),
     ];
-    if is_long() {
-        flaws.push((
-            WitnessFlaw::EndsGrantAtItsStart,
-            &alone,
-            "No vote without the commits",
-        ));
-    }
     for (flaw, correct, property) in flaws {
         let flawed = Bounds {
             witness_flaw: Some(flaw),
