@@ -15,6 +15,7 @@ use tokio::task::AbortHandle;
 use tracing::warn;
 
 mod endpoint;
+mod serial;
 mod verify_witness;
 
 pub(crate) use endpoint::{WitnessEndpoint, WitnessStream};

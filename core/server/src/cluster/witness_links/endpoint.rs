@@ -1,22 +1,19 @@
 //! [`WitnessEndpoint`]: the address or serial device of a witness, and [`WitnessStream`]: an open link to it.
 
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::time::Duration;
 use std::{fmt, io};
 
 use raftbare_service::engine::Member;
 use raftbare_service::witness::{Frame, Reader, Record, Sealed};
-use serial2_tokio::SerialPort;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::time::timeout;
 
+use super::serial::{self, CloseGuard};
 use crate::net::handshake::{Details, Hello, Refusal, check_address, dial};
 use crate::net::stream::Stream;
 use crate::net::tls::Tls;
 
-/// The baud rate of the witness firmware.
-const BAUD: u32 = 115_200;
 /// A link is broken if a write blocks for this long.
 const IO_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -66,7 +63,7 @@ impl WitnessEndpoint {
         servers: BTreeMap<u64, String>,
     ) -> io::Result<WitnessStream> {
         match self {
-            Self::Device(path) => open_device(path),
+            Self::Device(path) => open_device(path).await,
             Self::Address(address) => connect(address, tls, servers).await,
         }
     }
@@ -139,50 +136,12 @@ async fn connect(
     }
 }
 
-fn open_device(path: &str) -> io::Result<WitnessStream> {
-    if path.is_empty() {
-        let text = "the witness is on a serial link: start this node with `witness` and the name of its device";
-        return Err(io::Error::other(text));
-    }
-    let lock = lock_device(path).map_err(|error| explain(&error))?;
-    let port = SerialPort::open(path, BAUD).map_err(|error| explain(&error))?;
-    port.discard_buffers()?;
-    // A board on USB waits for DTR. Other devices may not support the signal.
-    let _ = port.set_dtr(true);
+async fn open_device(path: &str) -> io::Result<WitnessStream> {
+    let (pipe, guard) = serial::open(path).await?;
     Ok(WitnessStream {
-        _lock: lock,
-        ..WitnessStream::new(BufReader::new(Box::new(port)))
+        _port: Some(guard),
+        ..WitnessStream::new(BufReader::new(Box::new(pipe)))
     })
-}
-
-/// Takes the lock that terminal programs use, too. Windows needs no lock: only one program can open a port.
-fn lock_device(path: &str) -> io::Result<Option<File>> {
-    #[cfg(unix)]
-    {
-        use rustix::fs::{Mode, OFlags, open};
-        let flags = OFlags::RDWR | OFlags::NOCTTY | OFlags::NONBLOCK | OFlags::CLOEXEC;
-        let file = File::from(open(path, flags, Mode::empty())?);
-        file.try_lock()?;
-        Ok(Some(file))
-    }
-    #[cfg(not(unix))]
-    {
-        let _ = path;
-        Ok(None)
-    }
-}
-
-fn explain(error: &io::Error) -> io::Error {
-    use io::ErrorKind::{NotFound, PermissionDenied, ResourceBusy, WouldBlock};
-    let advice = match error.kind() {
-        NotFound => "plug the board in, or correct the name",
-        WouldBlock | ResourceBusy => "another program uses the port: end it, or correct the name",
-        PermissionDenied => {
-            "check that it is a serial port, that no other program has it, and that this user may use it"
-        }
-        _ => "check that it is a serial port",
-    };
-    io::Error::other(format!("cannot use the device ({error}): {advice}"))
 }
 
 /// One end of an open witness link.
@@ -190,7 +149,7 @@ fn explain(error: &io::Error) -> io::Error {
 pub(crate) struct WitnessStream {
     stream: BufReader<Stream>,
     reader: Reader,
-    _lock: Option<File>,
+    _port: Option<CloseGuard>,
 }
 
 impl WitnessStream {
@@ -198,7 +157,7 @@ impl WitnessStream {
         Self {
             stream,
             reader: Reader::default(),
-            _lock: None,
+            _port: None,
         }
     }
 
