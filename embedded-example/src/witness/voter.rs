@@ -8,7 +8,7 @@ use embassy_sync::mutex::{Mutex, MutexGuard};
 use embassy_sync::signal::Signal;
 use embassy_time::Timer;
 use embedded_storage_async::nor_flash::NorFlash;
-use raftbare_service::witness::{Card, Engine, Frame, Sealed};
+use raftbare_service::witness::{Card, Engine, Frame, Record, Sealed};
 
 use super::{WitnessError, WitnessStore};
 use crate::board::{Light, now_ms};
@@ -17,6 +17,11 @@ use crate::store::StoreError;
 
 /// Time for a response to be transmitted, before an erase halts the chip.
 const REPLY_MS: u64 = 2;
+/// After this time without a write, the witness probes its flash by saving its record again. That costs as much as a
+/// position: 52,600 a year, of at least 150 million.
+const PROBE_MS: u64 = 600_000;
+/// Like [`PROBE_MS`], after a slow write.
+const SLOW_PROBE_MS: u64 = 60_000;
 
 /// The voter behind a lock. No port holds the lock while it reads or writes.
 pub(super) struct Shared<F> {
@@ -28,7 +33,11 @@ impl<F: NorFlash> Shared<F> {
     pub(super) fn new(store: WitnessStore<F>) -> Self {
         let engine = Err(StoreError::NotOpen.into());
         Self {
-            voter: Mutex::new(Voter { store, engine }),
+            voter: Mutex::new(Voter {
+                store,
+                engine,
+                probe_at_ms: 0,
+            }),
             is_nearly_full: Signal::new(),
         }
     }
@@ -63,12 +72,18 @@ impl<F: NorFlash> Shared<F> {
 pub(super) struct Voter<F> {
     store: WitnessStore<F>,
     engine: Result<Engine, WitnessError>,
+    probe_at_ms: u64,
 }
 
 impl<F: NorFlash> Voter<F> {
     pub(super) async fn open(&mut self) {
         match self.store.open().await {
-            Ok(record) => self.engine = Ok(Engine::restart(record)),
+            Ok(record) => {
+                let mut engine = Engine::restart(record);
+                // Opening has written the record. Its duration says nothing about a vote, because it includes erases.
+                engine.store_ms = Some(0);
+                (self.engine, self.probe_at_ms) = (Ok(engine), now_ms() + PROBE_MS);
+            }
             Err(error) => self.stop(error),
         }
     }
@@ -97,12 +112,20 @@ impl<F: NorFlash> Voter<F> {
             Err(_) => return respond_without_store(frame),
         };
         engine.writes_left = Some(self.store.writes_left());
-        let step = engine.receive(frame, now_ms());
-        if let Some(record) = step.record {
+        let begun_ms = now_ms();
+        let step = engine.receive(frame, begun_ms);
+        // Under a grant, the leader needs the witness but not its flash, so a failed probe would stop the service.
+        let is_due = begun_ms >= self.probe_at_ms;
+        let must_save = |it: &Record| step.record.is_some() || (is_due && it.alone.is_none());
+        if let Some(record) = engine.record().filter(must_save) {
             if let Err(error) = self.store.save(record).await {
                 self.stop(error.into());
                 return Vec::new();
             }
+            let store_ms = now_ms() - begun_ms;
+            engine.store_ms = Some(store_ms);
+            let is_slow = store_ms > Engine::SLOW_STORE_MS;
+            self.probe_at_ms = begun_ms + if is_slow { SLOW_PROBE_MS } else { PROBE_MS };
             log!(info, "saved {}", record);
         }
         step.reply

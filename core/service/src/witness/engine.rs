@@ -33,6 +33,9 @@ pub struct Engine {
     servers: Vec<(u64, u64)>,
     /// See [`Card::writes_left`].
     pub writes_left: Option<u64>,
+    /// The time for storing a record, as the runtime has last measured it, or [`STORE_FAILED`](Self::STORE_FAILED).
+    /// While this is `None`, the servers cannot know whether a failover would succeed.
+    pub store_ms: Option<u64>,
 }
 
 impl Engine {
@@ -40,6 +43,10 @@ impl Engine {
     const TIMEOUT_MS: u64 = 300;
     /// A server sends a ping at least this often.
     pub const PING_MS: u64 = 500;
+    /// A store with a higher [`store_ms`](Self::store_ms) is slow: most candidates time out before they get the vote.
+    pub const SLOW_STORE_MS: u64 = 300;
+    /// The [`store_ms`](Self::store_ms) after a failed write.
+    pub const STORE_FAILED: u64 = u64::MAX;
     const MAX_SERVERS: usize = 8;
 
     /// Starts a witness from its stored record.
@@ -52,6 +59,7 @@ impl Engine {
             leader_lease_ms: 0,
             servers: Vec::new(),
             writes_left: None,
+            store_ms: None,
         }
     }
 
@@ -77,7 +85,7 @@ impl Engine {
     pub fn receive(&mut self, frame: Sealed, now_ms: u64) -> Step {
         let before = self.record;
         let store = before.map_or(0, |it| it.seat.store);
-        let dismissed_by = frame.dismissed_by(store);
+        let dismissed_by = frame.trailer(store);
         let reply = match frame.open(store, 0) {
             Some(Frame::Ping {
                 server,
@@ -111,6 +119,7 @@ impl Engine {
         if seat.store != 0 && self.record.is_none_or(is_free) {
             *self = Self {
                 writes_left: self.writes_left,
+                store_ms: self.store_ms,
                 ..Self::restart(Some(Record::new(seat)))
             };
         }
@@ -144,10 +153,13 @@ impl Engine {
 
     fn card(&self) -> Vec<u8> {
         let (record, writes_left) = (self.record, self.writes_left);
-        Frame::Card(Card {
+        let card = Frame::Card(Card {
             record,
             writes_left,
-        })
-        .encode(0, 0)
+        });
+        match self.store_ms {
+            Some(store_ms) => card.encode_with_trailer(0, store_ms),
+            None => card.encode(0, 0),
+        }
     }
 }

@@ -6,6 +6,7 @@
 //!
 //! A [dismissal](Frame::dismissal) is a `Leave` with a trailer: the byte 1, a node ID, and a second CRC-32. Witnesses
 //! of release 0.1.4 ignore the trailer, so the same frame works with every release.
+//! A `Card` has a trailer of the same form, with the [storage latency](Sealed::store_ms).
 
 use alloc::vec::Vec;
 
@@ -56,8 +57,12 @@ impl Frame {
     /// Returns the bytes of a [`Leave`](Self::Leave) that names the server on which the cluster is being recovered.
     #[must_use]
     pub fn dismissal(store: u64, server: u64) -> Vec<u8> {
-        let trailer = Some((server, checksum(&(store, server))));
-        delimit(&(Self::Leave, Self::Leave.checksum(store, 0), trailer))
+        Self::Leave.encode_with_trailer(store, server)
+    }
+
+    pub(super) fn encode_with_trailer(&self, store: u64, value: u64) -> Vec<u8> {
+        let trailer = Some((value, checksum(&(store, value))));
+        delimit(&(self, self.checksum(store, 0), trailer))
     }
 
     fn checksum(&self, store: u64, server: u64) -> [u8; 4] {
@@ -106,15 +111,26 @@ impl Sealed {
     #[must_use]
     pub fn open(self, store: u64, server: u64) -> Option<Frame> {
         // A damaged dismissal must not pass for a plain `Leave`, after which any server could claim the recovery.
-        let is_complete =
-            self.frame != Frame::Leave || self.tag.is_none() || self.dismissed_by(store).is_some();
+        // Nor must a damaged status pass for that of a witness which does not probe its storage.
+        let is_complete = self.tag.is_none()
+            || match self.frame {
+                Frame::Leave => self.trailer(store).is_some(),
+                Frame::Card(_) => self.store_ms().is_some(),
+                _ => true,
+            };
         (is_complete && self.frame.checksum(store, server) == self.checksum).then_some(self.frame)
     }
 
-    /// Returns the server in the trailer of a [dismissal](Frame::dismissal) for this store.
-    pub(super) fn dismissed_by(&self, store: u64) -> Option<u64> {
-        let (server, sum) = self.trailer?;
-        (sum == checksum(&(store, server))).then_some(server)
+    /// Returns the [`store_ms`](super::Engine::store_ms) that follows a [`Card`]. Release 0.1.4 sends none.
+    #[must_use]
+    pub fn store_ms(&self) -> Option<u64> {
+        self.trailer(0)
+    }
+
+    /// Returns the value in the trailer, if its checksum is right for this store.
+    pub(super) fn trailer(&self, store: u64) -> Option<u64> {
+        let (value, sum) = self.trailer?;
+        (sum == checksum(&(store, value))).then_some(value)
     }
 }
 

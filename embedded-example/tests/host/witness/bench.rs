@@ -13,7 +13,7 @@ use raftbare::{
 };
 use raftbare_embedded::store::{Layout, Store};
 use raftbare_embedded::{Board, witness};
-use raftbare_service::witness::{Card, Frame, Reader, Seat};
+use raftbare_service::witness::{Card, Frame, Reader, Sealed, Seat};
 
 use crate::support::boards::{Boards, RATE, Slow};
 use crate::support::nor::Nor;
@@ -140,11 +140,18 @@ impl Bench {
 
     /// Waits for at most this time for the next frame from a port.
     pub(crate) fn receive(&mut self, port: usize, ms: u64) -> Option<Frame> {
+        self.receive_sealed(port, ms)?
+            .open(SEAT.store, server(port))
+    }
+
+    /// Like [`receive`](Self::receive), with the frame's trailer.
+    pub(crate) fn receive_sealed(&mut self, port: usize, ms: u64) -> Option<Sealed> {
+        let is_valid = |it: &Sealed| it.clone().open(SEAT.store, server(port)).is_some();
         let mut reader = Reader::default();
         (0..ms).find_map(|_| {
             self.run(1);
             let mut bytes = (0..RATE).flat_map(|_| self.ports[port].1.take(1));
-            bytes.find_map(|byte| reader.push(byte)?.open(SEAT.store, server(port)))
+            bytes.find_map(|byte| reader.push(byte).filter(is_valid))
         })
     }
 

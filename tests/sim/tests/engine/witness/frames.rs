@@ -132,6 +132,24 @@ fn a_dismissal_is_a_leave_with_a_trailer_and_is_stored_in_format_1() {
 }
 
 #[test]
+fn a_card_carries_the_storage_latency_in_a_trailer() {
+    let card = |store_ms| {
+        let mut engine = Engine::restart(Some(LARGEST));
+        (engine.writes_left, engine.store_ms) = (Some(u64::MAX), store_ms);
+        let ping = frames()[0].0.encode(0, 0);
+        engine.receive(read(&ping).remove(0), 0).reply
+    };
+    for store_ms in [None, Some(0), Some(Engine::STORE_FAILED)] {
+        assert_eq!(read(&card(store_ms))[0].store_ms(), store_ms);
+        assert_eq!(open(&card(store_ms), 77, 2).len(), 1);
+    }
+    let mut bytes = card(Some(7));
+    assert!(hex(&bytes).ends_with("01 07 5c 87 bd df 00"));
+    *bytes.iter_mut().nth_back(5).unwrap() = 8;
+    assert_eq!(open(&bytes, 77, 2), []);
+}
+
+#[test]
 fn the_largest_card_fits_into_a_reader() {
     let card = Frame::Card(Card {
         record: Some(LARGEST),
