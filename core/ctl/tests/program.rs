@@ -97,8 +97,13 @@ async fn a_follower_shows_and_changes_its_cluster() {
     assert_eq!(json["service"], "sum");
     expect(&dirs[2], "remove 9", 1, "no node 9");
     expect(&dirs[2], "remove 3 --service other", 3, "\"sum\"");
+    expect(&dirs[2], "wait --service other", 3, "\"sum\"");
+    expect(&dirs[2], "wait --timeout 60", 0, "any one member can fail");
 
     cluster.kill(3).await;
+    // The nodes have not noticed this loss yet.
+    expect(&dirs[2], "wait --timeout 4", 1, "stop no member");
+    eventually(&dirs[2], "status", 4, "the loss of node 1 or 2 would stop");
     eventually(&dirs[2], "status", 4, "node 3 is unreachable");
     eventually(&dirs[2], "transfer 3", 1, "node 3 does not answer");
     eventually(&dirs[2], "remove 1", 1, "start node 3, or remove it first");

@@ -30,6 +30,7 @@ pub fn main() -> ExitCode {
     let cli = Cli::parse_from(lists::join_cut(std::env::args_os()));
     let admin = match cli.command {
         AnyCommand::Own(command) => return run_to_exit(command, cli.log),
+        AnyCommand::Wait(args) => ctl::Command::Wait(args),
         AnyCommand::Backup(args) => ctl::Command::Backup(args),
         AnyCommand::Verify(args) => ctl::Command::Verify(args),
         AnyCommand::Restore(args) => ctl::Command::Restore(args.with_layout(store::layout)),
@@ -226,12 +227,15 @@ async fn show_status(peers: &BTreeMap<u64, String>) -> Result<(), Failure> {
             Err(error) => print_line(format_args!(
                 "node {id} at {address} does not answer: {error}"
             ))?,
-            Ok((status, cluster, findings)) => {
+            Ok((status, cluster, findings, tolerance)) => {
                 if let Some(cluster) = cluster {
                     clusters.entry(cluster).or_default().push(*id);
                 }
                 responses += 1;
                 print_line(format_args!("node {id} at {address}: {status}{findings}"))?;
+                if let Some(tolerance) = tolerance {
+                    print_line(format_args!("  fault tolerance: {tolerance}"))?;
+                }
             }
         }
     }

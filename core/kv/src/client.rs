@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::{Duration, Instant};
 
+use raftbare_server::FaultTolerance;
 use raftbare_server::internal::frames::buffered;
 use raftbare_server::internal::stream::Stream;
 use tokio::io::BufReader;
@@ -232,19 +233,25 @@ impl Client {
     }
 }
 
+/// The end of a status response.
+type Diagnostics = (Findings, Option<FaultTolerance>);
+
 /// Sends a request and reads its response. After an error or a cancellation, the connection is unusable.
 async fn round_trip(
     stream: &mut BufReader<Stream>,
     request: &Request,
-) -> io::Result<(Answer, Option<NodeIdentity>, Findings)> {
+) -> io::Result<(Answer, Option<NodeIdentity>, Diagnostics)> {
     let round_trip = async {
         write_value(stream, request).await?;
         let frame = read_frame(stream).await?;
         let invalid = |_| io::Error::new(io::ErrorKind::InvalidData, "cannot decode the response");
         let (response, rest) = postcard::take_from_bytes(&frame).map_err(invalid)?;
         let (info, rest) = postcard::take_from_bytes(rest).ok().unzip();
-        let findings = rest.and_then(|it| postcard::from_bytes(it).ok());
-        Ok((response, info, findings.unwrap_or_default()))
+        let (findings, rest) = rest
+            .and_then(|it| postcard::take_from_bytes(it).ok())
+            .unzip();
+        let tolerance = rest.and_then(|it| postcard::from_bytes(it).ok());
+        Ok((response, info, (findings.unwrap_or_default(), tolerance)))
     };
     let late = |_| io::Error::new(io::ErrorKind::TimedOut, "no answer in time");
     timeout(RESPONSE_TIMEOUT, round_trip).await.map_err(late)?
@@ -269,14 +276,21 @@ pub async fn report(address: &str) -> io::Result<(Status, Witnesses)> {
 
 /// As [`status`], with the node's diagnostics.
 pub async fn findings(address: &str) -> io::Result<(Status, Findings)> {
-    let (status, _, findings) = fetch_status(address).await?;
+    let (status, _, (findings, _)) = fetch_status(address).await?;
     Ok((status, findings))
 }
 
-/// As [`findings`], with the cluster ID, if the node has one.
-pub async fn survey(address: &str) -> io::Result<(Status, Option<u64>, Findings)> {
-    let (status, info, findings) = fetch_status(address).await?;
-    Ok((status, info.and_then(|it| it.cluster_id), findings))
+/// As [`findings`], with the cluster ID and the fault tolerance, if the node has them.
+pub async fn survey(
+    address: &str,
+) -> io::Result<(Status, Option<u64>, Findings, Option<FaultTolerance>)> {
+    let (status, info, (findings, tolerance)) = fetch_status(address).await?;
+    Ok((
+        status,
+        info.and_then(|it| it.cluster_id),
+        findings,
+        tolerance,
+    ))
 }
 
 /// Returns whether the node at `address` responds, and its cluster has the format of version 0.1.4.
@@ -284,7 +298,7 @@ pub async fn has_new_format(address: &str) -> bool {
     matches!(inspect(address).await, Ok((_, Some(info))) if info.cluster_id.is_some())
 }
 
-async fn fetch_status(address: &str) -> io::Result<(Status, Option<NodeIdentity>, Findings)> {
+async fn fetch_status(address: &str) -> io::Result<(Status, Option<NodeIdentity>, Diagnostics)> {
     let mut stream = buffered(connect(address, &Hello::Client).await?);
     match round_trip(&mut stream, &Request::Status).await? {
         (Answer::Status(status), info, findings) => Ok((*status, info, findings)),

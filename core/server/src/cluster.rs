@@ -5,6 +5,7 @@
 pub(crate) mod address_book;
 pub(crate) mod bootstrap;
 pub(crate) mod discovery;
+pub(crate) mod fault_tolerance;
 pub(crate) mod join;
 pub(crate) mod peer_list;
 pub(crate) mod peer_troubles;

@@ -29,6 +29,7 @@ mod service_flag;
 mod status;
 mod target;
 mod tls_flags;
+mod wait;
 
 use std::process::ExitCode;
 
@@ -40,6 +41,7 @@ pub use changes::{Remove, Skip, Transfer};
 pub use offline::{Recover, Restore};
 use output::{Failure, Outcome};
 pub use status::ShowStatus;
+pub use wait::Wait;
 #[cfg(feature = "cli")]
 pub(crate) use {offline::parse_witness, tls_flags::TlsFlags};
 
@@ -60,6 +62,8 @@ Exit codes:
 pub enum Command {
     /// Show all members and their problems. The exit code tells the health of the cluster
     Status(ShowStatus),
+    /// Wait until the cluster would survive the loss of any one member, as before each step of a rolling restart
+    Wait(Wait),
     /// Transfer the leadership to a voter
     Transfer(Transfer),
     /// Remove a member, whether or not it is running
@@ -111,6 +115,7 @@ impl Command {
     async fn dispatch(self, service: &str) -> Outcome {
         match self {
             Self::Status(it) => it.run(service).await,
+            Self::Wait(it) => it.run(service).await,
             Self::Transfer(it) => it.run(service).await,
             Self::Remove(it) => it.run(service).await,
             Self::Backup(it) => it.run(service).await,

@@ -124,6 +124,7 @@ pub use admin::restore::restore_unsealed;
 pub use backend::sqlite;
 pub use builder::Builder;
 pub use client::{Client, Watch, WatchQuery};
+pub use cluster::fault_tolerance::FaultTolerance;
 pub use cluster::status::{Member, Status};
 #[doc(hidden)]
 pub use compat::{custom, internal};

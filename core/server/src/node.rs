@@ -8,6 +8,7 @@ mod jobs;
 mod maintenance;
 pub(crate) mod network;
 mod panic_guard;
+mod shutdown;
 pub(crate) mod start;
 mod store_watch;
 pub(crate) mod witness_policy;
@@ -20,7 +21,6 @@ use std::time::{Duration, Instant};
 
 use raftbare::{NodeId, Role};
 use raftbare_service::StateMachine;
-use raftbare_service::driver::GracefulShutdown;
 use raftbare_service::engine::{Change, Diagnostics, Engine, Output, RequestId};
 use tokio::sync::watch;
 use tracing::info;
@@ -28,6 +28,7 @@ use tracing::info;
 use crate::backend::Backend;
 use crate::cluster::address_book::AddressBook;
 use crate::cluster::bootstrap::Bootstrap;
+use crate::cluster::fault_tolerance::ToleranceTracker;
 use crate::cluster::problems;
 use crate::cluster::quorum_probe::QuorumProbe;
 use crate::cluster::witness_links::WitnessLinks;
@@ -36,6 +37,7 @@ use crate::net::frames::Frame;
 use crate::net::handshake::PeerInfo;
 use crate::node::maintenance::LoggedMaintenance;
 use crate::node::network::Network;
+use crate::node::shutdown::Shutdown;
 use crate::node::store_watch::StoreWatch;
 use crate::node::witness_policy::PolicyRunner;
 use crate::storage::disk::{Disk, Payload};
@@ -56,8 +58,6 @@ pub(crate) const INPUT_TIME: Duration = Duration::from_millis(2);
 const CHECK_POLL: Duration = Duration::from_millis(5);
 /// How often a node checks during a graceful shutdown whether it can stop.
 const SHUTDOWN_POLL: Duration = Duration::from_millis(20);
-/// An upper bound for the duration of an election while a majority is up.
-const ELECTION_MS: u64 = 1_000;
 
 /// The event loop of a node. Each iteration handles a batch of inputs and then runs one *turn* of the engine.
 struct Node<M> {
@@ -80,6 +80,7 @@ struct Node<M> {
     maintenance: LoggedMaintenance,
     witness_policy: PolicyRunner,
     diagnostics: Diagnostics,
+    tolerance: ToleranceTracker,
     gauges: Gauges,
     watchdog: Watchdog,
     store_watch: StoreWatch,
@@ -90,7 +91,7 @@ struct Node<M> {
     address_book: AddressBook,
     status: watch::Sender<Status>,
     /// The leadership handover of a graceful shutdown. While it is set, the node accepts no new calls.
-    shutdown: Option<GracefulShutdown>,
+    shutdown: Option<Shutdown>,
     /// Backups and state transfers that are queued but not started.
     exports: Vec<Export>,
     bootstrap: Bootstrap,
@@ -151,9 +152,9 @@ impl<M: StateMachine + Send> Node<M> {
         // Timers fire only after the inputs, because a queued frame can be the heartbeat that resets the election timer.
         let now_ms = self.now_ms();
         if let Some(shutdown) = &mut self.shutdown {
-            let is_free = shutdown.hand_over(self.engine.replica_mut(), now_ms);
+            let is_free = shutdown.step(self.engine.replica_mut(), now_ms);
             if is_free && self.pending_calls.is_empty() && self.stale_reads.is_empty() {
-                return Err(Stop::shut_down());
+                return Err(shutdown.finish(self.engine.replica()));
             }
         }
         self.turn(now_ms)?;
@@ -229,8 +230,9 @@ impl<M: StateMachine + Send> Node<M> {
             }),
             Input::ShutDown => {
                 self.diagnostics.on_shutdown();
+                let status = self.status.borrow().clone();
                 self.shutdown
-                    .get_or_insert_with(|| GracefulShutdown::new(now_ms, ELECTION_MS));
+                    .get_or_insert_with(|| Shutdown::begin(&status, now_ms));
             }
             Input::Abort => return Err(Stop::shut_down()),
         }
@@ -242,6 +244,7 @@ impl<M: StateMachine + Send> Node<M> {
         let is_accepted = self.backend.accepts_frame(&self.engine, bytes);
         self.diagnostics.on_packet(from, bytes);
         self.witness_policy.policy.on_packet(from, now_ms);
+        self.tolerance.on_frame(from, bytes, now_ms);
         if is_accepted {
             self.engine.receive(from, bytes, now_ms);
             let node = self.engine.replica().node();
@@ -312,12 +315,33 @@ impl<M: StateMachine + Send> Node<M> {
         self.start_jobs();
         self.start_exports();
         self.backend.after_turn(&self.engine, now_ms)?;
+        self.assess_tolerance(now_ms);
         // Publish first, so that a caller who gets a result finds its effects in the status.
         self.publish(false);
         self.backend.resume_reads(&self.engine);
         self.quorum_probe.step(&mut self.engine, &answers, now_ms);
         self.complete_calls(answers);
         Ok(())
+    }
+
+    /// Updates the fault tolerance and reports to the other servers, if that is due.
+    fn assess_tolerance(&mut self, now_ms: u64) {
+        let replica = self.engine.replica();
+        if !self.tolerance.is_due(replica, now_ms) {
+            return;
+        }
+        let can_serve = problems::exclusion(&self.status.borrow()).is_none();
+        let applied = can_serve.then(|| self.engine.applied());
+        let sources = (&self.witness_links, &self.diagnostics);
+        let report = self.tolerance.step(replica, applied, sources, now_ms);
+        // Without a membership, a peer can be a predecessor, which would log each report as an error.
+        if self.address_book.membership().members().is_empty() || self.recording.is_partitioned() {
+            return;
+        }
+        for to in replica.servers() {
+            let frame = Frame::new(|bytes| bytes.extend(&report));
+            self.network.links.send(to.get(), frame);
+        }
     }
 
     /// Updates the [`Status`]. `has_discovered` means that peer discovery may have changed addresses.
@@ -355,7 +379,8 @@ impl<M: StateMachine + Send> Node<M> {
                 links,
                 has_new_addresses,
                 problems,
-            ) | status.update_changes(self.diagnostics.history());
+            ) | status.update_changes(self.diagnostics.history())
+                | self.tolerance.publish(status);
             new_version = Some(status.version).filter(|it| *it > version);
             is_changed
         });

@@ -189,6 +189,9 @@ impl<M: StateMachine + Send> Service<M> {
     /// Stops this node gracefully: transfers its leadership, waits for the requests in flight, and closes the store.
     ///
     /// Later calls return [`Error::Stopped`]. Returns an error if the node has stopped for another reason.
+    ///
+    /// A leader also stops if no other server takes over. It then logs a warning, which [`stopped`](Self::stopped) repeats.
+    /// To avoid that, check [`Status::fault_tolerance`] first.
     #[doc(alias = "graceful_shutdown")]
     pub async fn shutdown(&self) -> Result<(), Stop> {
         let _ = self.inbox.send(Input::ShutDown);

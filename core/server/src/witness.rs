@@ -23,6 +23,7 @@ use crate::{Stop, StopKind};
 mod admin;
 mod files;
 mod join;
+mod probe;
 mod voter;
 
 use admin::Relay;
@@ -178,6 +179,7 @@ impl WitnessBuilder {
                 voter.clone().serve(stream, permit)
             }));
         }
+        tasks.spawn(probe::run(voter.clone(), self.data_dir.clone()));
         let relay = Relay {
             voter: voter.clone(),
             member: self.join.clone().map(|it| it.1),

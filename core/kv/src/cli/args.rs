@@ -38,6 +38,8 @@ pub(crate) struct Cli {
 pub(crate) enum AnyCommand {
     #[command(flatten)]
     Own(Command),
+    /// Wait until the cluster would survive the loss of any one member, as before each step of a rolling restart
+    Wait(ctl::Wait),
     /// Write a backup while the cluster keeps serving
     Backup(ctl::Backup),
     /// Check that a backup is complete and undamaged

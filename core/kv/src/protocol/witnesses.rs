@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use raftbare_server::custom::{STORAGE_SLOW, SURPLUS};
 use raftbare_server::{Member, Problem, Role, Status};
 use serde::{Deserialize, Serialize};
 
@@ -32,7 +33,7 @@ pub struct Witness {
 /// The part that a witness currently plays.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum State {
-    /// This follower knows of no problem. Only the leader has more detail.
+    /// The witness is usable. Only the leader of a cluster with enough servers has more detail.
     Votes,
     /// The servers form a quorum without the witness.
     Rests,
@@ -94,6 +95,9 @@ impl Witness {
             Problem::WitnessInUse { witness } if witness.get() == member.id => {
                 Some(State::StandsIn)
             }
+            Problem::Troubled {
+                trouble: SURPLUS, ..
+            } => Some(State::Votes),
             Problem::WitnessAhead { node } => Some(State::WaitsFor(node.get())),
             _ => None,
         };
@@ -121,6 +125,10 @@ impl Witness {
 /// Returns whether `problem` prevents a server from using witness `id`.
 fn makes_unusable(problem: Problem, id: u64) -> bool {
     match problem {
+        Problem::Troubled {
+            trouble: STORAGE_SLOW | SURPLUS,
+            ..
+        } => false,
         Problem::Unreachable { node }
         | Problem::RefusedBy { node }
         | Problem::Troubled { node, .. }

@@ -143,7 +143,9 @@ impl Frontend {
     /// Serves a joining witness. Its membership entry would end the old format, so it must wait for the new format.
     async fn serve_witness(&self, incoming: Incoming, hello: &[u8]) -> io::Result<()> {
         if !self.has_new_format().await {
-            self.node.log_refusal(&incoming, NEEDS_NEW_FORMAT);
+            if !self.node.has_roster() {
+                self.node.log_refusal(&incoming, NEEDS_NEW_FORMAT);
+            }
             // The witness's first handshake is harmless, and the response tells it that the cluster is not ready.
             if Access::<Machine>::is_joining(hello) {
                 return Ok(());
@@ -175,10 +177,12 @@ impl Frontend {
                     ..self.info
                 };
                 let status = self.node.status().borrow().clone();
-                let witnesses =
-                    Witnesses::of(&status, self.witness.as_ref(), info.cluster_id.is_some());
+                // A node that has just started has no cluster ID yet, whatever the format.
+                let has_old_format = status.leader.is_some() && !self.node.has_roster();
+                let witnesses = Witnesses::of(&status, self.witness.as_ref(), !has_old_format);
                 let findings = Findings::of(&status, witnesses);
-                write_value(&mut stream, &(response, info, findings)).await?;
+                let frame = (response, info, findings, status.fault_tolerance);
+                write_value(&mut stream, &frame).await?;
             } else {
                 write_value(&mut stream, &response).await?;
             }

@@ -15,6 +15,8 @@ mod harness;
 mod nodes;
 #[cfg(unix)]
 mod strangers;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod stuck_devices;
 #[cfg(unix)]
 mod witness;
 

@@ -42,6 +42,11 @@ fn status_says_when_a_witness_stands_in_and_when_a_server_must_wait() {
     nodes[1].kill();
     nodes.start(2, &witness);
     nodes.until(&["status"], "so the cluster waits: start node 1");
+    let text = nodes.run(&["status"]);
+    assert!(
+        text.contains("fault tolerance: unknown") && !text.contains("needs the format"),
+        "{text}"
+    );
     nodes.start(1, &witness);
     nodes.until(&["get", "color"], "red");
     nodes.until(&["remove-node", "2"], "node 2 is ");

@@ -10,6 +10,7 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{ConsistencyCheck, Engine, History, LeaderChange};
 use serde::Serialize;
 
+use crate::cluster::fault_tolerance::FaultTolerance;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::net::links::Links;
 
@@ -37,6 +38,8 @@ pub struct Status {
     pub version: u32,
     /// The members of the cluster. The list is empty until this node has heard from the cluster.
     pub members: Vec<Member>,
+    /// The members whose loss would stop the service now. Check this before you stop a node.
+    pub fault_tolerance: FaultTolerance,
     /// Problems that an operator should look at. The leader knows most about other members.
     ///
     /// The text of each problem says what to do. [`Problem::NoLeader`] is normal for a moment, during an election.
@@ -50,6 +53,9 @@ pub struct Status {
     /// Whether this node is a voter, as opposed to a learner or a node that has not joined.
     #[serde(skip)]
     pub(crate) has_vote: bool,
+    /// Whether this node has lacked a committed entry for over a second, according to the leader.
+    #[serde(skip)]
+    pub(crate) is_lagging: bool,
 }
 
 /// A member of a cluster.
@@ -86,10 +92,12 @@ impl Status {
             applied: 0,
             version: 0,
             members: Vec::new(),
+            fault_tolerance: FaultTolerance::unknown("this node is starting"),
             problems: vec![Problem::NoLeader],
             leader_changes: Vec::new(),
             skipped_commands: Vec::new(),
             has_vote: false,
+            is_lagging: false,
         }
     }
 
@@ -181,5 +189,6 @@ impl Status {
     /// Marks the node as stopped.
     pub(crate) fn stop(&mut self) {
         (self.role, self.leader) = (Role::Follower, None);
+        self.fault_tolerance = FaultTolerance::unknown("this node has stopped");
     }
 }

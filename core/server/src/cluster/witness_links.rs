@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use raftbare::NodeId;
 use raftbare::replica::{Payload, Problem, Replica, Trouble};
@@ -16,15 +17,26 @@ use tracing::warn;
 
 mod endpoint;
 mod serial;
+mod storage;
 mod verify_witness;
 
 pub(crate) use endpoint::{WitnessEndpoint, WitnessStream};
+pub use storage::STORAGE_SLOW;
+pub(crate) use storage::{STORAGE_FAILED, Storage};
 pub(crate) use verify_witness::{
     RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED, Verdict, WitnessReport, is_of_cluster,
 };
 
 /// The most messages queued for a link. Further messages are dropped, and the next heartbeat makes up for them.
 const MAX_QUEUED: usize = 16;
+/// A witness counts for the fault tolerance for this long after an answer: three pings.
+const FRESH: Duration = Duration::from_millis(1_500);
+
+/// The trouble of a witness that, together with other witnesses, leaves the servers without a majority of their own.
+pub const SURPLUS: Trouble = Trouble::new(
+    "is one witness too many: the servers alone are no majority, so every write needs a witness and can lack a copy. \
+     Remove a witness, or add a server",
+);
 
 pub(crate) const ID_USED: Trouble = Trouble::new(
     "is configured as the witness, but its node ID is used up, so the two servers tolerate no failure: give the witness a \
@@ -51,6 +63,7 @@ struct Link {
     outgoing: Sender<Vec<u8>>,
     task: AbortHandle,
     report: WitnessReport,
+    reported_at: Instant,
 }
 
 impl Drop for Link {
@@ -92,6 +105,7 @@ impl WitnessLinks {
                 Link {
                     task: (self.spawn)(id, endpoint.clone(), receiver),
                     report: WitnessReport::default(),
+                    reported_at: Instant::now(),
                     endpoint,
                     outgoing,
                 }
@@ -109,13 +123,20 @@ impl WitnessLinks {
     /// Stores the latest report from the task of a link.
     pub(crate) fn set_report(&mut self, id: u64, report: WitnessReport) {
         if let Some(link) = self.links.get_mut(&id) {
-            link.report = report;
+            (link.report, link.reported_at) = (report, Instant::now());
         }
     }
 
     /// Returns the endpoint of a witness, and the latest report about it.
     pub(crate) fn get(&self, id: u64) -> Option<(&WitnessEndpoint, &WitnessReport)> {
         self.links.get(&id).map(|it| (&it.endpoint, &it.report))
+    }
+
+    /// Returns the witnesses that answer as members, each with the storage latency that it reports.
+    pub(crate) fn answering(&self) -> impl Iterator<Item = (u64, Option<u64>)> {
+        let answers = |it: &Link| it.report.record.is_some() && it.reported_at.elapsed() <= FRESH;
+        let links = self.links.iter().filter(move |it| answers(it.1));
+        links.map(|(id, link)| (*id, link.report.store_ms))
     }
 
     /// Appends the problems that concern witnesses.
@@ -132,7 +153,10 @@ impl WitnessLinks {
                     .retain(|it| ![problem, Problem::MemberSilent(NodeId::new(id))].contains(it));
                 problems.push(problem);
             }
+            let (node, trouble) = (NodeId::new(id), Storage::of(report.store_ms).trouble());
+            problems.extend(trouble.map(|trouble| Problem::Troubled { node, trouble }));
         }
+        add_surplus(replica, problems);
         if node.config().voters.len() == 2 && self.links.is_empty() {
             let (nodes, trouble) = (self.used_ids.iter().copied().map(NodeId::new), ID_USED);
             problems.extend(nodes.map(|node| Problem::Troubled { node, trouble }));
@@ -153,6 +177,29 @@ impl WitnessLinks {
             );
         }
     }
+}
+
+/// Reports the last of several witnesses, if the servers alone are no majority.
+fn add_surplus<P: Payload>(replica: &Replica<P>, problems: &mut Vec<Problem>) {
+    let voters = &replica.node().config().voters;
+    let witnesses = || voters.iter().copied().filter(|id| replica.is_witness(*id));
+    let count = witnesses().count();
+    if count < 2 || 2 * count < voters.len() {
+        return;
+    }
+    // A witness is then always in use, although there may be no server to start.
+    if !replica
+        .servers()
+        .any(|id| problems.contains(&Problem::MemberSilent(id)))
+    {
+        problems.retain(|it| !matches!(it, Problem::WitnessInUse { .. }));
+    }
+    let trouble = SURPLUS;
+    problems.extend(
+        witnesses()
+            .max()
+            .map(|node| Problem::Troubled { node, trouble }),
+    );
 }
 
 /// Returns whether a witness can have this node ID, and logs a warning if not.

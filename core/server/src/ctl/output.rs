@@ -37,6 +37,14 @@ impl Failure {
         Self { code, text }
     }
 
+    /// Returns the text of a failure that a retry can overcome, and any other failure as the error.
+    pub(super) fn into_transient(self) -> Outcome<String> {
+        match self.code {
+            1 => Ok(self.text),
+            _ => Err(self),
+        }
+    }
+
     /// Says what a command would lose, and how to run it nevertheless.
     pub(super) fn unconfirmed(loss: &str) -> Self {
         Self::usage(format!(

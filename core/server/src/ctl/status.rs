@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use serde::Serialize;
+use serde::{Deserialize as _, Serialize};
 use serde_json::{Value, json};
 
 use super::output::{Failure, Outcome, print};
 use super::target::Target;
-use crate::admin::protocol::{MemberReport, Request, State};
+use crate::FaultTolerance;
+use crate::admin::protocol::{MemberReport, NodeReport, Request, State};
 
 const PATIENCE: Duration = Duration::from_secs(20);
 
@@ -34,14 +35,18 @@ impl ShowStatus {
         let mut session = self.target.connect(service).await?;
         let members: Vec<MemberReport> = session.request(Request::Cluster, PATIENCE).await?;
         let (health, asked) = (health(&members), session.node.id);
+        let source = leader(&members).or_else(|| members.iter().find(|it| it.id == asked));
+        let tolerance = fault_tolerance(source.map(|it| &it.node));
         if self.json {
             let service = session.node.service;
-            let all =
-                json!({ "health": health, "service": service, "asked": asked, "members": members });
+            let all = json!({
+                "health": health, "fault_tolerance": tolerance, "service": service, "asked": asked, "members": members
+            });
             print(format_args!("{all:#}"));
         } else {
             print(table(&members));
             members.iter().flat_map(remarks).for_each(print);
+            print(format_args!("Fault tolerance: {tolerance}."));
             print(match health {
                 Health::Healthy => "The cluster is healthy.",
                 Health::Degraded => "The cluster serves, but is degraded.",
@@ -66,6 +71,17 @@ fn health(members: &[MemberReport]) -> Health {
         (true, false) => Health::Degraded,
         (true, true) => Health::Healthy,
     }
+}
+
+fn leader(members: &[MemberReport]) -> Option<&MemberReport> {
+    let leaders = members.iter().filter(|it| field(it, "role") == "leader");
+    leaders.max_by_key(|it| field(it, "term").as_u64())
+}
+
+pub(super) fn fault_tolerance(node: Option<&NodeReport>) -> FaultTolerance {
+    let status = node.and_then(|it| it.status.as_ref());
+    let tolerance = status.and_then(|it| FaultTolerance::deserialize(&it["fault_tolerance"]).ok());
+    tolerance.unwrap_or_else(|| FaultTolerance::unknown("this node is starting"))
 }
 
 /// Returns a field of a member's status, or null.
@@ -95,8 +111,7 @@ fn remarks(member: &MemberReport) -> Vec<String> {
 }
 
 fn table(members: &[MemberReport]) -> String {
-    let leaders = members.iter().filter(|it| field(it, "role") == "leader");
-    let leader = leaders.max_by_key(|it| field(it, "term").as_u64());
+    let leader = leader(members);
     let header = [
         "NODE", "ADDRESS", "ROLE", "STATE", "TERM", "APPLIED", "LAG", "VERSION",
     ];

@@ -22,6 +22,7 @@ use crate::admin_server::{AdminConfig, AdminServer};
 use crate::backend::{self, Backend, BackendContext};
 use crate::cluster::address_book::AddressBook;
 use crate::cluster::bootstrap::{self, Bootstrap};
+use crate::cluster::fault_tolerance::ToleranceTracker;
 use crate::cluster::join::{self, join};
 use crate::cluster::peer_list::waiting;
 use crate::cluster::quorum_probe::QuorumProbe;
@@ -248,6 +249,7 @@ fn create_node<M: StateMachine + Send>(
         maintenance: LoggedMaintenance::new(poison_recovery),
         witness_policy: config.witness_policy,
         diagnostics,
+        tolerance: ToleranceTracker::new(),
         gauges: Gauges::start(),
         watchdog,
         store_watch: StoreWatch::start(&store_dir, network.links.runtime()),

@@ -103,11 +103,15 @@ impl<M: StateMachine + Send> WitnessTask<M> {
                     let store = self.store();
                     stream.send(&Frame::Ping { server, store }.encode(store, server)).await?;
                 }
-                frame = stream.receive() => match frame?.open(self.store(), server) {
-                    Some(Frame::Reply(reply)) => self.node.forward_witness_response(self.id, reply).await,
-                    Some(Frame::Card(card)) => self.on_card(card, &mut stream).await?,
-                    _ => {}
-                },
+                frame = stream.receive() => {
+                    let frame = frame?;
+                    let store_ms = frame.store_ms();
+                    match frame.open(self.store(), server) {
+                        Some(Frame::Reply(reply)) => self.node.forward_witness_response(self.id, reply).await,
+                        Some(Frame::Card(card)) => self.on_card(card, store_ms, &mut stream).await?,
+                        _ => {}
+                    }
+                }
             }
         }
     }
@@ -119,7 +123,12 @@ impl<M: StateMachine + Send> WitnessTask<M> {
     }
 
     /// Handles the witness's answer to a ping: checks its identity, and reports its health to the node.
-    async fn on_card(&mut self, card: Card, stream: &mut WitnessStream) -> io::Result<()> {
+    async fn on_card(
+        &mut self,
+        card: Card,
+        store_ms: Option<u64>,
+        stream: &mut WitnessStream,
+    ) -> io::Result<()> {
         self.last_heard = Instant::now();
         let (id, witness) = (self.id, NodeId::new(self.id));
         let (verdict, state, cluster) = self.node.identity.with_membership(|membership| {
@@ -174,6 +183,7 @@ impl<M: StateMachine + Send> WitnessTask<M> {
         };
         if let (Verdict::Seated(_), Some(state)) = (verdict, state) {
             report.record = card.record.map(|it| it.promises());
+            report.store_ms = store_ms;
             if state == MemberState::Member && !std::mem::take(&mut self.logged).is_empty() {
                 info!(id, place = %self.endpoint, "the witness answers");
             }

@@ -37,6 +37,7 @@ pub(crate) fn render_status(status: &Status) -> String {
     text.gauge("has_leader", "Whether the node knows a leader.", has_leader);
     let voters = status.members.iter().filter(|it| it.is_voter).count();
     text.gauge("voters", "Number of voters, including witnesses.", voters);
+    write_critical_members(status, &mut text);
     write_problems(&status.problems, &mut text);
     text.0
 }
@@ -89,6 +90,16 @@ fn write_reachable_voters(status: &Status, diagnostics: &Diagnostics, text: &mut
         .filter(|it| it.is_voter && is_reachable(it));
     let help = "Number of voters that this node hears, including itself.";
     text.gauge("reachable_voters", help, voters.count());
+}
+
+fn write_critical_members(status: &Status, text: &mut Text) {
+    let critical = status.fault_tolerance.critical_members.as_ref();
+    let samples = status.members.iter().map(|Member { id, .. }| {
+        let value = critical.map_or(-1, |it| i8::from(it.contains(id)));
+        (format!("member=\"{id}\""), value)
+    });
+    let help = "1 if the loss of the member would stop the service now, 0 if not, -1 if unknown.";
+    text.family("member_critical", "gauge", help, &Vec::from_iter(samples));
 }
 
 fn write_problems(problems: &[Problem], text: &mut Text) {

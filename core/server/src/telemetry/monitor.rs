@@ -72,12 +72,27 @@ impl Monitor {
 
     /// Succeeds if the node is a voter, and completes a linearizable read within two seconds. It then reaches a quorum, and
     /// has applied every write that was acknowledged before this call.
+    ///
+    /// A node that stays over a second behind the commits is not ready. The loss of another member does not matter while a
+    /// quorum remains: see [`Status::fault_tolerance`] for that.
     #[doc(alias("readyz", "readiness"))]
     pub async fn ready(&self) -> Result<(), Unhealthy> {
         self.check_status()?;
-        let reason = match timeout(READ_TIMEOUT, self.read()).await {
+        let probe = async {
+            // The leader's next report may say that this node has caught up.
+            self.status
+                .clone()
+                .wait_for(|it| !it.is_lagging)
+                .await
+                .ok()?;
+            self.read().await
+        };
+        let reason = match timeout(READ_TIMEOUT, probe).await {
             Ok(Some(true)) => return Ok(()),
             Ok(None) => "the node is shutting down",
+            Err(_) if self.status.borrow().is_lagging => {
+                "the node is catching up: it has lacked committed writes for over a second"
+            }
             Ok(Some(false)) | Err(_) => {
                 "the node cannot complete a linearizable read: it is busy, is catching up, or reaches no quorum"
             }
@@ -214,3 +229,24 @@ impl fmt::Display for Unhealthy {
 }
 
 impl std::error::Error for Unhealthy {}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_lagging_node_is_not_ready_although_it_can_read() {
+        let status = watch::Sender::new(Status::new());
+        status.send_modify(|it| (it.has_vote, it.is_lagging) = (true, true));
+        let monitor = Monitor::new(status.subscribe());
+        monitor.attach(Box::new(|inquiry| {
+            if let Inquiry::Read(probe) = inquiry {
+                probe.sender.send(true).unwrap();
+            }
+        }));
+        let reason = monitor.ready().await.unwrap_err().to_string();
+        assert!(reason.contains("lacked committed writes"), "{reason}");
+        status.send_modify(|it| it.is_lagging = false);
+        assert_eq!(monitor.ready().await, Ok(()));
+    }
+}

@@ -82,10 +82,19 @@ impl Voter {
     pub(super) fn replace(&self, record: Record) -> Result<(), Stop> {
         self.with(|state| {
             state.files.save(&record)?;
+            let store_ms = state.engine.store_ms;
             state.engine = Engine::restart(Some(record));
+            state.engine.store_ms = store_ms;
             state.record_start();
             Ok(())
         })
+    }
+
+    /// Sets the storage latency that the servers learn.
+    pub(super) fn set_store_ms(&self, store_ms: u64) {
+        if let Ok(state) = &mut *lock(&self.state) {
+            state.engine.store_ms = Some(store_ms);
+        }
     }
 
     /// Serves a connection until it ends.

@@ -19,6 +19,7 @@ mod queue;
 #[cfg(unix)]
 mod serial;
 mod strangers;
+mod tolerance;
 mod upgrades;
 mod users;
 mod watches;

@@ -15,6 +15,7 @@ use rustix::fs::{Mode, OFlags, open};
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 
 use crate::numbers::{prepared, push};
+use crate::tolerance::await_critical;
 use crate::witnesses::{await_problem, await_witness, numbers};
 
 /// The device for a server. Its far end is served while this is open.
@@ -73,6 +74,10 @@ async fn a_board_votes_through_noise_and_waits_for_a_port_that_is_in_use() {
     let witness = || cluster[2].status().members.remove(2);
     until("the wear is known", || witness().writes_left == Some(7)).await;
     assert_eq!(witness().address, ports[1].path);
+    // So far, the board sends the frames of release 0.1.4.
+    await_critical(&cluster, None, "witness 3 has not probed its storage").await;
+    board.lock().unwrap().store_ms = Some(1);
+    await_critical(&cluster, Some(&[]), "any one").await;
 
     cluster.kill(1).await;
     cluster[2].write(push(1)).await.unwrap();

@@ -18,21 +18,21 @@ use tokio::time::timeout;
 use crate::numbers::{Cluster, Numbers, agree, assert_invalid, prepared, push, running};
 
 /// The host of the witness.
-const HOST: u64 = 7;
+pub(crate) const HOST: u64 = 7;
 
-fn witness_in(cluster: &Cluster, directory: &str) -> WitnessBuilder {
+pub(crate) fn witness_in(cluster: &Cluster, directory: &str) -> WitnessBuilder {
     let builder = Witness::builder(cluster.address(HOST), cluster.path(directory));
     builder.listen(&cluster.host(HOST).listen).timeout(TIMEOUT)
 }
 
 /// Starts a server that names witness 3.
-async fn start_server(cluster: &mut Cluster, id: u64) {
+pub(crate) async fn start_server(cluster: &mut Cluster, id: u64) {
     let builder = cluster.builder(id).witness(3, cluster.address(HOST));
     cluster.start_with(id, builder).await;
 }
 
 /// Starts two servers and a witness.
-async fn with_witness() -> (Cluster, Witness) {
+pub(crate) async fn with_witness() -> (Cluster, Witness) {
     let mut cluster = prepared(2);
     let witness = witness_in(&cluster, "witness").start().await.unwrap();
     start_server(&mut cluster, 1).await;

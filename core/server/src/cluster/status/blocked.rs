@@ -3,7 +3,7 @@
 use raftbare::{NodeId, Role};
 
 use super::Status;
-use crate::{Problem, Trouble};
+use crate::{FaultTolerance, Problem, Trouble};
 
 pub(crate) const HUNG: Trouble = Trouble::new(
     "hangs: one call has blocked its thread for over 3 s. Look for a loop, a lock or I/O in `apply` or in a read, and for a \
@@ -29,6 +29,7 @@ impl Status {
         }
         self.problems.retain(|it| !is_blockage(it));
         self.problems.splice(..0, problem);
+        self.fault_tolerance = FaultTolerance::unknown("this node is blocked");
         // The other voters have had the time for several elections.
         if self
             .members

@@ -5,7 +5,8 @@ use raftbare::replica::{Problem, Trouble};
 use super::blocked::{HUNG, LONG_WORK};
 use crate::cluster::peer_troubles;
 use crate::cluster::witness_links::{
-    ID_USED, RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED,
+    ID_USED, RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, STORAGE_FAILED, STORAGE_SLOW, SUPERSEDED,
+    SURPLUS,
 };
 use crate::storage::open::STORE_MISSING;
 
@@ -61,6 +62,9 @@ fn of_trouble(trouble: Trouble) -> &'static str {
         RECOVERED_ELSEWHERE => "recovered_elsewhere",
         RECOVERY_UNFINISHED => "recovery_unfinished",
         SUPERSEDED => "witness_superseded",
+        STORAGE_SLOW => "witness_storage_slow",
+        STORAGE_FAILED => "witness_storage_failed",
+        SURPLUS => "witness_surplus",
         peer_troubles::PEERS_MISSING
         | peer_troubles::LISTS_DIFFER
         | peer_troubles::BOOTSTRAP_FORBIDDEN

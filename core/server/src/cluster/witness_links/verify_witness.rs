@@ -29,6 +29,8 @@ pub(crate) struct WitnessReport {
     pub(crate) record: Option<witness::Record>,
     /// The number of records that the witness's flash can still take, if it is a board.
     pub(crate) writes_left: Option<u64>,
+    /// The storage latency that the witness reports, if it is a member.
+    pub(crate) store_ms: Option<u64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

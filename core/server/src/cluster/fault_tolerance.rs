@@ -1,0 +1,58 @@
+//! [`FaultTolerance`]: whether the cluster would survive the next failure.
+//!
+//! Each server reports its working links. The leader adds what it knows from replication, tries the loss of each voter,
+//! and sends the result to the other servers. Raft does not depend on any of this.
+
+mod quorums;
+mod report;
+mod tracker;
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+pub(crate) use tracker::{ToleranceTracker, has_committed_in_term};
+
+/// Whether the cluster would survive the loss of one more member. It displays as one line.
+///
+/// A failure takes about two seconds to show.
+#[doc(alias("redundancy", "failure_tolerance", "ok_to_stop"))]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FaultTolerance {
+    /// The node ID of each member whose loss would stop the service now, or `None` if this node cannot know.
+    ///
+    /// Waiting for a lagging server to catch up, or for a witness with slow storage, counts as a stop.
+    pub critical_members: Option<Vec<u64>>,
+    /// Why members are critical, or why that is unknown. The texts are not stable.
+    pub reasons: Vec<String>,
+}
+
+impl FaultTolerance {
+    /// Returns whether the cluster is known to survive the loss of any one member.
+    #[must_use]
+    pub fn survives_any_loss(&self) -> bool {
+        self.critical_members.as_ref().is_some_and(Vec::is_empty)
+    }
+
+    pub(crate) fn unknown(reason: impl Into<String>) -> Self {
+        Self {
+            critical_members: None,
+            reasons: vec![reason.into()],
+        }
+    }
+}
+
+impl fmt::Display for FaultTolerance {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.critical_members.as_deref() {
+            None => f.write_str("unknown")?,
+            Some([]) => return f.write_str("any one member can fail"),
+            Some(ids) => {
+                let ids = Vec::from_iter(ids.iter().map(u64::to_string)).join(" or ");
+                write!(f, "the loss of node {ids} would stop the service")?;
+            }
+        }
+        write!(f, " ({})", self.reasons.join("; "))
+    }
+}

@@ -1,0 +1,50 @@
+//! [`Report`]: the frame that servers exchange to assess their fault tolerance.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::FaultTolerance;
+
+/// The engine's frame tag, followed by a variant that no engine knows. So releases before 0.1.5 drop a report.
+const PREFIX: [u8; 2] = [0x27, 0x41];
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Report {
+    /// The sender's clock in milliseconds. It starts at a random value in each process.
+    pub(super) timestamp: u64,
+    /// The last timestamp from each server. A recent echo proves that the link works in both directions, and that this
+    /// report was not queued during a pause or a restart of the receiver.
+    pub(super) echoes: BTreeMap<u64, u64>,
+    /// The servers with a recent echo.
+    pub(super) servers: BTreeSet<u64>,
+    /// The witnesses that answer the sender, each with the storage latency that it reports.
+    pub(super) witnesses: BTreeMap<u64, Option<u64>>,
+    /// The applied index, or `None` if the sender cannot serve requests.
+    pub(super) applied: Option<u64>,
+    /// Only a leader sends this.
+    pub(super) assessment: Option<Assessment>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Assessment {
+    pub(super) term: u64,
+    /// The servers that have lacked a committed entry for over a second.
+    pub(super) lagging: BTreeSet<u64>,
+    pub(super) tolerance: FaultTolerance,
+}
+
+impl Report {
+    pub(super) fn encode(&self) -> Vec<u8> {
+        postcard::to_extend(self, PREFIX.to_vec()).expect("a Vec has room")
+    }
+
+    /// Trailing bytes are ignored, so that later releases can append fields.
+    pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
+        postcard::from_bytes(bytes.strip_prefix(&PREFIX)?).ok()
+    }
+
+    pub(super) fn reaches(&self, id: u64) -> bool {
+        self.servers.contains(&id) || self.witnesses.contains_key(&id)
+    }
+}

@@ -1,0 +1,69 @@
+//! `wait`: blocks a restart script until the cluster would survive the loss of any one member.
+
+use std::time::{Duration, Instant};
+
+use tokio::time::{sleep, timeout};
+
+use super::output::{Failure, Outcome, print};
+use super::status::fault_tolerance;
+use super::target::Target;
+use crate::FaultTolerance;
+use crate::admin::protocol::{NodeReport, Request, State};
+
+/// How long the result must hold. A failure just before the command takes less to show.
+const HOLD: Duration = Duration::from_secs(3);
+const POLL_PAUSE: Duration = Duration::from_millis(200);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The arguments of `wait`.
+#[derive(Debug, clap::Args)]
+pub struct Wait {
+    /// Fail after this time. The result must hold for three seconds, so the minimum is 4
+    #[arg(long, default_value_t = 300, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(4..))]
+    timeout: u32,
+    #[command(flatten)]
+    target: Target,
+}
+
+impl Wait {
+    pub(super) async fn run(self, service: &str) -> Outcome {
+        let seconds = self.timeout;
+        let result = timeout(Duration::from_secs(seconds.into()), self.poll(service)).await;
+        result.map_err(|_| {
+            Failure::failed(format!(
+                "after {seconds} s, the cluster is not known to survive a failure: stop no member, and see `status`"
+            ))
+        })?
+    }
+
+    /// Prints each new result, until a good result has held.
+    async fn poll(&self, service: &str) -> Outcome {
+        let (mut last, mut since) = (None, Instant::now());
+        loop {
+            let tolerance = match self.ask(service).await {
+                Ok(tolerance) => tolerance,
+                // The node may still be starting.
+                Err(failure) => FaultTolerance::unknown(failure.into_transient()?),
+            };
+            if last.as_ref() != Some(&tolerance) {
+                print(format_args!("Fault tolerance: {tolerance}."));
+                (last, since) = (Some(tolerance), Instant::now());
+            } else if tolerance.survives_any_loss() && since.elapsed() >= HOLD {
+                return Ok(());
+            }
+            sleep(POLL_PAUSE).await;
+        }
+    }
+
+    async fn ask(&self, service: &str) -> Outcome<FaultTolerance> {
+        let mut session = self.target.connect(service).await?;
+        let report: NodeReport = session.request(Request::Node, REQUEST_TIMEOUT).await?;
+        let tolerance = fault_tolerance(Some(&report));
+        Ok(
+            match tolerance.survives_any_loss() && report.state != State::Ok {
+                true => FaultTolerance::unknown("this node does not serve yet"),
+                false => tolerance,
+            },
+        )
+    }
+}
