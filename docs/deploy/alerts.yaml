@@ -30,6 +30,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not hear all voters. Do not restart a healthy node now."
 
+      - alert: RaftbareMemberCritical
+        expr: max by (job, member) (raftbare_member_critical) != 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} would stop without node {{ $labels.member }}, or cannot tell. The /status of any node has the reason."
+
       - alert: RaftbareTooFewVoters
         expr: max by (job) (raftbare_voters) < 3
         for: 10m

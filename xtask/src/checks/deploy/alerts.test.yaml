@@ -54,6 +54,18 @@ tests:
 
   - interval: 1m
     input_series:
+      - { series: 'raftbare_member_critical{job="jobs",instance="a",member="1"}', values: 0x9 1 0x9 1x30 }
+    alert_rule_test:
+      - { alertname: RaftbareMemberCritical, eval_time: 10m }
+      - alertname: RaftbareMemberCritical
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: jobs, member: "1" }
+            exp_annotations:
+              summary: jobs would stop without node 1, or cannot tell. The /status of any node has the reason.
+
+  - interval: 1m
+    input_series:
       - { series: 'raftbare_voters{job="jobs",instance="a"}', values: 3x9 2 3x9 2x30 }
       - { series: 'raftbare_voters{job="jobs",instance="b"}', values: 0x50 }
     alert_rule_test:
