@@ -9,7 +9,7 @@ use std::time::Duration;
 use raftbare::NodeId;
 use raftbare_kit::log::logged;
 use raftbare_kit::proxy::Link;
-use raftbare_kit::wait::{TIMEOUT, until, until_some};
+use raftbare_kit::wait::{TIMEOUT, until, until_ok, until_some};
 use raftbare_server::{
     Member, Problem, Service, StopKind, Witness, WitnessBuilder, recover, recover_without_witness,
 };
@@ -103,7 +103,14 @@ pub(crate) async fn await_witness(cluster: &Cluster, id: u64) {
 async fn await_health(cluster: &Cluster) {
     for node in cluster.nodes.values() {
         node.read(|_| ()).await.unwrap();
-        until("no problem is left", || node.status().problems.is_empty()).await;
+        until_ok("no problem is left", async || {
+            let problems = node.status().problems;
+            problems
+                .is_empty()
+                .then_some(())
+                .ok_or(format!("{problems:?}"))
+        })
+        .await;
     }
 }
 
