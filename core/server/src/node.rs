@@ -380,7 +380,7 @@ impl<M: StateMachine + Send> Node<M> {
                 has_new_addresses,
                 problems,
             ) | status.update_changes(self.diagnostics.history())
-                | self.tolerance.publish(status);
+                | status.update_tolerance(&self.tolerance);
             new_version = Some(status.version).filter(|it| *it > version);
             is_changed
         });

@@ -10,7 +10,7 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{ConsistencyCheck, Engine, History, LeaderChange};
 use serde::Serialize;
 
-use crate::cluster::fault_tolerance::FaultTolerance;
+use crate::cluster::fault_tolerance::{FaultTolerance, ToleranceTracker};
 use crate::cluster::witness_links::WitnessLinks;
 use crate::net::links::Links;
 
@@ -184,6 +184,16 @@ impl Status {
             self.leader_changes = history.changes().collect();
         }
         !is_same
+    }
+
+    /// Refreshes the fault tolerance. Returns whether it differs.
+    pub(crate) fn update_tolerance(&mut self, tracker: &ToleranceTracker) -> bool {
+        let (tolerance, is_lagging) = tracker.result();
+        let is_new = (tolerance, is_lagging) != (&self.fault_tolerance, self.is_lagging);
+        if is_new {
+            (self.fault_tolerance, self.is_lagging) = (tolerance.clone(), is_lagging);
+        }
+        is_new
     }
 
     /// Marks the node as stopped.

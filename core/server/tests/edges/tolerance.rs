@@ -4,6 +4,7 @@ use std::fs;
 
 use raftbare_kit::proxy::{Link, Proxy};
 use raftbare_kit::wait::{until, until_ok, until_some};
+use raftbare_server::custom::record_of_witness;
 use raftbare_server::{Problem, Witness};
 
 use crate::numbers::{Cluster, prepared, push, running};
@@ -122,7 +123,13 @@ async fn a_shutdown_says_whether_it_has_handed_over() {
         await_safe(&cluster).await;
         let leader = cluster.leader().await;
         let text = shut_down(&mut cluster, leader).await;
-        if !text.contains("taken over") {
+        // The successor has committed its first entry without the witness, so either server could start first.
+        cluster[3 - leader].read(|_| ()).await.unwrap();
+        let record = record_of_witness(cluster.address(HOST))
+            .await
+            .unwrap()
+            .unwrap();
+        if !text.contains("taken over") && record.last.0 < record.term {
             return Some(leader);
         }
         start_server(&mut cluster, leader).await;

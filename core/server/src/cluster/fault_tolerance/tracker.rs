@@ -10,7 +10,6 @@ use raftbare_service::engine::Diagnostics;
 use super::FaultTolerance;
 use super::quorums::Evidence;
 use super::report::{Assessment, Report};
-use crate::Status;
 use crate::cluster::witness_links::WitnessLinks;
 use crate::storage::disk::Payload;
 
@@ -44,7 +43,7 @@ impl ToleranceTracker {
             leadership: (0, None),
             reports: BTreeMap::new(),
             commits: VecDeque::new(),
-            tolerance: Status::new().fault_tolerance,
+            tolerance: FaultTolerance::unknown("this node is starting"),
             is_lagging: false,
         }
     }
@@ -96,14 +95,9 @@ impl ToleranceTracker {
         own.encode()
     }
 
-    /// Copies the result into the status. Returns whether the status has changed.
-    pub(crate) fn publish(&self, status: &mut Status) -> bool {
-        let is_new =
-            status.fault_tolerance != self.tolerance || status.is_lagging != self.is_lagging;
-        if is_new {
-            (status.fault_tolerance, status.is_lagging) = (self.tolerance.clone(), self.is_lagging);
-        }
-        is_new
+    /// Returns the fault tolerance, and whether this node lags.
+    pub(crate) fn result(&self) -> (&FaultTolerance, bool) {
+        (&self.tolerance, self.is_lagging)
     }
 
     fn fresh_reports(&self, own: u64, now_ms: u64) -> impl Iterator<Item = (u64, &Report)> {
