@@ -1,7 +1,7 @@
 //! [`Table`]: the rows of any table, in an order that is the same on all nodes.
 
-use rusqlite::types::{Assign, ValueRef};
-use rusqlite::{Connection, Result, ToSql, params_from_iter};
+use rusqlite::types::{self, ValueRef};
+use rusqlite::{Connection, Params, Result, params_from_iter};
 use serde::{Deserialize, Serialize};
 
 use super::authorizer::is_reserved;
@@ -87,7 +87,7 @@ impl Table {
         let mut statement = connection.prepare(&format!(
             "SELECT {columns} FROM {name} {condition} ORDER BY {key}"
         ))?;
-        let mut rows = statement.query(params_from_iter(after))?;
+        let mut rows = statement.query(parameters(after))?;
         while let Some(row) = rows.next()? {
             let values = (0..self.columns.len()).map(|at| row.get_ref(at).map(Value::from));
             let mut values = values.collect::<Result<Vec<_>>>()?;
@@ -109,11 +109,11 @@ impl Table {
         );
         let mut insert = connection.prepare(&sql)?;
         rows.iter()
-            .try_for_each(|row| insert.execute(params_from_iter(row)).map(drop))
+            .try_for_each(|row| insert.execute(parameters(row)).map(drop))
     }
 }
 
-fn quote(name: &str) -> String {
+pub(super) fn quote(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
@@ -133,15 +133,19 @@ impl From<ValueRef<'_>> for Value {
     }
 }
 
-impl ToSql for Value {
-    fn to_sql(&self, to: Assign) -> Result<()> {
-        let value = match self {
-            Self::Null => ValueRef::Null,
-            Self::Integer(it) => ValueRef::Integer(*it),
-            Self::Real(it) => ValueRef::Real(*it),
-            Self::Text(it) => ValueRef::Text(it.as_bytes()),
-            Self::Blob(it) => ValueRef::Blob(it),
-        };
-        value.to_sql(to)
+impl Value {
+    /// The signature of `ToSql` differs between the supported versions of rusqlite.
+    pub(super) fn to_parameter(&self) -> types::Value {
+        match self.clone() {
+            Self::Null => types::Value::Null,
+            Self::Integer(it) => it.into(),
+            Self::Real(it) => it.into(),
+            Self::Text(it) => it.into(),
+            Self::Blob(it) => it.into(),
+        }
     }
+}
+
+fn parameters(values: &[Value]) -> impl Params {
+    params_from_iter(values.iter().map(Value::to_parameter))
 }
