@@ -2,6 +2,7 @@
 
 pub(crate) mod blocked;
 mod json;
+pub(crate) mod named_trouble;
 pub(crate) mod problem_kind;
 
 use raftbare::replica::{Payload, Problem};

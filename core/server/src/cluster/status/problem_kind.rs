@@ -3,6 +3,7 @@
 use raftbare::replica::{Problem, Trouble};
 
 use super::blocked::{HUNG, LONG_WORK};
+use super::named_trouble;
 use crate::cluster::peer_troubles;
 use crate::cluster::witness_links::{
     ID_USED, RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, STORAGE_FAILED, STORAGE_SLOW, SUPERSEDED,
@@ -74,7 +75,7 @@ fn of_trouble(trouble: Trouble) -> &'static str {
             "not_joined"
         }
         peer_troubles::NO_LEADER => "no_leader",
-        _ => OTHER,
+        _ => named_trouble::kind_of(trouble).unwrap_or(OTHER),
     }
 }
 
