@@ -38,7 +38,28 @@ pub enum Error {
     Applied(String),
 }
 
+/// The beginning of the message of a command that SQLite has failed. The extended result code follows.
+pub(crate) const SQLITE_CODE: &str = "the command has failed with SQLite code ";
+
 impl Error {
+    /// Returns SQLite's [extended result code](https://sqlite.org/rescode.html), if a command has failed with one. For
+    /// example, 2067 is `SQLITE_CONSTRAINT_UNIQUE`.
+    ///
+    /// There are no codes until all servers run raftbare 0.1.5 or newer.
+    #[must_use]
+    #[doc(alias = "extended_code")]
+    pub fn sqlite_code(&self) -> Option<i32> {
+        let Self::Invalid(reason) = self else {
+            return None;
+        };
+        reason
+            .strip_prefix(SQLITE_CODE)?
+            .split_once(',')?
+            .0
+            .parse()
+            .ok()
+    }
+
     pub(crate) fn unreadable_answer(_: FormatError) -> Self {
         Self::Applied(
             "this binary cannot read its answer: upgrade it to the version of the nodes".into(),

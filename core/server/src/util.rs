@@ -9,5 +9,6 @@ pub(crate) mod lock;
 pub(crate) mod panics;
 pub(crate) mod progress;
 pub(crate) mod queue_limit;
+pub(crate) mod running_command;
 pub(crate) mod signals;
 pub(crate) mod tasks;

@@ -121,6 +121,7 @@ pub fn check<M: StateMachine>(
     for (command, value) in commands.into_iter().enumerate() {
         context.index = context.index.saturating_add(1);
         context.time_ms = context.time_ms.saturating_add(random.below(100));
+        context.unix_time_ms = M::CALENDAR_TIME_SINCE.map(|_| test_calendar(context.time_ms));
         let (part, details) = match compare(&mut first, &mut second, &value, &context) {
             Ok(None) => continue,
             Ok(Some((part, what))) => {
@@ -136,6 +137,15 @@ pub fn check<M: StateMachine>(
         return Err(Difference { command, kind });
     }
     Ok(())
+}
+
+/// The calendar of tests and simulations. It starts on 1 January 2030, and goes back by a second after every four seconds.
+#[must_use]
+pub fn test_calendar(time_ms: u64) -> u64 {
+    let set_back = (time_ms / 4_000).saturating_mul(1_000);
+    time_ms
+        .saturating_sub(set_back)
+        .saturating_add(1_893_456_000_000)
 }
 
 /// Applies a command to both machines, and restarts the second machine. Returns what differs.

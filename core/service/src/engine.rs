@@ -73,6 +73,7 @@ use crate::state::clock::Clock;
 use crate::state::entry::{ENTRY_OVERHEAD, Entry};
 
 mod admission;
+mod calendar;
 mod database;
 mod error;
 mod frame;
@@ -91,12 +92,12 @@ mod turn;
 mod versions;
 
 #[doc(hidden)]
-pub use crate::check::ADVICE;
+pub use crate::check::{ADVICE, test_calendar};
 #[doc(hidden)]
 pub use crate::codec::outline::{contrast, describe};
 pub use crate::driver::{Done, Fault, Job, Stall, Stop};
 #[doc(hidden)]
-pub use crate::machine::Hooks;
+pub use crate::machine::{DatabaseFlags, Hooks};
 pub use crate::maintenance::Maintenance;
 pub use crate::maintenance::consistency_check::ConsistencyCheck;
 pub use crate::maintenance::diagnostics::{Cause, Diagnostics, History, LeaderChange, Times};
@@ -170,6 +171,7 @@ pub struct Engine<M, P> {
     /// The schema migrations. `None` unless the state is in a database.
     migrations: Option<Box<Migrations>>,
     clock: Clock,
+    calendar: Option<fn(u64) -> u64>,
     quorum_time: QuorumTime,
     random: Random,
     /// The frames to send at the end of the turn.
@@ -224,6 +226,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             proposed: (Term::ZERO, 0),
             migrations: None,
             clock: Clock::default(),
+            calendar: None,
             quorum_time: QuorumTime::new(Term::ZERO),
             random,
             frames: Vec::new(),

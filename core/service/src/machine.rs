@@ -25,6 +25,12 @@ pub struct Context {
     pub time_ms: u64,
     /// The [version](StateMachine::VERSION) that the cluster had finalized when the command entered the log.
     pub version: u32,
+    /// The leader's calendar time when the command entered the log, in milliseconds since 1970 in UTC.
+    ///
+    /// It is `None` without [`StateMachine::CALENDAR_TIME_SINCE`]. It **can go back,** when a clock is set or the leader
+    /// changes. Use it for dates that people read, and [`time_ms`](Self::time_ms) for timeouts.
+    #[doc(alias("date", "now", "timestamp", "wall_clock"))]
+    pub unix_time_ms: Option<u64>,
 }
 
 /// A replicated state, and the commands that change it.
@@ -102,6 +108,12 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     /// leader appends one entry per minute to limit that.
     #[doc(alias("lease", "pause_time"))]
     const QUORUM_TIME_SINCE: Option<u32> = None;
+
+    /// The [version](Self::VERSION) from which on servers provide [`Context::unix_time_ms`]. Default: none.
+    ///
+    /// A new service uses `Some(0)`. For an existing service, raise `VERSION`, and name the new version here. Keep the value
+    /// in later versions. Each command takes nine more bytes in the log. Microcontrollers have no calendar, and log no time.
+    const CALENDAR_TIME_SINCE: Option<u32> = None;
 
     /// The maximum nesting depth of a command. Each collection, struct, enum and `Some` is a level.
     ///
@@ -188,13 +200,28 @@ pub enum Hooks<M> {
     Database {
         /// Replaces [`StateMachine::apply`], because a command can fail in a database.
         apply: ApplyBytes<M>,
-        /// Runs at the entry that finalizes a version. The flag forbids a `DROP TABLE` that cascades.
-        migrate: fn(&mut M, u32, bool),
+        /// Runs at the entry that finalizes a version. The context has the new version. The flag marks an entry that
+        /// release 0.1.4 cannot apply: it upgrades the database, and forbids a `DROP TABLE` that cascades.
+        migrate: fn(&mut M, &Context, bool),
+        /// Returns the current flags.
+        flags: fn(&M) -> DatabaseFlags,
         /// The server's `BackendType<M>`. This crate is below the server, and so cannot name that type.
         backend: &'static dyn Any,
     },
     /// The state is in memory, and the log can begin with the entries of an older application.
     Predecessor(Predecessor<M>),
+}
+
+/// What the engine must know about a database between two entries. Unstable.
+#[derive(Debug, Clone, Copy, Default)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+pub struct DatabaseFlags {
+    /// Commands still get the results of release 0.1.4.
+    pub needs_upgrade: bool,
+    /// The runtime must commit before the next entry is applied.
+    pub needs_commit: bool,
+    /// The last command has ended without a result, on this node only. That counts as a panic.
+    pub is_interrupted: bool,
 }
 
 type ApplyBytes<M> = fn(&mut M, &[u8], &Context, &mut Vec<u8>) -> Result<(), FormatError>;

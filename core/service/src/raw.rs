@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
 use crate::codec::format::{self, FormatError};
-use crate::machine::{Context, Hooks, StateMachine};
+use crate::machine::{Context, DatabaseFlags, Hooks, StateMachine};
 use crate::predecessor::Predecessor;
 
 /// A [`StateMachine`] whose commands, responses and state are bytes.
@@ -76,9 +76,23 @@ pub trait RawMachine: 'static {
         None
     }
 
+    /// See [`StateMachine::CALENDAR_TIME_SINCE`].
+    #[must_use]
+    fn calendar_time_since_raw() -> Option<u32>
+    where
+        Self: Sized,
+    {
+        None
+    }
+
     #[doc(hidden)]
-    fn agree_raw(&mut self, version: u32, forbids_cascades: bool) {
-        let _ = (version, forbids_cascades);
+    fn agree_raw(&mut self, context: &Context, upgrades: bool) {
+        let _ = (context, upgrades);
+    }
+
+    #[doc(hidden)]
+    fn flags_raw(&self) -> DatabaseFlags {
+        DatabaseFlags::default()
     }
 
     #[doc(hidden)]
@@ -164,9 +178,26 @@ impl<M: StateMachine> RawMachine for M {
         }
     }
 
-    fn agree_raw(&mut self, version: u32, forbids_cascades: bool) {
+    fn calendar_time_since_raw() -> Option<u32> {
+        const {
+            assert!(
+                !matches!(M::CALENDAR_TIME_SINCE, Some(since) if since > M::VERSION),
+                "CALENDAR_TIME_SINCE must not be above VERSION"
+            );
+            M::CALENDAR_TIME_SINCE
+        }
+    }
+
+    fn flags_raw(&self) -> DatabaseFlags {
+        match M::HOOKS {
+            Hooks::Database { flags, .. } => flags(self),
+            _ => DatabaseFlags::default(),
+        }
+    }
+
+    fn agree_raw(&mut self, context: &Context, upgrades: bool) {
         if let Hooks::Database { migrate, .. } = M::HOOKS {
-            migrate(self, version, forbids_cascades);
+            migrate(self, context, upgrades);
         }
     }
 

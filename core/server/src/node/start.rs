@@ -236,6 +236,10 @@ fn create_node<M: StateMachine + Send>(
         &channels,
     )?;
 
+    engine.set_calendar(|_| {
+        let since_1970 = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
+        u64::try_from(since_1970.as_millis()).unwrap_or(u64::MAX)
+    });
     let watchdog = Watchdog::start(id, channels.status.clone());
     let watchdog = watchdog.map_err(|error| Stop::cannot_start("a thread", error))?;
     let inquire = move |it| drop(channels.inbox.send(Input::Inquiry(it)));

@@ -99,7 +99,7 @@ async fn a_command_that_all_nodes_panic_at_is_skipped_with_its_changes() {
         let good = nodes[0].write(add(&number.to_string()));
         let (good, bad) = tokio::join!(good, nodes[0].write([add("half"), end].concat()));
         good.unwrap();
-        assert_invalid(bad, "skip");
+        assert_invalid(bad, ["skip", "rolled back"][number]);
     }
     for node in &nodes {
         assert_eq!(names(node).await, "before,0,1");

@@ -162,6 +162,7 @@ impl StateMachine for NoBackend {
     const HOOKS: Hooks<Self> = Hooks::Database {
         apply: |_, _, _, _| Ok(()),
         migrate: |_, _, _| {},
+        flags: |_| Default::default(),
         backend: &(),
     };
 

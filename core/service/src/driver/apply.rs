@@ -207,6 +207,11 @@ impl<S: ReplicatedState> Applier<S> {
         let index = position.index.get();
         self.last_applied = index.saturating_sub(1);
         self.drop_tickets(emit);
+        if self.state.needs_commit() {
+            self.is_only_paused = self.is_current_or_paused();
+            self.is_behind = true;
+            return;
+        }
         let Some(outcome) = self.try_apply(index, payload.as_ref()) else {
             return self.fall_behind();
         };

@@ -33,6 +33,11 @@ pub trait ReplicatedState {
     fn is_ahead(&self) -> bool {
         false
     }
+
+    /// Returns whether the next command must wait until the runtime has committed the state to its database.
+    fn needs_commit(&self) -> bool {
+        false
+    }
 }
 
 /// An output of a turn.

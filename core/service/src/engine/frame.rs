@@ -96,7 +96,8 @@ pub(super) enum Frame<'a> {
     NeverApplied {
         index: u64,
     },
-    /// Precedes a report: four bytes for each migration step of a database. Releases before 0.1.5 drop this frame.
+    /// Precedes a report: four bytes for the version of the database library, and four for each migration step.
+    /// Releases before 0.1.5 drop this frame.
     StepHashes(&'a [u8]),
 }
 

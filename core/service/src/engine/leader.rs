@@ -53,6 +53,7 @@ impl LeaderState {
         request: LeaderRequest<'_>,
         from: Option<NodeId>,
         time_ms: u64,
+        date: Option<u64>,
     ) -> bool {
         match request {
             LeaderRequest::Write {
@@ -69,8 +70,8 @@ impl LeaderState {
                     command,
                 };
                 let is_accepted = match command.len() > SMALL_COMMAND_BYTES {
-                    true => self.propose_once(replica, &entry, session, seq),
-                    false => entry.propose(replica).is_some(),
+                    true => self.propose_once(replica, &entry, date, session, seq),
+                    false => entry.propose_at(date, replica).is_some(),
                 };
                 let origin = from.map(|from| (from, session, seq));
                 let origin = origin.filter(|it| is_accepted && !self.writes.contains(it));
@@ -98,12 +99,13 @@ impl LeaderState {
         &mut self,
         replica: &mut Replica<P>,
         entry: &Entry<'_>,
+        date: Option<u64>,
         session: u64,
         seq: u64,
     ) -> bool {
         let key = (replica.node().current_term(), session, seq);
         if self.large_writes.iter().all(|it| it.1 != key) {
-            let Some(ticket) = entry.propose(replica) else {
+            let Some(ticket) = entry.propose_at(date, replica) else {
                 return false;
             };
             self.large_writes.push((ticket, key));
@@ -116,9 +118,14 @@ impl LeaderState {
     }
 
     /// Proposes an entry that advances the cluster time, unless such an entry is in flight.
-    pub(super) fn wake<P: Payload>(&mut self, replica: &mut Replica<P>, time_ms: u64) {
+    pub(super) fn wake<P: Payload>(
+        &mut self,
+        replica: &mut Replica<P>,
+        time_ms: u64,
+        date: Option<u64>,
+    ) {
         if self.wake.is_none() {
-            self.wake = Entry::Wake { time_ms }.propose(replica);
+            self.wake = Entry::Wake { time_ms }.propose_at(date, replica);
         }
     }
 

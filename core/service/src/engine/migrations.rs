@@ -4,20 +4,28 @@
 //! A node sends the hashes of its steps before each report. Release 0.1.4 sends no hashes, and finalizes a version as
 //! soon as all members report it. So once the cluster has tables, a report names only the finalized version, and the
 //! number of hashes is the version of the binary.
+//!
+//! The hashes also prove that their sender runs 0.1.5 or newer. Once all servers do, the leader *upgrades* the database.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use raftbare::NodeId;
 use raftbare::replica::Payload;
+use raftbare::{NodeId, Term};
 
 use super::Engine;
 use super::frame::Frame;
-use super::reports::Report;
+use super::reports::{Checksum, Report};
 use crate::driver::Fault;
 use crate::raw::RawMachine;
 use crate::state::entry::Entry;
+
+/// How often a node asks the servers whose hashes it needs.
+const POLL_MS: u64 = 1_000;
+/// Stands for "no checksum" in a report that follows hashes. If the hashes are lost, a new cluster would otherwise take their
+/// sender for release 0.1.4, and run its first steps before the upgrade.
+const FOLLOWS_HASHES: Checksum = Checksum { index: 0, value: 1 };
 
 /// The hash of one migration step.
 pub type StepHash = [u8; 4];
@@ -60,6 +68,13 @@ pub(super) struct Migrations {
     announced: BTreeMap<NodeId, Vec<StepHash>>,
     /// The hashes that came with the last report of each member.
     reported: BTreeMap<NodeId, Vec<StepHash>>,
+    /// The version of this node's database library.
+    library: u32,
+    /// The library version that each member has last announced.
+    libraries: BTreeMap<NodeId, u32>,
+    next_poll_ms: u64,
+    /// The term in which this node has proposed the upgrade.
+    upgrade_term: Option<Term>,
     pub(super) finalization: Finalization,
     pub(super) wants_reports: bool,
 }
@@ -72,6 +87,53 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             own,
             ..Migrations::default()
         }));
+    }
+
+    /// Sets the version of this node's database library, after [`set_step_hashes`](Self::set_step_hashes).
+    pub fn set_library(&mut self, version: u32) {
+        if let Some(it) = self.migrations_mut() {
+            it.library = version;
+        }
+    }
+
+    /// Returns the servers whose database library differs from this node's, each with its version.
+    pub fn other_libraries(&self) -> impl Iterator<Item = (NodeId, u32)> {
+        self.replica().servers().filter_map(|node| {
+            let migrations = self.migrations()?;
+            let version = *migrations.libraries.get(&node)?;
+            (version != migrations.library).then_some((node, version))
+        })
+    }
+
+    /// Finds out what the other servers run, and proposes the upgrade of the database once all support it. Call this before
+    /// each turn, and before [`finalize`](Self::finalize).
+    pub fn step_upgrade(&mut self, now_ms: u64) {
+        let Some(migrations) = self.migrations() else {
+            return;
+        };
+        let term = self.replica().node().current_term();
+        let (mut upgrade_term, mut next_poll_ms) =
+            (migrations.upgrade_term, migrations.next_poll_ms);
+        let is_due = self.machine().flags_raw().needs_upgrade
+            && self.is_leader()
+            && self.is_current()
+            && upgrade_term != Some(term);
+        // The upgrade needs recent reports, because a server can have been rolled back.
+        let is_unknown = |id: &NodeId| {
+            !migrations.reported.contains_key(id) || (is_due && self.reports.of(*id).is_none())
+        };
+        let unknown: Vec<_> = self.replica().servers().filter(is_unknown).collect();
+        if is_due && unknown.is_empty() {
+            let (time_ms, version) = (self.time_ms(now_ms), 0);
+            let ticket = Entry::Migrate { time_ms, version }.propose(self.replica_mut());
+            upgrade_term = ticket.map(|_| term);
+        } else if now_ms >= next_poll_ms && self.replica().node().leader_id().is_some() {
+            next_poll_ms = now_ms.saturating_add(POLL_MS);
+            unknown.into_iter().for_each(|id| self.report_to(id, true));
+        }
+        if let Some(it) = self.migrations_mut() {
+            (it.upgrade_term, it.next_poll_ms) = (upgrade_term, next_poll_ms);
+        }
     }
 
     /// Call this before each turn. With `wants_reports`, the node polls for reports even if it has no new version.
@@ -129,7 +191,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             _ => Entry::Migrate { time_ms, version },
         };
         // If the log is full, the runtime retries in its next turn.
-        entry.propose(self.replica_mut());
+        entry.propose_at(self.date_in_version(version, time_ms), self.replica_mut());
     }
 
     /// Returns whether apply is halted because a migration step has failed.
@@ -152,8 +214,12 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Sends the hashes that precede this report. Returns the report as it must be sent.
     pub(super) fn announce_steps(&mut self, to: NodeId, mut report: Report) -> Report {
-        if let Some(own) = self.migrations().map(|it| it.own.clone()) {
-            self.send(to, &Frame::StepHashes(own.as_flattened()));
+        if let Some(it) = self.migrations() {
+            let bytes = [&it.library.to_le_bytes(), it.own.as_flattened()].concat();
+            self.send(to, &Frame::StepHashes(&bytes));
+            if report.finalized == 0 {
+                report.checksum = FOLLOWS_HASHES;
+            }
             // Release 0.1.4 skips the command at which apply is halted if a member reports no new version.
             if let (finalized @ 1.., None) = (self.finalized_version(), report.stall) {
                 report.version = report.version.min(finalized);
@@ -163,20 +229,30 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     pub(super) fn on_step_hashes(&mut self, from: NodeId, bytes: &[u8]) {
-        if let Some(it) = self.migrations_mut() {
-            it.announced.insert(from, bytes.as_chunks().0.to_vec());
+        if let Some(it) = self.migrations_mut()
+            && let [library, hashes @ ..] = bytes.as_chunks().0
+        {
+            it.libraries.insert(from, u32::from_le_bytes(*library));
+            it.announced.insert(from, hashes.to_vec());
         }
     }
 
-    /// Pairs a report with the hashes before it, so that both describe the same process. Returns the completed report.
-    pub(super) fn pair_with_steps(&mut self, from: NodeId, mut report: Report) -> Report {
+    /// Pairs a report with the hashes before it, so that both describe the same process. Returns the completed report, or
+    /// `None` if its hashes are known to be lost.
+    pub(super) fn pair_with_steps(&mut self, from: NodeId, mut report: Report) -> Option<Report> {
         if let Some(it) = self.migrations_mut() {
-            it.reported.remove(&from);
-            if let Some(hashes) = it.announced.remove(&from) {
-                report.version = u32::try_from(hashes.len()).unwrap_or(u32::MAX);
-                it.reported.insert(from, hashes);
+            match it.announced.remove(&from) {
+                Some(hashes) => {
+                    report.version = u32::try_from(hashes.len()).unwrap_or(u32::MAX);
+                    it.reported.insert(from, hashes);
+                }
+                None if report.checksum == FOLLOWS_HASHES => return None,
+                None => {
+                    it.reported.remove(&from);
+                    it.libraries.remove(&from);
+                }
             }
         }
-        report
+        Some(report)
     }
 }

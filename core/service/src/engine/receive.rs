@@ -64,6 +64,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             Frame::Read { read_id } => LeaderRequest::Read { read_id },
             frame => return self.on_frame(from, frame, now_ms),
         };
+        let date = self.date(time_ms);
         let (replica, state) = self.driver.parts();
         if let Some(Rejected {
             session,
@@ -83,7 +84,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         // If this node is not the leader, or its log is full, the sender retries.
         let _ = self
             .leader_state
-            .accept(replica, request, Some(from), time_ms);
+            .accept(replica, request, Some(from), time_ms, date);
     }
 
     /// Handles every frame but a forwarded write or read.
@@ -120,8 +121,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 report,
                 wants_reply,
             } => {
-                let report = self.pair_with_steps(from, report);
-                self.reports.insert(from, report, now_ms);
+                if let Some(report) = self.pair_with_steps(from, report) {
+                    self.reports.insert(from, report, now_ms);
+                }
                 if wants_reply {
                     self.report_to(from, false);
                 }

@@ -139,6 +139,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             return;
         };
         let time_ms = self.time_ms(now_ms);
+        let date = self.date(time_ms);
         let (known, takes_commands) = (
             (self.applied(), self.finalized_version()),
             self.takes_commands(),
@@ -157,7 +158,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                         rejected.push(write);
                         return true;
                     }
-                    return can_accept && leader_state.accept(replica, request, None, time_ms);
+                    return can_accept
+                        && leader_state.accept(replica, request, None, time_ms, date);
                 }
                 let frame = match request {
                     LeaderRequest::Write {
@@ -225,7 +227,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     fn wake_machine(&mut self, now_ms: u64) {
         let time_ms = self.time_ms(now_ms);
         if self.wakes_at().is_some_and(|at| at <= time_ms) {
-            self.leader_state.wake(self.driver.replica_mut(), time_ms);
+            let date = self.date(time_ms);
+            self.leader_state
+                .wake(self.driver.replica_mut(), time_ms, date);
         }
     }
 

@@ -141,7 +141,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             self.is_leader() && self.driver.is_current() && version > self.version_in_log();
         if is_due
             && (Entry::Version { time_ms, version })
-                .propose(self.replica_mut())
+                .propose_at(self.date_in_version(version, time_ms), self.replica_mut())
                 .is_some()
         {
             self.proposed = (term, version);

@@ -6,10 +6,15 @@ use raftbare::replica::{Payload, Replica, Ticket};
 use serde::{Deserialize, Serialize};
 
 use super::membership::Member;
+use super::sessions::ACK_ONLY;
 use crate::codec::format::{self, FormatError};
 
 /// An upper bound on the bytes that an entry adds to its command.
 pub(crate) const ENTRY_OVERHEAD: usize = 64;
+
+/// This byte and the leader's calendar time, as eight bytes in little endian, can precede an entry. Releases before 0.1.5
+/// stop at such an entry.
+const DATED: u8 = 0x7f;
 
 /// The payload of a log entry. The order of variants and fields is a stored format.
 #[derive(Debug, Serialize, Deserialize)]
@@ -55,7 +60,8 @@ pub(crate) enum Entry<'a> {
         before_ms: u64,
     },
     /// Like `Version`, for a database: a migration step fails if its `DROP TABLE` would change the rows of another
-    /// table. Releases before 0.1.5 stop at this entry.
+    /// table. Releases before 0.1.5 stop at this entry. So the first such entry, which has the version 0, also upgrades the
+    /// database: commands get the results of 0.1.5 from there on.
     Migrate {
         time_ms: u64,
         version: u32,
@@ -93,8 +99,38 @@ impl<'a> Entry<'a> {
         replica.propose(P::try_from(&bytes).ok()?).ok()
     }
 
+    /// Like [`propose`](Self::propose), with the leader's calendar time.
+    #[inline]
+    pub(crate) fn propose_at<P: Payload>(
+        &self,
+        date: Option<u64>,
+        replica: &mut Replica<P>,
+    ) -> Option<Ticket> {
+        let Some(date) = date else {
+            return self.propose(replica);
+        };
+        let bytes = [&[DATED][..], &date.to_le_bytes(), &self.encode().ok()?].concat();
+        replica.propose(P::try_from(&bytes).ok()?).ok()
+    }
+
     pub(crate) fn decode(bytes: &'a [u8]) -> Result<Self, FormatError> {
-        format::read(bytes)
+        let ([DATED, _, _, _, _, _, _, _, _, entry @ ..] | entry) = bytes;
+        format::read(entry)
+    }
+
+    /// Returns the calendar time in an encoded entry.
+    pub(crate) fn date_in(bytes: &[u8]) -> Option<u64> {
+        let date = bytes.strip_prefix(&[DATED])?.first_chunk()?;
+        Some(u64::from_le_bytes(*date))
+    }
+
+    /// Returns whether the leader adds its calendar time to this kind of entry, if the service has opted in.
+    pub(crate) fn can_have_date(&self) -> bool {
+        match *self {
+            Self::Write { seq, .. } => seq != ACK_ONLY,
+            Self::Wake { .. } | Self::Version { .. } | Self::Migrate { version: 1.., .. } => true,
+            _ => false,
+        }
     }
 }
 
@@ -116,5 +152,15 @@ mod tests {
             entries.map(|it| it.encode().unwrap()),
             [[6, 1, 2], [7, 1, 3], [8, 1, 4], [9, 1, 2]]
         );
+    }
+
+    #[test]
+    fn a_date_precedes_its_entry() {
+        let bytes = [0x7f, 1, 2, 0, 0, 0, 0, 0, 0, 4, 9];
+        assert_eq!(Entry::date_in(&bytes), Some(0x201));
+        assert!(matches!(
+            Entry::decode(&bytes),
+            Ok(Entry::Wake { time_ms: 9 })
+        ));
     }
 }

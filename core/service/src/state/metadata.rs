@@ -68,9 +68,9 @@ impl Metadata {
     }
 
     /// Applies a log entry. Returns the outcome of a write, unless its sender has already acknowledged the response.
-    pub(super) fn apply(
+    pub(super) fn apply<M: RawMachine>(
         &mut self,
-        machine: &mut impl RawMachine,
+        machine: &mut M,
         index: u64,
         payload: &[u8],
     ) -> Result<Option<Written>, Fault> {
@@ -92,12 +92,19 @@ impl Metadata {
             }));
         }
         self.time_ms = self.time_ms.max(time_ms);
+        let since = M::calendar_time_since_raw();
+        let reads_date = since.is_some() || M::is_external_raw();
         let context = Context {
             index,
             time_ms: self.time_ms,
             version: self.decisions.version,
+            unix_time_ms: reads_date.then(|| Entry::date_in(payload)).flatten(),
         };
-        if machine.wakes_at_raw().is_some_and(|at| at <= self.time_ms) {
+        // The leader appends `Wake` for a timer that is due, so the timer can wait for an entry with a date.
+        let awaits_date = since.is_some_and(|it| it <= context.version)
+            && !entry.can_have_date()
+            && !machine.flags_raw().needs_upgrade;
+        if !awaits_date && machine.wakes_at_raw().is_some_and(|at| at <= self.time_ms) {
             machine.wake_raw(&context);
         }
         match entry {
@@ -110,18 +117,21 @@ impl Metadata {
             } => {
                 let apply = |response: &mut _| machine.apply_raw(command, &context, response);
                 let sessions = &mut self.sessions;
-                return Ok(sessions.apply_once(
-                    (session, seq),
-                    first_unacked,
-                    self.time_ms,
-                    apply,
-                )?);
+                let written =
+                    sessions.apply_once((session, seq), first_unacked, self.time_ms, apply);
+                return written.map_err(|error| match machine.flags_raw().is_interrupted {
+                    true => Fault::Panicked,
+                    false => error.into(),
+                });
             }
             Entry::Member { member, .. } => self.membership.update(member),
             Entry::Version { version, .. } | Entry::Migrate { version, .. } => {
                 let version = version.max(context.version);
                 // The migration runs first: if a step panics, the status must not show the new version.
-                machine.agree_raw(version, matches!(entry, Entry::Migrate { .. }));
+                machine.agree_raw(
+                    &Context { version, ..context },
+                    matches!(entry, Entry::Migrate { .. }),
+                );
                 self.decisions.version = version;
             }
             Entry::Expire { before_ms, .. } => self.sessions.expire(before_ms),

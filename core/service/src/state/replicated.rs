@@ -305,6 +305,10 @@ impl<M: RawMachine> ReplicatedState for Replicated<M> {
             .any(|it| it.0 == index)
     }
 
+    fn needs_commit(&self) -> bool {
+        self.machine.flags_raw().needs_commit
+    }
+
     fn is_ahead(&self) -> bool {
         *self.machine.versions_raw().end() > self.version()
     }

@@ -10,6 +10,7 @@ use core::cell::Cell;
 use raftbare_service::driver::ReplicatedState;
 use raftbare_service::engine::{
     ADVICE, Error, Replicated, Written, command_in, contrast, describe, read_answer, read_command,
+    test_calendar,
 };
 use raftbare_service::{Context, StateMachine};
 
@@ -100,8 +101,11 @@ impl<'a, M: StateMachine> History<'a, M> {
             let is_new = |it: &Written| {
                 it.answer.is_some() && !self.writes.contains_key(&(it.session, it.number))
             };
+            // With a calendar, a timer that is due waits for an entry with a date.
+            let awaits_date =
+                M::CALENDAR_TIME_SINCE.is_some() && wakes_at == self.reference.machine().wakes_at();
             let has_run = written.as_ref().is_some_and(is_new)
-                || wakes_at.is_some_and(|it| it <= self.reference.time_ms())
+                || wakes_at.is_some_and(|it| it <= self.reference.time_ms() && !awaits_date)
                 || version != self.reference.version();
             if let Some(written) = written
                 && let Some(answer) = written.answer
@@ -121,6 +125,7 @@ impl<'a, M: StateMachine> History<'a, M> {
             let mut context = Context::default();
             (context.index, context.time_ms) = (index, self.reference.time_ms());
             context.version = self.reference.version();
+            context.unix_time_ms = M::CALENDAR_TIME_SINCE.map(|_| test_calendar(context.time_ms));
             if has_run && !(self.always)(self.reference.machine(), &context) {
                 let (command, state) = (
                     command_text::<M>(payload),

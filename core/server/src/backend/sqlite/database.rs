@@ -49,11 +49,29 @@ pub trait Database: 'static {
     /// See [`StateMachine::QUORUM_TIME_SINCE`](crate::StateMachine::QUORUM_TIME_SINCE). The version is a number of steps.
     const QUORUM_TIME_SINCE: Option<u32> = None;
 
+    /// The number of steps from which on `CURRENT_TIMESTAMP`, `'now'` and [`Context::unix_time_ms`] give the leader's calendar
+    /// time. Default: none.
+    ///
+    /// A new service uses `Some(0)`. For an existing service, add a step, which can be empty, and name its number here.
+    const CALENDAR_TIME_SINCE: Option<u32> = None;
+
+    /// Registers your functions, collations and tokenizers. Runs once for each connection that executes your SQL.
+    ///
+    /// What you register must be deterministic, and must not change while an index or the log depends on it. Do not use the
+    /// tables here, and set no pragmas, hooks or handlers. If this fails, the node does not start.
+    ///
+    /// Commands and steps see these additions once all servers run raftbare 0.1.5 or newer.
+    #[doc(alias("on_connect", "after_connect", "create_function", "extension"))]
+    fn prepare(connection: &Connection) -> Result<()> {
+        let _ = connection;
+        Ok(())
+    }
+
     /// Applies a committed command, in a transaction.
     ///
     /// If this returns an error, all its changes are rolled back, and the sender gets
-    /// [`Error::Invalid`](crate::Error::Invalid). Propagate the errors that you do not expect: after a disk error, this node
-    /// stops without responding.
+    /// [`Error::Invalid`](crate::Error::Invalid) with [SQLite's code](crate::Error::sqlite_code). Propagate the errors that
+    /// you do not expect: after a disk error, this node stops without responding.
     fn apply(
         tables: &Connection,
         command: Self::Command,

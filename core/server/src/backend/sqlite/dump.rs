@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use raftbare_service::Context;
+use raftbare_service::engine::test_calendar;
 use rusqlite::config::DbConfig;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 
@@ -42,8 +44,12 @@ impl<D: Database> Sqlite<D> {
         }: Dump,
     ) -> rusqlite::Result<Self> {
         let mut this = Self::default();
-        this.migrate(version, false);
+        let mut context = Context::default();
+        // The steps can need a date, but their rows are replaced.
+        (context.version, context.unix_time_ms) = (version, Some(test_calendar(0)));
+        this.migrate(&context, false);
         let switch = |this: &Self, is_on| {
+            this.set_db_config(DbConfig::SQLITE_DBCONFIG_DEFENSIVE, is_on)?;
             this.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_TRIGGER, is_on)?;
             this.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_FKEY, is_on)
         };

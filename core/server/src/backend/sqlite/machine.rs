@@ -17,9 +17,11 @@ impl<D: Database> StateMachine for Sqlite<D> {
         D::SCHEMA.len() as u32
     };
     const QUORUM_TIME_SINCE: Option<u32> = D::QUORUM_TIME_SINCE;
+    const CALENDAR_TIME_SINCE: Option<u32> = D::CALENDAR_TIME_SINCE;
     const HOOKS: Hooks<Self> = Hooks::Database {
         apply: Self::apply_bytes,
         migrate: Self::migrate,
+        flags: |it| it.writer.flags(),
         backend: &SqliteBackend::<D>::TYPE,
     };
 
@@ -30,7 +32,7 @@ impl<D: Database> StateMachine for Sqlite<D> {
         let result = self
             .command(command, context, Ok)
             .expect("the database works");
-        result.unwrap_or_else(|reason| panic!("{reason}"))
+        result.unwrap_or_else(|error| panic!("{}", self.explain(&error)))
     }
 
     fn needs_version(command: &D::Command) -> u32 {

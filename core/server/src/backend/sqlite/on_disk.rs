@@ -88,8 +88,12 @@ impl<D: Database> SqliteBackend<D> {
     ) -> Result<Box<dyn Backend<Sqlite<D>>>, Stop> {
         check_library(rusqlite::version_number())
             .map_err(|it| Stop::failed(StopKind::Other, it.to_string()))?;
-        let finalizer = Finalizer::new(NodeId::new(context.id), schema::dry_run(D::SCHEMA)?);
+        let finalizer = Finalizer::new(
+            NodeId::new(context.id),
+            schema::dry_run(D::SCHEMA, D::prepare, D::CALENDAR_TIME_SINCE)?,
+        );
         engine.set_step_hashes(D::SCHEMA.iter().map(|it| hash(it)).collect());
+        engine.set_library(rusqlite::version_number().cast_unsigned());
         let files = Files::of(context.store_dir.parent().unwrap_or(Path::new("")));
         claim(&context.store_dir, &files).map_err(DatabaseError::into_stop)?;
         let open = OpenDatabase::start(&files, engine, context.inbox.clone())
@@ -146,6 +150,7 @@ impl<D: Database> SqliteBackend<D> {
             .map_or(snapshot_index, |it| it.1.max(snapshot_index));
         let needs_copy = engine.applied() < needed;
         self.lacks_donor = needs_copy && engine.lacks_donor(needed);
+        engine.step_upgrade(now_ms);
         let finalization = self.finalizer.step(engine, now_ms);
         engine.set_finalization(
             finalization,
@@ -222,7 +227,7 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
     }
 
     fn after_turn(&mut self, engine: &SqliteEngine<D>, now_ms: u64) -> Result<(), Stop> {
-        if now_ms >= self.committed_ms + COMMIT_MS {
+        if now_ms >= self.committed_ms + COMMIT_MS || engine.machine().writer.flags().needs_commit {
             self.committed_ms = now_ms;
             self.committed(engine);
         }

@@ -174,6 +174,7 @@ fn resume<D: Database>(
         connection,
         version,
         Some(scrub.unwrap_or_default()),
+        D::prepare,
     )?);
     machine.update_wake_time();
     let state = Replicated::from_rows(machine, rows)?;

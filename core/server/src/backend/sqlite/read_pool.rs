@@ -11,6 +11,7 @@ use rusqlite::Connection;
 use tracing::warn;
 
 use super::database::Database;
+use super::functions;
 use super::state::Sqlite;
 use super::writer::Writer;
 use crate::inbox::{Callback, Completion};
@@ -139,6 +140,7 @@ impl<D: Database> Shared<D> {
         let (mut connection, is_closed) =
             (files::connect_to_read(&self.path)?, self.is_closed.clone());
         connection.execute_batch("PRAGMA cache_size = -1000")?;
+        functions::register(&connection, D::prepare)?;
         let should_interrupt = move || is_closed.load(Relaxed) || deadline::should_interrupt();
         connection.progress_handler(INSTRUCTIONS, Some(should_interrupt))?;
         Ok(connection)

@@ -1,11 +1,13 @@
 //! Runs and validates the migration steps of a schema.
 
+use raftbare_service::engine::test_calendar;
 use rusqlite::config::DbConfig::{SQLITE_DBCONFIG_DQS_DML, SQLITE_DBCONFIG_ENABLE_FKEY};
 use rusqlite::fallible_iterator::FallibleIterator as _;
 use rusqlite::{Batch, Connection, Error, ErrorCode, OptionalExtension as _};
 
 use super::authorizer::{self, Authorizer, Mode};
 use super::cascades::Cascade;
+use super::functions::Prepare;
 use super::writer::Writer;
 use crate::util::progress::LongWork;
 use crate::{Stop, StopKind};
@@ -160,11 +162,20 @@ pub(super) fn failure(number: u32, error: &Error) -> String {
 
 /// Dry-runs all steps on an empty database, so that a bug is found before the cluster finalizes the version. Returns the
 /// cascades that each step starts.
-pub(super) fn dry_run(steps: &[&str]) -> Result<Vec<Vec<Cascade>>, Stop> {
-    let writer = Writer::in_memory()
+pub(super) fn dry_run(
+    steps: &[&str],
+    prepare: Prepare,
+    dates_since: Option<u32>,
+) -> Result<Vec<Vec<Cascade>>, Stop> {
+    let writer = Writer::in_memory(prepare)
         .map_err(|it| Stop::failed(StopKind::Other, it.to_string()).with_source(it))?;
     let mut all = vec![Vec::new(); steps.len()];
     for ((number, step), cascades) in (1..).zip(steps).zip(&mut all) {
+        writer.set_date(
+            dates_since
+                .filter(|it| *it <= number)
+                .map(|_| test_calendar(0)),
+        );
         let collect = |it| {
             cascades.push(it);
             Ok(())
@@ -205,7 +216,10 @@ mod tests {
 
     #[test]
     fn a_running_step_is_no_hang() {
-        let (mut writer, progress) = (Writer::in_memory().unwrap(), Progress::of_this_thread());
+        let (mut writer, progress) = (
+            Writer::in_memory(|_| Ok(())).unwrap(),
+            Progress::of_this_thread(),
+        );
         let (sender, samples) = std::sync::mpsc::channel();
         let sample = move |_, _: &str, table: &str, _| {
             if table == "items" {

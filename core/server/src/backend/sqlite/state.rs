@@ -3,15 +3,16 @@
 use std::fmt;
 use std::marker::PhantomData;
 use std::ops::Deref;
+use std::sync::Arc;
 
 use raftbare_service::{Context, FormatError, decode};
 use rusqlite::{Connection, ErrorCode};
 
 use super::authorizer::{self, Mode};
 use super::database::Database;
-use super::failed_command::MARK;
+use super::failed_command::{self, MARK};
 use super::schema;
-use super::writer::Writer;
+use super::writer::{Redo, Writer};
 
 /// The state machine for a [`Database`]. Use it with [`Service`](crate::Service), [`Client`](crate::Client),
 /// [`check`](crate::check()) and `raftbare_sim::simulate`.
@@ -33,14 +34,18 @@ impl<D: Database> Sqlite<D> {
         }
     }
 
-    /// Runs the migration steps up to this version. A failed step cannot be skipped, so apply halts as after a panic, until
+    /// Runs the migration steps up to the version of `context`. A failed step cannot be skipped, so apply halts as after a panic, until
     /// the node gets a corrected binary or the database of a member on which the step has succeeded.
-    pub(super) fn migrate(&mut self, version: u32, forbids_cascades: bool) {
-        let steps = (1..=version)
+    pub(super) fn migrate(&mut self, context: &Context, upgrades: bool) {
+        if upgrades {
+            self.writer.upgrade(D::prepare);
+        }
+        let steps = (1..=context.version)
             .zip(D::SCHEMA)
             .skip(self.writer.version as usize);
         for (number, step) in steps {
-            match schema::run(&self.writer, step, forbids_cascades) {
+            self.writer.set_date(context.unix_time_ms);
+            match schema::run(&self.writer, step, upgrades) {
                 None => return,
                 Some(Err(error)) => panic!("{}", schema::failure(number, &error)),
                 Some(Ok(())) => drop(
@@ -53,30 +58,63 @@ impl<D: Database> Sqlite<D> {
         }
     }
 
-    /// Applies a command, or returns why it has failed. Returns `None` if this node's database has failed.
+    /// Applies a command, or returns why it has failed. Returns `None` if this node's database has failed, or the command
+    /// was interrupted.
     pub(super) fn command<T>(
         &mut self,
         command: D::Command,
         context: &Context,
         finish: impl FnOnce(D::Answer) -> rusqlite::Result<T>,
-    ) -> Option<Result<T, String>> {
+    ) -> Option<rusqlite::Result<T>> {
         if context.version > self.writer.version {
             // `check` has no log, and so no entry that finalizes the version.
-            self.migrate(context.version, false);
+            self.migrate(context, false);
         }
-        let result = self.writer.run(Mode::Command, |it| {
+        let result = self.run(context, |it| {
             D::apply(it, command, context).and_then(finish)
         })?;
+        if result.is_err() && self.is_autocommit() {
+            self.redo()?;
+        }
         self.update_wake_time();
-        Some(result.map_err(|error| {
-            let text = format!(
-                "the command has failed, and has changed nothing: {}",
-                authorizer::explain(&error)
-            );
-            // In a test, a bug in the application must not pass for a rejected command.
-            assert!(!(self.writer.is_in_memory() && is_bug(&error)), "{text}");
-            text
-        }))
+        Some(result)
+    }
+
+    fn run<T>(
+        &self,
+        context: &Context,
+        work: impl FnOnce(&Connection) -> rusqlite::Result<T>,
+    ) -> Option<rusqlite::Result<T>> {
+        self.writer.set_date(context.unix_time_ms);
+        self.writer.run(Mode::Command, work)
+    }
+
+    /// Repeats the earlier commands of a transaction that the current command has rolled back.
+    fn redo(&self) -> Option<()> {
+        for Redo { context, command } in self.writer.uncommitted.borrow().iter() {
+            let result = match command {
+                Some(bytes) => {
+                    let command = decode(bytes)?;
+                    self.run(context, |it| D::apply(it, command, context).map(drop))?
+                }
+                None => self.run(context, |it| D::wake(it, context))?,
+            };
+            if let Err(error) = result {
+                panic!(
+                    "entry {} is not deterministic: it has succeeded, and fails when it is repeated: {error}",
+                    context.index
+                );
+            }
+        }
+        Some(())
+    }
+
+    /// Returns the reason that the sender of a failed command gets.
+    pub(super) fn explain(&self, error: &rusqlite::Error) -> String {
+        let text = failed_command::reason(error, self.writer.is_upgraded());
+        // In a test, a bug in the application must not pass for a rejected command.
+        assert!(!(self.writer.is_in_memory() && is_bug(error)), "{text}");
+        text
     }
 
     pub(super) fn apply_bytes(
@@ -85,10 +123,24 @@ impl<D: Database> Sqlite<D> {
         context: &Context,
         answer: &mut Vec<u8>,
     ) -> Result<(), FormatError> {
-        let command = decode(command).ok_or(FormatError)?;
-        let result = self
-            .command(command, context, |it| encode(&it))
-            .ok_or(FormatError)?;
+        let (bytes, running) = (
+            Arc::<[u8]>::from(command),
+            self.writer.authorizer.running.clone(),
+        );
+        let mut attempt = || self.command(decode(command)?, context, |it| encode(&it));
+        let result = running.run(context.index, bytes.clone(), || match attempt()? {
+            // The command has hidden the cause of a rollback, which can be a transient fault of this machine.
+            Err(error) if error.sqlite_error_code() == Some(ErrorCode::OperationAborted) => {
+                attempt()
+            }
+            result => Some(result),
+        });
+        self.writer.is_interrupted = result.is_none();
+        let result = result.flatten().ok_or(FormatError)?;
+        let result = result.map_err(|it| self.explain(&it));
+        if result.is_ok() {
+            self.writer.remember(context, Some(bytes));
+        }
         self.writer
             .scrub(context, result.as_deref().unwrap_or(MARK))
             .ok_or(FormatError)?;
@@ -101,14 +153,17 @@ impl<D: Database> Sqlite<D> {
     }
 
     pub(super) fn wake_up(&mut self, context: &Context) {
-        if let Some(Err(error)) = self.writer.run(Mode::Command, |it| D::wake(it, context)) {
+        if let Some(Err(error)) = self.run(context, |it| D::wake(it, context)) {
             panic!("`wake` has failed: {}", authorizer::explain(&error));
         }
+        self.writer.remember(context, None);
         self.update_wake_time();
     }
 
     /// Recomputes when `wake` is due. Call this after each change to the tables.
     pub(super) fn update_wake_time(&mut self) {
+        // `wakes_at` also runs after a restart, when there is no entry with a date.
+        self.writer.set_date(None);
         let version = self.writer.version;
         if (1..=D::SCHEMA.len()).contains(&(version as usize)) {
             let at = self
@@ -140,7 +195,7 @@ fn is_bug(error: &rusqlite::Error) -> bool {
 /// An empty database in memory.
 impl<D: Database> Default for Sqlite<D> {
     fn default() -> Self {
-        Self::new(Writer::in_memory().expect("there is memory for an empty database"))
+        Self::new(Writer::in_memory(D::prepare).unwrap_or_else(|error| panic!("{error}")))
     }
 }
 

@@ -1,14 +1,22 @@
 //! [`Writer`]: the connection that applies commands. Many commands share a transaction, each in its own savepoint.
+//!
+//! Nodes end their transactions and restart at different commands, so no result may depend on either. Until the log
+//! [upgrades](Writer::upgrade) the database, commands get exactly the results of release 0.1.4.
 
-use std::cell::{Cell, OnceCell};
+use std::cell::{Cell, OnceCell, RefCell};
+use std::sync::Arc;
 
 use raftbare_service::Context;
 use raftbare_service::engine::Checksum;
-use rusqlite::Connection;
+use raftbare_service::engine::DatabaseFlags;
+use rusqlite::config::DbConfig;
+use rusqlite::{Connection, ErrorCode, ffi};
 
-use super::authorizer::{Authorizer, Mode};
-use super::functions;
+use super::authorizer::{self, Authorizer, Mode};
+use super::dates::{self, Dates};
+use super::functions::{self, Prepare};
 use super::scrub::Scrub;
+use crate::Stop;
 use crate::storage::database::error::{DatabaseError, Result, is_local};
 use crate::storage::database::metadata;
 
@@ -22,6 +30,13 @@ const SETTINGS: &str =
     "PRAGMA synchronous = NORMAL; PRAGMA cache_size = -8000; PRAGMA journal_size_limit = 134217728;
     PRAGMA foreign_keys = ON";
 
+/// A successful command or timer in the open transaction.
+pub(super) struct Redo {
+    pub(super) context: Context,
+    /// The encoded command, or `None` for `wake`.
+    pub(super) command: Option<Arc<[u8]>>,
+}
+
 pub(super) struct Writer {
     pub(super) connection: Connection,
     pub(super) authorizer: Authorizer,
@@ -31,6 +46,15 @@ pub(super) struct Writer {
     pub(super) scrub: Option<Scrub>,
     /// The newest checksum, until the node takes it.
     pub(super) checksum: Cell<Option<Checksum>>,
+    dates: Dates,
+    /// What must be repeated if a command rolls back the transaction.
+    pub(super) uncommitted: RefCell<Vec<Redo>>,
+    /// See [`DatabaseFlags`].
+    pub(super) is_interrupted: bool,
+    needs_commit: Cell<bool>,
+    has_virtual_tables: Cell<bool>,
+    /// Whether `ANALYZE` has sampled values, with which the planner compares the constants of a statement.
+    has_samples: Cell<bool>,
     /// Whether the transaction has the settings for steps.
     can_spill: Cell<bool>,
     /// SQLite's `data_version` when the connection was opened. It changes only if another connection commits.
@@ -40,29 +64,103 @@ pub(super) struct Writer {
 }
 
 impl Writer {
-    pub(super) fn in_memory() -> Result<Self> {
+    pub(super) fn in_memory(prepare: Prepare) -> Result<Self> {
         let connection = Connection::open_in_memory()?;
         connection.execute_batch(metadata::TABLES)?;
-        Self::new(connection, 0, None)
+        let this = Self::new(connection, 0, None, prepare)?;
+        this.upgrade_connection(prepare).map(|()| this)
     }
 
     pub(super) fn new(
         mut connection: Connection,
         version: u32,
         scrub: Option<Scrub>,
+        prepare: Prepare,
     ) -> Result<Self> {
         connection.execute_batch(SETTINGS)?;
         connection.execute_batch(FOR_COMMANDS)?;
-        functions::replace(&connection)?;
+        functions::forbid(&connection, functions::FORBIDDEN)?;
+        let dates = Dates::register(&connection)?;
         let authorizer = Authorizer::enforce(&mut connection)?;
         let data_version = data_version(&connection)?;
-        Ok(Self {
+        let this = Self {
+            dates,
             version,
             scrub,
             data_version,
             authorizer,
             ..Self::of_reader(connection)
-        })
+        };
+        if metadata::is_upgraded(&this.connection)? {
+            this.upgrade_connection(prepare)?;
+        }
+        Ok(this)
+    }
+
+    /// Switches to the results of release 0.1.5, for good. All nodes do so at the same log entry.
+    pub(super) fn upgrade(&self, prepare: Prepare) {
+        if !self.is_upgraded() && self.begin().is_some() {
+            self.attempt(metadata::upgrade);
+            self.attempt(|_| self.upgrade_connection(prepare));
+            self.needs_commit.set(true);
+        }
+    }
+
+    pub(super) fn is_upgraded(&self) -> bool {
+        self.authorizer.is_upgraded()
+    }
+
+    fn upgrade_connection(&self, prepare: Prepare) -> Result<()> {
+        functions::register(&self.connection, prepare).map_err(|error| {
+            let stop = Stop::usage(format!("`Database::prepare` has failed: {error}"));
+            DatabaseError::Other(stop.with_source(error))
+        })?;
+        functions::forbid(&self.connection, functions::FORBIDDEN_AFTER_UPGRADE)?;
+        // A virtual table caches parts of its shadow tables, so only the virtual table may change them.
+        self.connection
+            .set_db_config(DbConfig::SQLITE_DBCONFIG_DEFENSIVE, true)?;
+        self.authorizer.upgrade();
+        self.dates.set_advice(dates::ADVICE);
+        Ok(self.reload_schema()?)
+    }
+
+    /// Loads the schema and the statistics as a restart would. DDL and `ANALYZE` leave other estimates in a connection.
+    fn reload_schema(&self) -> rusqlite::Result<()> {
+        let connection = &self.connection;
+        connection.flush_prepared_statement_cache();
+        connection.execute_batch("PRAGMA writable_schema = RESET")?;
+        let has = |condition| {
+            connection
+                .prepare(&format!("SELECT 1 FROM sqlite_schema WHERE {condition}"))?
+                .exists([])
+        };
+        self.has_virtual_tables
+            .set(has("sql LIKE 'CREATE VIRTUAL%'")?);
+        self.has_samples.set(has("name = 'sqlite_stat4'")?);
+        self.dates.read_schema(connection)
+    }
+
+    /// Sets the time that SQL gets for `'now'`.
+    pub(super) fn set_date(&self, unix_ms: Option<u64>) {
+        // The plan of a cached statement would depend on the time at which this node has prepared it.
+        if self.dates.set(unix_ms) && self.has_samples.get() {
+            self.connection.flush_prepared_statement_cache();
+        }
+    }
+
+    pub(super) fn flags(&self) -> DatabaseFlags {
+        DatabaseFlags {
+            needs_upgrade: !self.is_upgraded(),
+            needs_commit: self.needs_commit.get() && !self.is_in_memory(),
+            is_interrupted: self.is_interrupted,
+        }
+    }
+
+    /// Records a successful command or timer, until the transaction is committed.
+    pub(super) fn remember(&mut self, &context: &Context, command: Option<Arc<[u8]>>) {
+        if !self.is_in_memory() {
+            self.uncommitted.get_mut().push(Redo { context, command });
+        }
     }
 
     /// Wraps a read connection, which never applies a command.
@@ -74,6 +172,12 @@ impl Writer {
             version: 0,
             scrub: None,
             checksum: Cell::new(None),
+            dates: Dates::default(),
+            uncommitted: RefCell::default(),
+            is_interrupted: false,
+            needs_commit: Cell::new(false),
+            has_virtual_tables: Cell::new(false),
+            has_samples: Cell::new(false),
             can_spill: Cell::new(false),
             data_version: 0,
             failure: OnceCell::new(),
@@ -117,15 +221,19 @@ impl Writer {
     }
 
     pub(super) fn commit(&self) -> Option<()> {
+        self.uncommitted.borrow_mut().clear();
+        self.needs_commit.set(false);
         self.execute("COMMIT -- raftbare")
     }
 
+    /// A cached statement does not pass the authorizer again. So `sql` ends with a comment that sets it apart from the
+    /// statements of commands.
     fn execute(&self, sql: &str) -> Option<()> {
         self.attempt(|it| it.prepare_cached(sql)?.execute([]).map(drop))
     }
 
     /// Runs application code in a savepoint, and rolls back its changes if it fails. Returns `None` if the database has
-    /// failed.
+    /// failed, or the command was interrupted. After an error, the whole transaction can have been rolled back.
     pub(super) fn run<T>(
         &self,
         mode: Mode,
@@ -135,20 +243,75 @@ impl Writer {
         if mode == Mode::Schema {
             self.attempt(|it| it.execute_batch(FOR_STEPS))?;
             self.can_spill.set(true);
+            // The rest of this transaction would differ from others: it spills, and `ROLLBACK TO` aborts open queries.
+            self.needs_commit.set(true);
         }
         self.forget_last_statement()?;
-        self.execute("SAVEPOINT raftbare")?;
-        let result = self.guard(mode, work)?;
-        // Such a rollback also undoes the earlier commands of the transaction. The panic makes the node apply them again.
-        assert!(
-            !self.connection.is_autocommit(),
-            "a statement has rolled back the whole transaction: use ABORT in place of ROLLBACK, and pass errors on"
-        );
-        if result.is_err() {
-            self.execute("ROLLBACK TO raftbare")?;
+        self.execute("SAVEPOINT raftbare -- raftbare")?;
+        let before = authorizer::rollbacks();
+        let rollbacks = || authorizer::rollbacks() - before;
+        let mut result = self.guard(mode, work)?;
+        if result.is_ok() && rollbacks() == 0 && self.is_upgraded() {
+            result = self
+                .guard(Mode::Runtime, |_| self.settle(mode))?
+                .and(result);
         }
-        self.execute("RELEASE raftbare")?;
+        if rollbacks() > 0 {
+            return self
+                .after_rollback(result.err().filter(|_| rollbacks() == 1))
+                .map(Err);
+        }
+        if result.is_err() {
+            self.execute("ROLLBACK TO raftbare -- raftbare")?;
+        }
+        self.execute("RELEASE raftbare -- raftbare")?;
         Some(result)
+    }
+
+    /// Completes the work that application code has left in the connection. An error here is an error of that code.
+    fn settle(&self, mode: Mode) -> rusqlite::Result<()> {
+        if mode == Mode::Schema || self.has_virtual_tables.get() {
+            // A savepoint makes full-text indexes write their buffers, which can fail, and sets `changes()`.
+            self.connection
+                .prepare_cached("SAVEPOINT raftbare_flush -- raftbare")?
+                .execute([])?;
+        }
+        match mode {
+            Mode::Schema => self.reload_schema(),
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns the error for application code that has rolled back the whole transaction, and then returned `error`.
+    fn after_rollback(&self, error: Option<rusqlite::Error>) -> Option<rusqlite::Error> {
+        assert!(
+            self.is_upgraded(),
+            "a statement has rolled back the whole transaction: use ABORT in place of ROLLBACK until all servers run \
+             raftbare 0.1.5, and pass errors on"
+        );
+        // A savepoint after the rollback has begun another transaction.
+        let has_continued = !self.connection.is_autocommit();
+        if has_continued {
+            self.attempt(|it| it.execute_batch("ROLLBACK"))?;
+        }
+        // With this commit, further rollbacks do not repeat the same commands.
+        self.needs_commit.set(!self.uncommitted.borrow().is_empty());
+        // Code that continues sees the last commit of this node, so its later errors differ between nodes.
+        let is_cause = |it: &rusqlite::Error| {
+            !has_continued
+                && matches!(
+                    it.sqlite_error_code(),
+                    Some(ErrorCode::ConstraintViolation | ErrorCode::DiskFull)
+                )
+        };
+        Some(error.filter(is_cause).unwrap_or_else(|| {
+            let text =
+                "a statement has rolled back the transaction, and its error was not passed on";
+            rusqlite::Error::SqliteFailure(
+                ffi::Error::new(ffi::SQLITE_ABORT_ROLLBACK),
+                Some(text.into()),
+            )
+        }))
     }
 
     /// Resets `last_insert_rowid()` and `changes()`, which would otherwise depend on restarts and commits.
@@ -158,18 +321,40 @@ impl Writer {
             self.connection.changes(),
         ) {
             (0, 1) => Some(()),
-            _ => self.execute("REPLACE INTO raftbare_zero VALUES (0)"),
+            _ => self.execute("REPLACE INTO raftbare_zero VALUES (0) -- raftbare"),
         }
     }
 
-    /// Runs application code under the rules of this mode. Returns `None` if the database has failed.
+    /// Runs application code under the rules of this mode. Returns `None` if the database has failed, or the command was
+    /// interrupted.
     pub(super) fn guard<T>(
         &self,
         mode: Mode,
         work: impl FnOnce(&Connection) -> rusqlite::Result<T>,
     ) -> Option<rusqlite::Result<T>> {
-        self.attempt(|it| match self.authorizer.during(mode, || work(it)) {
-            Err(error) if is_local(&error, self.can_spill.get()) => Err(error),
+        let (running, has_lock) = (&self.authorizer.running, !self.connection.is_autocommit());
+        let result = self
+            .failure()
+            .is_none()
+            .then(|| self.authorizer.during(mode, || work(&self.connection)))?;
+        let code = result
+            .as_ref()
+            .err()
+            .and_then(rusqlite::Error::sqlite_error_code);
+        // Either the command or this machine is at fault. The recovery from poison commands finds out which.
+        if code == Some(ErrorCode::OutOfMemory)
+            && let Some((index, _)) = running.current()
+        {
+            tracing::error!(index, "a command has run out of memory");
+            running.interrupt(index);
+        }
+        if running.is_interrupted() {
+            return None;
+        }
+        // The holder of the write lock can only block itself. Release 0.1.4 stops here, and so has no other result.
+        let is_own = has_lock && code == Some(ErrorCode::DatabaseBusy);
+        self.attempt(|_| match result {
+            Err(error) if !is_own && is_local(&error, self.can_spill.get()) => Err(error),
             result => Ok(result),
         })
     }
@@ -189,7 +374,7 @@ impl Writer {
 
 fn data_version(connection: &Connection) -> rusqlite::Result<i64> {
     connection
-        .prepare_cached("PRAGMA data_version")?
+        .prepare_cached("PRAGMA data_version -- raftbare")?
         .query_one([], |row| row.get(0))
 }
 
@@ -201,7 +386,8 @@ mod tests {
     fn foreign_keys_are_on_whatever_the_default_of_the_library_is() -> Result<()> {
         let connection = Connection::open_in_memory()?;
         connection.pragma_update(None, "foreign_keys", false)?;
-        let connection = Writer::new(connection, 0, None)?.connection;
+        connection.execute_batch(metadata::TABLES)?;
+        let connection = Writer::new(connection, 0, None, |_| Ok(()))?.connection;
         assert!(connection.pragma_query_value(None, "foreign_keys", |it| it.get(0))?);
         Ok(())
     }

@@ -17,6 +17,8 @@ use super::error::{DatabaseError, Result};
 use crate::StopKind;
 
 const FORMAT: u32 = 1;
+/// The same tables, once commands get the results of release 0.1.5. Release 0.1.4 refuses this format.
+const UPGRADED: u32 = 2;
 
 pub(crate) const TABLES: &str = "
     CREATE TABLE raftbare (format INTEGER, service TEXT, applied INTEGER, roster BLOB, decisions BLOB, sweep BLOB);
@@ -66,12 +68,21 @@ pub(crate) fn service(connection: &Connection) -> Result<String> {
     }
     let read = |row: &Row<'_>| Ok((row.get(0)?, row.get(1)?));
     match connection.query_one("SELECT format, service FROM raftbare", [], read)? {
-        (FORMAT, service) => Ok(service),
+        (FORMAT | UPGRADED, service) => Ok(service),
         _ => Err(DatabaseError::new(
             StopKind::WrongData,
             "a newer version of raftbare has written the database: use that version",
         )),
     }
+}
+
+pub(crate) fn is_upgraded(connection: &Connection) -> rusqlite::Result<bool> {
+    let mut statement = connection.prepare("SELECT 1 FROM raftbare WHERE format = ?")?;
+    statement.exists([UPGRADED])
+}
+
+pub(crate) fn upgrade(connection: &Connection) -> rusqlite::Result<usize> {
+    connection.execute("UPDATE raftbare SET format = ?", [UPGRADED])
 }
 
 pub(crate) fn set_service(connection: &Connection, name: &str) -> rusqlite::Result<usize> {

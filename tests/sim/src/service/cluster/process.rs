@@ -85,6 +85,7 @@ impl<M: RawMachine + Default> Process<M> {
         let copy = options.driver.has_copy.then(ReadCopy::default);
         let engine = Engine::restart(NodeId::new(id), M::default(), options, disk.stored(), 0);
         let mut engine = engine.expect("what was stored fits together");
+        engine.set_calendar(raftbare_service::engine::test_calendar);
         if config.has_witness {
             engine.replica_mut().set_witnesses([NodeId::new(WITNESS)]);
         }
