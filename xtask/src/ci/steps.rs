@@ -2,7 +2,7 @@
 
 use crate::{
     checks::{deploy, engines, examples, host, lint, targets, tutorials, windows},
-    compat::{released, upstream},
+    compat::{released, rusqlite, upstream},
     firmware::{self, chips, pico},
     measure::{bench, failover, panics},
     npm,
@@ -18,6 +18,8 @@ pub(super) const HOST: &[Step] = &[
     step("clippy", "lints of the workspace, with and without features", lint::workspace, &[Clippy]),
     step("rust", "plain `cargo test`", host::test, &[Namespaces]),
     step("docs", "`cargo doc`, without warnings", host::docs, &[]),
+    step("resolve", "the feature `sqlite` resolves beside sqlx and diesel", rusqlite::resolve, &[]),
+    step("rusqlite", "the server compiles with the lowest rusqlite", rusqlite::check_lowest, &[]).long_only(),
     step("compare", "the same scenarios on other Raft crates", host::compare, &[Clippy]).long_only(),
     step("windows", "the servers compile for Windows", windows::check, &[Cross]).long_only(),
     step("bench-lint", "lints of the benchmarks against other servers", lint::benchmarks, &[Clippy]).long_only(),
