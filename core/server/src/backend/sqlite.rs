@@ -18,6 +18,7 @@ mod machine;
 mod math;
 mod on_disk;
 mod open;
+mod page_check;
 mod read_pool;
 mod retention;
 mod rows;

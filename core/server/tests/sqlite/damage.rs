@@ -1,4 +1,4 @@
-//! A damaged database never replaces a healthy file.
+//! A damaged database is reported, and never replaces a healthy file.
 
 use std::fs;
 use std::path::Path;
@@ -11,15 +11,18 @@ use raftbare_server::sqlite::rusqlite::Connection;
 use tokio::time::timeout;
 
 use crate::cluster::{Cluster, Node, compact, database, names, reports, running, start};
-use crate::scripts::{add, with_steps};
+use crate::scripts::{add, script, with_steps};
 
 /// Zeroes the root page of a table that the commands of these tests do not use. The node must be stopped.
 fn damage(path: &Path) {
-    let root =
-        "SELECT rootpage, page_size FROM sqlite_schema, pragma_page_size WHERE name = 'stamps'";
+    zero_root(path, "stamps");
+}
+
+fn zero_root(path: &Path, name: &str) {
+    let root = "SELECT rootpage, page_size FROM sqlite_schema, pragma_page_size WHERE name = ?";
     let (page, size): (usize, usize) = Connection::open(path)
         .unwrap()
-        .query_one(root, [], |row| row.try_into())
+        .query_one(root, [name], |row| row.try_into())
         .unwrap();
     let mut bytes = fs::read(path).unwrap();
     bytes[(page - 1) * size..][..size].fill(0);
@@ -86,6 +89,57 @@ async fn a_lagging_member_keeps_its_file_if_all_others_are_damaged() {
     three.shutdown().await.unwrap();
     let kept = Connection::open(database(&cluster, 3)).unwrap();
     assert_eq!(kept.query_one(STAMPS, [], |row| row.get(0)), Ok(0));
+}
+
+#[tokio::test]
+async fn a_corrupt_page_that_nothing_reads_is_reported() {
+    let (cluster, [node]) = running().await;
+    node.shutdown().await.unwrap();
+    zero_root(&database(&cluster, 1), "sqlite_autoindex_items_1");
+    let node: Node = start(&cluster, 1).await;
+    let problem = "node 1 has a corrupt page in the table \"items\"";
+    until("the page is reported", || reports(&node, problem)).await;
+    let status = serde_json::to_string(&node.status()).unwrap();
+    assert_eq!(status.matches("database_corrupt").count(), 1, "{status}");
+    assert_eq!(node.query(STAMPS.into()).await.unwrap(), "0");
+}
+
+#[tokio::test]
+async fn an_alarm_names_the_table_until_the_database_is_replaced() {
+    let (cluster, [one, _two, three]) = running().await;
+    let problem = "node 3 differs from this node in the table \"items\"";
+    let write_until_reported = async |node: &Node, is_reported| {
+        let has_changed = async || {
+            node.write(Vec::new()).await.unwrap();
+            (reports(node, problem) == is_reported).then_some(())
+        };
+        until_some("the alarm has changed", has_changed).await;
+        let status = serde_json::to_string(&node.status()).unwrap();
+        for kind in ["states_differ", "table_differs"] {
+            assert_eq!(
+                status.matches(kind).count(),
+                usize::from(is_reported),
+                "{status}"
+            );
+        }
+    };
+    one.write([add("milk"), script(&["differ at 3"])].concat())
+        .await
+        .unwrap();
+    write_until_reported(&one, true).await;
+    one.shutdown().await.unwrap();
+    let one = start(&cluster, 1).await;
+    write_until_reported(&one, true).await;
+    // A node that panics alone copies the database of another member.
+    one.write(script(&["panic at 3"])).await.unwrap();
+    names(&three).await;
+    let index = one.status().applied;
+    let is_equal = async || {
+        one.write(Vec::new()).await.unwrap();
+        (one.status().members[2].equal_at > index).then_some(())
+    };
+    until_some("the checksums are equal", is_equal).await;
+    write_until_reported(&one, false).await;
 }
 
 #[tokio::test]

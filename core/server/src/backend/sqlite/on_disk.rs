@@ -20,6 +20,7 @@ use super::hash::hash;
 use super::open::{self, OpenDatabase, SqliteEngine};
 use super::retention::Retention;
 use super::schema;
+use super::scrub::Divergence;
 use super::state::Sqlite;
 use crate::backend::{Backend, BackendContext, BackendType};
 use crate::inbox::{Callback, Export, Exported, Input};
@@ -61,6 +62,7 @@ pub(super) struct SqliteBackend<D> {
     sent_copy_ms: Option<u64>,
     finalizer: Finalizer,
     fetcher: Fetcher,
+    divergence: Divergence,
     /// Whether this node needs a newer database, and no member reports having one.
     lacks_donor: bool,
     /// The last snapshot that was held back until the database reaches its index: its sender, that index, and the frame.
@@ -102,6 +104,7 @@ impl<D: Database> SqliteBackend<D> {
             id: NodeId::new(context.id),
             finalizer,
             lacks_donor: false,
+            divergence: Divergence::new(NodeId::new(context.id), context.peers.clone()),
             fetcher: Fetcher::new(context.peers, files.staged()),
             files,
             store: context.store_dir,
@@ -211,7 +214,7 @@ impl<D: Database> SqliteBackend<D> {
 impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
     fn accepts_frame(&mut self, engine: &SqliteEngine<D>, frame: &[u8]) -> bool {
         let Some((from, snapshot)) = engine.replica().snapshot_in(frame) else {
-            return true;
+            return !self.divergence.receive(frame);
         };
         let index = snapshot.position().index.get();
         // Entries that were applied since the last sync are in the log, and then the replica needs no snapshot.
@@ -232,10 +235,14 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
             self.committed(engine);
         }
         let writer = &engine.machine().writer;
-        if let Some(checksum) = writer.checksum.take() {
+        if let Some(checksums) = writer.checksum.take() {
             let _ = self
                 .inbox
-                .send(Input::Checksum(checksum, Default::default()));
+                .send(Input::Checksum(checksums.total, Default::default()));
+            if writer.is_upgraded() {
+                let servers: Vec<_> = engine.replica().servers().collect();
+                self.divergence.record(checksums, &servers);
+            }
         }
         writer
             .failure()
@@ -286,6 +293,10 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
 
     fn add_problems(&self, problems: &mut Vec<Problem>) {
         problems.extend(self.finalizer.problems());
+        self.divergence.add_problems(problems);
+        if let Some(open) = &self.open {
+            open.page_check.add_problems(self.id, problems);
+        }
         let (damaged, trouble) = (self.fetcher.damaged().iter(), DAMAGED);
         problems.extend(damaged.map(|&node| Problem::Troubled { node, trouble }));
         if self.lacks_donor {

@@ -3,13 +3,14 @@
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender};
 
+use raftbare_service::FormatError;
 use raftbare_service::engine::{Engine, Replicated};
-use raftbare_service::{FormatError, decode};
 use rusqlite::Connection;
 use tracing::warn;
 
 use super::checkpoints::{Checkpoints, Event};
 use super::database::Database;
+use super::page_check::PageCheck;
 use super::read_pool::ReadPool;
 use super::schema;
 use super::scrub::Scrub;
@@ -29,6 +30,7 @@ pub(super) type SqliteEngine<D> = Engine<Sqlite<D>, Payload>;
 
 pub(super) struct OpenDatabase<D> {
     pub(super) read_pool: ReadPool<D>,
+    pub(super) page_check: PageCheck,
     pub(super) checkpoints: Checkpoints,
     pub(super) wal: Arc<Wal>,
     events: Receiver<Event>,
@@ -53,6 +55,7 @@ impl<D: Database> OpenDatabase<D> {
         let (wal, (event_sender, events)) = (Arc::new(Wal::open(&path)?), EventSender::new(inbox));
         Ok(Self {
             read_pool: ReadPool::new(&path),
+            page_check: PageCheck::start(&path, D::prepare)?,
             checkpoints: Checkpoints::start(wal.clone(), move |it| event_sender.send(it))?,
             wal,
             events,
@@ -168,14 +171,9 @@ fn resume<D: Database>(
         metadata::applied(&connection)?,
         metadata::read(&connection)?,
     );
-    let scrub: Option<Scrub> = decode(&scrub).ok_or(FormatError)?;
+    let scrub = Scrub::decode(&scrub).ok_or(FormatError)?;
     let version = schema::version(&connection)?;
-    let mut machine = Sqlite::new(Writer::new(
-        connection,
-        version,
-        Some(scrub.unwrap_or_default()),
-        D::prepare,
-    )?);
+    let mut machine = Sqlite::new(Writer::new(connection, version, Some(scrub), D::prepare)?);
     machine.update_wake_time();
     let state = Replicated::from_rows(machine, rows)?;
     let cursor = MetadataCursor::new(applied, state.time_ms());

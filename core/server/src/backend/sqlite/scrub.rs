@@ -1,79 +1,189 @@
-//! [`Scrub`]: a rolling checksum for the consistency check of a database that is too large to read at once.
+//! [`Scrub`]: rolling checksums for the consistency check of a database that is too large to read at once.
 //!
-//! The checksum covers every answer, and the next slice of rows after the first command in each second of cluster time. So
-//! all nodes read the same rows at the same index. Once two checksums diverge, they stay different.
+//! They cover every answer. After the first command in each second of cluster time, they also cover the schema, and a slice
+//! of each of the next few tables. So all nodes read the same rows at the same index. Once two checksums diverge, they stay
+//! different.
+//!
+//! The slices of a table depend on no other table's rows. So a large table delays no other, and only the checksums of
+//! divergent tables differ. Members compare the results, so the limits and the hashed bytes are a wire format.
 
-use raftbare_service::Context;
+mod catalog;
+mod divergence;
+mod legacy;
+mod scan;
+#[cfg(test)]
+mod tests;
+
+pub(super) use catalog::update_vocabularies;
+pub(super) use divergence::Divergence;
+
+use std::collections::BTreeMap;
+use std::ops::Bound::{Excluded, Included, Unbounded};
+
 use raftbare_service::engine::Checksum;
-use rusqlite::{Connection, Result};
+use raftbare_service::{Context, decode};
+use rusqlite::types::ValueRef;
+use rusqlite::{Connection, Result, Row};
 use serde::{Deserialize, Serialize};
+use tracing::warn;
 
-use super::rows::{self, Table, Value};
+use super::rows::Value;
+use crate::storage::database::error::is_local;
 use crate::util::checksum::Hasher;
+use catalog::Catalog;
+use scan::{Key, Source};
 
 const PERIOD_MS: u64 = 1_000;
-/// The number of bytes scanned in each period. A row counts as at least `ROW` bytes, and a table as `TABLE` bytes.
-const BYTES: usize = 256 << 10;
-const ROW: usize = 256;
-const TABLE: usize = 16 << 10;
+const TABLES_PER_PERIOD: usize = 8;
+/// The size of a slice. A row counts as at least `ROW_BYTES`.
+const SLICE_BYTES: u64 = 128 << 10;
+const ROW_BYTES: u64 = 128;
 
-/// The checksum and the position of the scan. They are replicated state, and are stored with each transaction.
+/// The checksums and the positions of the scans. They are replicated state, and are stored with each transaction.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Scrub {
     value: u32,
     period: u64,
-    /// The table in which the scan resumes.
+    /// The table that was read last.
     table: String,
-    /// The key after which the scan resumes.
+    /// The key after which the [`legacy`] scan resumes.
     after: Vec<Value>,
+    /// `None` until the database is upgraded. It then takes no bytes, because 0.1.4 refuses trailing bytes.
+    #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
+    tables: Option<BTreeMap<String, TableScrub>>,
+    #[serde(skip)]
+    catalog: Catalog,
+}
+
+/// Two scans take turns, in opposite directions. Inserts can outrun one of them, but then the other passes those rows.
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct TableScrub {
+    value: u32,
+    /// The keys after which the forward and the backward scan resume.
+    after: [Key; 2],
+    is_backward: bool,
+    /// The number of turns to sit out, after a row that was larger than a slice.
+    idle_turns: u64,
+}
+
+/// The checksums at one index.
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Checksums {
+    /// Covers the answers and all other checksums so far.
+    pub(super) total: Checksum,
+    schema: u32,
+    /// The tables that had their turn.
+    tables: BTreeMap<String, u32>,
 }
 
 impl Scrub {
-    /// Call this after each command. Returns a checksum if one is due.
+    /// Decodes a stored `Option<Scrub>`.
+    pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
+        let (scrub, rest) = postcard::take_from_bytes::<Option<Self>>(bytes).ok()?;
+        Some(Self {
+            tables: if rest.is_empty() { None } else { decode(rest)? },
+            ..scrub.unwrap_or_default()
+        })
+    }
+
+    /// Call this after each command. Returns checksums if they are due.
     pub(super) fn step(
         &mut self,
         connection: &Connection,
         context: &Context,
         answer: &[u8],
-    ) -> Result<Option<Checksum>> {
+        is_upgraded: bool,
+    ) -> Result<Option<Checksums>> {
+        if is_upgraded && self.tables.is_none() {
+            // The legacy checksums of equal databases can differ.
+            *self = Self::default();
+            self.tables = Some(BTreeMap::new());
+        }
         let mut hasher = Hasher::new_with_initial(self.value);
         hasher.update(answer);
         let period = context.time_ms / PERIOD_MS;
-        let is_due = std::mem::replace(&mut self.period, period) != period;
-        if is_due {
-            self.read(connection, &mut hasher)?;
-        }
+        let checksums = if std::mem::replace(&mut self.period, period) == period {
+            None
+        } else if is_upgraded {
+            Some(self.read(connection, &mut hasher)?)
+        } else {
+            self.read_legacy(connection, &mut hasher)?;
+            legacy::is_reliable(connection)?.then(Checksums::default)
+        };
         self.value = hasher.finalize();
-        Ok(is_due.then_some(Checksum {
+        let total = Checksum {
             index: context.index,
             value: self.value,
-        }))
+        };
+        Ok(checksums.map(|it| Checksums { total, ..it }))
     }
 
-    fn read(&mut self, connection: &Connection, hasher: &mut Hasher) -> Result<()> {
-        let (first, mut after) = (
-            std::mem::take(&mut self.table),
-            std::mem::take(&mut self.after),
-        );
-        let mut left = BYTES;
-        for name in rows::names(connection)?
-            .into_iter()
-            .filter(|it| *it >= first)
-        {
-            hasher.update(name.as_bytes());
-            left = left.saturating_sub(TABLE);
-            let take = |row: &[Value]| {
-                let bytes = postcard::to_allocvec(row).unwrap_or_default();
-                hasher.update(&bytes);
-                left = left.saturating_sub(bytes.len().max(ROW));
-                left > 0
-            };
-            if let Some(key) = Table::find(connection, &name)?.scan(connection, &after, take)? {
-                (self.table, self.after) = (name, key);
-                break;
+    fn read(&mut self, connection: &Connection, hasher: &mut Hasher) -> Result<Checksums> {
+        self.catalog.refresh(connection)?;
+        let (sources, tables) = (&self.catalog.sources, self.tables.get_or_insert_default());
+        tables.retain(|name, _| sources.contains_key(name));
+        let mut checksums = Checksums {
+            schema: self.catalog.checksum,
+            ..Checksums::default()
+        };
+        hasher.update(&checksums.schema.to_le_bytes());
+        let later = sources.range::<String, _>((Excluded(&self.table), Unbounded));
+        let earlier = sources.range::<String, _>((Unbounded, Included(&self.table)));
+        for (name, source) in later.chain(earlier).take(TABLES_PER_PERIOD) {
+            let table = tables.entry(name.clone()).or_default();
+            match table.read(connection, source) {
+                Err(error) if is_local(&error, true) => return Err(error),
+                // Commands can cause this on all nodes alike, so it must not stop them.
+                Err(error) => warn!(table = name, %error, "the consistency check skips a table"),
+                Ok(()) => {}
             }
-            after.clear();
+            hasher.update(&table.value.to_le_bytes());
+            checksums.tables.insert(name.clone(), table.value);
+            self.table.clone_from(name);
         }
+        Ok(checksums)
+    }
+}
+
+impl TableScrub {
+    fn read(&mut self, connection: &Connection, source: &Source) -> Result<()> {
+        if self.idle_turns > 0 {
+            self.idle_turns -= 1;
+            return Ok(());
+        }
+        let (mut hasher, mut bytes) = (Hasher::new_with_initial(self.value), 0);
+        let after = &mut self.after[usize::from(self.is_backward)];
+        *after = source.scan(
+            connection,
+            &std::mem::take(after),
+            self.is_backward,
+            |row| {
+                bytes += hash_row(row, &mut hasher).max(ROW_BYTES);
+                bytes < SLICE_BYTES
+            },
+        )?;
+        self.value = hasher.finalize();
+        self.is_backward = !self.is_backward && source.is_reversible();
+        self.idle_turns = (bytes / SLICE_BYTES).saturating_sub(1);
         Ok(())
     }
+}
+
+/// Returns the number of bytes that were hashed.
+fn hash_row(row: &Row<'_>, hasher: &mut Hasher) -> u64 {
+    let mut len = 0;
+    for value in (0..).map_while(|at| row.get_ref(at).ok()) {
+        let (kind, number, bytes): (u8, u64, &[u8]) = match value {
+            ValueRef::Null => (0, 0, &[]),
+            ValueRef::Integer(it) => (1, it.cast_unsigned(), &[]),
+            ValueRef::Real(it) => (2, it.to_bits(), &[]),
+            ValueRef::Text(it) => (3, it.len() as u64, it),
+            ValueRef::Blob(it) => (4, it.len() as u64, it),
+        };
+        for part in [&[kind][..], &number.to_le_bytes(), bytes] {
+            hasher.update(part);
+            len += part.len() as u64;
+        }
+    }
+    len
 }

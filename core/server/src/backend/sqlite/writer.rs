@@ -7,7 +7,6 @@ use std::cell::{Cell, OnceCell, RefCell};
 use std::sync::Arc;
 
 use raftbare_service::Context;
-use raftbare_service::engine::Checksum;
 use raftbare_service::engine::DatabaseFlags;
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, ffi};
@@ -15,7 +14,7 @@ use rusqlite::{Connection, ErrorCode, ffi};
 use super::authorizer::{self, Authorizer, Mode};
 use super::dates::{self, Dates};
 use super::functions::{self, Prepare};
-use super::scrub::Scrub;
+use super::scrub::{self, Checksums, Scrub};
 use crate::Stop;
 use crate::storage::database::error::{DatabaseError, Result, is_local};
 use crate::storage::database::metadata;
@@ -45,7 +44,7 @@ pub(super) struct Writer {
     /// The rolling checksum, or `None` for an in-memory database.
     pub(super) scrub: Option<Scrub>,
     /// The newest checksum, until the node takes it.
-    pub(super) checksum: Cell<Option<Checksum>>,
+    pub(super) checksum: Cell<Option<Checksums>>,
     dates: Dates,
     /// What must be repeated if a command rolls back the transaction.
     pub(super) uncommitted: RefCell<Vec<Redo>>,
@@ -127,6 +126,9 @@ impl Writer {
     /// Loads the schema and the statistics as a restart would. DDL and `ANALYZE` leave other estimates in a connection.
     fn reload_schema(&self) -> rusqlite::Result<()> {
         let connection = &self.connection;
+        if !self.is_in_memory() {
+            scrub::update_vocabularies(connection)?;
+        }
         connection.flush_prepared_statement_cache();
         connection.execute_batch("PRAGMA writable_schema = RESET")?;
         let has = |condition| {
@@ -364,7 +366,12 @@ impl Writer {
         let Some(scrub) = &mut self.scrub else {
             return Some(());
         };
-        let checksum = scrub.step(&self.connection, context, answer);
+        let checksum = scrub.step(
+            &self.connection,
+            context,
+            answer,
+            self.authorizer.is_upgraded(),
+        );
         if let Some(checksum) = self.attempt(|_| checksum)? {
             self.checksum.set(Some(checksum));
         }

@@ -9,7 +9,7 @@ use rusqlite::{ErrorCode, ffi};
 use crate::storage::open::failure;
 use crate::{Stop, StopKind};
 
-const DAMAGED_ADVICE: &str = "If `status()` of another member shows that it applies commands, move the files `state.sqlite*` of this \
+pub(crate) const DAMAGED_ADVICE: &str = "If `status()` of another member shows that it applies commands, move the files `state.sqlite*` of this \
      node aside, and start the node again: it copies that member's database. Otherwise these files may be the last copy: \
      keep them, and restore a backup into a new data directory. A failing disk can look the same: check it first";
 

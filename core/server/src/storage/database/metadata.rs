@@ -5,6 +5,7 @@
 //! | `raftbare` | one row: the format, the service, the applied index, the membership (`roster`), the cluster time, version and skipped writes (`decisions`), and the scrub's progress (`sweep`) |
 //! | `raftbare_sessions` | the session table, which deduplicates writes |
 //! | `raftbare_schema` | the steps of the schema that have run |
+//! | `raftbare_terms_*` | virtual tables through which the scrub reads FTS5 indexes |
 //! | `raftbare_zero` | a row that resets `last_insert_rowid()` before each command |
 
 use raftbare_service::FormatError;

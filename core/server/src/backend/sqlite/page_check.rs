@@ -1,0 +1,155 @@
+//! [`PageCheck`]: the thread that looks for corrupt pages, including those that no command and no checksum reads.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, Mutex};
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+use std::{fs, io};
+
+use raftbare::NodeId;
+use rusqlite::{Connection, ErrorCode, Result};
+use tracing::{error, warn};
+
+use super::functions::{Prepare, register};
+use crate::cluster::status::named_trouble::intern;
+use crate::storage::database::error::DAMAGED_ADVICE;
+use crate::storage::database::files;
+use crate::util::lock::lock;
+use crate::{Problem, Trouble};
+
+/// The pause before each round limits the average rate to this, and lets a node with a large file catch up after a start.
+const BYTES_PER_SECOND: u64 = 1 << 20;
+/// The pause after each table, in which the WAL can be reused, is this many times as long as its check.
+const PAUSE_FACTOR: u32 = 10;
+const BETWEEN_ROUNDS: Duration = Duration::from_secs(10);
+/// The check of this table includes the list of free pages.
+const SCHEMA: &str = "sqlite_schema";
+
+/// Dropping the handle interrupts the check, and closes its connection.
+pub(super) struct PageCheck {
+    shared: Arc<Shared>,
+    thread: Option<JoinHandle<()>>,
+}
+
+struct Shared {
+    path: PathBuf,
+    prepare: Prepare,
+    is_closed: AtomicBool,
+    corrupt: Mutex<BTreeMap<String, Trouble>>,
+}
+
+impl PageCheck {
+    pub(super) fn start(path: &Path, prepare: Prepare) -> io::Result<Self> {
+        let shared = Arc::new(Shared {
+            path: path.to_owned(),
+            prepare,
+            is_closed: AtomicBool::new(false),
+            corrupt: Mutex::default(),
+        });
+        let (thread, worker) = (thread::Builder::new(), shared.clone());
+        let thread = Some(
+            thread
+                .name("raft-pages".into())
+                .spawn(move || worker.run())?,
+        );
+        Ok(Self { shared, thread })
+    }
+
+    pub(super) fn add_problems(&self, node: NodeId, problems: &mut Vec<Problem>) {
+        let corrupt = lock(&self.shared.corrupt);
+        problems.extend(
+            corrupt
+                .values()
+                .map(|&trouble| Problem::Troubled { node, trouble }),
+        );
+    }
+}
+
+impl Drop for PageCheck {
+    fn drop(&mut self) {
+        self.shared.is_closed.store(true, Relaxed);
+        if let Some(thread) = self.thread.take() {
+            thread.thread().unpark();
+            let _ = thread.join();
+        }
+    }
+}
+
+impl Shared {
+    fn run(self: &Arc<Self>) {
+        let len = || fs::metadata(&self.path).map_or(0, |it| it.len());
+        while self.pause(Duration::from_secs(1 + len() / BYTES_PER_SECOND)) {
+            if let Err(error) = self.round() {
+                self.record(SCHEMA, Err(error));
+            }
+            self.pause(BETWEEN_ROUNDS);
+        }
+    }
+
+    /// Checks each table with its indexes in a transaction of its own. A new connection has no cached pages.
+    fn round(self: &Arc<Self>) -> Result<()> {
+        let (mut connection, this) = (files::connect_to_read(&self.path)?, self.clone());
+        register(&connection, self.prepare)?;
+        connection.pragma_update(None, "ignore_check_constraints", true)?;
+        connection.progress_handler(1_000, Some(move || this.is_closed.load(Relaxed)))?;
+        let tables: Vec<String> = connection
+            .prepare("SELECT ? UNION ALL SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage > 0")?
+            .query_map([SCHEMA], |row| row.get(0))?
+            .collect::<Result<_>>()?;
+        lock(&self.corrupt).retain(|name, _| tables.contains(name));
+        for table in tables {
+            let begun = Instant::now();
+            self.record(&table, quick_check(&connection, &table));
+            if !self.pause(begun.elapsed() * PAUSE_FACTOR) {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    fn record(&self, table: &str, result: Result<String>) {
+        // An interrupted check can report the pages that it has not reached.
+        if self.is_closed.load(Relaxed) {
+            return;
+        }
+        let finding = match result {
+            Ok(text) if text == "ok" => {
+                lock(&self.corrupt).remove(table);
+                return;
+            }
+            Ok(text) => text,
+            Err(error) => match error.sqlite_error_code() {
+                Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase) => error.to_string(),
+                _ => return warn!(table, %error, "cannot check the pages of a table"),
+            },
+        };
+        let text =
+            format!("has a corrupt page in the table {table:?} or its indexes. {DAMAGED_ADVICE}");
+        let trouble = intern("database_corrupt", text);
+        let known = lock(&self.corrupt).insert(table.to_owned(), trouble);
+        if known.is_none() {
+            error!(table, finding, "the database is corrupt");
+        }
+    }
+
+    /// Returns whether the database is still open.
+    fn pause(&self, time: Duration) -> bool {
+        let begun = Instant::now();
+        while !self.is_closed.load(Relaxed) {
+            match time.checked_sub(begun.elapsed()) {
+                Some(left) => thread::park_timeout(left),
+                None => return true,
+            }
+        }
+        false
+    }
+}
+
+/// Returns the first finding, or "ok".
+fn quick_check(connection: &Connection, table: &str) -> Result<String> {
+    connection.query_row("SELECT * FROM pragma_quick_check(?)", [table], |row| {
+        row.get(0)
+    })
+}
