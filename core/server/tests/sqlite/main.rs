@@ -4,6 +4,7 @@ mod cluster;
 mod commands;
 mod copies;
 mod damage;
+mod differential;
 mod files;
 mod finalization;
 mod reads;
