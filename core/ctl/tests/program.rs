@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::net::UnixListener;
 use std::path::Path;
 use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use raftbare_kit::{Cluster, wait};
 use raftbare_server::sqlite::rusqlite::{Connection, Result as SqlResult};
@@ -33,6 +34,8 @@ impl StateMachine for Sum {
     }
 }
 
+static IS_ENDLESS: AtomicBool = AtomicBool::new(false);
+
 struct Rows;
 
 impl Database for Rows {
@@ -42,6 +45,7 @@ impl Database for Rows {
     const SCHEMA: &[&str] = &["CREATE TABLE numbers (id INTEGER PRIMARY KEY, filler BLOB)"];
 
     fn apply(tables: &Connection, (): (), _context: &Context) -> SqlResult<u64> {
+        while tables.query_row("SELECT ?", [IS_ENDLESS.load(Relaxed)], |row| row.get(0))? {}
         tables.execute("INSERT INTO numbers VALUES (NULL, zeroblob(700000))", [])?;
         tables.query_row("SELECT count(*) FROM numbers", [], |row| row.get(0))
     }
@@ -226,6 +230,24 @@ async fn a_poison_command_is_shown_before_it_is_skipped() {
     });
     assert_eq!(cluster[1].write(1).await, Ok(6));
     assert_eq!(cluster[1].status().skipped_commands, [index]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_endless_command_is_named_and_interrupted() {
+    let _turn = TURN.lock().await;
+    let cluster = Cluster::<Sqlite<Rows>>::running(1).await;
+    let dir = cluster.path(1);
+    IS_ENDLESS.store(true, Relaxed);
+    let (result, ()) = tokio::join!(biased; cluster[1].write(()), async {
+        let index = wait::until_some("apply hangs", async || cluster[1].status().long_command).await;
+        let skip = format!("skip {index}");
+        expect(&dir, &skip, 2, "The command is");
+        expect(&dir, "status", 5, &skip);
+        expect(&dir, &format!("{skip} --accept-data-loss"), 0, "is past command");
+    });
+    IS_ENDLESS.store(false, Relaxed);
+    assert!(result.is_err());
+    assert_eq!(cluster[1].write(()).await, Ok(1));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -118,7 +118,11 @@ impl<M: StateMachine + Send> AdminServer<M> {
         let request = protocol::accept(stream, info).await?;
         if !matches!(request, Request::Cluster | Request::Node) {
             info!(?request, "received an admin request");
-            if let Some(problem) = self.service.status().blockage() {
+            let ends_blockage = match request {
+                Request::Skip { index, .. } => self.service.can_interrupt(index),
+                _ => matches!(request, Request::Interrupt { .. }),
+            };
+            if !ends_blockage && let Some(problem) = self.service.status().blockage() {
                 return protocol::refuse(stream, problem.to_string()).await;
             }
         }
@@ -150,6 +154,9 @@ impl<M: StateMachine + Send> AdminServer<M> {
                 index,
                 is_confirmed,
             } => reply(stream, self.skip(index, is_confirmed), &mut stopping).await,
+            Request::Interrupt { index } => {
+                protocol::send(stream, &Reply::Ok(service.interrupt(index))).await
+            }
             Request::Backup => {
                 // A stopping node need not wait for a backup.
                 drop(stopping);

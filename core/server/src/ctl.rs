@@ -72,7 +72,7 @@ pub enum Command {
     Backup(Backup),
     /// Check that a backup is complete and undamaged
     Verify(Verify),
-    /// Make all nodes skip a poison command. This can lose an acknowledged write
+    /// Make all nodes skip a poison command, or SQL that runs too long. This can lose an acknowledged write
     Skip(Skip),
     /// Offline: create the first node of a new cluster from a backup. Later writes are lost
     Restore(Restore),

@@ -22,8 +22,10 @@ use crate::inbox::{Call, Completion, Input};
 use crate::net::peers::Peers;
 use crate::util::deadline;
 use crate::util::queue_limit::QueueLimit;
+use crate::util::running_command::RunningCommand;
 use crate::{Error, Monitor, Problem, Status, Stop, StopKind};
 
+mod interrupt;
 mod leader_task;
 mod operations;
 mod queries;
@@ -67,11 +69,13 @@ pub struct Service<M: StateMachine + Send> {
     stop: watch::Receiver<Option<Stop>>,
     pub(crate) peers: Arc<Peers>,
     quorum: Quorum,
+    running: Arc<RunningCommand>,
     /// Whether this is the application's handle, with which the node ends.
     is_owner: bool,
 }
 
 impl<M: StateMachine + Send> Service<M> {
+    /// Call this on the node's thread.
     pub(crate) fn new(
         inbox: Sender<Input<M>>,
         timeout: Duration,
@@ -90,6 +94,7 @@ impl<M: StateMachine + Send> Service<M> {
             stop,
             peers,
             quorum,
+            running: RunningCommand::of_this_thread(),
             is_owner: true,
         }
     }
@@ -106,6 +111,7 @@ impl<M: StateMachine + Send> Service<M> {
             self.quorum.clone(),
         );
         handle.is_owner = false;
+        handle.running = self.running.clone();
         handle
     }
 

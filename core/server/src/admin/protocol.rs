@@ -53,6 +53,11 @@ pub(crate) enum Request {
         index: u64,
         is_confirmed: bool,
     },
+    /// From a member that is about to skip a long command. Returns `true` if this process will never complete the command,
+    /// and `false` if the node is already past it.
+    Interrupt {
+        index: u64,
+    },
 }
 
 /// What a node says about itself.

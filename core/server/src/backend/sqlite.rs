@@ -14,6 +14,7 @@ mod fetch_snapshot;
 mod finalizer;
 mod functions;
 mod hash;
+mod library;
 mod machine;
 mod math;
 mod on_disk;
@@ -26,6 +27,8 @@ mod savepoint;
 mod schema;
 mod scrub;
 mod state;
+#[cfg(test)]
+mod tests;
 mod writer;
 
 pub use database::{Database, DatabaseQueries};

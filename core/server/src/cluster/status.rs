@@ -51,6 +51,9 @@ pub struct Status {
     pub leader_changes: Vec<LeaderChange>,
     /// The log indexes of the last 256 commands that the cluster has skipped, oldest first. They survive restarts.
     pub skipped_commands: Vec<u64>,
+    /// The log index of the SQLite command that has blocked this node for over 3 s.
+    /// [`skip_command`](crate::Service::skip_command) can interrupt it.
+    pub long_command: Option<u64>,
     /// Whether this node is a voter, as opposed to a learner or a node that has not joined.
     #[serde(skip)]
     pub(crate) has_vote: bool,
@@ -97,6 +100,7 @@ impl Status {
             problems: vec![Problem::NoLeader],
             leader_changes: Vec::new(),
             skipped_commands: Vec::new(),
+            long_command: None,
             has_vote: false,
             is_lagging: false,
         }
@@ -169,6 +173,7 @@ impl Status {
         self.has_vote = node.config().voters.contains(&node.id());
         let has_same_problems = problems == self.problems;
         self.problems = problems;
+        self.long_command = None;
         old != new || !is_same || !has_same_problems
     }
 

@@ -168,9 +168,20 @@ impl<M: StateMachine + Send> Service<M> {
     /// command. **If a member that is down or an earlier binary has applied it, an acknowledged write is lost.** A
     /// corrected binary keeps the write. [`Status::skipped_commands`] lists the skip.
     ///
+    /// With SQLite, you can also pass [`Status::long_command`]. The call then interrupts that command on all servers first.
+    /// It fails, and skips nothing, if a server has completed the command or cannot be reached.
+    ///
     /// Fails if the command has opened a client session on which later writes of that client depend.
     #[doc(alias = "poison_command")]
     pub async fn skip_command(&self, index: u64) -> Result<(), Error> {
+        if self.can_interrupt(index) {
+            return self.interrupt_and_skip(index).await;
+        }
+        self.request_skip(index).await?;
+        self.wait_for(|status| status.applied >= index).await
+    }
+
+    pub(super) async fn request_skip(&self, index: u64) -> Result<(), Error> {
         let skip = move |it: Inside<'_, M>| {
             check_skip(&it, index)?;
             let is_requested = it.engine.request_skip(index);
@@ -178,17 +189,21 @@ impl<M: StateMachine + Send> Service<M> {
                 .then_some(())
                 .ok_or_else(|| not_skippable(index))
         };
-        self.start_and_wait(skip, |status| status.applied >= index)
-            .await
+        self.on_node(skip).await
     }
 
     /// Describes the command that [`skip_command`](Self::skip_command) would drop.
     pub(crate) async fn describe_skip(&self, index: u64) -> Result<String, Error> {
-        self.on_node(move |it| {
-            let bytes = check_skip(&it, index)?;
-            Ok(read_command::<M>(bytes).map_or_else(|_| describe(&bytes), |it| describe(&it)))
-        })
-        .await
+        let text = |bytes: &[u8]| {
+            read_command::<M>(bytes).map_or_else(|_| describe(&bytes), |it| describe(&it))
+        };
+        match self.running.current().filter(|it| it.0 == index) {
+            Some((_, bytes)) => Ok(text(&bytes)),
+            None => {
+                self.on_node(move |it| check_skip(&it, index).map(text))
+                    .await
+            }
+        }
     }
 
     /// Starts an operation on the node's thread, and waits until the status shows that it is done.
@@ -197,8 +212,12 @@ impl<M: StateMachine + Send> Service<M> {
         begin: impl FnOnce(Inside<'_, M>) -> Result<(), String> + Send + 'static,
         is_done: impl FnMut(&Status) -> bool,
     ) -> Result<(), Error> {
-        let mut status = self.status.clone();
         self.on_node(begin).await?;
+        self.wait_for(is_done).await
+    }
+
+    pub(super) async fn wait_for(&self, is_done: impl FnMut(&Status) -> bool) -> Result<(), Error> {
+        let mut status = self.status.clone();
         let is_done = timeout(self.timeout, async {
             status.wait_for(is_done).await.is_ok()
         });

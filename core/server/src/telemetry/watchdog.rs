@@ -14,6 +14,7 @@ use tokio::sync::watch;
 
 use crate::cluster::status::blocked::{HUNG, LONG_WORK};
 use crate::util::progress::Progress;
+use crate::util::running_command::RunningCommand;
 use crate::util::tasks::job;
 use crate::{Status, Trouble};
 
@@ -39,6 +40,7 @@ impl Watchdog {
     pub(crate) fn start(id: u64, status: watch::Sender<Status>) -> io::Result<Self> {
         let (shared, progress) = (Arc::<Shared>::default(), Progress::of_this_thread());
         let ((end, ended), own) = (channel(), shared.clone());
+        let running = RunningCommand::of_this_thread();
         let run = move || {
             let mut idle = Idle::default();
             while ended.recv_timeout(Duration::from_millis(TICK_MS))
@@ -47,13 +49,16 @@ impl Watchdog {
                 own.process_ms.fetch_add(TICK_MS, Relaxed);
                 let trouble = idle.tick(own.has_turned.swap(false, Relaxed), progress.take());
                 if trouble.is_some() {
+                    let command = running.current().filter(|_| trouble == Some(HUNG));
                     // The node may have resumed and published since the check above.
                     status.send_if_modified(|it| {
-                        !own.has_turned.load(Relaxed) && it.set_blockage(trouble)
+                        !own.has_turned.load(Relaxed)
+                            && (it.set_blockage(trouble)
+                                | it.set_long_command(command.map(|it| it.0)))
                     });
                 }
             }
-            status.send_if_modified(|it| it.set_blockage(None));
+            status.send_if_modified(|it| it.set_blockage(None) | it.set_long_command(None));
         };
         let thread = thread::Builder::new().name(format!("raft-watch-{id}"));
         let thread = Some(thread.spawn(job(run))?);

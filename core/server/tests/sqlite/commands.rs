@@ -4,7 +4,7 @@ use raftbare_kit::wait::until;
 use raftbare_server::sqlite::Sqlite;
 use raftbare_server::{Problem, StateMachine as _};
 
-use crate::cluster::{assert_invalid, names, running};
+use crate::cluster::{assert_invalid, names, redeploy, running, start, until_version};
 use crate::scripts::{NAMES, Scripts, add, script};
 
 #[tokio::test]
@@ -20,6 +20,10 @@ async fn a_command_that_fails_changes_nothing_and_says_why() {
     assert_invalid(
         one.write(twice).await,
         "UNIQUE constraint failed: items.name",
+    );
+    assert_eq!(
+        client.write(add("milk")).await.unwrap_err().sqlite_code(),
+        Some(2067)
     );
     assert_eq!(client.write(add("tea")).await, Ok(2));
     assert_eq!(client.query(NAMES.into()).await.unwrap(), "milk,tea");
@@ -88,22 +92,67 @@ async fn a_command_sees_nothing_of_the_statements_before_it() {
 #[tokio::test]
 async fn a_command_that_all_nodes_panic_at_is_skipped_with_its_changes() {
     let (_cluster, nodes) = running::<3>().await;
-    let rollback = "?INSERT OR ROLLBACK INTO items (name) VALUES ('before')";
-    let after = "?INSERT INTO items (name) VALUES ('after the rollback')";
-    nodes[0].write(add("before")).await.unwrap();
-    for (number, end) in [script(&["panic at 1 2 3"]), script(&[rollback, after])]
-        .into_iter()
-        .enumerate()
-    {
-        // The first one is in the same transaction.
-        let good = nodes[0].write(add(&number.to_string()));
-        let (good, bad) = tokio::join!(good, nodes[0].write([add("half"), end].concat()));
-        good.unwrap();
-        assert_invalid(bad, ["skip", "rolled back"][number]);
-    }
+    // The first command is in the same transaction.
+    let bad = [add("half"), script(&["panic at 1 2 3"])].concat();
+    let (good, bad) = tokio::join!(biased; nodes[0].write(add("before")), nodes[0].write(bad));
+    good.unwrap();
+    assert_invalid(bad, "skip");
     for node in &nodes {
-        assert_eq!(names(node).await, "before,0,1");
+        assert_eq!(names(node).await, "before");
     }
+}
+
+#[tokio::test]
+async fn a_rollback_fails_only_its_command_while_a_node_is_down() {
+    let (cluster, [one, two, three]) = running().await;
+    three.shutdown().await.unwrap();
+    let bad = || {
+        one.write(script(&[
+            "INSERT OR ROLLBACK INTO items (name) VALUES ('x'), ('x')",
+        ]))
+    };
+    for name in ["a", "b", "c"] {
+        let (good, first, second) = tokio::join!(biased; one.write(add(name)), bad(), bad());
+        good.unwrap();
+        assert_eq!(
+            [first, second].map(|it| it.unwrap_err().sqlite_code()),
+            [Some(2067); 2]
+        );
+    }
+    for node in [one, two, start(&cluster, 3).await].iter() {
+        assert_eq!(names(node).await, "a,b,c");
+    }
+}
+
+#[tokio::test]
+async fn commands_and_reads_have_math_functions_and_what_the_application_registers() {
+    let (_cluster, [node]) = running().await;
+    let value = "sqrt(4) || max('a' COLLATE backwards, 'b')";
+    node.write(vec![format!("INSERT INTO items (name) VALUES ({value})")])
+        .await
+        .unwrap();
+    assert_eq!(
+        node.query(format!("SELECT name || {value} FROM items"))
+            .await
+            .unwrap(),
+        "2.0a2.0a"
+    );
+}
+
+#[tokio::test]
+async fn all_nodes_store_the_date_of_the_leader_once_the_service_opts_in() {
+    let (cluster, nodes) = running::<2>().await;
+    let stamp = script(&["INSERT INTO stamps (note) VALUES (unixepoch('subsec'))"]);
+    assert_invalid(nodes[0].write(stamp.clone()).await, "CALENDAR_TIME_SINCE");
+    let nodes = redeploy::<Scripts<2>>(&cluster, nodes.into()).await;
+    for node in &nodes {
+        until_version(node, 2).await;
+        node.write(stamp.clone()).await.unwrap();
+    }
+    let recent = "SELECT count(*) || ' ' || group_concat(note) FROM stamps WHERE abs(unixepoch(at) - unixepoch()) < 3600";
+    let found = nodes[0].query(recent.into()).await.unwrap();
+    assert!(found.starts_with("2 "), "{found}");
+    assert_eq!(nodes[1].query(recent.into()).await, Ok(found));
 }
 
 #[tokio::test]

@@ -7,6 +7,7 @@ mod damage;
 mod differential;
 mod files;
 mod finalization;
+mod interrupts;
 mod reads;
 mod rebuilds;
 mod scripts;

@@ -14,7 +14,7 @@ const STEPS: [&str; 3] = [
 
 /// The program with the first `VERSION` steps.
 ///
-/// A command is a list of statements, and its answer the number of items. The "statements" `panic at 1 3` and
+/// A command is a list of statements, and its answer the number of items. The "statements" `panic at 1 3`, `loop at 1` and
 /// `differ at 2` plant mistakes at these nodes, and one that begins with `?` ignores its error.
 pub(crate) struct Scripts<const VERSION: usize = 1>;
 
@@ -24,6 +24,11 @@ impl<const VERSION: usize> Database for Scripts<VERSION> {
     const SERVICE_NAME: &str = "scripts";
     const SCHEMA: &[&str] = STEPS.split_at(VERSION).0;
     const QUORUM_TIME_SINCE: Option<u32> = if VERSION >= 2 { Some(2) } else { None };
+    const CALENDAR_TIME_SINCE: Option<u32> = Self::QUORUM_TIME_SINCE;
+
+    fn prepare(connection: &Connection) -> Result<()> {
+        connection.create_collation("backwards", |a, b| b.cmp(a))
+    }
 
     fn apply(tables: &Connection, script: Vec<String>, _: &Context) -> Result<u64> {
         // The name of a node's thread ends with its node ID.
@@ -38,6 +43,8 @@ impl<const VERSION: usize> Database for Scripts<VERSION> {
                 assert!(!is_here(nodes), "a planted panic");
             } else if let Some(nodes) = line.strip_prefix("differ at ") {
                 tables.execute("UPDATE items SET data = ?", [is_here(nodes)])?;
+            } else if let Some(nodes) = line.strip_prefix("loop at ") {
+                while tables.query_one("SELECT ?", [is_here(nodes)], |row| row.get(0))? {}
             } else if let Some(sql) = line.strip_prefix('?') {
                 let _ = tables.execute(sql, []);
             } else {

@@ -17,6 +17,7 @@ use super::failed_command;
 use super::fetch_snapshot::Fetcher;
 use super::finalizer::Finalizer;
 use super::hash::hash;
+use super::library;
 use super::open::{self, OpenDatabase, SqliteEngine};
 use super::retention::Retention;
 use super::schema;
@@ -61,6 +62,8 @@ pub(super) struct SqliteBackend<D> {
     /// When this node was last sending a copy of its database, if that was within [`SETTLE_MS`].
     sent_copy_ms: Option<u64>,
     finalizer: Finalizer,
+    /// The members that run another version of SQLite, each with that version.
+    other_libraries: Vec<(NodeId, u32)>,
     fetcher: Fetcher,
     divergence: Divergence,
     /// Whether this node needs a newer database, and no member reports having one.
@@ -105,6 +108,7 @@ impl<D: Database> SqliteBackend<D> {
             finalizer,
             lacks_donor: false,
             divergence: Divergence::new(NodeId::new(context.id), context.peers.clone()),
+            other_libraries: Vec::new(),
             fetcher: Fetcher::new(context.peers, files.staged()),
             files,
             store: context.store_dir,
@@ -154,6 +158,7 @@ impl<D: Database> SqliteBackend<D> {
         let needs_copy = engine.applied() < needed;
         self.lacks_donor = needs_copy && engine.lacks_donor(needed);
         engine.step_upgrade(now_ms);
+        self.other_libraries = engine.other_libraries().collect();
         let finalization = self.finalizer.step(engine, now_ms);
         engine.set_finalization(
             finalization,
@@ -299,6 +304,7 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
         }
         let (damaged, trouble) = (self.fetcher.damaged().iter(), DAMAGED);
         problems.extend(damaged.map(|&node| Problem::Troubled { node, trouble }));
+        problems.extend(self.other_libraries.iter().copied().map(library::problem));
         if self.lacks_donor {
             let (node, trouble) = (self.id, NO_DONOR);
             problems.push(Problem::Troubled { node, trouble });

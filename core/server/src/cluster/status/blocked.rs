@@ -2,7 +2,7 @@
 
 use raftbare::{NodeId, Role};
 
-use super::Status;
+use super::{Status, named_trouble, problem_kind};
 use crate::{FaultTolerance, Problem, Trouble};
 
 pub(crate) const HUNG: Trouble = Trouble::new(
@@ -14,7 +14,28 @@ pub(crate) const LONG_WORK: Trouble = Trouble::new(
      database: wait, because a restart repeats that work",
 );
 
+const LONG_COMMAND: &str = "long_command";
+
 impl Status {
+    /// Names the command in which this node hangs, until the node's next turn. Returns whether the status has changed.
+    pub(crate) fn set_long_command(&mut self, index: Option<u64>) -> bool {
+        if std::mem::replace(&mut self.long_command, index) == index {
+            return false;
+        }
+        let node = NodeId::new(self.id);
+        self.problems
+            .retain(|it| problem_kind::of(*it) != LONG_COMMAND);
+        self.problems.extend(index.map(|index| {
+            let text = format!(
+                "is still applying command {index}: wait, or interrupt and drop its SQL on all nodes with \
+                 `raftbare-ctl skip {index}` or `skip_command({index})`"
+            );
+            let trouble = named_trouble::intern(LONG_COMMAND, text);
+            Problem::Troubled { node, trouble }
+        }));
+        true
+    }
+
     /// Returns [`HUNG`] or [`LONG_WORK`], if this node has that problem.
     pub(crate) fn blockage(&self) -> Option<Problem> {
         self.problems.iter().copied().find(is_blockage)

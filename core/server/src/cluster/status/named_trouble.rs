@@ -11,7 +11,6 @@ static INTERNED: Mutex<Vec<(&str, &str)>> = Mutex::new(Vec::new());
 
 /// Returns a trouble with this [kind](super::problem_kind) and text. Each distinct text stays in memory for good, so the
 /// texts must come from a small set.
-#[cfg(feature = "sqlite")]
 pub(crate) fn intern(kind: &'static str, text: String) -> Trouble {
     let mut all = lock(&INTERNED);
     let known = all.iter().map(|it| it.1).find(|it| *it == text);
