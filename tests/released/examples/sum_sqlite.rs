@@ -25,6 +25,10 @@ impl Database for Sum {
     ];
 
     fn apply(tables: &Connection, number: u64, context: &Context) -> Result<u64> {
+        if number == 0 {
+            // This adds 1 once the cluster has math functions. Version 0.1.4 lacks them.
+            let _ = tables.execute("INSERT INTO numbers VALUES (floor(1), 0)", []);
+        }
         let row = (number, context.version);
         tables.execute("INSERT INTO numbers VALUES (?, ?)", row)?;
         tables.query_one(TOTAL, [], |row| row.get(0))

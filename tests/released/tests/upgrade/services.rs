@@ -9,6 +9,7 @@ use crate::sum::Version::{self, Today, V0_1_3, V0_1_4};
 use crate::sum::{Cluster, ask, expect_healthy};
 
 const RELEASED: [Version; 2] = [V0_1_3, V0_1_4];
+const NEWER_DATABASE: &str = "a newer version of raftbare";
 
 /// An empty cluster for each release, and for each kind of state that the release supports.
 fn clusters() -> impl Iterator<Item = (Cluster, Version)> {
@@ -58,8 +59,8 @@ fn todays_nodes_join_a_released_cluster() {
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn released_nodes_join_todays_cluster() {
-    for (cluster, released) in clusters() {
-        join(cluster, released, Today);
+    for released in RELEASED {
+        join(Cluster::new(), released, Today);
     }
 }
 
@@ -88,8 +89,8 @@ fn todays_nodes_install_released_snapshots() {
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn released_nodes_install_todays_snapshots() {
-    for (cluster, released) in clusters() {
-        snapshot(cluster, released, Today);
+    for released in RELEASED {
+        snapshot(Cluster::new(), released, Today);
     }
 }
 
@@ -128,18 +129,69 @@ fn a_cluster_is_founded_by_both_versions_and_upgraded() {
     }
 }
 
-/// Both versions finalize the schema together, and each opens the files that the other has left at a kill.
+/// Both versions finalize the schema together, and each opens the files that the other has left at a kill. One node
+/// always runs 0.1.4, so the database is not upgraded.
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn a_cluster_with_sqlite_is_upgraded_and_rolled_back() {
     let mut cluster = Cluster::with_sqlite();
     let mut nodes = [(1, V0_1_4), (2, Today)].map(|(id, it)| cluster.found(it, id, 2));
     cluster.expect_progress(&mut nodes);
-    for (id, version) in [(1, Today), (2, V0_1_4)] {
+    for (id, version) in [(2, V0_1_4), (1, Today)] {
         nodes[id - 1].kill();
         nodes[id - 1] = cluster.found(version, id, 2);
         cluster.expect_progress(&mut nodes);
     }
+}
+
+/// `add 0` adds 1 if its SQL has math functions.
+#[test]
+#[ignore = "needs the released servers: run `cargo xtask released`"]
+fn sql_gets_new_results_when_the_last_node_is_upgraded() {
+    let mut cluster = Cluster::with_sqlite();
+    let mut nodes = [(1, Today), (2, V0_1_4)].map(|(id, it)| cluster.found(it, id, 2));
+    for node in &mut nodes {
+        assert_eq!(ask(node, "add 0"), 0);
+    }
+    cluster.expect_progress(&mut nodes);
+    ask(&mut nodes[1], "backup");
+    let until_upgraded = |node: &mut _| {
+        wait::blocking("the SQL works", || (ask(node, "add 0") == 15).then_some(()));
+    };
+    nodes[1].kill();
+    nodes[1] = cluster.found(Today, 2, 2);
+    until_upgraded(&mut nodes[0]);
+    // A new node replays the earlier commands with their old results.
+    let mut third = cluster.join(Today, 3, 1);
+    assert_eq!(
+        [&mut nodes[1], &mut third].map(|it| ask(it, "read")),
+        [15; 2]
+    );
+
+    nodes[1].kill();
+    cluster.found(V0_1_4, 2, 2).wait_for_log(NEWER_DATABASE);
+    until_upgraded(&mut cluster.restore(Today, 4));
+}
+
+#[test]
+#[ignore = "needs the released servers: run `cargo xtask released`"]
+fn a_released_node_applies_nothing_in_an_upgraded_database() {
+    let cluster = Cluster::with_sqlite();
+    let mut first = cluster.found(Today, 1, 1);
+    assert_eq!(ask(&mut first, "add 0"), 1);
+    ask(&mut first, "backup");
+    cluster.restore(V0_1_4, 3).wait_for_log(NEWER_DATABASE);
+
+    let mut late = cluster.join(V0_1_4, 2, 1);
+    wait::blocking("the node halts", || {
+        (ask(&mut late, "problems") > 0).then_some(())
+    });
+    cluster.expect_ctl("status --dir 1", 4, "node 2");
+    assert_eq!(ask(&mut first, "add 0"), 2);
+    late.send_line("read");
+    late.wait_for_log("older than the data");
+    late.wait();
+    assert_eq!(ask(&mut cluster.join(Today, 2, 1), "read"), 2);
 }
 
 #[tokio::test(flavor = "multi_thread")]

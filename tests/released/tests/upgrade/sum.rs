@@ -29,7 +29,7 @@ impl Version {
     }
 }
 
-/// The directory and the addresses for the nodes 1 to 3, and the sum that they must have.
+/// The directory and the addresses for the nodes 1 to 4, and the sum that they must have.
 pub(crate) struct Cluster {
     /// `SUM` or `SUM_SQLITE`.
     program: &'static str,
@@ -43,7 +43,7 @@ impl Cluster {
         Self {
             program: "SUM",
             directory: tempfile::tempdir().unwrap(),
-            addresses: ports::addresses(3).into_values().collect(),
+            addresses: ports::addresses(4).into_values().collect(),
             sum: 0,
         }
     }

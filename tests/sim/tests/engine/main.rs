@@ -1,6 +1,7 @@
 //! The rules of the service layer that need a closer look than whole worlds: time, timers, members, and what reads
 //! cost.
 
+mod database;
 mod diary;
 mod fleet;
 mod maintenance;
