@@ -186,6 +186,47 @@ async fn a_database_is_backed_up_and_restored() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_file_is_imported_and_vacuumed() {
+    let _turn = TURN.lock().await;
+    let cluster = Cluster::<Sqlite<Rows>>::new(1);
+    let (dir, other) = (cluster.path(1), cluster.path("other"));
+    let file = Connection::open(cluster.path("app.db")).unwrap();
+    file.execute(Rows::SCHEMA[0], []).unwrap();
+    file.execute("INSERT INTO numbers VALUES (1, 2)", [])
+        .unwrap();
+    expect(&dir, "vacuum", 3, "it has no database");
+    expect(&dir, "restore app.db", 3, "`import`");
+    expect(&dir, "import app.db", 0, "imported-schema.sql");
+    let step = fs::read_to_string(dir.join("imported-schema.sql")).unwrap();
+    assert_eq!(step, format!("{};\n", Rows::SCHEMA[0]));
+    for count in [2, 3] {
+        let node = Service::<Sqlite<Rows>>::builder(1, &dir)
+            .start()
+            .await
+            .unwrap();
+        assert_eq!(node.write(()).await, Ok(count));
+        expect(&dir, "backup b --replace", 0, "the service \"rows\"");
+        expect(&dir, "vacuum", 3, "stop it first");
+        node.shutdown().await.unwrap();
+        expect(&dir, "vacuum", 0, "shrinks by itself");
+    }
+    let deferred = "CREATE TABLE t (n REFERENCES numbers DEFERRABLE INITIALLY DEFERRED)";
+    Connection::open(cluster.path("b"))
+        .unwrap()
+        .execute(deferred, [])
+        .unwrap();
+    expect(&dir, "verify b", 3, "`t` cannot be deferred");
+
+    file.execute("CREATE TABLE extra (id)", []).unwrap();
+    expect(&other, "import app.db", 0, "Imported");
+    let stop = Service::<Sqlite<Rows>>::builder(1, other)
+        .start()
+        .await
+        .unwrap_err();
+    assert!(stop.to_string().contains("the table `extra`"), "{stop}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn recover_needs_stopped_members_and_the_flag() {
     let _turn = TURN.lock().await;
     let mut cluster = Cluster::<Sum>::running(3).await;

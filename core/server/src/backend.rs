@@ -70,6 +70,9 @@ pub(crate) struct BackendType<M> {
     pub(crate) has_database: bool,
     /// Whether any read can be slow. Reads then leave the node's thread and share their backpressure with queries.
     pub(crate) has_slow_reads: bool,
+    /// The schema of a database, for the admin subcommands.
+    #[cfg(all(feature = "ctl", feature = "sqlite"))]
+    pub(crate) schema: Option<sqlite::Schema>,
 }
 
 type StartBackend<M> =

@@ -19,10 +19,12 @@
 //! }
 //! ```
 
-// May import `admin` and the modules before it in `lib.rs`.
+// May import `backend` and the modules before it in `lib.rs`.
 
 mod backup;
 mod changes;
+#[cfg(feature = "sqlite")]
+mod database;
 mod offline;
 mod output;
 mod service_flag;
@@ -36,8 +38,12 @@ use std::process::ExitCode;
 use raftbare_service::StateMachine;
 
 use crate::Stop;
+#[cfg(feature = "sqlite")]
+use crate::backend::{self, sqlite::Schema};
 pub use backup::{Backup, Verify};
 pub use changes::{Remove, Skip, Transfer};
+#[cfg(feature = "sqlite")]
+pub use database::{Import, Vacuum};
 pub use offline::{Recover, Restore};
 use output::{Failure, Outcome};
 pub use status::ShowStatus;
@@ -78,23 +84,47 @@ pub enum Command {
     Restore(Restore),
     /// Offline, after quorum loss: make this node the only member. Writes that it lacks are lost
     Recover(Recover),
+    /// Offline: create the first node of a new cluster from an ordinary SQLite file
+    #[cfg(feature = "sqlite")]
+    Import(Import),
+    /// Offline: rewrite this node's SQLite file without its free space, so that it can shrink
+    #[cfg(feature = "sqlite")]
+    Vacuum(Vacuum),
+}
+
+/// What this binary knows about the service.
+#[derive(Clone, Copy)]
+struct Application {
+    service: &'static str,
+    /// `None` for a state in memory.
+    #[cfg(feature = "sqlite")]
+    schema: Option<Schema>,
 }
 
 impl Command {
     /// Runs the command for any service, and prints its result. Do not call this within a tokio runtime.
     #[must_use]
     pub fn run(self) -> ExitCode {
-        self.run_as("")
+        self.run_as(Application {
+            service: "",
+            #[cfg(feature = "sqlite")]
+            schema: Some(Schema::UNKNOWN),
+        })
     }
 
     /// Like [`run`](Self::run), but refuses nodes, data and backups with another
-    /// [`SERVICE_NAME`](StateMachine::SERVICE_NAME) than that of `M`.
+    /// [`SERVICE_NAME`](StateMachine::SERVICE_NAME) than that of `M`. `import` and `vacuum` use the steps and the SQL
+    /// functions of `M`.
     #[must_use]
-    pub fn run_for<M: StateMachine>(self) -> ExitCode {
-        self.run_as(M::SERVICE_NAME)
+    pub fn run_for<M: StateMachine + Send>(self) -> ExitCode {
+        self.run_as(Application {
+            service: M::SERVICE_NAME,
+            #[cfg(feature = "sqlite")]
+            schema: backend::of::<M>().schema,
+        })
     }
 
-    fn run_as(self, service: &str) -> ExitCode {
+    fn run_as(self, application: Application) -> ExitCode {
         if let Err(stop) = check_no_runtime() {
             return output::finish(Err(stop.into()));
         }
@@ -103,7 +133,7 @@ impl Command {
             .build();
         output::finish(match runtime {
             Ok(runtime) => {
-                let outcome = runtime.block_on(self.dispatch(service));
+                let outcome = runtime.block_on(self.dispatch(application));
                 // Threads that are blocked in a DNS lookup must not delay the exit.
                 runtime.shutdown_background();
                 outcome
@@ -112,7 +142,8 @@ impl Command {
         })
     }
 
-    async fn dispatch(self, service: &str) -> Outcome {
+    async fn dispatch(self, application: Application) -> Outcome {
+        let service = application.service;
         match self {
             Self::Status(it) => it.run(service).await,
             Self::Wait(it) => it.run(service).await,
@@ -123,6 +154,10 @@ impl Command {
             Self::Skip(it) => it.run(service).await,
             Self::Restore(it) => it.run(service).await,
             Self::Recover(it) => it.run(service).await,
+            #[cfg(feature = "sqlite")]
+            Self::Import(it) => it.run(application.schema).await,
+            #[cfg(feature = "sqlite")]
+            Self::Vacuum(it) => it.run(application.schema).await,
         }
     }
 }

@@ -61,7 +61,8 @@ pub fn restore(file: impl AsRef<Path>, id: u64, data_dir: impl AsRef<Path>) -> R
 #[cfg(feature = "sqlite")]
 const UNSEALED: &str = "it is the database of a node that is running or was not shut down, so it may lack acknowledged writes \
      that are only in that node's log or WAL. To keep them, start that node in its own data directory (after `recover`, if \
-     the other members are lost), and take a backup. To accept their loss, call `restore_unsealed`";
+     the other members are lost), and take a backup. To accept their loss, call `restore_unsealed`. If no node has made \
+     the file, use `import`";
 
 /// As [`restore`], but also accepts the `state.sqlite` of a node that has crashed. Needs the feature `sqlite`.
 ///
@@ -106,14 +107,7 @@ pub(crate) fn restore_into(
     let (id, unfinished) = (owner.id.get(), LogStore::unfinished(path));
     #[cfg(feature = "sqlite")]
     if database::is_sqlite_file(file) {
-        data_dir::create(data_dir).map_err(Stop::of_file)?;
-        let made = LogStore::make(path, owner, |store| {
-            let restored = database::restore(file, data_dir)?;
-            markers::mark_database(&unfinished)?;
-            markers::write(&unfinished, &restored.service)?;
-            fill(store, id, restored.position, &restored.marker)
-        });
-        return made.map_err(StoreError::into_stop);
+        return make_with_database(data_dir, path, owner, || database::restore(file, data_dir));
     }
     let bytes = fs::read(file).map_err(Stop::of_file)?;
     let (position, state, service) = read(&bytes)?;
@@ -121,6 +115,25 @@ pub(crate) fn restore_into(
     let made = LogStore::make(path, owner, |store| {
         markers::write(&unfinished, service)?;
         fill(store, id, position, state)
+    });
+    made.map_err(StoreError::into_stop)
+}
+
+/// Creates the store at `path` for the database that `create` puts into the data directory. `create` runs under the lock.
+#[cfg(feature = "sqlite")]
+pub(crate) fn make_with_database(
+    data_dir: &Path,
+    path: &Path,
+    owner: Owner,
+    create: impl FnOnce() -> Result<database::Restored, StoreError>,
+) -> Result<(), Stop> {
+    let (id, unfinished) = (owner.id.get(), LogStore::unfinished(path));
+    data_dir::create(data_dir).map_err(Stop::of_file)?;
+    let made = LogStore::make(path, owner, |store| {
+        let restored = create()?;
+        markers::mark_database(&unfinished)?;
+        markers::write(&unfinished, &restored.service)?;
+        fill(store, id, restored.position, &restored.marker)
     });
     made.map_err(StoreError::into_stop)
 }

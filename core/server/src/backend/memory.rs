@@ -55,6 +55,8 @@ impl<M: StateMachine + Send> MemoryBackend<M> {
         command_result: Ok,
         has_database: false,
         has_slow_reads: false,
+        #[cfg(all(feature = "ctl", feature = "sqlite"))]
+        schema: None,
     };
 
     fn start(

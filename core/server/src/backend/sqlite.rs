@@ -17,21 +17,27 @@ mod hash;
 mod library;
 mod machine;
 mod math;
+pub(crate) mod offline;
 mod on_disk;
 mod open;
 mod page_check;
 mod read_pool;
+mod rehearsal;
 mod retention;
 mod rows;
 mod savepoint;
 mod schema;
 mod scrub;
+mod shrink;
 mod state;
 #[cfg(test)]
 mod tests;
 mod writer;
 
 pub use database::{Database, DatabaseQueries};
+pub use offline::{import, rehearse, vacuum};
 pub use rusqlite;
 pub use savepoint::savepoint;
+#[cfg(feature = "ctl")]
+pub(crate) use schema::Schema;
 pub use state::Sqlite;

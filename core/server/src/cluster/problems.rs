@@ -10,6 +10,7 @@ use tracing::{info, warn};
 
 use crate::Status;
 use crate::cluster::peer_troubles::TWO_CLUSTERS;
+use crate::cluster::status::problem_kind::{self, STEP_FAILED};
 use crate::net::handshake::verify_peer::Identity;
 
 /// Returns the problems of the replica and of its membership, followed by those from peer discovery.
@@ -39,12 +40,13 @@ pub(crate) fn of<P: Payload>(
 
 /// Returns the problem that keeps this node out of its cluster, even if all other nodes are up.
 pub(crate) fn exclusion(status: &Status) -> Option<Problem> {
-    let problems = || status.problems.iter().copied();
+    let problems = || shown(&status.problems);
     let is_refusal = |it: &Problem| matches!(it, Problem::RefusedBy { .. });
     let has_no_majority =
         status.has_vote && 2 * problems().filter(is_refusal).count() >= status.members.len();
     problems().find(|it| {
         is_stall(it)
+            || is_poison(it)
             || matches!(it, Problem::LostData | Problem::NotJoined)
             || (!status.has_vote && matches!(it, Problem::FetchingDatabase { .. }))
             || (matches!(
@@ -58,12 +60,25 @@ pub(crate) fn exclusion(status: &Status) -> Option<Problem> {
     })
 }
 
+/// Returns the problems to display. A failed step is also a `CommandPanicked`, on which applications match, but whose advice
+/// is wrong for a step.
+pub(crate) fn shown(all: &[Problem]) -> impl Iterator<Item = Problem> {
+    let is_step = || all.iter().any(|it| problem_kind::of(*it) == STEP_FAILED);
+    all.iter()
+        .copied()
+        .filter(move |it| !(matches!(it, Problem::CommandPanicked { .. }) && is_step()))
+}
+
+/// Returns whether apply is halted at a poison command or at a failed step.
+pub(crate) fn is_poison(problem: &Problem) -> bool {
+    matches!(problem, Problem::CommandPanicked { .. }) || problem_kind::of(*problem) == STEP_FAILED
+}
+
 fn is_stall(problem: &Problem) -> bool {
     matches!(
         problem,
         Problem::Outdated { .. }
             | Problem::CommandUnreadable { .. }
-            | Problem::CommandPanicked { .. }
             | Problem::CommandNotSkipped { .. }
     )
 }
@@ -80,7 +95,7 @@ pub(crate) async fn log(identity: Arc<Identity>, status: watch::Receiver<Status>
     let (mut before, mut logged) = (Vec::new(), Vec::new());
     loop {
         sleep(Duration::from_secs(1)).await;
-        let now = status.borrow().problems.clone();
+        let now = Vec::from_iter(shown(&status.borrow().problems));
         for problem in logged.extract_if(.., |it| !now.contains(it)) {
             info!(id, problem = %text(problem), "a problem is resolved");
         }

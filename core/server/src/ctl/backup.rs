@@ -189,7 +189,7 @@ pub struct Verify {
 impl Verify {
     pub(super) fn run(self, service: &str) -> Outcome {
         let shown = self.file.display();
-        let summary = verified(&self.file);
+        let summary = restorable(&self.file);
         let summary = summary
             .map_err(|it| it.map_text(|it| format!("cannot use the backup {shown}: {it}")))?;
         self.service
@@ -199,7 +199,17 @@ impl Verify {
     }
 }
 
-pub(super) fn verified(file: &Path) -> Result<Summary, Stop> {
+/// As [`verified`], but also checks the schema. `backup` does not, because a backup is the way to repair a schema.
+pub(super) fn restorable(file: &Path) -> Result<Summary, Stop> {
+    let summary = verified(file)?;
+    #[cfg(feature = "sqlite")]
+    if summary.is_database {
+        database::verify_edits(file).map_err(|it| it.cause())?;
+    }
+    Ok(summary)
+}
+
+fn verified(file: &Path) -> Result<Summary, Stop> {
     let _progress = spinner("verifying");
     verify::verify(file)
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::backup::{describe, verified};
+use super::backup::{describe, restorable};
 use super::output::{Failure, Outcome, print, spinner};
 use super::service_flag::ServiceFlag;
 use super::target;
@@ -68,7 +68,7 @@ impl Restore {
             None => (self.data_dir.join(STORE), owner(id)),
         };
         check_no_store(&store).map_err(cannot)?;
-        let summary = verified(&self.file).map_err(cannot)?;
+        let summary = restorable(&self.file).map_err(cannot)?;
         self.service
             .check(service, &format!("the backup {shown}"), &summary.service)?;
         let content = describe(&summary);
@@ -175,7 +175,7 @@ pub(crate) fn parse_witness(text: &str) -> Result<(u64, String), String> {
     WitnessEndpoint::parse(endpoint).map(|_| (id, endpoint.to_owned()))
 }
 
-async fn check_stopped(data_dir: &Path) -> Result<(), Stop> {
+pub(super) async fn check_stopped(data_dir: &Path) -> Result<(), Stop> {
     match target::is_running(data_dir).await {
         false => Ok(()),
         true => Err(Stop::store(
@@ -186,7 +186,7 @@ async fn check_stopped(data_dir: &Path) -> Result<(), Stop> {
 }
 
 /// Keeps root from creating files that the user of the node cannot open.
-fn check_user(data_dir: &Path) -> Outcome {
+pub(super) fn check_user(data_dir: &Path) -> Outcome {
     #[cfg(unix)]
     {
         use std::os::unix::fs::MetadataExt as _;

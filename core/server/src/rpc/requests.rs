@@ -4,12 +4,12 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{ClientWrite, Error};
 use tokio::sync::oneshot;
 
-use crate::cluster::problems::exclusion;
+use crate::backend;
+use crate::cluster::problems::{exclusion, is_poison};
 use crate::inbox::{Call, Completion, LastStep, visit};
 use crate::protocol::format::Format;
 use crate::protocol::{MAX_CONTENT, Request, Response, When};
 use crate::rpc::connection::Connections;
-use crate::{Problem, backend};
 
 impl<M: StateMachine + Send> Connections<M> {
     pub(crate) async fn handle_request(&self, request: Request, format: Format) -> Response {
@@ -22,7 +22,7 @@ impl<M: StateMachine + Send> Connections<M> {
             }
         );
         if let Some(problem) = exclusion(&self.status.borrow())
-            && !(is_stale_read && matches!(problem, Problem::CommandPanicked { .. }))
+            && !(is_stale_read && is_poison(&problem))
         {
             return Response::Excluded(problem.to_string());
         }

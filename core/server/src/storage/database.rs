@@ -5,15 +5,19 @@
 //! consistent but may lag behind the log. The store's snapshot is only a marker that the database is durable up to its
 //! index.
 
+pub(crate) mod catalog;
 pub(crate) mod error;
 pub(crate) mod files;
 pub(crate) mod metadata;
 mod offline;
 pub(crate) mod receive_snapshot;
 mod send_snapshot;
+pub(crate) mod vacuum;
 pub(crate) mod wal;
 
+pub(crate) use offline::{
+    Restored, check_absent, check_recovery, is_sqlite_file, remove_unused, restore,
+};
 #[cfg(feature = "ctl")]
-pub(crate) use offline::verify_backup;
-pub(crate) use offline::{check_absent, check_recovery, is_sqlite_file, remove_unused, restore};
+pub(crate) use offline::{verify_backup, verify_edits};
 pub(crate) use send_snapshot::SnapshotSender;

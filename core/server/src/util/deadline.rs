@@ -1,11 +1,22 @@
 //! [`within`]: a thread-local deadline for database reads.
 
-use std::cell::Cell;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use super::lock::lock;
+
 thread_local! {
-    static DEADLINE: Cell<Option<Instant>> = const { Cell::new(None) };
-    static IS_INTERRUPTED: Cell<bool> = const { Cell::new(false) };
+    static CURRENT: Deadline = Deadline::default();
+}
+
+/// The deadline of the reads on one thread. Other threads can enforce it.
+#[derive(Clone, Default)]
+pub(crate) struct Deadline(Arc<Mutex<State>>);
+
+#[derive(Default)]
+struct State {
+    end: Option<Instant>,
+    is_interrupted: bool,
 }
 
 /// Runs `read` with a time limit. If the database interrupts the read, returns an error that suggests `remedy`.
@@ -14,11 +25,16 @@ pub(crate) fn within<T>(
     remedy: &str,
     read: impl FnOnce() -> T,
 ) -> Result<T, String> {
-    DEADLINE.set(Instant::now().checked_add(limit));
-    IS_INTERRUPTED.set(false);
+    let begin = |end| {
+        CURRENT.with(|it| {
+            let mut state = lock(&it.0);
+            state.end = end;
+            std::mem::take(&mut state.is_interrupted)
+        })
+    };
+    begin(Instant::now().checked_add(limit));
     let result = read();
-    DEADLINE.set(None);
-    match IS_INTERRUPTED.get() {
+    match begin(None) {
         true => Err(format!(
             "the query was interrupted after {limit:.1?}: add an index, or {remedy}"
         )),
@@ -26,10 +42,24 @@ pub(crate) fn within<T>(
     }
 }
 
-/// Returns whether the read on this thread must be interrupted.
 #[cfg(feature = "sqlite")]
-pub(crate) fn should_interrupt() -> bool {
-    IS_INTERRUPTED
-        .set(IS_INTERRUPTED.get() || DEADLINE.get().is_some_and(|it| Instant::now() >= it));
-    IS_INTERRUPTED.get()
+impl Deadline {
+    pub(crate) fn of_this_thread() -> Self {
+        CURRENT.with(Self::clone)
+    }
+
+    /// Calls `interrupt` and returns true if a read is overdue. The thread cannot begin its next read during the call.
+    pub(crate) fn enforce(&self, interrupt: impl FnOnce()) -> bool {
+        let mut state = lock(&self.0);
+        if state.end.is_some_and(|it| Instant::now() >= it) {
+            state.is_interrupted = true;
+            interrupt();
+        }
+        state.is_interrupted
+    }
+
+    /// Ends the deadline of a read that has panicked.
+    pub(crate) fn clear(&self) {
+        *lock(&self.0) = State::default();
+    }
 }

@@ -14,7 +14,7 @@ use crate::cluster::{Cluster, Node, compact, database, names, reports, running, 
 use crate::scripts::{add, script, with_steps};
 
 /// Zeroes the root page of a table that the commands of these tests do not use. The node must be stopped.
-fn damage(path: &Path) {
+pub(crate) fn damage(path: &Path) {
     zero_root(path, "stamps");
 }
 

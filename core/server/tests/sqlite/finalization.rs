@@ -9,7 +9,7 @@ use crate::cluster::{
     Cluster, assert_stop, deploy, redeploy, refusal, reports, running, start, until_problem,
     until_version,
 };
-use crate::scripts::{Scripts, add, script, with_steps};
+use crate::scripts::{FILLS_SAMPLE, Scripts, add, script, with_steps};
 
 const TABLES: &str = Scripts::<1>::SCHEMA[0];
 const DIFFERS: &str = "has a different text for a step of SCHEMA";
@@ -70,7 +70,7 @@ async fn different_corrections_of_a_failed_step_are_reported() {
     with_steps!(Empty, TABLES, "");
     let cluster = Cluster::new(2);
     let nodes = deploy::<Scripts>(&cluster).await;
-    let equal = script(&["INSERT INTO items (data) VALUES (1), (1)"]);
+    let equal = script(&[FILLS_SAMPLE, "INSERT INTO items (data) VALUES (1), (1)"]);
     nodes[0].write(equal).await.unwrap();
     let nodes = redeploy::<Unique>(&cluster, nodes).await;
     for node in &nodes {

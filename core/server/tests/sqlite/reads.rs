@@ -1,14 +1,19 @@
 //! Reads beside writes, and reads that never end.
 
+use std::future::pending;
+use std::iter::repeat_with;
 use std::sync::mpsc::channel;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use raftbare_kit::wait::until_some;
+use raftbare_kit::wait::{TIMEOUT, until_some};
+use raftbare_server::sqlite::Sqlite;
+use raftbare_server::sqlite::rusqlite::ErrorCode;
 use raftbare_server::{Error, Service};
+use tokio::sync::mpsc::unbounded_channel;
 use tokio::sync::oneshot;
 
 use crate::cluster::{Node, assert_invalid, names, running};
-use crate::scripts::{add, script};
+use crate::scripts::{Scripts, add, script};
 
 const ENDLESS: &str =
     "WITH RECURSIVE up(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM up) SELECT max(n) FROM up";
@@ -60,6 +65,43 @@ async fn an_endless_query_is_interrupted_with_a_remedy() {
         async || Some(node.query(ENDLESS.into()).await).filter(|it| *it != Err(Error::TimedOut));
     let result = until_some("a query is interrupted before its timeout", query).await;
     assert_invalid(result, "raise `Builder::timeout`");
+}
+
+#[tokio::test]
+async fn counting_is_interrupted_at_the_deadline_and_at_a_shutdown() {
+    let (cluster, [node]) = running().await;
+    let fill = "WITH RECURSIVE up(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM up LIMIT 2000)
+                INSERT INTO stamps SELECT zeroblob(3000), n FROM up";
+    node.write(script(&[fill])).await.unwrap();
+    node.shutdown().await.unwrap();
+    for (limit, shuts_down) in [(Duration::from_secs(1), false), (TIMEOUT * 10, true)] {
+        let builder = Service::builder(1, cluster.path(1)).timeout(limit);
+        let node: Node = builder.start().await.unwrap();
+        let (events, mut received) = unbounded_channel();
+        let count = move |db: &Sqlite<Scripts>| {
+            let _ = events.send(None);
+            // Each statement has too few instructions for the progress handler.
+            let (end, sql) = (Instant::now() + TIMEOUT, "SELECT count(*) FROM stamps");
+            let counts = repeat_with(|| db.query_one(sql, [], |_| Ok(())));
+            let error = counts
+                .take_while(|_| Instant::now() < end)
+                .find_map(Result::err);
+            let _ = events.send(error.and_then(|it| it.sqlite_error_code()));
+        };
+        let read = async {
+            while node.read(count.clone()).await == Err(Error::TimedOut) {}
+            pending().await
+        };
+        tokio::select! { biased; _ = received.recv() => {}, () = read => {} }
+        if shuts_down {
+            node.shutdown().await.unwrap();
+        }
+        assert_eq!(
+            received.recv().await,
+            Some(Some(ErrorCode::OperationInterrupted))
+        );
+        node.shutdown().await.unwrap();
+    }
 }
 
 #[tokio::test]

@@ -88,12 +88,8 @@ async fn a_step_with_foreign_keys_off_fails_if_it_leaves_orphans() {
     );
     let (cluster, nodes) = with_rows(1).await;
     let nodes = redeploy::<Orphaning>(&cluster, nodes).await;
-    until_problem(&nodes[0], |it| {
-        matches!(it, Problem::CommandPanicked { .. })
-    })
-    .await;
-    logged("step 2 of SCHEMA has failed: a row of `parts` references a row that `ITEMS` lacks")
-        .await;
+    let problem = "a row of `parts` references a row that `ITEMS` lacks";
+    until("the step is held back", || reports(&nodes[0], problem)).await;
 
     let nodes = redeploy::<Recipe>(&cluster, nodes).await;
     assert_eq!(parts(&nodes[0]).await, "3");
@@ -225,10 +221,13 @@ async fn the_correction_of_a_failed_step_cannot_cascade() {
     with_steps!(
         Failing,
         TABLES,
-        "ALTER TABLE items ADD COLUMN size NOT NULL"
+        "CREATE UNIQUE INDEX one_each ON items (typeof(name))"
     );
     let has_failed = |it: &Problem| matches!(it, Problem::CommandPanicked { .. });
     let (cluster, nodes) = with_rows(3).await;
+    // The rehearsal sees only this item.
+    let large = script(&["INSERT INTO items VALUES (0, zeroblob(5000000))"]);
+    nodes[0].write(large).await.unwrap();
     let nodes = redeploy::<Failing>(&cluster, nodes).await;
     for node in &nodes {
         until_problem(node, has_failed).await;

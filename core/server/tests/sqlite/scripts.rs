@@ -91,6 +91,9 @@ pub(crate) fn ballast() -> Vec<String> {
     vec![format!("panic at {}", " ".repeat(1_000_000))]
 }
 
+/// Inserts a first item that is so large that a rehearsal sees no other item.
+pub(crate) const FILLS_SAMPLE: &str = "INSERT INTO items (id, data) VALUES (0, zeroblob(9000000))";
+
 pub(crate) const NAMES: &str =
     "SELECT coalesce(group_concat(name), '') FROM (SELECT name FROM items ORDER BY id)";
 

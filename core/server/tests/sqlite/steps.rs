@@ -8,9 +8,9 @@ use raftbare_server::{Problem, StopKind};
 
 use crate::cluster::{
     Cluster, Node, assert_invalid, assert_stop, database, deploy, names, redeploy, refusal,
-    running, start, until_problem,
+    reports, running, start, until_problem,
 };
-use crate::scripts::{Scripts, add, script, with_steps};
+use crate::scripts::{FILLS_SAMPLE, Scripts, add, script, with_steps};
 
 const STOCK: &str = "SELECT sum(stock) FROM items";
 
@@ -114,14 +114,27 @@ async fn a_step_that_fails_on_the_data_waits_for_a_corrected_program() {
         "UPDATE items SET data = id; CREATE UNIQUE INDEX one_each ON items (data)"
     );
     let (cluster, [node]) = running().await;
-    node.write(script(&[EQUAL])).await.unwrap();
+    node.write(script(&[FILLS_SAMPLE, EQUAL])).await.unwrap();
     node.shutdown().await.unwrap();
     let node: Node<3> = start(&cluster, 1).await;
     until_problem(&node, |it| matches!(it, Problem::CommandPanicked { .. })).await;
     logged("step 3 of SCHEMA has failed: UNIQUE constraint failed: items.data").await;
     let client = cluster.client([1]).await;
     let count = client.query_old("SELECT count(*) FROM items".into()).await;
-    assert_eq!(count.unwrap(), "2");
+    assert_eq!(count.unwrap(), "3");
+    let named = "has halted at step 3 of SCHEMA: UNIQUE constraint failed: items.data";
+    until("the status names the step", || reports(&node, named)).await;
+    let status = serde_json::to_string(&node.status()).unwrap();
+    assert!(status.contains("step_failed"), "{status}");
+    for text in [
+        status,
+        node.monitor().ready().await.unwrap_err().to_string(),
+    ] {
+        assert!(
+            text.contains(named) && !text.contains("skip_command("),
+            "{text}"
+        );
+    }
     node.shutdown().await.unwrap();
 
     let node = cluster
@@ -129,7 +142,7 @@ async fn a_step_that_fails_on_the_data_waits_for_a_corrected_program() {
         .start()
         .await
         .unwrap();
-    assert_eq!(node.write(add("rice")).await, Ok(3));
+    assert_eq!(node.write(add("rice")).await, Ok(4));
     assert_eq!(node.status().version, 3);
 }
 
@@ -137,14 +150,14 @@ async fn a_step_that_fails_on_the_data_waits_for_a_corrected_program() {
 async fn a_node_at_which_a_step_fails_takes_the_database_of_another() {
     let (cluster, nodes) = running::<3>().await;
     nodes[0]
-        .write([add("milk"), add("tea")].concat())
+        .write([script(&[FILLS_SAMPLE]), add("milk"), add("tea")].concat())
         .await
         .unwrap();
     assert_eq!(names(&nodes[2]).await, "milk,tea");
     // Node 3 gets two rows with equal data, and stops before it notices.
     Connection::open(database(&cluster, 3))
         .unwrap()
-        .execute("UPDATE items SET data = 1", [])
+        .execute("UPDATE items SET data = 1 WHERE id > 0", [])
         .unwrap();
     for node in nodes.iter().rev() {
         let _ = node.shutdown().await;
@@ -157,10 +170,10 @@ async fn a_node_at_which_a_step_fails_takes_the_database_of_another() {
         nodes.iter().all(|it| it.status().version == 3)
     })
     .await;
-    assert_eq!(nodes[2].write(add("rice")).await, Ok(3));
+    assert_eq!(nodes[2].write(add("rice")).await, Ok(4));
     assert_eq!(
         nodes[2]
-            .query("SELECT count(data) FROM items".into())
+            .query("SELECT count(data) FROM items WHERE id > 0".into())
             .await
             .unwrap(),
         "0"
@@ -172,7 +185,10 @@ async fn a_failed_step_cannot_be_skipped_but_can_be_emptied() {
     with_steps!(Emptied, STEPS[0], STEPS[1], "");
     let cluster = Cluster::new(1);
     let nodes = deploy::<Scripts<2>>(&cluster).await;
-    nodes[0].write(script(&[EQUAL])).await.unwrap();
+    nodes[0]
+        .write(script(&[FILLS_SAMPLE, EQUAL]))
+        .await
+        .unwrap();
     let nodes = redeploy::<Scripts<3>>(&cluster, nodes).await;
     let stalled = || {
         let mut problems = nodes[0].status().problems.into_iter();
@@ -186,5 +202,5 @@ async fn a_failed_step_cannot_be_skipped_but_can_be_emptied() {
     assert_invalid(skip, "a step cannot be skipped");
 
     let nodes = redeploy::<Emptied>(&cluster, nodes).await;
-    assert_eq!(nodes[0].write(add("rice")).await, Ok(3));
+    assert_eq!(nodes[0].write(add("rice")).await, Ok(4));
 }

@@ -16,6 +16,8 @@ use crate::storage::database::wal::Wal;
 const FULL_WAL: u64 = 32 << 20;
 /// The thread tries to get the pending bytes down to this number before it pauses apply.
 const MAX_PENDING: u64 = 4 << 20;
+/// A WAL of any size is checkpointed if that cuts an eighth off the database file, and at least this many bytes.
+const MIN_EXCESS: u64 = 1 << 20;
 /// The most checkpoints before a pause. A writer can outrun the disk, and a long read holds pages back.
 const ATTEMPTS: usize = 3;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -106,11 +108,23 @@ fn run(wal: &Wal, jobs: &Receiver<Job>, notify: &impl Fn(Event)) -> Result<()> {
     }
 }
 
-/// Returns whether the WAL is full, and a pause would let it be reused.
+/// Returns whether the WAL is full or the database has shrunk, and a pause would complete a checkpoint.
 fn copy_most(wal: &Wal) -> Result<bool> {
     let fill = wal.size()?;
-    if fill.len < FULL_WAL || fill.pending == 0 {
+    if fill.pending == 0 {
         return Ok(false);
+    }
+    if fill.len < FULL_WAL {
+        // Only a complete checkpoint truncates the file. No pause helps while a reader holds back older transactions.
+        let has_shrunk = || {
+            wal.excess_len()
+                .map(|it| it > MIN_EXCESS.max(wal.database_len() / 8))
+        };
+        return Ok(has_shrunk()?
+            && wal
+                .checkpoint()?
+                .is_some_and(|it| it.len - it.pending >= fill.len)
+            && has_shrunk()?);
     }
     for _ in 0..ATTEMPTS {
         // A reader holds back all transactions since it began: a few for a short read, and many for a long read.

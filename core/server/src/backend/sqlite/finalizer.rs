@@ -2,6 +2,8 @@
 //!
 //! All nodes run the checks, so that each node can report why the version is blocked. Only the leader finalizes the version.
 
+use std::path::PathBuf;
+
 use raftbare::NodeId;
 use raftbare_service::engine::{Finalization, Mismatch};
 use tracing::warn;
@@ -9,7 +11,11 @@ use tracing::warn;
 use super::cascades::Cascade;
 use super::database::Database;
 use super::open::SqliteEngine;
-use crate::{Problem, Trouble};
+use super::rehearsal::{Failure, Rehearsal};
+use super::schema::{self, Schema};
+use crate::cluster::status::named_trouble::intern;
+use crate::cluster::status::problem_kind::STEP_FAILED;
+use crate::{Problem, Stop, Trouble};
 
 const CASCADES: Trouble = Trouble::new(
     "has a new step in SCHEMA whose DROP TABLE would change or orphan rows, so its version is not finalized: \
@@ -35,30 +41,53 @@ pub(super) struct Finalizer {
     /// The cascade of that step that would change or orphan rows.
     cascade: Option<Cascade>,
     mismatch: Option<Mismatch>,
+    rehearsal: Rehearsal,
+    /// Whether the steps of a new cluster need a rehearsal, too.
+    needs_rows: bool,
+    /// The step that fails in the rehearsal.
+    held_back: Option<(Failure, Trouble)>,
+    /// The step at which apply is halted.
+    halted: Option<Trouble>,
 }
 
 impl Finalizer {
-    pub(super) fn new(id: NodeId, cascades: Vec<Vec<Cascade>>) -> Self {
-        Self {
+    /// Fails if a step is invalid.
+    pub(super) fn new(id: NodeId, schema: Schema, database: PathBuf) -> Result<Self, Stop> {
+        let dry_run = schema::dry_run(schema)?;
+        Ok(Self {
             id,
-            cascades,
+            cascades: dry_run.cascades,
             checked: (0, 0),
             cascade: None,
             mismatch: None,
-        }
+            rehearsal: Rehearsal::new(schema, database),
+            needs_rows: dry_run.needs_rows,
+            held_back: None,
+            halted: None,
+        })
     }
 
-    /// Call this before each turn.
+    /// Call this before each turn. `commit` ends the transaction of the engine's writer.
     pub(super) fn step<D: Database>(
         &mut self,
         engine: &mut SqliteEngine<D>,
+        commit: impl FnOnce(&SqliteEngine<D>) -> Option<()>,
         now_ms: u64,
     ) -> Finalization {
         let (version, (shared, mismatch)) = (engine.replicated().version(), engine.compare_steps());
         self.set_mismatch(mismatch, version);
         let is_due = shared > version && engine.is_drained();
         self.check_rows(engine, is_due, now_ms);
-        if self.cascade.is_some() || (shared <= version && mismatch.is_some()) {
+        match engine.has_failed_step() {
+            true => self.explain_halt(engine, commit),
+            false => self.rehearse(engine, commit, is_due, now_ms),
+        }
+        let last_valid = self.held_back.as_ref().map_or(u32::MAX, |it| it.0.step - 1);
+        let shared = shared.min(last_valid);
+        if self.cascade.is_some()
+            || last_valid == version
+            || (shared <= version && mismatch.is_some())
+        {
             return Finalization::Blocked;
         }
         if is_due {
@@ -71,6 +100,61 @@ impl Finalizer {
             true => Finalization::Draining,
             false => Finalization::Idle,
         }
+    }
+
+    fn rehearse<D: Database>(
+        &mut self,
+        engine: &SqliteEngine<D>,
+        commit: impl FnOnce(&SqliteEngine<D>) -> Option<()>,
+        is_due: bool,
+        now_ms: u64,
+    ) {
+        let (version, applied) = (engine.replicated().version(), engine.applied());
+        if (version > 0 || self.needs_rows)
+            && self.cascade.is_none()
+            && engine.is_current()
+            && self.rehearsal.is_stale(version, applied, is_due, now_ms)
+            && commit(engine).is_some()
+        {
+            self.rehearsal
+                .run(&engine.machine().writer, applied, now_ms);
+        }
+        let failure = self
+            .rehearsal
+            .failure(version)
+            .filter(|_| self.cascade.is_none());
+        if failure != self.held_back.as_ref().map(|it| &it.0) {
+            self.held_back = failure.map(|it| {
+                let text = format!(
+                    "holds back step {} of SCHEMA, which fails on its rows: {}. The cluster keeps the old tables: deploy a \
+                     corrected step or the old binary, or repair the rows with commands",
+                    it.step, it.error
+                );
+                (it.clone(), intern("step_held_back", text))
+            });
+        }
+        self.halted = None;
+    }
+
+    /// Repeats the failed step to get its error. With `panic = "abort"`, the step has failed in an earlier process.
+    fn explain_halt<D: Database>(
+        &mut self,
+        engine: &SqliteEngine<D>,
+        commit: impl FnOnce(&SqliteEngine<D>) -> Option<()>,
+    ) {
+        self.held_back = None;
+        if self.halted.is_some() || engine.is_poisoned() || commit(engine).is_none() {
+            return;
+        }
+        let what = match self.rehearsal.trial(&engine.machine().writer) {
+            Some(it) => format!("step {} of SCHEMA: {}", it.step, it.error),
+            None => "a step of SCHEMA, and its log has the reason".into(),
+        };
+        let text = format!(
+            "has halted at {what}. If no member gets past the step, deploy a corrected or empty step on all nodes. A step \
+             cannot be skipped, and the old binary does not help"
+        );
+        self.halted = Some(intern(STEP_FAILED, text));
     }
 
     fn of(&self, step: u32) -> &[Cascade] {
@@ -121,7 +205,11 @@ impl Finalizer {
             Mismatch::NoHashes { node } => (node, NO_HASHES),
         });
         let cascade = self.cascade.as_ref().map(|_| (self.id, CASCADES));
-        let troubles = mismatch.into_iter().chain(cascade);
+        let step = self.halted.or(self.held_back.as_ref().map(|it| it.1));
+        let troubles = mismatch
+            .into_iter()
+            .chain(cascade)
+            .chain(step.map(|it| (self.id, it)));
         troubles.map(|(node, trouble)| Problem::Troubled { node, trouble })
     }
 }

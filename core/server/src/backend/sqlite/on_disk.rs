@@ -20,8 +20,9 @@ use super::hash::hash;
 use super::library;
 use super::open::{self, OpenDatabase, SqliteEngine};
 use super::retention::Retention;
-use super::schema;
+use super::schema::Schema;
 use super::scrub::Divergence;
+use super::shrink::Shrinker;
 use super::state::Sqlite;
 use crate::backend::{Backend, BackendContext, BackendType};
 use crate::inbox::{Callback, Export, Exported, Input};
@@ -59,6 +60,7 @@ pub(super) struct SqliteBackend<D> {
     /// When the last periodic commit was due.
     committed_ms: u64,
     retention: Retention,
+    shrinker: Shrinker,
     /// When this node was last sending a copy of its database, if that was within [`SETTLE_MS`].
     sent_copy_ms: Option<u64>,
     finalizer: Finalizer,
@@ -85,6 +87,8 @@ impl<D: Database> SqliteBackend<D> {
         command_result: failed_command::open,
         has_database: true,
         has_slow_reads: true,
+        #[cfg(feature = "ctl")]
+        schema: Some(Schema::of::<D>()),
     };
 
     fn start(
@@ -93,13 +97,11 @@ impl<D: Database> SqliteBackend<D> {
     ) -> Result<Box<dyn Backend<Sqlite<D>>>, Stop> {
         check_library(rusqlite::version_number())
             .map_err(|it| Stop::failed(StopKind::Other, it.to_string()))?;
-        let finalizer = Finalizer::new(
-            NodeId::new(context.id),
-            schema::dry_run(D::SCHEMA, D::prepare, D::CALENDAR_TIME_SINCE)?,
-        );
         engine.set_step_hashes(D::SCHEMA.iter().map(|it| hash(it)).collect());
         engine.set_library(rusqlite::version_number().cast_unsigned());
         let files = Files::of(context.store_dir.parent().unwrap_or(Path::new("")));
+        let finalizer =
+            Finalizer::new(NodeId::new(context.id), Schema::of::<D>(), files.database())?;
         claim(&context.store_dir, &files).map_err(DatabaseError::into_stop)?;
         let open = OpenDatabase::start(&files, engine, context.inbox.clone())
             .map_err(DatabaseError::into_stop)?;
@@ -116,6 +118,7 @@ impl<D: Database> SqliteBackend<D> {
             open: Some(open),
             committed_ms: 0,
             retention: Retention::default(),
+            shrinker: Shrinker::default(),
             sent_copy_ms: None,
             held_snapshot: None,
             pending_reads: Vec::new(),
@@ -159,7 +162,8 @@ impl<D: Database> SqliteBackend<D> {
         self.lacks_donor = needs_copy && engine.lacks_donor(needed);
         engine.step_upgrade(now_ms);
         self.other_libraries = engine.other_libraries().collect();
-        let finalization = self.finalizer.step(engine, now_ms);
+        let commit = |engine: &_| self.open.as_mut()?.commit(engine);
+        let finalization = self.finalizer.step(engine, commit, now_ms);
         engine.set_finalization(
             finalization,
             needs_copy || finalization == Finalization::Blocked,
@@ -237,7 +241,13 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
     fn after_turn(&mut self, engine: &SqliteEngine<D>, now_ms: u64) -> Result<(), Stop> {
         if now_ms >= self.committed_ms + COMMIT_MS || engine.machine().writer.flags().needs_commit {
             self.committed_ms = now_ms;
-            self.committed(engine);
+            if let Some(open) = self.committed(engine) {
+                open.read_pool.interrupt_overdue();
+                // During a copy, moved pages would only pile up in the WAL.
+                if engine.is_current() && engine.machine().is_autocommit() && !open.wal.has_copy() {
+                    self.shrinker.step(&engine.machine().writer, now_ms);
+                }
+            }
         }
         let writer = &engine.machine().writer;
         if let Some(checksums) = writer.checksum.take() {

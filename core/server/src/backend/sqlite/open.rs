@@ -10,9 +10,10 @@ use tracing::warn;
 
 use super::checkpoints::{Checkpoints, Event};
 use super::database::Database;
+use super::offline::importer;
 use super::page_check::PageCheck;
 use super::read_pool::ReadPool;
-use super::schema;
+use super::schema::{self, Schema};
 use super::scrub::Scrub;
 use super::state::Sqlite;
 use super::writer::Writer;
@@ -51,7 +52,7 @@ impl<D: Database> OpenDatabase<D> {
             D::SERVICE_NAME,
             &Replicated::<Sqlite<D>>::default(),
         )?;
-        check::<D>(&connection)?;
+        check(Schema::of::<D>(), &connection)?;
         let (wal, (event_sender, events)) = (Arc::new(Wal::open(&path)?), EventSender::new(inbox));
         Ok(Self {
             read_pool: ReadPool::new(&path),
@@ -135,8 +136,8 @@ pub(super) fn seal<D: Database>(
 }
 
 /// Checks that the database belongs to this service, and that no migration step has changed since it ran.
-fn check<D: Database>(connection: &Connection) -> Result<()> {
-    let (found, own) = (metadata::service(connection)?, D::SERVICE_NAME);
+pub(super) fn check(schema: Schema, connection: &Connection) -> Result<()> {
+    let (found, own) = (metadata::service(connection)?, schema.service);
     if !found.is_empty() && found != own {
         return Err(DatabaseError::new(
             StopKind::WrongData,
@@ -146,11 +147,12 @@ fn check<D: Database>(connection: &Connection) -> Result<()> {
             ),
         ));
     }
+    importer::adopt(schema, connection)?;
     if found != own {
         metadata::set_service(connection, own)?;
     }
-    match schema::first_changed(connection, D::SCHEMA)? {
-        None => Ok(()),
+    match schema::first_changed(connection, schema.steps)? {
+        None => warn_of_edits(schema, connection),
         Some((number, text)) => Err(DatabaseError::new(
             StopKind::WrongData,
             format!(
@@ -160,6 +162,18 @@ fn check<D: Database>(connection: &Connection) -> Result<()> {
             ),
         )),
     }
+}
+
+/// Logs a schema that was edited in a backup. All members have the same edit, so it is no reason to stop.
+fn warn_of_edits(schema: Schema, connection: &Connection) -> Result<()> {
+    if let Some(steps) = schema.steps.get(..schema::version(connection)? as usize)
+        && let Ok(Some(difference)) = schema::difference(Schema { steps, ..schema }, connection)
+    {
+        warn!(
+            "the database differs from the steps of SCHEMA that it has run, so later steps can fail: {difference}"
+        );
+    }
+    Ok(())
 }
 
 /// Loads the replicated metadata from the database, and makes the engine continue at its applied index.

@@ -1,13 +1,14 @@
 //! [`ReadPool`]: the thread pool that reads a database. Each read runs in its own transaction.
 
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
-use std::thread::{self, JoinHandle};
+use std::thread::{self, JoinHandle, ThreadId};
+use std::time::Duration;
 
 use raftbare_service::engine::Error;
-use rusqlite::Connection;
+use rusqlite::{Connection, InterruptHandle};
 use tracing::warn;
 
 use super::database::Database;
@@ -16,7 +17,7 @@ use super::state::Sqlite;
 use super::writer::Writer;
 use crate::inbox::{Callback, Completion};
 use crate::storage::database::{files, metadata};
-use crate::util::deadline;
+use crate::util::deadline::Deadline;
 use crate::util::lock::lock;
 use crate::util::tasks::job;
 
@@ -36,6 +37,8 @@ struct Shared<D> {
     queue: Mutex<Queue<D>>,
     wakeup: Condvar,
     is_closed: Arc<AtomicBool>,
+    /// The deadline and the connection of each thread.
+    readers: Mutex<HashMap<ThreadId, (Deadline, InterruptHandle)>>,
 }
 
 struct Queue<D> {
@@ -54,6 +57,7 @@ impl<D: Database> ReadPool<D> {
             }),
             wakeup: Condvar::new(),
             is_closed: Arc::default(),
+            readers: Mutex::default(),
         };
         Self {
             shared: Arc::new(shared),
@@ -78,6 +82,13 @@ impl<D: Database> ReadPool<D> {
         self.shared.wakeup.notify_one();
     }
 
+    /// Interrupts the overdue reads that their progress handlers miss: `count(*)` scans a table in one instruction.
+    pub(super) fn interrupt_overdue(&self) {
+        for (deadline, connection) in lock(&self.shared.readers).values() {
+            deadline.enforce(|| connection.interrupt());
+        }
+    }
+
     /// Closes the pool, and returns the reads that have not started.
     pub(super) fn close(self) -> VecDeque<Callback<Sqlite<D>>> {
         std::mem::take(&mut lock(&self.shared.queue).reads)
@@ -90,6 +101,13 @@ impl<D> Drop for ReadPool<D> {
         self.shared.is_closed.store(true, Relaxed);
         drop(queue);
         self.shared.wakeup.notify_all();
+        // An interrupt between two statements has no effect.
+        while !self.threads.iter().all(JoinHandle::is_finished) {
+            lock(&self.shared.readers)
+                .values()
+                .for_each(|it| it.1.interrupt());
+            thread::sleep(Duration::from_millis(1));
+        }
         self.threads.drain(..).for_each(|it| drop(it.join()));
     }
 }
@@ -108,6 +126,7 @@ impl<D: Database> Shared<D> {
                 answer: Vec::new(),
             });
             let last_step = then(end.ok_or(Error::Busy));
+            Deadline::of_this_thread().clear();
             // A transaction that stays open would keep the WAL from being reused.
             state.take_if(|it| run(it, "ROLLBACK").is_err());
             lock(&self.queue).idle += 1;
@@ -141,7 +160,10 @@ impl<D: Database> Shared<D> {
             (files::connect_to_read(&self.path)?, self.is_closed.clone());
         connection.execute_batch("PRAGMA cache_size = -1000")?;
         functions::register(&connection, D::prepare)?;
-        let should_interrupt = move || is_closed.load(Relaxed) || deadline::should_interrupt();
+        let deadline = Deadline::of_this_thread();
+        let reader = (deadline.clone(), connection.get_interrupt_handle());
+        lock(&self.readers).insert(thread::current().id(), reader);
+        let should_interrupt = move || is_closed.load(Relaxed) || deadline.enforce(|| ());
         connection.progress_handler(INSTRUCTIONS, Some(should_interrupt))?;
         Ok(connection)
     }

@@ -1,16 +1,68 @@
 //! Runs and validates the migration steps of a schema.
 
-use raftbare_service::engine::test_calendar;
+use std::time::UNIX_EPOCH;
+
 use rusqlite::config::DbConfig::{SQLITE_DBCONFIG_DQS_DML, SQLITE_DBCONFIG_ENABLE_FKEY};
 use rusqlite::fallible_iterator::FallibleIterator as _;
-use rusqlite::{Batch, Connection, Error, ErrorCode, OptionalExtension as _};
+use rusqlite::{Batch, Connection, Error, ErrorCode, OptionalExtension as _, ffi};
 
 use super::authorizer::{self, Authorizer, Mode};
 use super::cascades::Cascade;
-use super::functions::Prepare;
+use super::database::Database;
+use super::functions::{self, Prepare};
 use super::writer::Writer;
+use crate::storage::database::catalog;
+use crate::storage::database::error::{DatabaseError, Result};
 use crate::util::progress::LongWork;
 use crate::{Stop, StopKind};
+
+const NO_SPACE: &str = "a step of SCHEMA has run out of space or cannot create a file, in the data directory or in SQLite's \
+     temporary directory. That is the first writable one of $SQLITE_TMPDIR, $TMPDIR, /var/tmp and /tmp, or %TMP% on Windows. \
+     Free some space, or set SQLITE_TMPDIR to a directory on a larger disk and start again";
+
+/// The parts of a [`Database`] that its steps need.
+#[derive(Clone, Copy)]
+pub(crate) struct Schema {
+    pub(crate) service: &'static str,
+    pub(super) steps: &'static [&'static str],
+    pub(super) prepare: Prepare,
+    pub(super) dates_since: Option<u32>,
+}
+
+impl Schema {
+    /// The schema of a tool that works with any service.
+    #[cfg(feature = "ctl")]
+    pub(crate) const UNKNOWN: Self = Self {
+        service: "",
+        steps: &[],
+        prepare: |_| Ok(()),
+        dates_since: None,
+    };
+
+    pub(super) const fn of<D: Database>() -> Self {
+        Self {
+            service: D::SERVICE_NAME,
+            steps: D::SCHEMA,
+            prepare: D::prepare,
+            dates_since: D::CALENDAR_TIME_SINCE,
+        }
+    }
+
+    pub(crate) fn is_known(self) -> bool {
+        !self.steps.is_empty()
+    }
+
+    /// Registers the application's functions, collations and tokenizers.
+    pub(super) fn prepared(self, connection: Connection) -> rusqlite::Result<Connection> {
+        functions::register(&connection, self.prepare).map(|()| connection)
+    }
+
+    /// Returns the date that a step would get now.
+    pub(super) fn date_for(self, step: u32) -> Option<u64> {
+        let now = || UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64;
+        self.dates_since.is_some_and(|it| it <= step).then(now)
+    }
+}
 
 /// Runs a step, and rolls back its changes if it fails. Returns `None` if the database has failed.
 pub(super) fn run(
@@ -19,7 +71,7 @@ pub(super) fn run(
     forbids_cascades: bool,
 ) -> Option<rusqlite::Result<()>> {
     let _work = LongWork::begin();
-    run_with(writer, step, |it| {
+    run_with(writer, step, false, |it| {
         match forbids_cascades && it.changes_rows && it.has_rows(&writer.connection)? {
             true => Err(user_error(it.to_string())),
             false => Ok(()),
@@ -27,36 +79,69 @@ pub(super) fn run(
     })
 }
 
-/// As [`run`]. `before_cascade` is called before each `DROP TABLE`, for each cascade that it starts.
+/// As [`run`]. `before_cascade` is called before each `DROP TABLE`, for each cascade that it starts. With
+/// `skips_violations`, the step continues after a statement that violates a constraint.
 fn run_with(
     writer: &Writer,
     step: &str,
+    skips_violations: bool,
     mut before_cascade: impl FnMut(Cascade) -> rusqlite::Result<()>,
 ) -> Option<rusqlite::Result<()>> {
-    let authorizer = &writer.authorizer;
-    writer.run(Mode::Schema, |connection| {
-        if turns_foreign_keys_off(step) {
-            rebuild(connection, authorizer, step)?;
-            return check_not_deferred(connection);
-        }
+    let (authorizer, is_rebuild) = (&writer.authorizer, turns_foreign_keys_off(step));
+    let mut run_statements = |connection: &Connection| {
         let mut statements = Batch::new(connection, step);
         authorizer.take_dropped();
         while let Some(mut statement) = statements.next()? {
-            if let Some(table) = authorizer.take_dropped() {
+            if let Some(table) = authorizer.take_dropped().filter(|_| !is_rebuild) {
                 let cascades =
                     authorizer.during(Mode::Runtime, || Cascade::of(connection, &table))?;
                 cascades.into_iter().try_for_each(&mut before_cascade)?;
             }
-            statement.raw_query().next()?;
+            match statement.raw_query().next() {
+                Err(error) if !(skips_violations && is_violation(&error)) => return Err(error),
+                _ => {}
+            }
             // While it runs, a statement can be prepared again, or drop the tables of a full-text index.
             authorizer.take_dropped();
         }
-        check_not_deferred(connection)
+        Ok(())
+    };
+    writer.run(Mode::Schema, |connection| {
+        let result = match is_rebuild {
+            true if skips_violations => {
+                rebuild(connection, authorizer, || run_statements(connection))
+            }
+            true => rebuild(connection, authorizer, || connection.execute_batch(step))
+                .and_then(|()| authorizer.during(Mode::Runtime, || check_foreign_keys(connection))),
+            false => run_statements(connection),
+        };
+        if let Some(kind) = result.as_ref().err().and_then(lack_of_space) {
+            writer.attempt(|_| Err::<(), _>(DatabaseError::new(kind, NO_SPACE)));
+        }
+        result?;
+        catalog::deferred_key(connection)?.map_or(Ok(()), |it| Err(user_error(it)))
     })
 }
 
-/// Runs a step with foreign keys off, and checks them afterwards.
-fn rebuild(connection: &Connection, authorizer: &Authorizer, step: &str) -> rusqlite::Result<()> {
+fn is_violation(error: &Error) -> bool {
+    error.sqlite_error_code() == Some(ErrorCode::ConstraintViolation)
+}
+
+/// Classifies the errors that a temporary file can cause. SQLite does not say which file has failed.
+fn lack_of_space(error: &Error) -> Option<StopKind> {
+    match error.sqlite_extended_error_code()? {
+        ffi::SQLITE_FULL => Some(StopKind::DiskFull),
+        ffi::SQLITE_CANTOPEN | ffi::SQLITE_IOERR_GETTEMPPATH => Some(StopKind::Io),
+        _ => None,
+    }
+}
+
+/// Runs a step with foreign keys off, and checks that their parent tables still exist.
+fn rebuild(
+    connection: &Connection,
+    authorizer: &Authorizer,
+    run: impl FnOnce() -> rusqlite::Result<()>,
+) -> rusqlite::Result<()> {
     // Other steps can reference a table that does not exist.
     let before = authorizer.during(Mode::Runtime, || dangling_references(connection))?;
     // A misspelt column in double quotes would be a string, and replace the value in every copied row.
@@ -64,14 +149,14 @@ fn rebuild(connection: &Connection, authorizer: &Authorizer, step: &str) -> rusq
     connection.set_db_config(SQLITE_DBCONFIG_DQS_DML, false)?;
     // Unlike the PRAGMA, this works within a transaction.
     connection.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, false)?;
-    let result = authorizer.during(Mode::Rebuild, || connection.execute_batch(step));
+    let result = authorizer.during(Mode::Rebuild, run);
     connection.set_db_config(SQLITE_DBCONFIG_ENABLE_FKEY, true)?;
     connection.set_db_config(SQLITE_DBCONFIG_DQS_DML, allows_strings)?;
     result?;
     authorizer.during(Mode::Runtime, || {
         let after = dangling_references(connection)?;
         match after.iter().find(|it| !before.contains(it)) {
-            None => check_foreign_keys(connection),
+            None => Ok(()),
             Some((child, parent)) => Err(user_error(format!(
                 "`{child}` references the missing table `{parent}`. References follow a renamed table, so create the new \
                  table under another name, copy the rows, drop the old table, and then rename the new table"
@@ -93,7 +178,7 @@ fn dangling_references(connection: &Connection) -> rusqlite::Result<Vec<(String,
 
 /// Returns whether the first statement of a step is `PRAGMA foreign_keys=OFF`.
 fn turns_foreign_keys_off(step: &str) -> bool {
-    let (mut rest, mut first) = (step, String::new());
+    let (mut rest, mut first) = (step.trim_start_matches('\u{feff}'), String::new());
     while let Some(letter) = rest.chars().next().filter(|it| *it != ';') {
         let mut comments = [("--", "\n"), ("/*", "*/")].into_iter();
         rest = match comments.find_map(|(start, end)| Some((rest.strip_prefix(start)?, end))) {
@@ -113,21 +198,12 @@ fn check_foreign_keys(connection: &Connection) -> rusqlite::Result<()> {
         Ok((row.get::<_, String>(0)?, row.get::<_, String>(2)?))
     });
     orphan.optional()?.map_or(Ok(()), |(child, parent)| {
-        Err(user_error(format!(
+        let text = format!(
             "a row of `{child}` references a row that `{parent}` lacks. With foreign keys off, DELETE does not cascade"
-        )))
+        );
+        let code = ffi::Error::new(ffi::SQLITE_CONSTRAINT_FOREIGNKEY);
+        Err(Error::SqliteFailure(code, Some(text)))
     })
-}
-
-/// Rejects deferred foreign keys. SQLite checks them at the end of a transaction, and transactions differ between nodes.
-fn check_not_deferred(connection: &Connection) -> rusqlite::Result<()> {
-    let deferred = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND sql LIKE '%DEFERRABLE%INITIALLY%DEFERRED%'";
-    match connection.prepare(deferred)?.exists([])? {
-        true => Err(user_error(
-            "a foreign key cannot be deferred: remove INITIALLY DEFERRED".into(),
-        )),
-        false => Ok(()),
-    }
 }
 
 fn user_error(text: String) -> Error {
@@ -160,34 +236,55 @@ pub(super) fn failure(number: u32, error: &Error) -> String {
     )
 }
 
-/// Dry-runs all steps on an empty database, so that a bug is found before the cluster finalizes the version. Returns the
-/// cascades that each step starts.
-pub(super) fn dry_run(
-    steps: &[&str],
-    prepare: Prepare,
-    dates_since: Option<u32>,
-) -> Result<Vec<Vec<Cascade>>, Stop> {
-    let writer = Writer::in_memory(prepare)
-        .map_err(|it| Stop::failed(StopKind::Other, it.to_string()).with_source(it))?;
-    let mut all = vec![Vec::new(); steps.len()];
-    for ((number, step), cascades) in (1..).zip(steps).zip(&mut all) {
-        writer.set_date(
-            dates_since
-                .filter(|it| *it <= number)
-                .map(|_| test_calendar(0)),
-        );
-        let collect = |it| {
-            cascades.push(it);
-            Ok(())
+/// The result of all steps on an empty database.
+pub(super) struct DryRun {
+    writer: Writer,
+    /// The cascades that each step starts.
+    pub(super) cascades: Vec<Vec<Cascade>>,
+    /// Whether a step violates a constraint unless the database has rows from commands or from an import.
+    pub(super) needs_rows: bool,
+}
+
+/// Runs all steps on an empty database, so that a node with invalid SQL does not start.
+pub(super) fn dry_run(schema: Schema) -> Result<DryRun, Stop> {
+    let failed = |it: DatabaseError| Stop::failed(StopKind::Other, it.to_string()).with_source(it);
+    let writer = Writer::in_memory(schema.prepare).map_err(failed)?;
+    let (mut cascades, mut needs_rows) = (vec![Vec::new(); schema.steps.len()], false);
+    for ((number, step), cascades) in (1..).zip(schema.steps).zip(&mut cascades) {
+        writer.set_date(schema.date_for(number));
+        let mut attempt = |skips_violations| {
+            cascades.clear();
+            let collect = |it| {
+                cascades.push(it);
+                Ok(())
+            };
+            run_with(&writer, step, skips_violations, collect)?.err()
         };
-        if let Some(Err(error)) = run_with(&writer, step, collect) {
+        let mut error = attempt(false);
+        if number > 1 && error.as_ref().is_some_and(is_violation) {
+            (needs_rows, error) = (true, attempt(true));
+        }
+        if let Some(error) = error {
             return Err(Stop::usage(failure(number, &error)).with_source(error));
         }
     }
-    let failure = writer.failure().cloned();
-    failure.map_or(Ok(all), |it| {
-        Err(Stop::failed(StopKind::Other, it.to_string()).with_source(it))
-    })
+    match writer.failure().cloned() {
+        Some(error) => Err(failed(error)),
+        None => Ok(DryRun {
+            writer,
+            cascades,
+            needs_rows,
+        }),
+    }
+}
+
+/// Describes the first difference between the schema of a database and the schema that all these steps create.
+pub(super) fn difference(schema: Schema, connection: &Connection) -> Result<Option<String>> {
+    let expected = dry_run(schema).map_err(DatabaseError::Other)?.writer;
+    Ok(catalog::difference(
+        &catalog::objects(connection)?,
+        &catalog::objects(&expected.connection)?,
+    ))
 }
 
 /// Returns the first step whose stored text differs from `steps`. Changes of white space do not count.
@@ -213,6 +310,22 @@ pub(super) fn first_changed(
 mod tests {
     use super::*;
     use crate::util::progress::Progress;
+
+    #[test]
+    fn a_step_that_runs_out_of_space_names_the_temporary_directory() {
+        let writer = Writer::in_memory(|it| it.pragma_update(None, "max_page_count", 20)).unwrap();
+        assert_eq!(
+            run(
+                &writer,
+                "CREATE TABLE big AS SELECT zeroblob(1000000)",
+                false
+            ),
+            None
+        );
+        let stop = writer.failure().unwrap().clone().into_stop();
+        assert_eq!(stop.kind(), StopKind::DiskFull);
+        assert!(stop.to_string().contains("SQLITE_TMPDIR"), "{stop}");
+    }
 
     #[test]
     fn a_running_step_is_no_hang() {

@@ -57,7 +57,7 @@ pub(super) struct Writer {
     /// Whether the transaction has the settings for steps.
     can_spill: Cell<bool>,
     /// SQLite's `data_version` when the connection was opened. It changes only if another connection commits.
-    data_version: i64,
+    data_version: Cell<i64>,
     /// The first fatal error. Once it is set, nothing is applied or committed.
     failure: OnceCell<DatabaseError>,
 }
@@ -81,7 +81,7 @@ impl Writer {
         functions::forbid(&connection, functions::FORBIDDEN)?;
         let dates = Dates::register(&connection)?;
         let authorizer = Authorizer::enforce(&mut connection)?;
-        let data_version = data_version(&connection)?;
+        let data_version = Cell::new(data_version(&connection)?);
         let this = Self {
             dates,
             version,
@@ -181,7 +181,7 @@ impl Writer {
             has_virtual_tables: Cell::new(false),
             has_samples: Cell::new(false),
             can_spill: Cell::new(false),
-            data_version: 0,
+            data_version: Cell::new(0),
             failure: OnceCell::new(),
         }
     }
@@ -215,11 +215,21 @@ impl Writer {
             }
             it.prepare_cached("BEGIN IMMEDIATE -- raftbare")?
                 .execute([])?;
-            match data_version(it)? == self.data_version {
+            match data_version(it)? == self.data_version.get() {
                 true => Ok(()),
                 false => Err(DatabaseError::damaged("another program has changed it")),
             }
         })
+    }
+
+    /// Between transactions, lets `work` write with another connection and roll back. That can restart the WAL, which changes
+    /// `data_version`. Returns `None` if the database has failed.
+    pub(super) fn lend<T>(&self, work: impl FnOnce() -> T) -> Option<T> {
+        // This detects an earlier write of another program.
+        self.begin().and_then(|()| self.commit())?;
+        let result = work();
+        self.data_version.set(self.attempt(data_version)?);
+        Some(result)
     }
 
     pub(super) fn commit(&self) -> Option<()> {

@@ -6,6 +6,7 @@ use raftbare_service::engine::LeaderChange;
 use serde::{Serialize, Serializer};
 
 use super::problem_kind;
+use crate::cluster::problems::shown;
 
 #[derive(Serialize)]
 struct Described {
@@ -19,11 +20,15 @@ pub(super) fn role<S: Serializer>(role: &Role, serializer: S) -> Result<S::Ok, S
 }
 
 pub(super) fn problems<S: Serializer>(all: &[Problem], serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_seq(all.iter().map(|&problem| Described {
-        kind: problem_kind::of(problem),
-        node: problem_kind::node_of(problem),
-        message: problem.to_string(),
-    }))
+    serializer.collect_seq(
+        Vec::from_iter(shown(all))
+            .into_iter()
+            .map(|problem| Described {
+                kind: problem_kind::of(problem),
+                node: problem_kind::node_of(problem),
+                message: problem.to_string(),
+            }),
+    )
 }
 
 pub(super) fn leader_changes<S: Serializer>(

@@ -44,6 +44,9 @@ pub(crate) fn of(problem: Problem) -> &'static str {
     }
 }
 
+/// The kind of a step of a schema at which apply is halted.
+pub(crate) const STEP_FAILED: &str = "step_failed";
+
 /// The kind of a problem that has no name of its own. Its message tells it apart.
 const OTHER: &str = "other";
 

@@ -34,6 +34,17 @@ impl DatabaseError {
         Self::Damaged(Stop::store(StopKind::Damaged, what.to_string()))
     }
 
+    /// Returns the failure without the advice for a node that has stopped.
+    pub(crate) fn cause(&self) -> Stop {
+        let (Self::Damaged(stop) | Self::Other(stop)) = self else {
+            return self.clone().into_stop();
+        };
+        match std::error::Error::source(stop).filter(|it| it.is::<io::Error>()) {
+            Some(error) => stop.clone().map_text(|_| error.to_string()),
+            None => stop.clone(),
+        }
+    }
+
     pub(crate) fn into_stop(self) -> Stop {
         let text = self.to_string();
         match self {

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `state.sqlite` | the database; while the node runs and after a crash, also in `state.sqlite-wal` |
 //! | `state.new` | an incomplete copy from a peer or a backup |
+//! | `state.new-source` | during an import, a copy of the source file |
 //! | `state.ready` | a complete copy that is about to replace the database |
 
 use std::fs::{self, File};
@@ -11,7 +12,8 @@ use std::io::{self, ErrorKind, Read as _, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
 
 use rusqlite::config::DbConfig;
-use rusqlite::{Connection, OpenFlags};
+use rusqlite::functions::FunctionFlags;
+use rusqlite::{Connection, Error, ErrorCode, OpenFlags};
 
 use super::error::{DatabaseError, Result};
 use crate::StopKind;
@@ -26,6 +28,8 @@ const WITH_WAL: u8 = 2;
 const SEALED: u8 = 3;
 /// How `quick_check` reports a full-text index that does not match its table.
 const STALE_INDEX: [&str; 2] = ["malformed inverted index", "fts5: checksum mismatch"];
+const UNKNOWN_COLLATION: &str = "no such collation sequence: ";
+const UNKNOWN_FUNCTION: &str = "unknown function: ";
 /// The suffixes of a database and its journals.
 const SUFFIXES: [&str; 4] = ["", "-wal", "-shm", "-journal"];
 
@@ -49,14 +53,23 @@ impl Files {
         self.dir.join("state.new")
     }
 
+    pub(crate) fn source(&self) -> PathBuf {
+        self.dir.join("state.new-source")
+    }
+
+    /// Returns whether there is a database, or a complete copy.
+    pub(crate) fn exist(&self) -> io::Result<bool> {
+        Ok(self.database().try_exists()? || self.ready().try_exists()?)
+    }
+
     fn ready(&self) -> PathBuf {
         self.dir.join("state.ready")
     }
 
     /// Returns whether a path names the database, a staged copy, or one of their journals. Opens no file, because closing
     /// it would release the locks of this process.
-    pub(super) fn contains(&self, path: &Path) -> bool {
-        let own = [self.database(), self.staged(), self.ready()];
+    pub(crate) fn contains(&self, path: &Path) -> bool {
+        let own = [self.database(), self.staged(), self.source(), self.ready()];
         let own = own.iter().filter_map(|it| resolve(it));
         let mut all = own.flat_map(|own| SUFFIXES.map(|it| with_suffix(&own, it)));
         resolve(path).is_some_and(|path| all.any(|it| it == path))
@@ -73,6 +86,10 @@ impl Files {
         }
         unseal(&path)?;
         let connection = connect(&path)?;
+        if fs::metadata(&path)?.len() == 0 {
+            // Only an empty file can get the format that can shrink.
+            connection.pragma_update(None, "auto_vacuum", "INCREMENTAL")?;
+        }
         set_journal(&connection, "wal")?;
         // This creates the WAL file.
         connection.query_one("PRAGMA schema_version", [], |_| Ok(()))?;
@@ -87,7 +104,7 @@ impl Files {
     }
 
     /// Completes a replacement, including one that a crash has interrupted.
-    pub(super) fn finish_replacing(&self) -> io::Result<()> {
+    pub(crate) fn finish_replacing(&self) -> io::Result<()> {
         if self.ready().try_exists()? {
             data_dir::sync(&self.dir)?;
             // The old WAL would damage the new file.
@@ -103,7 +120,7 @@ impl Files {
         set_journal(&connection, "delete")?;
         drop(connection);
         data_dir::sync(&self.dir)?;
-        Ok(set_write_version(&self.database(), SEALED)?)
+        Ok(set_sealed(&self.database(), true)?)
     }
 }
 
@@ -139,8 +156,39 @@ fn set_journal(connection: &Connection, mode: &str) -> Result<()> {
     }
 }
 
+/// Copies a database with its journals. Fails if a file is written meanwhile, because the copy would mix two states.
+pub(crate) fn copy(from: &Path, to: &Path) -> Result<()> {
+    // SQLite keeps the journals beside the target of a link.
+    let from = from.canonicalize()?;
+    let pairs = ["", "-wal", "-journal"].map(|it| (with_suffix(&from, it), with_suffix(to, it)));
+    let stamp = |path: &Path| {
+        fs::metadata(path)
+            .ok()
+            .map(|it| (it.len(), it.modified().ok()))
+    };
+    let stamps = || pairs.each_ref().map(|it| stamp(&it.0));
+    let before = stamps();
+    remove(to)?;
+    for (from, to) in &pairs {
+        match File::open(from) {
+            Err(error) if error.kind() == ErrorKind::NotFound => {}
+            from => drop(io::copy(
+                &mut from?,
+                &mut data_dir::private_file().create_new(true).open(to)?,
+            )?),
+        }
+    }
+    match stamps() == before {
+        true => Ok(()),
+        false => Err(DatabaseError::new(
+            StopKind::Locked,
+            "it has changed during the copy: stop the process that writes to it",
+        )),
+    }
+}
+
 /// Checkpoints the WAL of a copy into its main file, durably. Returns a connection to the copy.
-pub(super) fn settle(path: &Path) -> Result<Connection> {
+pub(crate) fn settle(path: &Path) -> Result<Connection> {
     unseal(path)?;
     File::options().write(true).open(path)?.sync_all()?;
     let connection = connect(path)?;
@@ -155,13 +203,87 @@ pub(crate) fn verify(
 ) -> Result<()> {
     let mut connection = connect(path)?;
     connection.progress_handler(1_000, Some(is_cancelled))?;
-    let result: String = connection.query_row("PRAGMA quick_check(1)", [], |row| row.get(0))?;
-    match result.trim_start_matches("*** in database main ***\n") {
-        "ok" => Ok(()),
-        // Commands can leave a full-text index stale, on all nodes alike. SQLite checks such indexes after all pages.
-        what if STALE_INDEX.iter().any(|it| what.starts_with(it)) => Ok(()),
-        what => Err(DatabaseError::damaged(what)),
-    }
+    check_pages(&mut connection)
+}
+
+/// Runs `quick_check` without the application's functions, collations and tokenizers. The connection gets placeholders for
+/// them, so do not read rows with it afterwards.
+pub(crate) fn check_pages(connection: &mut Connection) -> Result<()> {
+    // A CHECK can depend on the date of its command.
+    connection.pragma_update(None, "ignore_check_constraints", true)?;
+    let mut missing = Vec::new();
+    let found = match quick_check(connection, "1", &mut missing) {
+        // An FTS4 table cannot be opened without its tokenizer, but its shadow tables can.
+        Err(error) if needs_application(&error.to_string()) => {
+            let tables =
+                "SELECT quote(name) FROM sqlite_schema WHERE type = 'table' AND rootpage > 0";
+            let mut tables = connection.prepare(tables)?;
+            let tables: Vec<String> = tables
+                .query_map([], |row| row.get(0))?
+                .collect::<Result<_, _>>()?;
+            let check = |it: &String| quick_check(connection, it, &mut missing).transpose();
+            tables.iter().find_map(check).transpose()
+        }
+        found => found,
+    };
+    found?.map_or(Ok(()), |it| Err(DatabaseError::damaged(it)))
+}
+
+/// Returns the first damage. `missing` has the errors for which the connection has got placeholders.
+fn quick_check(
+    connection: &Connection,
+    argument: &str,
+    missing: &mut Vec<String>,
+) -> rusqlite::Result<Option<String>> {
+    let mut statement = loop {
+        let (text, error) = match connection.prepare(&format!("PRAGMA quick_check({argument})")) {
+            Err(error) if !missing.contains(&error.to_string()) => (error.to_string(), error),
+            result => break result?,
+        };
+        let function = text
+            .strip_prefix(UNKNOWN_FUNCTION)
+            .and_then(|it| it.split_once("()"));
+        if let Some((name, _)) = function {
+            let flags = FunctionFlags::SQLITE_UTF8 | FunctionFlags::SQLITE_DETERMINISTIC;
+            connection.create_scalar_function(name, -1, flags, |_| {
+                Err::<bool, _>(Error::UserFunctionError(UNKNOWN_FUNCTION.into()))
+            })?;
+        } else {
+            // rusqlite's `collation_needed` ignores UTF-16 databases.
+            let name = text.strip_prefix(UNKNOWN_COLLATION).ok_or(error)?;
+            connection.create_collation(name, str::cmp)?;
+        }
+        missing.push(text);
+    };
+    // SQLite checks all pages before it calls a placeholder or misses a tokenizer, which both give `SQLITE_ERROR`.
+    let row: String = match statement.query_row([], |row| row.get(0)) {
+        Err(error) if error.sqlite_error_code() == Some(ErrorCode::Unknown) => return Ok(None),
+        row => row?,
+    };
+    let lacks_order = missing.iter().any(|it| it.starts_with(UNKNOWN_COLLATION));
+    let is_excused = lacks_order && row.starts_with("row not in PRIMARY KEY order");
+    Ok(damage(&row).filter(|_| !is_excused).map(str::to_owned))
+}
+
+/// Returns whether SQLite's message says that something is missing which only the application can register.
+pub(crate) fn needs_application(message: &str) -> bool {
+    [
+        UNKNOWN_FUNCTION,
+        "no such function",
+        UNKNOWN_COLLATION,
+        "no such tokenizer",
+        "unknown tokenizer",
+        "no such module",
+    ]
+    .iter()
+    .any(|it| message.contains(it))
+}
+
+/// Returns the damage that a row of `quick_check` or `integrity_check` reports.
+pub(crate) fn damage(row: &str) -> Option<&str> {
+    let what = row.trim_start_matches("*** in database main ***\n");
+    // Commands can leave a full-text index stale, on all nodes alike. SQLite checks such indexes after all pages.
+    (what != "ok" && !STALE_INDEX.iter().any(|it| what.starts_with(it))).then_some(what)
 }
 
 pub(super) fn wal_of(path: &Path) -> PathBuf {
@@ -197,6 +319,11 @@ pub(crate) fn remove(path: &Path) -> io::Result<()> {
 /// Returns whether a node is using this file, or has ended without sealing it. Backups and sealed files have no WAL.
 pub(crate) fn is_unsealed(path: &Path) -> io::Result<bool> {
     Ok(write_version(path)? == Some(WITH_WAL))
+}
+
+/// Marks a closed file without a WAL as sealed, or as the file of a node that was not shut down.
+pub(crate) fn set_sealed(path: &Path, is_sealed: bool) -> io::Result<()> {
+    set_write_version(path, if is_sealed { SEALED } else { WITH_WAL })
 }
 
 fn unseal(path: &Path) -> io::Result<()> {

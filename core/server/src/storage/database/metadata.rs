@@ -59,12 +59,36 @@ pub(crate) fn begin(
     Ok(transaction.commit()?)
 }
 
+/// Adds the metadata tables to an imported file, which replaces this number of steps. Their texts are NULL.
+pub(crate) fn add_to_import(connection: &Connection, service: &str, steps: u32) -> Result<()> {
+    let transaction = connection.unchecked_transaction()?;
+    transaction.execute_batch(TABLES)?;
+    // The file counts as entry 1, so that a member cannot build its database from the log alone.
+    let (time_ms, skipped) = (0_u64, Vec::<()>::new());
+    transaction.execute(
+        "INSERT INTO raftbare VALUES (?, ?, 1, ?, ?, ?)",
+        (
+            FORMAT,
+            service,
+            encode(&Membership::default())?,
+            encode(&(time_ms, steps, skipped))?,
+            encode(&None::<()>)?,
+        ),
+    )?;
+    upgrade(&transaction)?;
+    for number in 1..=steps {
+        transaction.execute("INSERT INTO raftbare_schema VALUES (?, NULL)", [number])?;
+    }
+    Ok(transaction.commit()?)
+}
+
 /// Returns the name of the service that owns a database.
 pub(crate) fn service(connection: &Connection) -> Result<String> {
     if !connection.table_exists(None, "raftbare")? {
         return Err(DatabaseError::new(
             StopKind::WrongData,
-            "the SQLite file was not made by a node: choose another file or data directory",
+            "the SQLite file was not made by a node: choose another file or data directory, or start a new cluster \
+             from this file with `import`",
         ));
     }
     let read = |row: &Row<'_>| Ok((row.get(0)?, row.get(1)?));

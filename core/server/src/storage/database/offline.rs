@@ -1,16 +1,17 @@
 //! Restore and recovery checks for the database of a node that is not running.
 
 use std::fs::File;
-use std::io::{self, Read as _};
+use std::io::Read as _;
 use std::path::Path;
 
 use raftbare::replica::Stored;
 use raftbare::{LogIndex, LogPosition, Term};
 use raftbare_service::engine::{Membership, marker};
+use rusqlite::Connection;
 
 use super::error::{DatabaseError, Result};
 use super::files::{self, Files, MAGIC};
-use super::metadata;
+use super::{catalog, metadata};
 use crate::StopKind;
 use crate::storage::data_dir;
 use crate::storage::log::{Payload, StoreError};
@@ -23,6 +24,20 @@ pub(crate) struct Restored {
     pub(crate) position: LogPosition,
     /// The snapshot for the store, which is only a marker.
     pub(crate) marker: Vec<u8>,
+}
+
+impl Restored {
+    pub(crate) fn of(connection: &Connection) -> Result<Self> {
+        Ok(Self {
+            service: metadata::service(connection)?,
+            // No node of the new cluster knows an older term.
+            position: LogPosition {
+                term: Term::new(1),
+                index: LogIndex::new(metadata::applied(connection)?),
+            },
+            marker: marker(&Membership::default())?,
+        })
+    }
 }
 
 /// Returns whether this is a SQLite file.
@@ -79,7 +94,7 @@ pub(crate) fn verify_backup(path: &Path) -> Result<(String, u64)> {
             StopKind::WrongData,
             "it is no backup, but the database of a node that is running or was not shut down, so it may lack acknowledged \
              writes: start that node in its own data directory (after `recover`, if the other members are lost), and take \
-             a backup",
+             a backup. If no node has made the file, use `import`",
         ));
     }
     files::verify(path, || false).map_err(damaged_backup)?;
@@ -88,6 +103,12 @@ pub(crate) fn verify_backup(path: &Path) -> Result<(String, u64)> {
         metadata::service(&connection)?,
         metadata::applied(&connection)?,
     ))
+}
+
+/// Checks in place that [`restore`] accepts the schema of a backup.
+#[cfg(feature = "ctl")]
+pub(crate) fn verify_edits(path: &Path) -> Result<()> {
+    check_edits(&files::connect(path)?)
 }
 
 fn damaged_backup(error: DatabaseError) -> DatabaseError {
@@ -103,18 +124,7 @@ fn damaged_backup(error: DatabaseError) -> DatabaseError {
 
 /// Copies and verifies a database, and clears its membership.
 fn stage(from: &Path, to: &Path) -> Result<Restored> {
-    files::remove(to)?;
-    for (from, to) in [
-        (from.to_owned(), to.to_owned()),
-        (files::wal_of(from), files::wal_of(to)),
-    ] {
-        if from.try_exists()? {
-            io::copy(
-                &mut File::open(from)?,
-                &mut data_dir::private_file().create_new(true).open(to)?,
-            )?;
-        }
-    }
+    files::copy(from, to)?;
     let verified = files::settle(to).and_then(|it| files::verify(to, || false).map(|()| it));
     let connection = verified.map_err(damaged_backup)?;
     let is_empty = !connection
@@ -130,17 +140,17 @@ fn stage(from: &Path, to: &Path) -> Result<Restored> {
             ),
         ));
     }
-    let service = metadata::service(&connection)?;
+    let restored = Restored::of(&connection)?;
+    check_edits(&connection)?;
     metadata::clear_membership(&connection)?;
-    let index = LogIndex::new(metadata::applied(&connection)?);
-    Ok(Restored {
-        service,
-        // No node of the new cluster knows an older term.
-        position: LogPosition {
-            term: Term::new(1),
-            index,
-        },
-        marker: marker(&Membership::default())?,
+    Ok(restored)
+}
+
+/// Refuses a backup whose schema was edited in a way that would stop the nodes, or make them diverge.
+fn check_edits(connection: &Connection) -> Result<()> {
+    let edit = catalog::forbidden_edit(connection)?;
+    edit.map_or(Ok(()), |it| {
+        Err(DatabaseError::new(StopKind::WrongData, it))
     })
 }
 

@@ -125,6 +125,15 @@ impl Wal {
         self.files[0].metadata().map_or(0, |it| it.len())
     }
 
+    /// Returns the number of bytes that a complete checkpoint would cut off the database file.
+    pub(crate) fn excess_len(&self) -> Result<u64> {
+        let pages: u64 =
+            lock(&self.connection).pragma_query_value(None, "page_count", |it| it.get(0))?;
+        Ok(self
+            .database_len()
+            .saturating_sub(pages * (self.frame_len - FRAME_HEADER)))
+    }
+
     pub(crate) fn has_copy(&self) -> bool {
         self.copies.load(SeqCst) > 0
     }

@@ -1,0 +1,145 @@
+//! Operations on a file that no running node uses: [`import`], [`rehearse`] and [`vacuum`].
+
+pub(crate) mod importer;
+
+use std::fs;
+use std::path::Path;
+
+use rusqlite::Connection;
+
+use super::database::Database;
+use super::schema::{self, Schema};
+use super::{open, rehearsal};
+use crate::storage::atomic_file::temporary;
+use crate::storage::database::error::{DatabaseError, Result};
+use crate::storage::database::files::{self, Files};
+use crate::storage::database::{self, metadata};
+use crate::storage::log::{DiskDirectory, StoreError};
+use crate::storage::markers;
+use crate::storage::open::STORE;
+use crate::{Stop, StopKind};
+
+/// Creates the data directory of node `id` from an ordinary SQLite file, as the only member of a new cluster.
+///
+/// The file takes the place of the first `steps` steps of [`SCHEMA`](Database::SCHEMA), and must have the schema that they
+/// create. The cluster runs only the later steps. Close the file before the call, which copies it together with its WAL, and
+/// does not change it. Afterwards, start the node, and add others with [`Builder::join`](crate::Builder::join).
+///
+/// See [the guide](super#import-an-existing-database) for what is refused.
+pub fn import<D: Database>(
+    file: impl AsRef<Path>,
+    id: u64,
+    data_dir: impl AsRef<Path>,
+    steps: u32,
+) -> Result<(), Stop> {
+    importer::run(
+        Schema::of::<D>(),
+        file.as_ref(),
+        id,
+        data_dir.as_ref(),
+        steps,
+    )
+}
+
+/// Tries the steps of [`SCHEMA`](Database::SCHEMA) that a [backup](crate::Service::backup) lacks, and returns their number.
+///
+/// The error names the step that fails, with its SQL error. The backup is not changed: the steps run on a copy in
+/// [`std::env::temp_dir`].
+#[doc(alias("dry_run", "try_migrations"))]
+pub fn rehearse<D: Database>(backup: impl AsRef<Path>) -> Result<u32, Stop> {
+    let (backup, copy) = (backup.as_ref(), temporary(&std::env::temp_dir()));
+    let schema = Schema::of::<D>();
+    schema::dry_run(schema)?;
+    let result = open_copy(backup, &copy).and_then(|connection| {
+        open::check(schema, &connection)?;
+        let version = schema::version(&connection)?;
+        Ok((version, rehearsal::trial(connection, schema)?))
+    });
+    let _ = files::remove(&copy);
+    let (backup, copy, len) = (backup.display(), copy.display(), schema.steps.len() as u32);
+    match result.map_err(|it| explain(&it, &format!("rehearse on {copy}, a copy of {backup}")))? {
+        (_, Some(it)) => Err(Stop::usage(format!(
+            "step {} of SCHEMA fails on {backup}: {}. Correct the step, or the rows",
+            it.step, it.error
+        ))),
+        (version, None) => len.checked_sub(version).ok_or_else(|| {
+            let text = format!(
+                "{backup} has run {version} steps, but SCHEMA has {len}: use a newer binary"
+            );
+            Stop::store(StopKind::WrongData, text)
+        }),
+    }
+}
+
+/// Rewrites the database of a stopped node without its free pages. Rows and rowids do not change, so the other members can
+/// keep running.
+///
+/// A database that raftbare 0.1.4 has created needs this call once, and then shrinks by itself. The data directory needs space
+/// for a second copy of the rows. A crash leaves either the old or the new file.
+#[doc(alias("shrink", "compact", "defrag"))]
+pub fn vacuum<D: Database>(data_dir: impl AsRef<Path>) -> Result<(), Stop> {
+    vacuum_with(Schema::of::<D>(), data_dir.as_ref()).map(drop)
+}
+
+/// As [`vacuum`]. Returns the new length of the file.
+pub(crate) fn vacuum_with(schema: Schema, data_dir: &Path) -> Result<u64, Stop> {
+    let (store, files) = (data_dir.join(STORE), Files::of(data_dir));
+    let run = || {
+        if !(markers::has_database(&store) && files.exist()?) {
+            let text =
+                "it has no database: give the data directory of a node whose state is in SQLite";
+            return Err(DatabaseError::new(StopKind::MissingData, text));
+        }
+        let lock = DiskDirectory::open(&store, true).map_err(StoreError::into_stop);
+        let _lock = lock.map_err(DatabaseError::Other)?;
+        files.finish_replacing()?;
+        let copied = copy_vacuumed(schema, &files);
+        copied.inspect_err(|_| drop(files::remove(&files.staged())))?;
+        files.replace()?;
+        Ok(fs::metadata(files.database())?.len())
+    };
+    run().map_err(|it| explain(&it, &format!("vacuum {}", data_dir.display())))
+}
+
+fn copy_vacuumed(schema: Schema, files: &Files) -> Result<()> {
+    let was_sealed = !files::is_unsealed(&files.database())?;
+    files::verify(&files.database(), || false)?;
+    let connection = schema.prepared(files::connect(&files.database())?)?;
+    metadata::service(&connection)?;
+    database::vacuum::copy(&connection, &files.staged())?;
+    // `restore` must still recognize the file of a crashed node.
+    Ok(files::set_sealed(&files.staged(), was_sealed)?)
+}
+
+/// Copies a database with its journals, and opens the copy.
+fn open_copy(from: &Path, to: &Path) -> Result<Connection> {
+    let from = from.canonicalize().and_then(|it| match it.is_file() {
+        true => fs::File::open(&it).map(|_| it),
+        false => Err(std::io::Error::other("it is not a file")),
+    });
+    let from = from.map_err(|it| DatabaseError::Other(Stop::of_file(it)))?;
+    if !database::is_sqlite_file(&from) {
+        return Err(refusal(
+            "it is not a SQLite database, or it is encrypted. To load a SQL dump, run `sqlite3 new.db < dump.sql` first",
+        ));
+    }
+    files::copy(&from, to)?;
+    files::settle(to)
+}
+
+fn refusal(text: impl Into<String>) -> DatabaseError {
+    DatabaseError::new(StopKind::WrongData, text)
+}
+
+/// Words an error without the advice for a running node.
+fn explain(error: &DatabaseError, action: &str) -> Stop {
+    let stop = error
+        .cause()
+        .map_text(|it| format!("cannot {action}: {it}"));
+    match files::needs_application(&stop.to_string()) {
+        false => stop,
+        true => stop.with_kind(StopKind::WrongData).map_text(|it| {
+            format!("{it}. Register it in `Database::prepare`, and use your own binary instead of `raftbare-ctl`")
+        }),
+    }
+}
