@@ -41,6 +41,8 @@ async fn with_lagging_member(damaged: &[u64]) -> (Cluster, [Node; 3]) {
         lead(leader, [&one, &two]).await;
         compact(&cluster, &one, &[follower]).await;
     }
+    // A command that is applied after the damage would stop the node, because its checksum reads that page.
+    names(&two).await;
     one.shutdown().await.unwrap();
     two.shutdown().await.unwrap();
     for id in damaged {
