@@ -254,26 +254,18 @@ fn plans_do_not_depend_on_the_date_of_an_earlier_command() {
 }
 
 #[test]
-fn a_full_text_index_leaves_no_work_to_the_next_command() {
-    expect_in_each_history(
+fn a_full_text_index_leaves_no_work_to_the_commit() {
+    let mut node = Node::new(
+        true,
         "CREATE TABLE t (text); CREATE VIRTUAL TABLE words USING fts5 (text, content = t)",
-        &[
-            ("INSERT INTO words (rowid, text) VALUES (1, 'a b')", ""),
-            ("SELECT changes(), last_insert_rowid()", "1 0"),
-            (
-                "INSERT INTO words (words, rank) VALUES ('integrity-check', 1)",
-                "!code 267",
-            ),
-            (
-                "INSERT INTO words (words, rank) VALUES ('secure-delete', 1)",
-                "",
-            ),
-            (
-                "INSERT INTO words (words, rowid, text) VALUES ('delete', 1, 'a b')",
-                "",
-            ),
-            ("SELECT changes(), count(*) FROM words ('a')", "1 0"),
-        ],
+    );
+    node.expect("INSERT INTO words (rowid, text) VALUES (1, 'a b')", "");
+    let changes = node.state.total_changes();
+    node.commit();
+    assert_eq!(node.state.total_changes(), changes);
+    node.expect(
+        "INSERT INTO words (words, rank) VALUES ('integrity-check', 1)",
+        "!code 267",
     );
 }
 

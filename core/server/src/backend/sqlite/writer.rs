@@ -283,7 +283,7 @@ impl Writer {
     /// Completes the work that application code has left in the connection. An error here is an error of that code.
     fn settle(&self, mode: Mode) -> rusqlite::Result<()> {
         if mode == Mode::Schema || self.has_virtual_tables.get() {
-            // A savepoint makes full-text indexes write their buffers, which can fail, and sets `changes()`.
+            // A savepoint makes full-text indexes write their buffers. That can fail, which would be fatal in a commit.
             self.connection
                 .prepare_cached("SAVEPOINT raftbare_flush -- raftbare")?
                 .execute([])?;
