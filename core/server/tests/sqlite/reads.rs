@@ -77,9 +77,11 @@ async fn counting_is_interrupted_at_the_deadline_and_at_a_shutdown() {
     for (limit, shuts_down) in [(Duration::from_secs(1), false), (TIMEOUT * 10, true)] {
         let builder = Service::builder(1, cluster.path(1)).timeout(limit);
         let node: Node = builder.start().await.unwrap();
-        let (events, mut received) = unbounded_channel();
+        // A read that has timed out can still run, so several reads can begin.
+        let ((begin, mut begun), (events, mut received)) =
+            (unbounded_channel(), unbounded_channel());
         let count = move |db: &Sqlite<Scripts>| {
-            let _ = events.send(None);
+            let _ = begin.send(());
             // Each statement has too few instructions for the progress handler.
             let (end, sql) = (Instant::now() + TIMEOUT, "SELECT count(*) FROM stamps");
             let counts = repeat_with(|| db.query_one(sql, [], |_| Ok(())));
@@ -92,7 +94,7 @@ async fn counting_is_interrupted_at_the_deadline_and_at_a_shutdown() {
             while node.read(count.clone()).await == Err(Error::TimedOut) {}
             pending().await
         };
-        tokio::select! { biased; _ = received.recv() => {}, () = read => {} }
+        tokio::select! { biased; _ = begun.recv() => {}, () = read => {} }
         if shuts_down {
             node.shutdown().await.unwrap();
         }
