@@ -13,7 +13,7 @@ use crate::net::peers::Peers;
 use crate::{Problem, Trouble};
 
 /// The start of a frame with a node ID and its [`Checksums`]. To the engine, it is an unknown kind of frame.
-const PREFIX: [u8; 2] = [0x27, 0x41];
+const PREFIX: [u8; 2] = [0x27, 0x42];
 /// The number of checksums that are kept for each node, because nodes reach an index at different times.
 const RECENT: usize = 64;
 const SCHEMA: &str = "sqlite_schema";
