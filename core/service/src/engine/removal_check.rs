@@ -59,7 +59,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     fn probe_voters(&mut self, now_ms: u64) -> QuorumCheck {
         if self.takes_commands() && self.replicated().membership().cluster().is_some() {
             let time_ms = self.time_ms(now_ms);
-            Entry::Wake { time_ms }.propose(self.replica_mut());
+            Entry::Wake { time_ms }.propose_at(self.date(time_ms), self.replica_mut());
         }
         self.replica().begin_quorum_check()
     }
