@@ -74,7 +74,7 @@
 //!
 //! | Rule | Otherwise |
 //! |---|---|
-//! | It learns no position while a majority of servers keeps up | it could be ahead of the server that must take over |
+//! | It learns no uncommitted position while a majority of servers keeps up | it could be ahead of the server that must take over |
 //! | It learns only positions that are on the leader's disk | after a power failure, it could be ahead of the leader, too |
 //! | One position is in flight, and heartbeats only repeat it | a slow line or store would build a queue |
 //! | A leader goes on alone only while no other server keeps up | that server could not take over |

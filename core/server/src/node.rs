@@ -333,7 +333,10 @@ impl<M: StateMachine + Send> Node<M> {
         let can_serve = problems::exclusion(&self.status.borrow()).is_none();
         let applied = can_serve.then(|| self.engine.applied());
         let sources = (&self.witness_links, &self.diagnostics);
-        let report = self.tolerance.step(replica, applied, sources, now_ms);
+        let lacks_store = self.store_watch.problem(replica.node().id()).is_some();
+        let report = self
+            .tolerance
+            .step(replica, (applied, lacks_store), sources, now_ms);
         // Without a membership, a peer can be a predecessor, which would log each report as an error.
         if self.address_book.membership().members().is_empty() || self.recording.is_partitioned() {
             return;
@@ -368,6 +371,7 @@ impl<M: StateMachine + Send> Node<M> {
             .add_problems(engine.replica(), &mut problems);
         self.backend.add_problems(&mut problems);
         problems.extend(self.store_watch.problem(node.id()));
+        problems.extend(self.witness_policy.problem(node.id()));
         self.watchdog.on_turn();
         let mut new_version = None;
         // Do not log in here: a log that blocks would block all readers of the status.

@@ -98,9 +98,9 @@ impl<P: Payload> Replica<P> {
         Ok(self.begin_change(MemberChange::finishing(Kind::Remove, id, position)))
     }
 
-    /// Begins a check for [`has_quorum_without`](Self::has_quorum_without). This sends nothing: the next heartbeat does.
-    #[must_use]
-    pub fn begin_quorum_check(&self) -> QuorumCheck {
+    /// Begins a check for [`has_quorum_without`](Self::has_quorum_without). A witness without a grant stores a position for it.
+    pub fn begin_quorum_check(&mut self) -> QuorumCheck {
+        self.output.witnesses.probe = self.node.log().last_position().index;
         QuorumCheck {
             last_position: self.node.log().last_position(),
             last_call: self.node.seqno(),
@@ -108,14 +108,14 @@ impl<P: Payload> Replica<P> {
     }
 
     /// §6: returns whether a majority of the voters other than `id` has answered a call that was sent after the check
-    /// began. The servers among them must also have stored the log as it was then.
+    /// began. They must also have acknowledged the log as it was then.
     ///
     /// [`remove_member`](Self::remove_member) counts a voter as running until it has missed many heartbeats. If that voter
     /// has just failed, the removal of another voter can stop the cluster. To rule that out, wait for this check first.
     #[must_use]
     pub fn has_quorum_without(&self, id: NodeId, check: QuorumCheck) -> bool {
         let (node, LogPosition { term, index }) = (&self.node, check.last_position);
-        let has_log = |id| self.is_witness(id) || node.match_index(id) >= Some(index);
+        let has_log = |id| node.match_index(id) >= Some(index);
         let works =
             |id| id == node.id() || (node.last_answer(id) > Some(check.last_call) && has_log(id));
         term == node.current_term()

@@ -23,6 +23,8 @@ pub struct Witnesses {
     patience: u8,
     /// See [`set_limit`](Self::set_limit).
     limit: LogIndex,
+    /// Once this entry is committed, the witnesses must store its position, which proves that their stores work.
+    pub(crate) probe: LogIndex,
     /// The term of leadership to which the rows and the other fields belong.
     term: Option<Term>,
     /// A server keeps up if it has reached this mark. `None`: the term is too young to say.
@@ -53,6 +55,7 @@ impl Witnesses {
             rows: Vec::new(),
             patience: heartbeats,
             limit: Self::NO_LIMIT,
+            probe: LogIndex::ZERO,
             term: None,
             due: None,
             next: (Mark::ZERO, 0),
@@ -232,16 +235,21 @@ impl Witnesses {
         }
     }
 
-    /// §5.4.2: the position that the witnesses must store, or zero. It is on the leader's disk, has its term, and waits for a
-    /// commit that the servers cannot make alone.
+    /// §5.4.2: the position that the witnesses must store, or zero. It is on the leader's disk and has its term. It waits for
+    /// a commit that the servers cannot make alone, or is the probe.
     fn position(&self, node: &Node, end: LogIndex) -> LogPosition {
-        let durable = node.log().entries().position_at(end);
-        let waits = |it: &LogPosition| {
-            it.term == node.current_term()
-                && it.index > node.commit_index()
-                && !self.do_servers_keep_up(node, LogIndex::ZERO)
+        let committed = node.commit_index().min(node.durable_index());
+        let index = if end > committed && !self.do_servers_keep_up(node, LogIndex::ZERO) {
+            end
+        } else if (LogIndex::new(1)..=committed).contains(&self.probe) {
+            self.probe
+        } else {
+            return LogPosition::ZERO;
         };
-        durable.filter(waits).unwrap_or(LogPosition::ZERO)
+        let position = node.log().entries().position_at(index);
+        position
+            .filter(|it| it.term == node.current_term())
+            .unwrap_or(LogPosition::ZERO)
     }
 
     /// Returns the row of a witness that needs a call now.

@@ -100,10 +100,18 @@ impl Row {
         need.end > newest.index && self.is_answered(node, oldest.seqno)
     }
 
+    /// Returns this index, or 0 if the witness already counts for it. Such a position could end a grant below a commit.
+    fn unconfirmed(&self, node: &Node, index: LogIndex) -> LogIndex {
+        match Some(index) > node.match_index(self.id) {
+            true => index,
+            false => LogIndex::ZERO,
+        }
+    }
+
     /// Returns whether the witness must store or confirm something that no call has asked for yet.
     pub(super) fn has_news(&self, node: &Node, need: Need) -> bool {
         match self.alone {
-            Alone::No => self.is_free(node) && need.index > self.index,
+            Alone::No => self.is_free(node) && self.unconfirmed(node, need.index) > self.index,
             Alone::Asked => !need.is_alone,
             Alone::Granted => !need.is_alone || self.can_extend_window(node, need),
             Alone::Ending => self.is_free(node),
@@ -112,7 +120,8 @@ impl Row {
 
     /// Plans the call with the node's newest number, and returns its index. After `patience` positions, a leader that is alone
     /// asks to go on without further ones.
-    pub(super) fn next_index(&mut self, node: &Node, need: Need, patience: u8) -> LogIndex {
+    pub(super) fn next_index(&mut self, node: &Node, mut need: Need, patience: u8) -> LogIndex {
+        need.index = self.unconfirmed(node, need.index);
         let ends = matches!(self.alone, Alone::Asked | Alone::Granted) && !need.is_alone;
         if ends || self.is_free(node) {
             // A late call with a position ends the grant, unless the grant has a higher one. So the first one is never asked for.

@@ -38,6 +38,11 @@ pub const SURPLUS: Trouble = Trouble::new(
      Remove a witness, or add a server",
 );
 
+pub(crate) const CHECK_FAILS: Trouble = Trouble::new(
+    "leads although its connectivity check fails, and will not give way if it loses its network: check its cable, or \
+     correct its `connectivity_check`",
+);
+
 pub(crate) const ID_USED: Trouble = Trouble::new(
     "is configured as the witness, but its node ID is used up, so the two servers tolerate no failure: give the witness a \
      node ID that was never used, in the settings of both servers",

@@ -3,10 +3,13 @@
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 
+use raftbare::NodeId;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{Engine, WitnessPolicy};
-use tracing::{info, warn};
+use tracing::warn;
 
+use crate::Problem;
+use crate::cluster::witness_links::CHECK_FAILS;
 use crate::net::carrier::Carrier;
 use crate::net::links::Links;
 use crate::storage::log::Payload;
@@ -21,8 +24,6 @@ pub(crate) struct PolicyRunner {
     carrier: Carrier,
     /// The running check, and when it began. There is only one at a time, even if it hangs.
     running: Option<(JoinHandle<(bool, Carrier)>, u64)>,
-    /// The last result, so that only changes are logged.
-    was_connected: bool,
 }
 
 impl PolicyRunner {
@@ -32,7 +33,6 @@ impl PolicyRunner {
             user_check,
             carrier: Carrier::default(),
             running: None,
-            was_connected: true,
         }
     }
 
@@ -81,19 +81,15 @@ impl PolicyRunner {
             return;
         };
         // A check that panics has failed.
-        let (has_passed, carrier) = thread.join().unwrap_or_default();
-        let is_connected = has_passed && now_ms - began_ms <= WitnessPolicy::CHECK_TIMEOUT_MS;
+        let (is_connected, carrier) = thread.join().unwrap_or_default();
         self.carrier = carrier;
         self.policy.on_check(is_connected, began_ms, now_ms);
-        match (
-            std::mem::replace(&mut self.was_connected, is_connected),
-            is_connected,
-        ) {
-            (true, false) => {
-                warn!("the connectivity check of this node fails, or takes over a second")
-            }
-            (false, true) => info!("the connectivity check of this node passes again"),
-            _ => {}
-        }
+    }
+
+    pub(super) fn problem(&self, node: NodeId) -> Option<Problem> {
+        let trouble = CHECK_FAILS;
+        self.policy
+            .ignores_check()
+            .then_some(Problem::Troubled { node, trouble })
     }
 }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use raftbare::NodeId;
 use raftbare_service::StateMachine;
-use raftbare_service::engine::{Change, describe, read_command};
+use raftbare_service::engine::{Change, Refused, describe, read_command};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
@@ -41,6 +41,14 @@ impl<M: StateMachine + Send> Service<M> {
                 if stop.kind() == StopKind::Removed && id == self.status().id =>
             {
                 Ok(())
+            }
+            Err(Error::Invalid(text)) if text == Refused::Impossible.to_string() => {
+                let reasons = self.status().fault_tolerance.reasons;
+                let reasons = String::from_iter(reasons.iter().map(|it| format!(" ({it})")));
+                Err(Error::Invalid(format!(
+                    "without node {id}, the cluster would have no working majority or no server{reasons}: repair or remove \
+                     the failed members first"
+                )))
             }
             result => result,
         }

@@ -13,7 +13,7 @@ use crate::storage::data_dir;
 use crate::util::checksum::checksum;
 use crate::{Stop, StopKind};
 
-const NAMES: [&str; 2] = ["witness-1", "witness-2"];
+pub(super) const NAMES: [&str; 2] = ["witness-1", "witness-2"];
 /// The number of bytes before the checksum. The length of a file never changes, so an fsync writes one sector.
 const BODY: usize = 124;
 

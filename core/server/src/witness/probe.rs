@@ -13,6 +13,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
+use super::files;
 use super::voter::Voter;
 use crate::cluster::witness_links::Storage;
 use crate::storage::data_dir;
@@ -59,6 +60,15 @@ pub(super) async fn run(voter: Arc<Voter>, data_dir: PathBuf) {
 
 /// Estimates the milliseconds for storing a record. A single slow write does not count.
 fn measure(path: &Path) -> io::Result<u64> {
+    // Writes to a deleted file still succeed.
+    if !files::NAMES
+        .iter()
+        .any(|it| path.with_file_name(it).exists())
+    {
+        return Err(io::Error::other(
+            "its record was deleted or moved: move it back, or replace this witness",
+        ));
+    }
     let once = || {
         let begun = Instant::now();
         let mut file = data_dir::private_file().create(true).open(path)?;

@@ -160,3 +160,31 @@ async fn a_second_witness_is_reported_as_one_too_many() {
     cluster[1].remove_node(4).await.unwrap();
     await_safe(&cluster).await;
 }
+
+#[cfg(unix)]
+#[tokio::test(flavor = "multi_thread")]
+async fn a_member_whose_files_are_gone_does_not_count() {
+    let (cluster, _witness) = with_witness().await;
+    let rename = |from: &str, to: &str| fs::rename(cluster.path(from), cluster.path(to)).unwrap();
+    rename("2", "moved");
+    await_critical(&cluster, Some(&[1, 3]), "node 2 has lost its store").await;
+    rename("moved", "2");
+    rename("witness/witness-1", "first");
+    rename("witness/witness-2", "second");
+    await_critical(&cluster, Some(&[1, 2]), "node 3 cannot write").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_reports_a_connectivity_check_that_never_passes() {
+    let mut cluster = prepared(2).configure(|_, it| it.connectivity_check(|| false));
+    let _witness = witness_in(&cluster, "witness").start().await.unwrap();
+    start_server(&mut cluster, 1).await;
+    start_server(&mut cluster, 2).await;
+    until_some("the leader has the problem", async || {
+        cluster[cluster.leader().await]
+            .metrics()
+            .await
+            .find("connectivity_check_fails")
+    })
+    .await;
+}

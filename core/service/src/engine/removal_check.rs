@@ -61,6 +61,6 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             let time_ms = self.time_ms(now_ms);
             Entry::Wake { time_ms }.propose_at(self.date(time_ms), self.replica_mut());
         }
-        self.replica().begin_quorum_check()
+        self.replica_mut().begin_quorum_check()
     }
 }

@@ -44,8 +44,6 @@ struct Leadership {
 impl WitnessPolicy {
     /// A suitable delay for clients that try another node after two seconds.
     pub const MAX_DELAY_MS: u64 = 1_500;
-    /// A check of the network that takes longer has failed.
-    pub const CHECK_TIMEOUT_MS: u64 = connectivity::TIMEOUT_MS;
 
     /// Creates a policy that delays a write for at most `max_delay_ms`. With `None`, the leader does not slow down.
     #[must_use]
@@ -72,7 +70,15 @@ impl WitnessPolicy {
             .is_some_and(|it| it.connectivity.wants_check())
     }
 
-    /// Reports the result of the check that began at `began_ms`.
+    /// Returns whether this node leads, and would not give way, because all its checks in this term have failed.
+    #[must_use]
+    pub fn ignores_check(&self) -> bool {
+        self.leadership
+            .as_ref()
+            .is_some_and(|it| it.connectivity.has_only_failed())
+    }
+
+    /// Reports the result of the check that began at `began_ms`. A check that takes over a second has failed.
     pub fn on_check(&mut self, is_connected: bool, began_ms: u64, now_ms: u64) {
         if let Some(it) = &mut self.leadership {
             it.connectivity.on_check(is_connected, began_ms, now_ms);

@@ -51,6 +51,10 @@ impl Evidence<'_> {
         id == self.leader || self.reports.values().any(|it| it.reaches(id))
     }
 
+    fn lacks_store(&self, id: u64) -> bool {
+        self.reports.get(&id).is_some_and(|it| it.lacks_store)
+    }
+
     /// Returns the worst state that a server has heard from this witness.
     fn storage(&self, id: u64) -> Option<Storage> {
         let latencies = self.reports.values().filter_map(|it| it.witnesses.get(&id));
@@ -74,7 +78,7 @@ impl Evidence<'_> {
         let counts = |id: u64| {
             let is_fit = match self.storage(id) {
                 Some(storage) => has_witnesses && usable.contains(&storage),
-                None => !self.lagging.contains(&id),
+                None => !self.lagging.contains(&id) && !self.lacks_store(id),
             };
             is_fit && id != lost && (id == server || report.reaches(id))
         };
@@ -110,6 +114,7 @@ impl Evidence<'_> {
             Some(Storage::Failed) => "cannot write to its storage",
             Some(Storage::Slow) => "has slow storage",
             _ if self.witness_in_use == Some(id) => "is needed as a witness for each commit",
+            _ if self.lacks_store(id) => "has lost its store",
             _ if self.lagging.contains(&id) => "lacks committed entries",
             _ if self.reports.get(&id).is_some_and(is_behind) => "has not applied the log",
             _ => return None,

@@ -22,6 +22,8 @@ pub(super) struct Report {
     pub(super) witnesses: BTreeMap<u64, Option<u64>>,
     /// The applied index, or `None` if the sender cannot serve requests.
     pub(super) applied: Option<u64>,
+    /// Whether the sender's store was deleted or moved, so that its writes are not durable.
+    pub(super) lacks_store: bool,
     /// Only a leader sends this.
     pub(super) assessment: Option<Assessment>,
 }

@@ -63,7 +63,7 @@ impl ToleranceTracker {
     pub(crate) fn step(
         &mut self,
         replica: &Replica<Payload>,
-        applied: Option<u64>,
+        (applied, lacks_store): (Option<u64>, bool),
         (witnesses, diagnostics): (&WitnessLinks, &Diagnostics),
         now_ms: u64,
     ) -> Vec<u8> {
@@ -83,6 +83,7 @@ impl ToleranceTracker {
             servers: self.fresh_reports(id, now_ms).map(|it| it.0).collect(),
             witnesses: witnesses.answering().collect(),
             applied,
+            lacks_store,
             assessment: None,
         };
         if replica.node().role().is_leader() {

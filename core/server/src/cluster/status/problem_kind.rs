@@ -6,8 +6,8 @@ use super::blocked::{HUNG, LONG_WORK};
 use super::named_trouble;
 use crate::cluster::peer_troubles;
 use crate::cluster::witness_links::{
-    ID_USED, RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, STORAGE_FAILED, STORAGE_SLOW, SUPERSEDED,
-    SURPLUS,
+    CHECK_FAILS, ID_USED, RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, STORAGE_FAILED, STORAGE_SLOW,
+    SUPERSEDED, SURPLUS,
 };
 use crate::storage::open::STORE_MISSING;
 
@@ -68,6 +68,7 @@ fn of_trouble(trouble: Trouble) -> &'static str {
         SUPERSEDED => "witness_superseded",
         STORAGE_SLOW => "witness_storage_slow",
         STORAGE_FAILED => "witness_storage_failed",
+        CHECK_FAILS => "connectivity_check_fails",
         SURPLUS => "witness_surplus",
         peer_troubles::PEERS_MISSING
         | peer_troubles::LISTS_DIFFER

@@ -1,7 +1,7 @@
 //! [`Connectivity`]: finds out whether a leader has lost the other server, or its own network.
 
 /// A check that takes longer has failed.
-pub(super) const TIMEOUT_MS: u64 = 1_000;
+const TIMEOUT_MS: u64 = 1_000;
 /// A result is used for this long, and the next check waits for as long.
 const FRESH_MS: u64 = 500;
 
@@ -19,6 +19,7 @@ pub(super) struct Connectivity {
     /// Whether a check has passed. A leader that was elected without a network keeps leading: the other server was no
     /// better off, and they would hand the leadership back and forth.
     was_connected: bool,
+    has_failed: bool,
     /// When the result that is outstanding was requested.
     requested_ms: Option<u64>,
     /// The last result, and when it arrived.
@@ -30,9 +31,14 @@ impl Connectivity {
         self.requested_ms.is_some()
     }
 
+    pub(super) fn has_only_failed(&self) -> bool {
+        self.has_failed && !self.was_connected
+    }
+
     pub(super) fn on_check(&mut self, is_connected: bool, began_ms: u64, now_ms: u64) {
         if self.requested_ms.take_if(|it| *it <= began_ms).is_some() {
             self.was_connected |= is_connected;
+            self.has_failed |= !is_connected;
             self.result = Some((is_connected, now_ms));
         }
     }

@@ -70,7 +70,7 @@ impl Throttle {
     fn record_age(&mut self, last: u64, now_ms: u64) {
         match self.ages.back_mut() {
             Some((ms, index)) if *index == last || now_ms.saturating_sub(*ms) < SAMPLE_MS => {
-                *index = last
+                *index = last;
             }
             _ => self.ages.push_back((now_ms, last)),
         }

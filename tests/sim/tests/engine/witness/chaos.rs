@@ -15,6 +15,7 @@ fn change_members(site: &mut Site) {
         return;
     };
     let (replica, id) = (site.engine(leader).replica_mut(), NodeId::new(id));
+    replica.begin_quorum_check();
     let voters = &replica.node().config().voters;
     // Refusals are part of the chaos.
     let _ = match voters.len() > 3 {

@@ -46,7 +46,10 @@ fn three_servers_become_two_and_a_witness_and_three_again() {
     change(&mut site, add(WITNESS), &[1, 2, 3, WITNESS]);
     change(&mut site, Change::Remove(3), &[1, 2, WITNESS]);
     site.stop(3);
-    assert_eq!(site.board.record().last, (0, 0));
+    assert_eq!(
+        site.board.writes, 2,
+        "the term, and the probe before the removal"
+    );
     lose_each(&mut site, [1, 2, WITNESS]);
     site.start(4);
     change(&mut site, add(4), &[1, 2, 4, WITNESS]);
@@ -130,6 +133,16 @@ fn a_removal_is_refused_if_a_disk_of_an_idle_cluster_hangs() {
     });
     site.host(2).config.disk_ms = 1_000_000;
     assert_refused(&mut site, WITNESS);
+}
+
+#[test]
+fn a_removal_is_refused_if_the_idle_witness_cannot_store() {
+    for (removed, is_full) in [(1, true), (2, true), (2, false)] {
+        let mut site = Site::pair(7);
+        (site.board.is_flash_full, site.board.flash_ms) =
+            (is_full, if is_full { 2 } else { 1_000_000 });
+        assert_refused(&mut site, removed);
+    }
 }
 
 #[track_caller]
