@@ -6,8 +6,10 @@
 mod authorizer;
 mod cascades;
 mod checkpoints;
+mod collations;
 mod database;
 mod dates;
+mod defaults;
 mod dump;
 mod failed_command;
 mod fetch_snapshot;

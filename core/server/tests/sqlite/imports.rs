@@ -21,6 +21,7 @@ impl Database for Library {
     const SCHEMA: &[&str] = &[
         "CREATE TABLE items (id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT COLLATE backwards UNIQUE,
                              twice AS (double(id)) NOT NULL CHECK (double(id) > 0));
+         CREATE TABLE sizes (size); CREATE INDEX doubled ON sizes (double(size));
          CREATE VIRTUAL TABLE words USING fts5 (name);
          CREATE VIRTUAL TABLE boxes USING rtree (id, x0, x1);
          CREATE TRIGGER indexer AFTER INSERT ON items BEGIN INSERT INTO words VALUES (new.name); END;
@@ -70,7 +71,12 @@ async fn a_cluster_continues_an_imported_file() {
         let rows = "INSERT INTO items VALUES (5, 'milk'), (8, 'gone'); DELETE FROM items WHERE id = 8;
                     INSERT INTO \"it's loans\" (rowid, item) VALUES (40, 1); INSERT INTO boxes VALUES (7, 1, 2); ANALYZE";
         // While this connection is open, only the WAL has the tables.
-        let _open = create(&file, &[settings, Library::SCHEMA[0], rows]);
+        let open = create(&file, &[settings, Library::SCHEMA[0], rows]);
+        // Another library computes another value for an index.
+        let flags = FunctionFlags::SQLITE_UTF8 | FunctionFlags::SQLITE_DETERMINISTIC;
+        open.create_scalar_function("double", 1, flags, |_| Ok(6.000_001))
+            .unwrap();
+        open.execute("INSERT INTO sizes VALUES (3)", []).unwrap();
         let before = fs::read(&file).unwrap();
         import::<Library>(&file, 1, cluster.path(1), 1).unwrap();
         assert!(fs::read(&file).unwrap() == before);

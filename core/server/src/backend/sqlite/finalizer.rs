@@ -10,6 +10,7 @@ use tracing::warn;
 
 use super::cascades::Cascade;
 use super::database::Database;
+use super::defaults;
 use super::open::SqliteEngine;
 use super::rehearsal::{Failure, Rehearsal};
 use super::schema::{self, Schema};
@@ -54,6 +55,13 @@ impl Finalizer {
     /// Fails if a step is invalid.
     pub(super) fn new(id: NodeId, schema: Schema, database: PathBuf) -> Result<Self, Stop> {
         let dry_run = schema::dry_run(schema)?;
+        for reason in defaults::check(&dry_run.writer)
+            .unwrap_or_default()
+            .into_values()
+            .flatten()
+        {
+            warn!("inserts must not omit a column, because {reason}");
+        }
         Ok(Self {
             id,
             cascades: dry_run.cascades,

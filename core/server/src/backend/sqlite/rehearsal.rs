@@ -11,6 +11,7 @@ use std::time::Instant;
 use rusqlite::{Connection, ffi};
 use tracing::warn;
 
+use super::defaults;
 use super::schema::{self, Schema};
 use super::writer::Writer;
 use super::{authorizer, shrink};
@@ -132,6 +133,8 @@ pub(super) fn trial(connection: Connection, schema: Schema) -> Result<Option<Fai
 
 fn run_pending(writer: &Writer, schema: Schema, version: u32) -> Result<Option<Failure>> {
     for (step, sql) in (1..).zip(schema.steps).skip(version as usize) {
+        writer.set_date(schema.date_for(step - 1));
+        let before = defaults::check(writer)?;
         writer.set_date(schema.date_for(step));
         if let Some(Err(error)) = schema::run(writer, sql, version > 0) {
             let (code, error) = (
@@ -139,6 +142,17 @@ fn run_pending(writer: &Writer, schema: Schema, version: u32) -> Result<Option<F
                 authorizer::explain(&error),
             );
             return Ok(Some(Failure { step, error, code }));
+        }
+        // An index on `date(x)` makes `date('now')` fail.
+        let mut after = defaults::check(writer)?.into_iter();
+        if let Some(error) =
+            after.find_map(|(column, error)| error.filter(|_| before.get(&column) == Some(&None)))
+        {
+            return Ok(Some(Failure {
+                step,
+                error,
+                code: None,
+            }));
         }
     }
     writer.failure().cloned().map_or(Ok(None), Err)
@@ -149,6 +163,26 @@ mod tests {
     use super::*;
     use crate::backend::sqlite::scrub::Scrub;
     use crate::storage::database::metadata;
+
+    #[test]
+    fn a_step_fails_if_it_breaks_a_default() -> Result<()> {
+        let schema = Schema {
+            service: "",
+            steps: &[
+                "CREATE TABLE t (id DEFAULT (random()), at DEFAULT (datetime('now')))",
+                "CREATE INDEX days ON t (date(at))",
+                "CREATE INDEX times ON t (datetime(at))",
+            ],
+            prepare: |_| Ok(()),
+            dates_since: Some(0),
+        };
+        let failure = run_pending(&Writer::in_memory(schema.prepare)?, schema, 0)?.unwrap();
+        assert!(
+            failure.step == 3 && failure.error.contains("`t.at`"),
+            "{failure:?}"
+        );
+        Ok(())
+    }
 
     #[test]
     fn a_trial_that_restarts_the_wal_is_no_write_of_another_program() -> Result<()> {

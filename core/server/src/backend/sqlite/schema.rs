@@ -238,7 +238,7 @@ pub(super) fn failure(number: u32, error: &Error) -> String {
 
 /// The result of all steps on an empty database.
 pub(super) struct DryRun {
-    writer: Writer,
+    pub(super) writer: Writer,
     /// The cascades that each step starts.
     pub(super) cascades: Vec<Vec<Cascade>>,
     /// Whether a step violates a constraint unless the database has rows from commands or from an import.

@@ -26,6 +26,9 @@ impl Database for Statements {
     const SCHEMA: &[&str] = &[""];
 
     fn prepare(connection: &Connection) -> Result<()> {
+        connection.create_collation("numeric", |a, b| {
+            a.parse::<u8>().unwrap().cmp(&b.parse().unwrap())
+        })?;
         connection.create_collation("backwards", |a, b| b.cmp(a))
     }
 
@@ -345,4 +348,11 @@ fn math_functions_follow_sqlite() {
     ] {
         node.expect(&format!("SELECT {calls}"), values);
     }
+}
+
+#[test]
+#[should_panic = "a collation or a function has panicked"]
+fn a_panic_in_a_collation_is_a_poison_command() {
+    Node::new(true, "CREATE TABLE t (a COLLATE numeric UNIQUE)")
+        .apply("INSERT INTO t VALUES ('1'), ('x')");
 }

@@ -12,6 +12,7 @@ use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, ffi};
 
 use super::authorizer::{self, Authorizer, Mode};
+use super::collations;
 use super::dates::{self, Dates};
 use super::functions::{self, Prepare};
 use super::scrub::{self, Checksums, Scrub};
@@ -51,6 +52,7 @@ pub(super) struct Writer {
     /// See [`DatabaseFlags`].
     pub(super) is_interrupted: bool,
     needs_commit: Cell<bool>,
+    has_collations: Cell<bool>,
     has_virtual_tables: Cell<bool>,
     /// Whether `ANALYZE` has sampled values, with which the planner compares the constants of a statement.
     has_samples: Cell<bool>,
@@ -114,6 +116,8 @@ impl Writer {
             let stop = Stop::usage(format!("`Database::prepare` has failed: {error}"));
             DatabaseError::Other(stop.with_source(error))
         })?;
+        self.has_collations
+            .set(collations::watch(&self.connection)?);
         functions::forbid(&self.connection, functions::FORBIDDEN_AFTER_UPGRADE)?;
         // A virtual table caches parts of its shadow tables, so only the virtual table may change them.
         self.connection
@@ -178,6 +182,7 @@ impl Writer {
             uncommitted: RefCell::default(),
             is_interrupted: false,
             needs_commit: Cell::new(false),
+            has_collations: Cell::new(false),
             has_virtual_tables: Cell::new(false),
             has_samples: Cell::new(false),
             can_spill: Cell::new(false),
@@ -345,10 +350,18 @@ impl Writer {
         work: impl FnOnce(&Connection) -> rusqlite::Result<T>,
     ) -> Option<rusqlite::Result<T>> {
         let (running, has_lock) = (&self.authorizer.running, !self.connection.is_autocommit());
+        let panics = collations::panics();
         let result = self
             .failure()
             .is_none()
             .then(|| self.authorizer.during(mode, || work(&self.connection)))?;
+        if self.has_collations.get() && collations::panics() > panics {
+            // Whether SQLite compares a text can depend on the layout of an index, so a command must get no result.
+            assert!(mode == Mode::Schema, "{}", collations::PANICKED);
+            return Some(Err(rusqlite::Error::UserFunctionError(
+                collations::PANICKED.into(),
+            )));
+        }
         let code = result
             .as_ref()
             .err()

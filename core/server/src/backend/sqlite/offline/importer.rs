@@ -74,6 +74,7 @@ fn stage(schema: Schema, file: &Path, files: &Files, steps: u32) -> Result<Resto
     if schema.is_known() {
         adopt(schema, &source)?;
     }
+    rebuild_expression_indexes(&source)?;
     check_rows(&source)?;
     vacuum::copy(&source, &files.staged())?;
     Restored::of(&source)
@@ -110,6 +111,18 @@ fn check_schema(schema: Schema, source: &Connection) -> Result<()> {
         }
     }
     writer.failure().cloned().map_or(Ok(()), Err)
+}
+
+/// The library that wrote the file can have computed other last digits for an expression such as `exp(x)`.
+fn rebuild_expression_indexes(source: &Connection) -> Result<()> {
+    let mut statement = source.prepare(
+        r#"SELECT format('REINDEX main."%w";', name) FROM sqlite_schema AS s
+           WHERE type = 'index' AND EXISTS (SELECT 1 FROM pragma_index_info(s.name) WHERE cid = -2)"#,
+    )?;
+    let script: String = statement
+        .query_map([], |row| row.get::<_, String>(0))?
+        .collect::<Result<_, _>>()?;
+    Ok(source.execute_batch(&script)?)
 }
 
 fn check_rows(source: &Connection) -> Result<()> {
