@@ -276,7 +276,7 @@ impl fmt::Display for Problem {
             ),
             Self::WitnessForeign { witness } => write!(
                 f,
-                "another witness answers in place of witness {witness}: correct the device or address. The witness that \
+                "another witness answers in place of witness {witness}: correct the ID, device or address. The witness that \
                  answers may be a voter of another cluster, so keep its record"
             ),
             Self::WitnessWaits { node } => write!(

@@ -144,7 +144,8 @@ impl Recover {
                 "the log of node {id} ends at term {}, index {}. Recovery removes the members {others:?} for good, and \
                  loses all writes that only they have, even acknowledged writes. If you can repair a majority, do that \
                  instead. If several nodes have their data, recover only the one with the highest term, and then the \
-                 highest index.",
+                 highest index. A server that this node cannot reach may still be serving, also with only a witness: check \
+                 it on its own host first.",
                 last.term, last.index
             )));
         }

@@ -10,6 +10,9 @@ use crate::{Status, Stop};
 
 /// An upper bound for the duration of an election while a majority is up.
 const ELECTION_MS: u64 = 1_000;
+/// How long a leader with a witness repeats the transfer to a server that was able to take over, but is slow.
+const RETRY_MS: u64 = 2_000;
+
 const NO_HANDOVER: &str = "no other server has taken over the leadership, so the service may be down until this node is \
                            back. Keep its data directory, which can hold the only copy of recent writes";
 
@@ -18,6 +21,7 @@ pub(super) struct Shutdown {
     handover: GracefulShutdown,
     /// When this node was last seen leading other servers.
     led_ms: Option<u64>,
+    retry_until_ms: u64,
 }
 
 impl Shutdown {
@@ -27,9 +31,12 @@ impl Shutdown {
         if is_critical && !status.is_only_server() {
             warn!(id, "this node shuts down although {tolerance}");
         }
+        let retries =
+            tolerance.survives_any_loss() && status.members.iter().any(|it| it.is_witness);
         Self {
             handover: GracefulShutdown::new(now_ms, ELECTION_MS),
             led_ms: None,
+            retry_until_ms: if retries { now_ms + RETRY_MS } else { 0 },
         }
     }
 
@@ -39,6 +46,10 @@ impl Shutdown {
         let node = replica.node();
         if node.role().is_leader() {
             self.led_ms = replica.servers().next().map(|_| now_ms);
+            if is_free && now_ms < self.retry_until_ms {
+                self.handover = GracefulShutdown::new(now_ms, ELECTION_MS);
+                return self.handover.hand_over(replica, now_ms);
+            }
             return is_free;
         }
         // If the successor had to commit its first entry with a witness, that witness would refuse to vote for this node.

@@ -188,3 +188,26 @@ async fn a_leader_reports_a_connectivity_check_that_never_passes() {
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_shutdown_waits_for_a_slow_successor() {
+    let (mut cluster, _witness) = with_witness().await;
+    // A busy machine can make a handover fail.
+    until_some("a handover is complete", async || {
+        await_safe(&cluster).await;
+        let leader = cluster.leader().await;
+        let (node, link) = (
+            cluster.nodes.remove(&leader).unwrap(),
+            cluster.proxy(leader),
+        );
+        link.set(Link::Stalled);
+        let resume = async {
+            tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+            link.set(Link::Open);
+        };
+        tokio::join!(node.shutdown(), resume).0.unwrap();
+        start_server(&mut cluster, leader).await;
+        (!node.stopped().await.to_string().contains("taken over")).then_some(())
+    })
+    .await;
+}

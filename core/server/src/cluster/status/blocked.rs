@@ -7,7 +7,8 @@ use crate::{FaultTolerance, Problem, Trouble};
 
 pub(crate) const HUNG: Trouble = Trouble::new(
     "hangs: one call has blocked its thread for over 3 s. Look for a loop, a lock or I/O in `apply` or in a read, and for a \
-     log that nobody reads. A restart applies the same command again, so a command that always hangs needs a corrected binary",
+     log that nobody reads. A restart applies the same command again, so a command that always hangs needs a corrected \
+     binary, unless the status offers to interrupt it",
 );
 pub(crate) const LONG_WORK: Trouble = Trouble::new(
     "has served no request for over 3 s, because it works through slow commands, or migrates, replaces or closes its \

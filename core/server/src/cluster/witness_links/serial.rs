@@ -32,7 +32,8 @@ pub(super) type CloseGuard = oneshot::Sender<()>;
 /// Opens a port exclusively.
 pub(super) async fn open(path: &str) -> io::Result<(DuplexStream, CloseGuard)> {
     if path.is_empty() {
-        let text = "the witness is on a serial link: start this node with `witness` and the name of its device";
+        let text = "the witness is on a serial link: start this node with `witness` and the name of its device. On a command \
+                    line, also that of `recover`, add --witness ID=DEVICE";
         return Err(io::Error::other(text));
     }
     let stuck = |_| {
