@@ -119,7 +119,7 @@ async fn a_rollback_fails_only_its_command_while_a_node_is_down() {
             [Some(2067); 2]
         );
     }
-    for node in [one, two, start(&cluster, 3).await].iter() {
+    for node in &[one, two, start(&cluster, 3).await] {
         assert_eq!(names(node).await, "a,b,c");
     }
 }

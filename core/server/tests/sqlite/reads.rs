@@ -92,7 +92,7 @@ async fn counting_is_interrupted_at_the_deadline_and_at_a_shutdown() {
         };
         let read = async {
             while node.read(count.clone()).await == Err(Error::TimedOut) {}
-            pending().await
+            pending::<()>().await;
         };
         tokio::select! { biased; _ = begun.recv() => {}, () = read => {} }
         if shuts_down {

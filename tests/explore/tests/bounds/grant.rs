@@ -99,7 +99,7 @@ fn a_grant_begins_and_ends_safely() {
             (it.timeouts, it.commands, it.delayed) = (1, 3, Some(size(1, 2)));
         }),
         after(Opening::Position, &[], |it| {
-            (it.commands, it.delayed) = (2, None)
+            (it.commands, it.delayed) = (2, None);
         }),
         after(Opening::Position, &[], |it| {
             (it.commands, it.crashes, it.has_async_storage) = (2, 1, true);
@@ -109,7 +109,7 @@ fn a_grant_begins_and_ends_safely() {
             (it.commands, it.duplicates, it.waits) = (2, 1, size(0, 1));
         }),
         after(Opening::Position, &[], |it| {
-            (it.commands, it.snapshots) = (2, 1)
+            (it.commands, it.snapshots) = (2, 1);
         }),
     ];
     for bounds in all {
@@ -133,7 +133,7 @@ fn later_leaders_have_the_commits_of_a_grant() {
 #[test]
 fn the_limit_can_change_at_any_time() {
     let bounds = after(Opening::Position, &[], |it| {
-        (it.commands, it.limits) = (2, size(2, 3))
+        (it.commands, it.limits) = (2, size(2, 3));
     });
     search(&bounds, &[GRANT, CommandUnderGrant, GrantEnded]);
 }
@@ -147,7 +147,7 @@ fn the_witnesses_can_be_set_again_at_any_time() {
     });
     search(&bounds, &[GRANT, GrantEnded]);
     let bounds = after(Opening::Position, &[], |it| {
-        (it.commands, it.resets_witnesses) = (2, true)
+        (it.commands, it.resets_witnesses) = (2, true);
     });
     search(&bounds, &[GRANT, CommandUnderGrant, GrantEnded]);
 }
@@ -190,7 +190,7 @@ fn a_witness_with_a_grant_is_replaced() {
     search(&in_turn, &milestones);
     if is_long() {
         let at_once = after(Opening::Grant, &[&[1, 2, 5]], |it| {
-            (it.timeouts, it.commands) = (1, 1)
+            (it.timeouts, it.commands) = (1, 1);
         });
         search(&at_once, &[&milestones[..], &[CommandUnderGrant]].concat());
     }
@@ -206,25 +206,25 @@ fn recover_fences_the_old_leader_and_succeeds_on_one_server() {
     let all = [
         (
             after(Opening::Position, &[], |it| {
-                (it.commands, it.crashes) = (size(2, 3), 1)
+                (it.commands, it.crashes) = (size(2, 3), 1);
             }),
             GRANT,
         ),
         (
             after(Opening::Grant, &[], |it| {
-                (it.commands, it.reads) = (size(1, 2), 1)
+                (it.commands, it.reads) = (size(1, 2), 1);
             }),
             ReadAfterDismissal,
         ),
         (
             after(Opening::Grant, &[], |it| {
-                (it.commands, it.limits) = (2, size(1, 2))
+                (it.commands, it.limits) = (2, size(1, 2));
             }),
             GrantEnded,
         ),
         (
             after(Opening::Grant, &[], |it| {
-                (it.commands, it.has_async_storage) = (2, true)
+                (it.commands, it.has_async_storage) = (2, true);
             }),
             GrantEnded,
         ),
@@ -234,7 +234,7 @@ fn recover_fences_the_old_leader_and_succeeds_on_one_server() {
         ),
         (
             with_election(after(Opening::Grant, &[], |it| {
-                (it.commands, it.reads) = (1, size(0, 1))
+                (it.commands, it.reads) = (1, size(0, 1));
             })),
             LaterLeader(2),
         ),
@@ -266,10 +266,10 @@ fn neither_the_opening_nor_a_stored_position_counts_as_a_commit_under_a_grant() 
 fn every_flaw_of_a_grant_is_found() {
     let write = after(Opening::Grant, &[], |it| (it.commands, it.crashes) = (1, 1));
     let writes = after(Opening::Position, &[], |it| {
-        (it.commands, it.crashes) = (2, 1)
+        (it.commands, it.crashes) = (2, 1);
     });
     let late = after(Opening::Leader, &[], |it| {
-        (it.timeouts, it.commands, it.duplicates) = (1, 3, 1)
+        (it.timeouts, it.commands, it.duplicates) = (1, 3, 1);
     });
     let replace = after(Opening::Grant, REPLACE_SERVER, |it| it.commands = 1);
     let fenced_write = with_recover(after(Opening::Grant, &[], |it| it.commands = 1));

@@ -74,7 +74,7 @@ fn a_full_backlog_is_not_throttled() {
 #[test]
 fn a_snapshot_transfer_is_not_throttled() {
     let mut site = Site::of_servers(4, |it| {
-        (it.options().snapshot_after, it.options().keep_bytes) = (20, 0)
+        (it.options().snapshot_after, it.options().keep_bytes) = (20, 0);
     });
     site.clients.concurrency.insert(2, 0);
     site.stop(2);
@@ -124,7 +124,7 @@ fn a_slow_voter_delays_one_election_but_not_the_next() {
     for (kind, (third, slow_down)) in slow_downs.into_iter().enumerate() {
         for ms in [200, 400, 640, 1_000, 1_500, 2_000] {
             let mut site = Site::new(ms, &[1, 2, third], |it| {
-                it.config.options.driver.election_ms = 400
+                it.config.options.driver.election_ms = 400;
             });
             slow_down(&mut site, ms);
             site.stop(1);
