@@ -50,7 +50,7 @@ use crate::telemetry::watch_feed::Recorders;
 use crate::telemetry::watchdog::Watchdog;
 use crate::util::panics::text_of;
 use crate::util::progress::LongWork;
-use crate::util::tasks::job;
+use crate::util::tasks::{SQL_STACK_BYTES, job};
 use crate::{Monitor, Service, Status, Stop, StopKind};
 
 /// The validated configuration of a node.
@@ -83,7 +83,10 @@ pub(crate) async fn launch<M: StateMachine + Send>(
     config: NodeConfig<M>,
 ) -> Result<(Service<M>, Connections<M>), Stop> {
     let (started, service) = oneshot::channel();
-    let thread = thread::Builder::new().name(format!("raft-{}", config.network.id));
+    let mut thread = thread::Builder::new().name(format!("raft-{}", config.network.id));
+    if backend::of::<M>().has_database {
+        thread = thread.stack_size(SQL_STACK_BYTES);
+    }
     let run = move || {
         let (inbox, inputs) = channel();
         let (status, monitor) = (config.status.clone(), config.monitor.clone());

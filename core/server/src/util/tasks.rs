@@ -6,6 +6,9 @@
 use std::pin::Pin;
 use std::thread;
 
+/// The stack of a thread that runs SQL. `LIKE` recurses for each `%`, and SQLite's longest pattern overflows Rust's 2 MiB.
+pub(crate) const SQL_STACK_BYTES: usize = 16 << 20;
+
 /// A boxed future that is ready to be spawned.
 pub(crate) type Task<T = ()> = Pin<Box<dyn Future<Output = T> + Send>>;
 

@@ -205,3 +205,19 @@ async fn the_tables_wake_up_without_a_command() {
 fn a_database_can_stop_the_time_without_a_quorum() {
     assert_eq!(Sqlite::<Scripts<3>>::QUORUM_TIME_SINCE, Some(2));
 }
+
+#[tokio::test]
+async fn the_longest_pattern_overflows_no_stack() {
+    let (_cluster, [node]) = running().await;
+    let sql = format!(
+        "SELECT '{}' LIKE '{}'",
+        "a".repeat(25_000),
+        "%a".repeat(25_000)
+    );
+    assert_eq!(
+        node.write(script(&[&format!("INSERT INTO items (name) {sql}")]))
+            .await,
+        Ok(1)
+    );
+    assert_eq!(node.query(sql).await.unwrap(), "1");
+}

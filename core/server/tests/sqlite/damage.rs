@@ -196,3 +196,19 @@ async fn a_stale_full_text_index_does_not_count_as_damage() {
     two.backup(cluster.path("backup")).await.unwrap();
     restore(cluster.path("backup"), 1, cluster.path("new")).unwrap();
 }
+
+#[tokio::test]
+async fn a_changed_byte_in_an_index_is_reported() {
+    let (cluster, [node]) = running().await;
+    node.write(add("marmalade")).await.unwrap();
+    node.shutdown().await.unwrap();
+    let mut bytes = fs::read(database(&cluster, 1)).unwrap();
+    let in_index = bytes.windows(9).rposition(|it| it == b"marmalade").unwrap();
+    bytes[in_index] = b'M';
+    fs::write(database(&cluster, 1), bytes).unwrap();
+    let node: Node = start(&cluster, 1).await;
+    until("the table is named", || {
+        reports(&node, "corrupt page in the table \"items\"")
+    })
+    .await;
+}

@@ -2,8 +2,9 @@
 //! triggers.
 
 use rusqlite::functions::FunctionFlags;
+use rusqlite::hooks::{AuthAction, AuthContext, Authorization};
 use rusqlite::types::Value;
-use rusqlite::{Connection, Error, Result};
+use rusqlite::{Connection, Error, ErrorCode, Result};
 
 use super::math;
 
@@ -37,6 +38,19 @@ pub(super) const FORBIDDEN_AFTER_UPGRADE: &[(&str, &str)] = &[
 pub(super) fn register(connection: &Connection, prepare: Prepare) -> Result<()> {
     math::register(connection)?;
     prepare(connection)
+}
+
+/// Returns whether `prepare` runs a pragma, which would fail on some connections, or undo the node's settings.
+pub(super) fn runs_pragma(prepare: Prepare) -> bool {
+    let result = Connection::open_in_memory().and_then(|mut connection| {
+        connection.authorizer(Some(|it: AuthContext<'_>| match it.action {
+            AuthAction::Pragma { .. } => Authorization::Deny,
+            _ => Authorization::Allow,
+        }))?;
+        prepare(&connection)
+    });
+    result
+        .is_err_and(|it| it.sqlite_error_code() == Some(ErrorCode::AuthorizationForStatementDenied))
 }
 
 pub(super) fn forbid(

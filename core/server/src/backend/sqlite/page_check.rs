@@ -17,12 +17,15 @@ use crate::cluster::status::named_trouble::intern;
 use crate::storage::database::error::DAMAGED_ADVICE;
 use crate::storage::database::files;
 use crate::util::lock::lock;
+use crate::util::tasks::SQL_STACK_BYTES;
 use crate::{Problem, Trouble};
 
 /// The pause before each round limits the average rate to this, and lets a node with a large file catch up after a start.
 const BYTES_PER_SECOND: u64 = 1 << 20;
 /// The pause after each table, in which the WAL can be reused, is this many times as long as its check.
 const PAUSE_FACTOR: u32 = 10;
+/// In a file of up to this size, each row is also looked up in its indexes. That takes a random read for each entry.
+const MAX_THOROUGH_BYTES: u64 = 256 << 20;
 const BETWEEN_ROUNDS: Duration = Duration::from_secs(10);
 /// The check of this table includes the list of free pages.
 const SCHEMA: &str = "sqlite_schema";
@@ -52,6 +55,7 @@ impl PageCheck {
         let thread = Some(
             thread
                 .name("raft-pages".into())
+                .stack_size(SQL_STACK_BYTES)
                 .spawn(move || worker.run())?,
         );
         Ok(Self { shared, thread })
@@ -81,7 +85,7 @@ impl Shared {
     fn run(self: &Arc<Self>) {
         let len = || fs::metadata(&self.path).map_or(0, |it| it.len());
         while self.pause(Duration::from_secs(1 + len() / BYTES_PER_SECOND)) {
-            if let Err(error) = self.round() {
+            if let Err(error) = self.round(len() <= MAX_THOROUGH_BYTES) {
                 self.record(SCHEMA, Err(error));
             }
             self.pause(BETWEEN_ROUNDS);
@@ -89,7 +93,7 @@ impl Shared {
     }
 
     /// Checks each table with its indexes in a transaction of its own. A new connection has no cached pages.
-    fn round(self: &Arc<Self>) -> Result<()> {
+    fn round(self: &Arc<Self>, is_thorough: bool) -> Result<()> {
         let (mut connection, this) = (files::connect_to_read(&self.path)?, self.clone());
         register(&connection, self.prepare)?;
         connection.pragma_update(None, "ignore_check_constraints", true)?;
@@ -101,7 +105,7 @@ impl Shared {
         lock(&self.corrupt).retain(|name, _| tables.contains(name));
         for table in tables {
             let begun = Instant::now();
-            self.record(&table, quick_check(&connection, &table));
+            self.record(&table, check(&connection, &table, is_thorough));
             if !self.pause(begun.elapsed() * PAUSE_FACTOR) {
                 break;
             }
@@ -148,8 +152,10 @@ impl Shared {
 }
 
 /// Returns the first finding, or "ok".
-fn quick_check(connection: &Connection, table: &str) -> Result<String> {
-    connection.query_row("SELECT * FROM pragma_quick_check(?)", [table], |row| {
-        row.get(0)
-    })
+fn check(connection: &Connection, table: &str, is_thorough: bool) -> Result<String> {
+    let sql = match is_thorough {
+        true => "SELECT * FROM pragma_integrity_check(?)",
+        false => "SELECT * FROM pragma_quick_check(?)",
+    };
+    connection.query_row(sql, [table], |row| row.get(0))
 }

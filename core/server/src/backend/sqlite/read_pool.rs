@@ -19,7 +19,7 @@ use crate::inbox::{Callback, Completion};
 use crate::storage::database::{files, metadata};
 use crate::util::deadline::Deadline;
 use crate::util::lock::lock;
-use crate::util::tasks::job;
+use crate::util::tasks::{SQL_STACK_BYTES, job};
 
 /// A thread is started when all others are busy, up to this number.
 const MAX_THREADS: usize = 16;
@@ -74,6 +74,7 @@ impl<D: Database> ReadPool<D> {
             // If the spawn fails, the read waits for an existing thread, or times out.
             let thread = thread::Builder::new()
                 .name("raft-read".into())
+                .stack_size(SQL_STACK_BYTES)
                 .spawn(job(move || shared.run()));
             queue.idle += usize::from(thread.is_ok());
             self.threads.extend(thread);

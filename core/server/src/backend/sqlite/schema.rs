@@ -247,6 +247,11 @@ pub(super) struct DryRun {
 
 /// Runs all steps on an empty database, so that a node with invalid SQL does not start.
 pub(super) fn dry_run(schema: Schema) -> Result<DryRun, Stop> {
+    if functions::runs_pragma(schema.prepare) {
+        return Err(Stop::usage(
+            "`Database::prepare` runs a PRAGMA: remove it. The node sets the journal, the syncing and foreign keys itself",
+        ));
+    }
     let failed = |it: DatabaseError| Stop::failed(StopKind::Other, it.to_string()).with_source(it);
     let writer = Writer::in_memory(schema.prepare).map_err(failed)?;
     let (mut cascades, mut needs_rows) = (vec![Vec::new(); schema.steps.len()], false);
@@ -325,6 +330,17 @@ mod tests {
         let stop = writer.failure().unwrap().clone().into_stop();
         assert_eq!(stop.kind(), StopKind::DiskFull);
         assert!(stop.to_string().contains("SQLITE_TMPDIR"), "{stop}");
+    }
+
+    #[test]
+    fn a_pragma_in_prepare_is_refused() {
+        let schema = Schema {
+            service: "",
+            steps: &[],
+            prepare: |it| it.pragma_update(None, "synchronous", "OFF"),
+            dates_since: None,
+        };
+        assert!(dry_run(schema).is_err_and(|it| it.to_string().contains("runs a PRAGMA")));
     }
 
     #[test]
