@@ -78,6 +78,13 @@ impl<P: Payload> Replica<P> {
         }
     }
 
+    /// Returns whether a [partial envelope](Self::handle_partial_envelope) to or from this follower has made progress since
+    /// this leader's last timeout.
+    #[must_use]
+    pub fn is_link_busy(&self, follower: NodeId) -> bool {
+        self.contacts.is_alive(follower)
+    }
+
     /// Notes that a follower is up, although its answers are delayed.
     pub(crate) fn note_alive(&mut self, id: NodeId) {
         if !self.node.has_lost_tail(id) {

@@ -188,6 +188,11 @@ impl Contacts {
         }
     }
 
+    /// Returns whether this member has given such a sign since the last timeout.
+    pub(crate) fn is_alive(&self, id: NodeId) -> bool {
+        self.row(id).is_some_and(|row| row.is_alive)
+    }
+
     /// Returns whether this member has answered during the last `timeouts` timeouts.
     pub(crate) fn has_answered(&self, node: &Node, id: NodeId, timeouts: u32) -> bool {
         let answered = node.last_answer(id);

@@ -1,5 +1,6 @@
 //! [`Carrier`]: asks the operating system whether the interface towards a peer has a link.
 
+use std::fs;
 use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs, UdpSocket};
 
@@ -33,11 +34,21 @@ impl Carrier {
         let is_up = local.is_loopback()
             || interfaces
                 .iter()
-                .any(|it| it.ip() == local && it.is_oper_up());
+                .any(|it| it.ip() == local && has_carrier(it));
         // The interface may come back with another address.
         self.local.take_if(|_| !is_up);
         is_up
     }
+}
+
+/// Linux can update the operational state a second late, but sysfs has the driver's current value.
+fn has_carrier(interface: &if_addrs::Interface) -> bool {
+    let read = |file| {
+        let text = fs::read_to_string(format!("/sys/class/net/{}/{file}", interface.name));
+        text.ok()?.trim().parse::<u32>().ok()
+    };
+    // The mounted sysfs can be that of another network namespace.
+    interface.is_oper_up() && (read("carrier") != Some(0) || read("ifindex") != interface.index)
 }
 
 /// Returns the source address of the route to a peer. Connecting a UDP socket sends nothing.

@@ -42,7 +42,8 @@ impl Servers {
         for id in replica.servers() {
             let server = self.0.entry(id).or_default();
             let index = node.match_index(id).map_or(0, LogIndex::get);
-            if index > server.match_index || index == last_index {
+            // One batch of entries can occupy a narrow link for many seconds.
+            if index > server.match_index || index == last_index || replica.is_link_busy(id) {
                 server.stuck_at_ms = now_ms.saturating_add(stuck_ms);
             }
             server.match_index = index;

@@ -47,6 +47,19 @@ fn a_slower_server_catches_up_after_storing_twice_its_lag() {
 }
 
 #[test]
+fn a_batch_that_takes_seconds_to_arrive_is_progress() {
+    let mut site = after_a_stall(5, 4, |it| {
+        (it.options().max_call_bytes, it.network.reports_progress) = (1 << 20, true);
+    });
+    site.stop(2);
+    site.pass(2_000);
+    site.start(2);
+    site.pass(30_000);
+    assert!(!site.is_witness_in_use(), "{} behind", lag(&mut site));
+    assert_eq!(site.clients.errors, 0);
+}
+
+#[test]
 fn without_throttling_a_slower_server_falls_further_behind() {
     let mut site = after_a_stall(1, 4, |it| it.config.max_throttle_ms = None);
     let before = lag(&mut site);
