@@ -40,7 +40,14 @@ impl<M: StateMachine + Send> Service<M> {
         if is_interrupted {
             let halted = Problem::CommandPanicked { index };
             self.wait_for(|it| is_past(it) || it.problems.contains(&halted))
-                .await?;
+                .await
+                .map_err(|error| match error {
+                    Error::TimedOut => Error::Invalid(format!(
+                        "command {index} has not noticed the interrupt, because it is in Rust code or in one call of a \
+                         function such as LIKE: wait and repeat this call, or deploy a binary that rejects the command"
+                    )),
+                    error => error,
+                })?;
             // The cluster may have skipped the command by itself.
             if let Err(error) = self.request_skip(index).await
                 && !is_past(&self.status())

@@ -12,7 +12,8 @@ pub(crate) const HUNG: Trouble = Trouble::new(
 );
 pub(crate) const LONG_WORK: Trouble = Trouble::new(
     "has served no request for over 3 s, because it works through slow commands, or migrates, replaces or closes its \
-     database: wait, because a restart repeats that work",
+     database: wait, because a restart repeats that work. \
+     A step of SCHEMA that never ends needs a corrected binary",
 );
 
 const LONG_COMMAND: &str = "long_command";
