@@ -72,7 +72,7 @@ pub(crate) struct BackendType<M> {
     pub(crate) has_slow_reads: bool,
     /// The schema of a database, for the admin subcommands.
     #[cfg(all(feature = "ctl", feature = "sqlite"))]
-    pub(crate) schema: Option<sqlite::Schema>,
+    pub(crate) schema: Option<crate::storage::database::schema::Schema>,
 }
 
 type StartBackend<M> =

@@ -10,7 +10,7 @@ use tracing::{info, warn};
 
 use crate::Status;
 use crate::cluster::peer_troubles::TWO_CLUSTERS;
-use crate::cluster::status::problem_kind::{self, STEP_FAILED};
+use crate::cluster::status::problem_kind::{self, STEP_FAILED, shown};
 use crate::net::handshake::verify_peer::Identity;
 
 /// Returns the problems of the replica and of its membership, followed by those from peer discovery.
@@ -58,15 +58,6 @@ pub(crate) fn exclusion(status: &Status) -> Option<Problem> {
             ) && status.is_only_server())
             || (has_no_majority && is_refusal(it))
     })
-}
-
-/// Returns the problems to display. A failed step is also a `CommandPanicked`, on which applications match, but whose advice
-/// is wrong for a step.
-pub(crate) fn shown(all: &[Problem]) -> impl Iterator<Item = Problem> {
-    let is_step = || all.iter().any(|it| problem_kind::of(*it) == STEP_FAILED);
-    all.iter()
-        .copied()
-        .filter(move |it| !(matches!(it, Problem::CommandPanicked { .. }) && is_step()))
 }
 
 /// Returns whether apply is halted at a poison command or at a failed step.

@@ -11,6 +11,7 @@ pub(crate) mod files;
 pub(crate) mod metadata;
 mod offline;
 pub(crate) mod receive_snapshot;
+pub(crate) mod schema;
 mod send_snapshot;
 pub(crate) mod vacuum;
 pub(crate) mod wal;

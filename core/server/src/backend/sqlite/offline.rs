@@ -1,12 +1,12 @@
 //! Operations on a file that no running node uses: [`import`], [`rehearse`] and [`vacuum`].
 
 pub(crate) mod importer;
+mod source;
 
 use std::fs;
 use std::path::Path;
 
-use rusqlite::Connection;
-
+use self::source::{explain, open_copy};
 use super::database::Database;
 use super::schema::{self, Schema};
 use super::{open, rehearsal};
@@ -109,37 +109,4 @@ fn copy_vacuumed(schema: Schema, files: &Files) -> Result<()> {
     database::vacuum::copy(&connection, &files.staged())?;
     // `restore` must still recognize the file of a crashed node.
     Ok(files::set_sealed(&files.staged(), was_sealed)?)
-}
-
-/// Copies a database with its journals, and opens the copy.
-fn open_copy(from: &Path, to: &Path) -> Result<Connection> {
-    let from = from.canonicalize().and_then(|it| match it.is_file() {
-        true => fs::File::open(&it).map(|_| it),
-        false => Err(std::io::Error::other("it is not a file")),
-    });
-    let from = from.map_err(|it| DatabaseError::Other(Stop::of_file(it)))?;
-    if !database::is_sqlite_file(&from) {
-        return Err(refusal(
-            "it is not a SQLite database, or it is encrypted. To load a SQL dump, run `sqlite3 new.db < dump.sql` first",
-        ));
-    }
-    files::copy(&from, to)?;
-    files::settle(to)
-}
-
-fn refusal(text: impl Into<String>) -> DatabaseError {
-    DatabaseError::new(StopKind::WrongData, text)
-}
-
-/// Words an error without the advice for a running node.
-fn explain(error: &DatabaseError, action: &str) -> Stop {
-    let stop = error
-        .cause()
-        .map_text(|it| format!("cannot {action}: {it}"));
-    match files::needs_application(&stop.to_string()) {
-        false => stop,
-        true => stop.with_kind(StopKind::WrongData).map_text(|it| {
-            format!("{it}. Register it in `Database::prepare`, and use your own binary instead of `raftbare-ctl`")
-        }),
-    }
 }

@@ -10,7 +10,6 @@ use tracing::warn;
 
 use super::checkpoints::{Checkpoints, Event};
 use super::database::Database;
-use super::offline::importer;
 use super::page_check::PageCheck;
 use super::read_pool::ReadPool;
 use super::schema::{self, Schema};
@@ -147,7 +146,7 @@ pub(super) fn check(schema: Schema, connection: &Connection) -> Result<()> {
             ),
         ));
     }
-    importer::adopt(schema, connection)?;
+    schema::adopt(schema, connection)?;
     if found != own {
         metadata::set_service(connection, own)?;
     }

@@ -9,25 +9,17 @@ use rusqlite::{Batch, Connection, Error, ErrorCode, OptionalExtension as _, ffi}
 use super::authorizer::{self, Authorizer, Mode};
 use super::cascades::Cascade;
 use super::database::Database;
-use super::functions::{self, Prepare};
+use super::functions;
 use super::writer::Writer;
 use crate::storage::database::catalog;
 use crate::storage::database::error::{DatabaseError, Result};
+pub(crate) use crate::storage::database::schema::Schema;
 use crate::util::progress::LongWork;
 use crate::{Stop, StopKind};
 
 const NO_SPACE: &str = "a step of SCHEMA has run out of space or cannot create a file, in the data directory or in SQLite's \
      temporary directory. That is the first writable one of $SQLITE_TMPDIR, $TMPDIR, /var/tmp and /tmp, or %TMP% on Windows. \
      Free some space, or set SQLITE_TMPDIR to a directory on a larger disk and start again";
-
-/// The parts of a [`Database`] that its steps need.
-#[derive(Clone, Copy)]
-pub(crate) struct Schema {
-    pub(crate) service: &'static str,
-    pub(super) steps: &'static [&'static str],
-    pub(super) prepare: Prepare,
-    pub(super) dates_since: Option<u32>,
-}
 
 impl Schema {
     /// The schema of a tool that works with any service.
@@ -309,6 +301,35 @@ pub(super) fn first_changed(
         }
     }
     Ok(None)
+}
+
+/// If the database is a new import, checks that the steps which it replaces create its schema, and records their texts.
+pub(super) fn adopt(schema: Schema, connection: &Connection) -> Result<()> {
+    let refusal = |text: String| DatabaseError::new(StopKind::WrongData, text);
+    let count = "SELECT count(*) FROM raftbare_schema WHERE step IS NULL";
+    let count: usize = connection.query_one(count, [], |row| row.get(0))?;
+    if count == 0 {
+        return Ok(());
+    }
+    let Some(steps) = schema.steps.get(..count) else {
+        return Err(refusal(format!(
+            "the imported file replaces {count} steps, but SCHEMA has {}: import it with the number of steps that create \
+             its schema",
+            schema.steps.len()
+        )));
+    };
+    if let Some(difference) = difference(Schema { steps, ..schema }, connection)? {
+        return Err(refusal(format!(
+            "the imported file differs from SCHEMA after step {count}: {difference}. Make the steps up to there create the \
+             schema of the file, and put changes into a later step"
+        )));
+    }
+    let transaction = connection.unchecked_transaction()?;
+    transaction.execute("DELETE FROM raftbare_schema", [])?;
+    for (number, step) in (1..).zip(steps) {
+        record_step(&transaction, number, step)?;
+    }
+    Ok(transaction.commit()?)
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use raftbare::{NodeId, Role};
 
-use super::{Status, named_trouble, problem_kind};
+use super::{Status, named_trouble};
 use crate::{FaultTolerance, Problem, Trouble};
 
 pub(crate) const HUNG: Trouble = Trouble::new(
@@ -26,7 +26,7 @@ impl Status {
         }
         let node = NodeId::new(self.id);
         self.problems
-            .retain(|it| problem_kind::of(*it) != LONG_COMMAND);
+            .retain(|it| !matches!(it, Problem::Troubled { trouble, .. } if named_trouble::kind_of(*trouble) == Some(LONG_COMMAND)));
         self.problems.extend(index.map(|index| {
             let text = format!(
                 "is still applying command {index}: wait, or interrupt and drop its SQL on all nodes with \

@@ -5,8 +5,7 @@ use raftbare::replica::Problem;
 use raftbare_service::engine::LeaderChange;
 use serde::{Serialize, Serializer};
 
-use super::problem_kind;
-use crate::cluster::problems::shown;
+use super::problem_kind::{self, shown};
 
 #[derive(Serialize)]
 struct Described {

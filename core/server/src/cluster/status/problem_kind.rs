@@ -47,6 +47,15 @@ pub(crate) fn of(problem: Problem) -> &'static str {
 /// The kind of a step of a schema at which apply is halted.
 pub(crate) const STEP_FAILED: &str = "step_failed";
 
+/// Returns the problems to display. A failed step is also a `CommandPanicked`, on which applications match, but whose advice
+/// is wrong for a step.
+pub(crate) fn shown(all: &[Problem]) -> impl Iterator<Item = Problem> {
+    let is_step = || all.iter().any(|it| of(*it) == STEP_FAILED);
+    all.iter()
+        .copied()
+        .filter(move |it| !(matches!(it, Problem::CommandPanicked { .. }) && is_step()))
+}
+
 /// The kind of a problem that has no name of its own. Its message tells it apart.
 const OTHER: &str = "other";
 

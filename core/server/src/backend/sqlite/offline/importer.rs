@@ -1,13 +1,13 @@
 //! Turns an ordinary SQLite file into the database of a new cluster.
 //!
 //! `raftbare-ctl` does not know the application's steps. So the import stores the steps that the file replaces without their
-//! texts, and the first binary that knows them [adopts](adopt) the file.
+//! texts, and the first binary that knows them [adopts](schema::adopt) the file.
 
 use std::path::Path;
 
 use rusqlite::Connection;
 
-use super::{explain, open_copy, refusal};
+use super::source::{explain, open_copy, refusal};
 use crate::Stop;
 use crate::admin::restore::{check_no_store, make_with_database};
 use crate::backend::sqlite::authorizer;
@@ -72,7 +72,7 @@ fn stage(schema: Schema, file: &Path, files: &Files, steps: u32) -> Result<Resto
     check_schema(schema, &source)?;
     metadata::add_to_import(&source, schema.service, steps)?;
     if schema.is_known() {
-        adopt(schema, &source)?;
+        schema::adopt(schema, &source)?;
     }
     rebuild_expression_indexes(&source)?;
     check_rows(&source)?;
@@ -153,34 +153,6 @@ fn check_rows(source: &Connection) -> Result<()> {
             "`{table}` has the rowid {max}, after which each node would draw other rowids at random: change that row"
         ))),
     }
-}
-
-/// If the database is a new import, checks that the steps which it replaces create its schema, and records their texts.
-pub(crate) fn adopt(schema: Schema, connection: &Connection) -> Result<()> {
-    let count = "SELECT count(*) FROM raftbare_schema WHERE step IS NULL";
-    let count: usize = connection.query_one(count, [], |row| row.get(0))?;
-    if count == 0 {
-        return Ok(());
-    }
-    let Some(steps) = schema.steps.get(..count) else {
-        return Err(refusal(format!(
-            "the imported file replaces {count} steps, but SCHEMA has {}: import it with the number of steps that create \
-             its schema",
-            schema.steps.len()
-        )));
-    };
-    if let Some(difference) = schema::difference(Schema { steps, ..schema }, connection)? {
-        return Err(refusal(format!(
-            "the imported file differs from SCHEMA after step {count}: {difference}. Make the steps up to there create the \
-             schema of the file, and put changes into a later step"
-        )));
-    }
-    let transaction = connection.unchecked_transaction()?;
-    transaction.execute("DELETE FROM raftbare_schema", [])?;
-    for (number, step) in (1..).zip(steps) {
-        schema::record_step(&transaction, number, step)?;
-    }
-    Ok(transaction.commit()?)
 }
 
 /// Writes a step that creates the schema of a new import into its data directory. Returns the path.
