@@ -2,10 +2,10 @@
 //! witnesses, and programs that are mixed up.
 
 mod addresses;
+#[cfg(unix)]
+mod board;
 mod bootstrap;
 mod bootstrap_cases;
-#[cfg(target_os = "linux")]
-mod cables;
 mod clients;
 mod faults;
 mod joins;

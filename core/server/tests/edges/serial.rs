@@ -1,55 +1,18 @@
 //! A witness behind serial ports, with noise on its lines. Pseudo-terminals stand in for the ports.
 
-use std::fs::File;
-use std::io::{Read as _, Write as _};
 use std::sync::{Arc, Mutex};
-use std::thread;
 use std::time::Instant;
 
 use raftbare::NodeId;
 use raftbare_kit::log::logged;
 use raftbare_kit::wait::until;
 use raftbare_server::Problem;
-use raftbare_service::witness::{Engine, Reader};
-use rustix::fs::{Mode, OFlags, open};
-use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
+use raftbare_service::witness::Engine;
 
+use crate::board::port;
 use crate::numbers::{prepared, push};
 use crate::tolerance::await_critical;
 use crate::witnesses::{await_problem, await_witness, numbers};
-
-/// The device for a server. Its far end is served while this is open.
-pub(crate) struct Port {
-    pub(crate) path: String,
-    file: File,
-}
-
-/// Opens a port. Every fifth reply has a wrong bit, and text comes in between.
-pub(crate) fn port(board: Arc<Mutex<Engine>>, started: Instant) -> Port {
-    let mut far = File::from(openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap());
-    grantpt(&far).and_then(|()| unlockpt(&far)).unwrap();
-    let path = ptsname(&far, []).unwrap().into_string().unwrap();
-    let file = open(&path, OFlags::RDWR | OFlags::NOCTTY, Mode::empty())
-        .unwrap()
-        .into();
-    thread::spawn(move || {
-        let (mut reader, mut byte, mut count) = (Reader::default(), [0], 0);
-        while far.read_exact(&mut byte).is_ok() {
-            let Some(frame) = reader.push(byte[0]) else {
-                continue;
-            };
-            let now_ms = started.elapsed().as_millis() as u64;
-            let mut reply = board.lock().unwrap().receive(frame, now_ms).reply;
-            count += 1;
-            if let (0, Some(place)) = (count % 5, usize::checked_rem(count, reply.len())) {
-                reply[place] ^= 4;
-                reply.extend(b"a board says hello\r\n");
-            }
-            let _ = far.write_all(&reply);
-        }
-    });
-    Port { path, file }
-}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_board_votes_through_noise_and_waits_for_a_port_that_is_in_use() {

@@ -2,6 +2,12 @@
 //!
 //! This executable starts itself as the nodes. Each node writes numbers, and prints the acknowledged ones.
 
+#[cfg(target_os = "linux")]
+#[path = "../edges/board.rs"]
+#[expect(dead_code, reason = "no test here locks a port")]
+mod board;
+#[cfg(target_os = "linux")]
+mod cables;
 #[cfg(unix)]
 mod cli;
 mod peers;

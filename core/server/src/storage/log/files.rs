@@ -51,7 +51,7 @@ pub struct DiskDirectory {
     /// Whether fsync is enabled.
     syncs: bool,
     /// The lock file, which stays locked until this value is dropped.
-    _lock: File,
+    lock: File,
 }
 
 /// The name of the lock file, which keeps a second process out of the store.
@@ -71,7 +71,7 @@ impl DiskDirectory {
             Ok(()) => Ok(Self {
                 path: path.to_owned(),
                 syncs,
-                _lock: lock,
+                lock,
             }),
             Err(TryLockError::WouldBlock) => Err(StoreError::in_use()),
             Err(TryLockError::Error(error)) => Err(error.into()),
@@ -81,6 +81,13 @@ impl DiskDirectory {
     fn file(&self, file: File) -> Box<dyn StoreFile> {
         let syncs = self.syncs;
         Box::new(DiskFile { file, syncs })
+    }
+}
+
+impl Drop for DiskDirectory {
+    fn drop(&mut self) {
+        // Closing is not enough: a child process that another thread is starting holds a copy of the descriptor.
+        let _ = self.lock.unlock();
     }
 }
 
@@ -152,5 +159,18 @@ impl StoreFile for DiskFile {
             true => self.file.sync_data(),
             false => Ok(()),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_copy_of_the_descriptor_does_not_keep_the_lock() {
+        let dir = tempfile::tempdir().unwrap();
+        let open = || DiskDirectory::open(dir.path(), false);
+        let _inherited = open().unwrap().lock.try_clone().unwrap();
+        assert!(open().is_ok());
     }
 }

@@ -12,8 +12,8 @@ use raftbare_kit::wait::blocking;
 use raftbare_server::Service;
 use raftbare_service::witness::Engine;
 
-use crate::numbers::{Numbers, push};
-use crate::serial::port;
+use crate::Numbers;
+use crate::board::port;
 
 /// A server's node ID, data directory and serial port.
 type Settings = (u64, PathBuf, String);
@@ -28,7 +28,7 @@ async fn run_server((id, directory, device): Settings) {
     let builder = builder.first_nodes([1, 2].map(|id| (id, format!("192.0.2.{id}:7100"))));
     let node = builder.witness(3, device).start().await.unwrap();
     while let Some(line) = input.recv().await {
-        let has_written = line == "write" && node.write(push(id)).await.is_ok();
+        let has_written = line == "write" && node.write(id).await.is_ok();
         let status = node.status();
         let is_healthy = status.problems.is_empty()
             && status.members.iter().filter(|it| it.is_voter).count() == 3;
