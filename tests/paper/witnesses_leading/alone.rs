@@ -171,6 +171,9 @@ fn section_5_4_1_a_request_without_an_answer_is_ended_too() {
 fn section_5_4_1_a_grant_that_the_leader_has_forgotten_is_ended() {
     let mut leader = Leader::granted();
     leader.witnesses.set([id(3)]);
+    assert_eq!(leader.calls(), [], "a witness that stays is not forgotten");
+    leader.witnesses.set([]);
+    leader.witnesses.set([id(3)]);
     assert_eq!(leader.calls(), [call(8, 0, NOTHING)]);
     leader.reply(8, grant());
     assert_eq!(leader.calls(), [call(9, 4, at(2, 4))]);
