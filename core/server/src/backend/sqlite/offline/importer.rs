@@ -143,7 +143,7 @@ fn check_rows(source: &Connection) -> Result<()> {
     })?;
     if let Some(orphan) = orphan {
         return Err(refusal(format!(
-            "{orphan}: correct or delete the rows that `PRAGMA foreign_key_check` lists"
+            "{orphan}: in a copy of the file, correct the rows that `PRAGMA foreign_key_check` lists"
         )));
     }
     let mut ranges = catalog::rowid_ranges(source)?.into_iter();
