@@ -1,6 +1,4 @@
 //! The public error types: [`Error`] for a failed request, and [`Stop`] for a node that cannot run.
-//!
-//! This module imports no other module of the crate.
 
 use std::fmt;
 use std::io::{self, ErrorKind};
@@ -8,6 +6,8 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
 use raftbare_service::{FormatError, engine};
+
+use crate::remedy::{Action, Remedy};
 
 /// The reason why a request has failed.
 ///
@@ -136,6 +136,8 @@ pub struct Stop {
     code: u8,
     kind: StopKind,
     text: String,
+    /// The remedy, if it is not the usual one of `kind`.
+    action: Option<Action>,
     /// The underlying error. Nothing mutates it, so `Stop` is unwind safe.
     source: Option<Arc<AssertUnwindSafe<Box<dyn std::error::Error + Send + Sync>>>>,
 }
@@ -185,6 +187,26 @@ impl Stop {
         self.kind
     }
 
+    /// Returns what the operator must do to this node, or `None` after a shutdown. The message has the details, such as the
+    /// name of a setting.
+    #[must_use]
+    pub fn remedy(&self) -> Option<Remedy> {
+        let usual = match self.kind {
+            StopKind::ShutDown => return None,
+            StopKind::InvalidSettings | StopKind::Listen | StopKind::Locked => {
+                Action::CorrectSettings
+            }
+            StopKind::DiskFull => Action::FreeDiskSpace,
+            StopKind::Io => Action::CheckDisk,
+            StopKind::MissingData | StopKind::WrongData => Action::MountVolume,
+            StopKind::UnreadableData | StopKind::Panic => Action::CorrectBinary,
+            StopKind::Damaged | StopKind::Refused => Action::RunDoctor,
+            StopKind::Removed => Action::Rejoin,
+            StopKind::Unreachable | StopKind::Other => Action::Restart,
+        };
+        Some(self.action.unwrap_or(usual).here())
+    }
+
     /// Returns the exit code for your process. Failures of one [`kind`](Self::kind) can have different codes.
     ///
     /// | Code | Reason |
@@ -209,6 +231,7 @@ impl Stop {
             code,
             kind,
             text: text.into(),
+            action: None,
             source: None,
         }
     }
@@ -262,7 +285,9 @@ impl Stop {
 
     /// The operating system has refused a thread or a runtime for `what`.
     pub(crate) fn cannot_start(what: &str, error: io::Error) -> Self {
-        Self::failed(StopKind::Io, format!("cannot start {what}: {error}")).with_source(error)
+        Self::failed(StopKind::Io, format!("cannot start {what}: {error}"))
+            .with_source(error)
+            .advise(Action::ReduceLoad)
     }
 
     /// Sets the exit code of wrong settings, for a failure of another kind.
@@ -272,6 +297,18 @@ impl Stop {
 
     pub(crate) fn with_kind(self, kind: StopKind) -> Self {
         Self { kind, ..self }
+    }
+
+    /// Sets the remedy, and ends the message with its sentence.
+    pub(crate) fn advise(self, action: Action) -> Self {
+        self.with_action(action)
+            .map_text(|it| action.here().after(it))
+    }
+
+    /// Sets the remedy of a message that gives more specific advice than the remedy's sentence.
+    pub(crate) fn with_action(self, action: Action) -> Self {
+        let action = Some(action);
+        Self { action, ..self }
     }
 
     pub(crate) fn with_source(self, error: impl std::error::Error + Send + Sync + 'static) -> Self {

@@ -51,6 +51,9 @@ struct Readme;
 
 // The modules, from the bottom up. Each one imports only from those before it.
 
+// What an operator must do.
+mod remedy;
+
 // The error types of the public API.
 mod error;
 
@@ -135,6 +138,7 @@ pub use raftbare::Role;
 pub use raftbare::replica::{Problem, Trouble};
 pub use raftbare_service::engine::{Cause, LeaderChange};
 pub use raftbare_service::{Context, Difference, Queries, StateMachine, check, decode};
+pub use remedy::{Action, Remedy};
 pub use service::{Changes, Service};
 pub use telemetry::monitor::{Monitor, StatusChanges, Unhealthy};
 pub use witness::{Witness, WitnessBuilder};
