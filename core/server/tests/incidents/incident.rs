@@ -30,6 +30,11 @@ impl Incident {
     pub(crate) fn new(cause: Cause) -> Self {
         let processor = (cause == Cause::Starvation).then(|| PROCESSOR.lock().unwrap());
         let mut cluster = Cluster::start();
+        if matches!(cause, Cause::LinkBothWays | Cause::LinkOutgoing) {
+            // A leader rules out a pause only if it has known the clocks of its peers for a second.
+            cluster.calm_leader();
+            thread::sleep(Duration::from_secs(3));
+        }
         let (leader, term) = cluster.calm_leader();
         Self {
             cause,

@@ -13,7 +13,9 @@ use raftbare::{LogPosition, Node, NodeId};
 use crate::engine::Engine;
 use crate::raw::RawMachine;
 use crate::state::entry::Entry;
+use crate::state::membership::MemberState;
 
+mod clock_offsets;
 mod health;
 mod health_report;
 mod history;
@@ -25,9 +27,10 @@ pub use history::History;
 pub use leader_change::{Cause, LeaderChange};
 pub use stall_log::Times;
 
+use clock_offsets::Shift;
 use health::Health;
 use health_report::HealthReport;
-use leader_change::{STEP_DOWN_MS, TermEnd};
+use leader_change::{ClockCheck, STEP_DOWN_MS, TermEnd};
 use peers::Peers;
 use stall_log::StallLog;
 
@@ -58,6 +61,10 @@ pub struct Diagnostics {
     is_shutting_down: bool,
     /// How this node's last term as the leader has ended.
     term_end: Option<TermEnd>,
+    /// The process time of `term_end`.
+    term_end_ms: u64,
+    /// When this node last heard no reports, or its term ended, on the stall log's clock.
+    unheard_ms: u64,
     /// When a leadership transfer of this node was last in progress, on the stall log's clock.
     transfer_ms: u64,
     /// When the next health report is due, on the stall log's clock.
@@ -77,6 +84,7 @@ impl Diagnostics {
             term,
             cause: Cause::Crash,
             duration_ms: 0,
+            clock: ClockCheck::Unknown,
         };
         Self {
             stall_log: StallLog::new(now_ms),
@@ -89,6 +97,8 @@ impl Diagnostics {
             is_leader: false,
             is_shutting_down: false,
             term_end: (leader == Some(node.id())).then_some(crash),
+            term_end_ms: now_ms,
+            unheard_ms: 0,
             transfer_ms: 0,
             report_at_ms: 0,
             history_at_ms: 0,
@@ -104,6 +114,9 @@ impl Diagnostics {
             }
         }
         self.peers.on_packet(from, report, now_ms);
+        if bytes.is_empty() {
+            self.peers.on_part(from);
+        }
     }
 
     /// Call this when a shutdown begins.
@@ -126,21 +139,20 @@ impl Diagnostics {
         now_ms: u64,
         times: Times,
     ) -> Option<LeaderChange> {
-        if self
-            .stored_end
-            .take()
-            .is_some_and(|it| is_restored(engine, it))
-        {
+        let stored_end = self.stored_end.take();
+        if stored_end.is_some_and(|it| is_written_offline(engine, it)) {
             (self.leader, self.term_end, self.is_new) = (None, None, true);
         }
         self.stall_log
             .step(now_ms, times, engine.driver.batch_began_ms());
+        self.peers.compare_clocks(now_ms);
         let (node, now_ms, before) = (
             engine.replica().node(),
             self.stall_log.now_ms,
             self.term_end,
         );
         self.record_term_end(engine);
+        self.check_clock();
         let has_taken_over = self.track_leader(node);
         let term_ends = self.peers.reports(now_ms).map(|it| (it.0, it.1.term_end));
         for (id, term_end) in term_ends.chain([(node.id(), self.term_end)]) {
@@ -206,8 +218,41 @@ impl Diagnostics {
                 term,
                 cause,
                 duration_ms,
+                clock: match cause {
+                    // A stall that is too short or too early to be blamed can still have started the election.
+                    Cause::Unknown if self.stall_log.longest_stall(ELECTION_MS).0 > 0 => {
+                        ClockCheck::Unknown
+                    }
+                    Cause::NoMajority | Cause::Unknown => ClockCheck::Pending,
+                    _ => ClockCheck::Unknown,
+                },
             });
+            self.term_end_ms = self.stall_log.process_ms();
+            self.unheard_ms = self.stall_log.now_ms;
         }
+    }
+
+    /// Finds out whether a term that has ended without a local cause has ended in a pause that stopped the clock.
+    fn check_clock(&mut self) {
+        let Some(end) = (self.term_end.as_mut()).filter(|it| it.clock == ClockCheck::Pending)
+        else {
+            return;
+        };
+        let now_ms = self.stall_log.now_ms;
+        if self.peers.reports(now_ms).next().is_none() {
+            self.unheard_ms = now_ms;
+        }
+        let mut shifts = self.peers.shifts_across(self.term_end_ms);
+        end.clock = match shifts.find(|it| *it != Shift::Unknown) {
+            // A smaller shift can be a queue on the link that has drained.
+            Some(Shift::Missed(ms @ STEP_DOWN_MS..)) => {
+                (end.cause, end.duration_ms) = (Cause::Pause, ms);
+                ClockCheck::Unknown
+            }
+            Some(Shift::Steady) if !self.peers.has_missed_time() => ClockCheck::Ran,
+            None if now_ms.saturating_sub(self.unheard_ms) < ELECTION_MS => ClockCheck::Pending,
+            _ => ClockCheck::Unknown,
+        };
     }
 
     /// Returns why this node has just lost its leadership, and how long the cause lasted.
@@ -270,7 +315,8 @@ impl Diagnostics {
         let mut reports = self.peers.reports(self.stall_log.now_ms);
         let was_heard = reports.any(|it| it.0 == former && it.1.term_end.is_some_and(is_proof));
         let silence_ms = if was_heard { 0 } else { silence_ms };
-        let was_stalled = self.stall_log.longest_stall(ELECTION_MS).0 >= Peers::SILENT_MS;
+        let was_stalled = self.stall_log.longest_stall(ELECTION_MS).0 >= Peers::SILENT_MS
+            || self.peers.has_missed_time();
         // The former leader may have stepped down because it missed this node.
         let was_missed =
             silence_ms == 0 && self.stall_log.longest_stall(SLOW_ELECTION_MS).0 >= STEP_DOWN_MS;
@@ -287,6 +333,7 @@ impl Diagnostics {
             return self.health.forget_links();
         }
         report.term_end = self.term_end;
+        report.sent_ms = Some(self.stall_log.process_ms());
         if now_ms >= self.history_at_ms {
             self.history_at_ms = now_ms.saturating_add(HISTORY_MS);
             report.changes.extend(self.history.changes());
@@ -298,14 +345,14 @@ impl Diagnostics {
     }
 }
 
-/// Returns whether a log that ends at `end` is as a restore has left it: the snapshot, and then a term that no process has
-/// led, whose last entry names this node without a timestamp or an address.
-fn is_restored<M: RawMachine, P: Payload>(engine: &Engine<M, P>, end: LogPosition) -> bool {
+/// Returns whether a log that ends at `end` is as a restore or a recovery has left it. No process has led its last term, whose
+/// last entry has no timestamp or address. It names this node after a restore, and a removed member after a recovery.
+fn is_written_offline<M: RawMachine, P: Payload>(engine: &Engine<M, P>, end: LogPosition) -> bool {
     let node = engine.replica().node();
     let Some(Entry::Member { time_ms: 0, member }) = engine.entry_at(end.index.get()) else {
         return false;
     };
-    (1..end.term.get()).contains(&node.log().snapshot_position().term.get())
-        && member.id == node.id().get()
-        && member.address.is_empty()
+    let is_restored = (1..end.term.get()).contains(&node.log().snapshot_position().term.get())
+        && member.id == node.id().get();
+    member.address.is_empty() && (is_restored || member.standing == MemberState::Removed)
 }

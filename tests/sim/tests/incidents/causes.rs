@@ -64,10 +64,10 @@ fn sentences(cluster: &mut Cluster, id: u64, term: u64) -> Vec<LeaderChange> {
 
 /// Each cluster suffers all kinds in a row, so earlier incidents can mislead it. They last from 0.3 to 6 s.
 #[test]
-fn the_cause_is_right_in_95_of_100_incidents() {
+fn the_cause_is_never_wrong_and_known_in_95_of_100_incidents() {
     // For each cause: right, wrong, unknown, and incidents that the leader has survived.
     let mut table = [[0; 4]; CAUSES.len()];
-    for seed in 0..14 {
+    for seed in 80..120 {
         let mut cluster = servers(seed, [3, 3, 5][seed as usize % 3]);
         for round in 0..CAUSES.len() {
             let kind = (round * [1, 3, 7, 9][seed as usize % 4] + seed as usize) % CAUSES.len();
@@ -86,9 +86,15 @@ fn the_cause_is_right_in_95_of_100_incidents() {
             let column = match last.and_then(|it| it.cause) {
                 _ if cluster.leadership() == Some((term, leader)) => 3,
                 None | Some(Cause::Unknown) => 2,
+                // That is true, but does not name the link.
+                Some(Cause::NoMajority)
+                    if matches!(CAUSES[kind], Cause::LinkIncoming | Cause::LinkBothWays) =>
+                {
+                    2
+                }
                 Some(cause) => usize::from(cause != CAUSES[kind]),
             };
-            if column == 1 || column == 2 {
+            if column == 1 {
                 println!("seed {seed}, {:?} for {ms} ms: {last:?}", CAUSES[kind]);
             }
             table[kind][column] += 1;
@@ -101,7 +107,7 @@ fn the_cause_is_right_in_95_of_100_incidents() {
         assert!(right >= 3, "{cause}");
     }
     let [right, wrong, unknown] = [0, 1, 2].map(|it| table.iter().map(|row| row[it]).sum::<u32>());
-    assert!(right >= 100 && 100 * right >= 95 * (right + wrong + unknown));
+    assert!(wrong == 0 && 100 * right >= 95 * (right + unknown));
 }
 
 #[test]
@@ -202,6 +208,47 @@ fn no_link_is_blamed_if_the_followers_stood_still() {
         }
         let last = sentences(&mut cluster, 3, 1).pop().unwrap();
         assert_eq!(last.cause, Some(Cause::NoMajority), "seed {seed}");
+    }
+}
+
+/// Pauses machines together with their clocks, and returns the cause of the end of term 1, if that term has ended. With
+/// `reconnect_ms`, their packets are lost instead of queued, until that long after the pause.
+fn cause_after_suspending(ids: &[u64], ms: u64, reconnect_ms: Option<u64>) -> Option<Cause> {
+    let mut cluster = servers(ms, 3);
+    work(&mut cluster, 1_500);
+    for &id in ids {
+        cluster.process(id).thread = Thread::Suspended;
+        let links = (1..=3).flat_map(|other| [(id, other), (other, id)]);
+        (cluster.network.cuts).extend(links.filter(|_| reconnect_ms.is_some()));
+    }
+    work(&mut cluster, ms);
+    (1..=3).for_each(|id| cluster.process(id).thread = Thread::Runs);
+    work(&mut cluster, reconnect_ms.unwrap_or(0));
+    cluster.network.cuts.clear();
+    work(&mut cluster, 5_000);
+    let last = sentences(&mut cluster, 3, 1).pop()?;
+    Some(last.cause.expect("the former leader has reported"))
+}
+
+#[test]
+fn a_pause_that_stops_the_clock_is_no_lost_link() {
+    for reconnect_ms in [None, Some(0), Some(700)] {
+        for ms in (400..2_000).step_by(300) {
+            let cause = cause_after_suspending(&[1], ms, reconnect_ms);
+            assert!(
+                matches!(cause, None | Some(Cause::Unknown)),
+                "{ms} {reconnect_ms:?} {cause:?}"
+            );
+        }
+        for ms in [3_500, 4_000, 5_000, 9_000] {
+            let cause = cause_after_suspending(&[1], ms, reconnect_ms);
+            assert_eq!(cause, Some(Cause::Pause), "{ms} {reconnect_ms:?}");
+            let cause = cause_after_suspending(&[2, 3], ms, reconnect_ms);
+            assert!(
+                matches!(cause, Some(Cause::NoMajority | Cause::Unknown)),
+                "{ms} {reconnect_ms:?} {cause:?}"
+            );
+        }
     }
 }
 

@@ -87,3 +87,21 @@ fn a_follower_that_is_down_or_restarts_causes_no_false_alarm() {
         assert!(step < 80 || cluster.problems(3).is_empty());
     }
 }
+
+#[test]
+fn a_link_whose_queue_delays_the_health_reports_is_not_lost() {
+    let mut cluster = servers(9, 3);
+    cluster.network.reports_progress = true;
+    for (from, to) in [(1, 2), (3, 1)] {
+        cluster.network.link(from, to).bytes_per_second = Some(10_000);
+        cluster.send(from, to, vec![0xff; 60_000]);
+        for _ in 0..100 {
+            work(&mut cluster, 100);
+            let mut problems = (1..=3).flat_map(|id| cluster.problems(id));
+            assert_eq!(
+                problems.find(|it| matches!(it, Problem::LinkLost { .. })),
+                None
+            );
+        }
+    }
+}

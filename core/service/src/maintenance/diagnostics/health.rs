@@ -62,7 +62,10 @@ impl Health {
         let lagging = self.lag_targets.iter().filter(|it| it.1.lags);
         let own = HealthReport {
             troubles: troubles_in(stall_log),
-            hears: peers.reports(now_ms).map(|it| it.0.get()).collect(),
+            hears: peers
+                .heard(node.leader_id(), now_ms)
+                .map(NodeId::get)
+                .collect(),
             lagging: lagging.map(|it| it.0.get()).collect(),
             ..HealthReport::default()
         };

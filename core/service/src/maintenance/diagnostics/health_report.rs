@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::leader_change::{LeaderChange, TermEnd};
+use super::leader_change::{ClockCheck, LeaderChange, TermEnd};
 use crate::codec::format::{self, FormatError};
 
 /// The frame tag, followed by a variant that no engine knows. So the engine of every release drops a health report.
@@ -17,12 +17,15 @@ pub(super) struct HealthReport {
     pub(super) term_end: Option<TermEnd>,
     /// A bit set of the sender's troubles, in the order of `TROUBLES` in the `health` module.
     pub(super) troubles: u32,
-    /// The nodes whose reports the sender receives.
+    /// The nodes that the sender hears, among those that send reports.
     pub(super) hears: Vec<u64>,
     /// The followers that lag, if the sender is the leader.
     pub(super) lagging: Vec<u64>,
     /// The sender's history of leader changes. Empty in most reports.
     pub(super) changes: Vec<LeaderChange>,
+    /// The process time of the sender. Release 0.1.4 does not send it.
+    #[serde(skip)]
+    pub(super) sent_ms: Option<u64>,
 }
 
 impl HealthReport {
@@ -30,12 +33,18 @@ impl HealthReport {
 
     pub(super) fn encode(&self) -> Result<Vec<u8>, FormatError> {
         let mut bytes = PREFIX.to_vec();
-        format::write(self, &mut bytes)?;
+        let clock = self.term_end.map(|it| it.clock).unwrap_or_default();
+        format::write(&(self, self.sent_ms, clock), &mut bytes)?;
         Ok(bytes)
     }
 
     /// Decodes a report. Trailing bytes are ignored, so that later releases can append fields.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
-        postcard::from_bytes(bytes.strip_prefix(&PREFIX)?).ok()
+        let (mut this, rest) =
+            postcard::take_from_bytes::<Self>(bytes.strip_prefix(&PREFIX)?).ok()?;
+        let clock: ClockCheck;
+        (this.sent_ms, clock) = postcard::from_bytes(rest).unwrap_or_default();
+        this.term_end = this.term_end.map(|it| TermEnd { clock, ..it });
+        Some(this)
     }
 }

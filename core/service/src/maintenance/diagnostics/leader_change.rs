@@ -90,6 +90,19 @@ pub(super) struct TermEnd {
     /// The cause is [`Cause::Unknown`] if the leader was running and heard a majority.
     pub(super) cause: Cause,
     pub(super) duration_ms: u64,
+    /// This field travels at the end of the health report.
+    #[serde(skip)]
+    pub(super) clock: ClockCheck,
+}
+
+/// Whether the former leader's clock kept running at the end of its term. If not, it may have been paused without noticing.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum ClockCheck {
+    #[default]
+    Unknown,
+    /// The former leader waits for the clock of a peer.
+    Pending,
+    Ran,
 }
 
 impl LeaderChange {
@@ -102,14 +115,18 @@ impl LeaderChange {
         // Busy followers can be late with a report. A link that is lost both ways silences both ends for about the same
         // time.
         let is_brief = |silence_ms: u64| term_end.duration_ms < STEP_DOWN_MS.min(silence_ms / 2);
+        let is_pending = term_end.clock == ClockCheck::Pending;
+        let has_run = term_end.clock == ClockCheck::Ran;
         self.cause = Some(match (term_end.cause, self.silence_ms) {
             (Cause::NoMajority, Some(0)) => Cause::LinkIncoming,
+            (Cause::NoMajority | Cause::Unknown, _) if is_pending => return,
+            (Cause::NoMajority | Cause::Unknown, Some(_)) if !has_run => Cause::Unknown,
             (Cause::NoMajority, Some(ms)) if is_brief(ms) => Cause::LinkOutgoing,
             (Cause::NoMajority, Some(_)) => Cause::LinkBothWays,
             (Cause::Unknown, Some(1..)) => Cause::LinkOutgoing,
             (cause, _) => cause,
         });
-        if self.cause != Some(Cause::LinkOutgoing) {
+        if !matches!(self.cause, Some(Cause::LinkOutgoing | Cause::Unknown)) {
             self.duration_ms = term_end.duration_ms;
         }
     }
@@ -150,7 +167,7 @@ impl LeaderChange {
             ),
             Cause::NoMajority => write!(f, "heard no majority for {ms} ms"),
             Cause::Founding | Cause::Unknown => {
-                f.write_str("noticed nothing unusual, so the cause is unknown")
+                f.write_str("noticed nothing that explains it, so the cause is unknown")
             }
         }
     }

@@ -1,11 +1,12 @@
-//! [`Peers`]: when this node last heard each peer, and what the peer has reported. All times are on the stall log's
-//! clock.
+//! [`Peers`]: when this node last heard each peer, and what the peer has reported. Times are on the stall log's
+//! clock, unless they are called process time.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use raftbare::{Node, NodeId};
 
+use super::clock_offsets::{ClockOffsets, Shift};
 use super::health_report::HealthReport;
 use super::stall_log::Episode;
 
@@ -19,6 +20,9 @@ struct Peer {
     silence: Episode,
     /// The arrival time and the content of the last health report.
     report: Option<(u64, HealthReport)>,
+    /// When a part of a long packet last arrived.
+    part_ms: Option<u64>,
+    clock: ClockOffsets,
 }
 
 impl Peers {
@@ -34,6 +38,8 @@ impl Peers {
             heard_ms: now_ms,
             silence: Episode::default(),
             report: None,
+            part_ms: None,
+            clock: ClockOffsets::default(),
         });
         let len_ms = now_ms.saturating_sub(core::mem::replace(&mut peer.heard_ms, now_ms));
         if len_ms >= Self::SILENT_MS {
@@ -42,6 +48,49 @@ impl Peers {
         if let Some(report) = report {
             peer.report = Some((now_ms, report));
         }
+    }
+
+    /// Records that the last bytes of a peer were only a part of a packet.
+    pub(super) fn on_part(&mut self, from: NodeId) {
+        if let Some(peer) = self.0.get_mut(&from) {
+            peer.part_ms = Some(peer.heard_ms);
+        }
+    }
+
+    /// Compares the clocks in the new reports with this process time.
+    pub(super) fn compare_clocks(&mut self, process_ms: u64) {
+        for peer in self.0.values_mut() {
+            if let Some(sent_ms) = peer.report.as_mut().and_then(|it| it.1.sent_ms.take()) {
+                peer.clock.push(process_ms, sent_ms);
+            }
+        }
+    }
+
+    /// Returns how this node's clock has moved across this process time, for each peer that was heard since.
+    pub(super) fn shifts_across(&self, process_ms: u64) -> impl Iterator<Item = Shift> {
+        (self.0.values()).filter_map(move |it| it.clock.shift_across(process_ms))
+    }
+
+    /// Returns whether the clock of a peer suggests that this node's clock has recently stood still.
+    pub(super) fn has_missed_time(&self) -> bool {
+        (self.0.values()).any(|it| matches!(it.clock.shift(), Shift::Missed(_)))
+    }
+
+    /// Returns the peers that send reports, and whose links work. On a slow link, reports queue behind the leader's entries
+    /// and behind long packets.
+    pub(super) fn heard(
+        &self,
+        leader: Option<NodeId>,
+        now_ms: u64,
+    ) -> impl Iterator<Item = NodeId> {
+        self.0.iter().filter_map(move |(&id, it)| {
+            let report_ms = it.report.as_ref()?.0;
+            let last_ms = match leader == Some(id) {
+                true => it.heard_ms,
+                false => report_ms.max(it.part_ms.unwrap_or(0)),
+            };
+            (now_ms.saturating_sub(last_ms) <= Self::FRESH_MS).then_some(id)
+        })
     }
 
     /// Returns the length of a peer's current silence, or of a silence that has ended within the window, and otherwise

@@ -63,6 +63,11 @@ impl StallLog {
         }
     }
 
+    /// Returns the process time of the last step.
+    pub(super) fn process_ms(&self) -> u64 {
+        self.last.0
+    }
+
     /// Returns the process time of the next step, which is at most `wait_ms` after the last step.
     pub(super) fn deadline(&self, wait_ms: u64) -> u64 {
         self.last.0.saturating_add(wait_ms.min(Self::STEP_MS))

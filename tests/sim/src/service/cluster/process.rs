@@ -28,6 +28,8 @@ pub enum Thread {
     Runs,
     /// The whole process is stopped.
     Stopped,
+    /// The machine is paused, and its clock stands still.
+    Suspended,
     /// The thread waits for a processor, and gets one in this many of 1,000 milliseconds.
     Queued(u64),
     /// The thread is blocked in a long call.
@@ -143,11 +145,12 @@ impl<M: RawMachine + Default> Process<M> {
     pub(super) fn tick(&mut self, config: &Config, now_ms: u64, random: &mut Random) {
         let (runs, others_run) = match self.thread {
             Thread::Runs => (true, true),
-            Thread::Stopped => (false, false),
+            Thread::Stopped | Thread::Suspended => (false, false),
             Thread::Queued(per_mille) => (random.chance(per_mille), random.chance(per_mille)),
             Thread::Busy => (false, true),
         };
         self.is_scheduled = runs;
+        self.started_ms += u64::from(self.thread == Thread::Suspended);
         self.has_input |= self.shutdown.is_some();
         self.now_ms = (now_ms - self.started_ms) * config.clock_rate / 1_000 + self.skew_ms;
         self.times.process_ms += u64::from(others_run);
