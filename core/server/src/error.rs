@@ -260,7 +260,11 @@ impl Stop {
             engine::Stop::StoreFailed => StopKind::Io,
             _ => StopKind::UnreadableData,
         };
-        Self::failed(kind, stop.to_string())
+        let this = Self::failed(kind, stop.to_string());
+        match stop {
+            engine::Stop::StoreFailed => this,
+            _ => this.advise(Action::CorrectBinary),
+        }
     }
 
     /// Classifies the error of a file operation. An error that wraps a `Stop` is classified already.

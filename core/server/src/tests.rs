@@ -144,7 +144,7 @@ async fn a_failed_sync_stops_the_node_before_it_answers() {
     assert_eq!(stop.kind(), StopKind::Io);
     let text = stop.to_string();
     assert!(text.starts_with("the store has failed: "), "{text}");
-    assert!(text.contains("restart the machine before"), "{text}");
+    assert!(text.contains("Restart the machine before"), "{text}");
 }
 
 #[tokio::test]

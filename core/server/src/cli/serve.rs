@@ -138,6 +138,11 @@ impl Serve {
         let log = Log::install(self.log_level);
         raise_file_limit();
         let result = supervisor::run(configure(self.builder()), application);
+        if let Some(remedy) = result.as_ref().err().and_then(Stop::remedy) {
+            let remedy = serde_json::json!(remedy);
+            let remedy = remedy["action"].as_str().unwrap_or_default();
+            tracing::error!(%remedy, "the process exits");
+        }
         match &result {
             Ok(()) => log.print_and_flush(""),
             Err(stop) => log.print_and_flush(&format!("error: {}\n", with_flags(stop))),

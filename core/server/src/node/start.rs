@@ -39,8 +39,9 @@ use crate::node::witness_task;
 use crate::rpc::connection::Connections;
 use crate::rpc::read_sharing::ReadSharing;
 use crate::storage::disk::Disk;
+use crate::storage::log::Cause;
 use crate::storage::log::{Payload, Store};
-use crate::storage::open::{DAMAGED, MAX_MEMBERSHIP, Open, failure};
+use crate::storage::open::{self, MAX_MEMBERSHIP, Open, failure};
 use crate::telemetry::gauges::Gauges;
 #[cfg(feature = "http")]
 use crate::telemetry::http::HttpServer;
@@ -51,7 +52,7 @@ use crate::telemetry::watchdog::Watchdog;
 use crate::util::panics::text_of;
 use crate::util::progress::LongWork;
 use crate::util::tasks::{SQL_STACK_BYTES, job};
-use crate::{Monitor, Service, Status, Stop, StopKind};
+use crate::{Action, Monitor, Service, Status, Stop, StopKind};
 
 /// The validated configuration of a node.
 pub(crate) struct NodeConfig<M> {
@@ -295,8 +296,8 @@ fn open_store<M: StateMachine>(
     options.driver.guard = Some(panic_guard::guard);
     let engine = Engine::restart(NodeId::new(id), M::default(), options, stored, 0);
     let mut engine = engine.map_err(|error| {
-        let text = format!("the store of node {id} cannot be used: {error}. {DAMAGED}");
-        Stop::store(StopKind::Damaged, text).with_source(error)
+        let text = format!("the store of node {id} cannot be used: {error}");
+        open::advise(Stop::store(StopKind::Damaged, text), Cause::Damaged).with_source(error)
     })?;
 
     let log = engine.replica().node().log();
@@ -475,6 +476,7 @@ fn run_until_stopped<M: StateMachine + Send>(
             StopKind::Panic,
             format!("the state machine has panicked: {text}"),
         )
+        .advise(Action::CorrectBinary)
     });
     node.status.send_modify(Status::stop);
     admin.stop(&stop);

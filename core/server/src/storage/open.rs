@@ -8,10 +8,10 @@ use raftbare::NodeId;
 use raftbare::replica::{Stored, Trouble};
 use tracing::warn;
 
-use crate::Stop;
 use crate::storage::data_dir;
 use crate::storage::log::Payload;
 use crate::storage::log::{Cause, LogStore, Owner, Store, StoreError};
+use crate::{Action, Stop, StopKind};
 
 /// A function that opens the store when the node starts.
 pub(crate) type Open = Box<dyn FnOnce() -> Result<(Box<dyn Store>, Stored<Payload>), Stop> + Send>;
@@ -24,12 +24,6 @@ pub(crate) const STORE: &str = "store";
 const FORMAT: u64 = 1;
 /// The maximum length of the membership, which is encoded at the start of a snapshot.
 pub(crate) const MAX_MEMBERSHIP: usize = 1 << 20;
-
-/// Advice for a store that is damaged.
-pub(crate) const DAMAGED: &str = "Leave this node off, and keep its data directory: it can be the last copy. Do not start \
-     it with an empty directory: it has forgotten its votes, and the cluster could lose data. If the other nodes have a leader, \
-     remove this node, and let a new one join with a node ID that was never used. If no other node is left, restore a backup \
-     into a new directory";
 
 pub(crate) const STORE_MISSING: Trouble = Trouble::new(
     "has lost its store while running, so its writes are not durable, and its memory can be the last copy. If the store \
@@ -72,9 +66,12 @@ pub(crate) fn stored_id(dir: &Path) -> Result<Option<u64>, Stop> {
 /// Describes why the store at `path` cannot be opened or created, and what the operator must do.
 pub(super) fn unusable(path: &Path, error: StoreError) -> Stop {
     let path = path.display();
-    let advice = remedy(error.cause()).map_or_else(String::new, |it| format!(". {it}"));
+    let cause = error.cause();
     let stop = error.into_stop();
-    stop.map_text(|it| format!("the store {path} cannot be used: {it}{advice}"))
+    advise(
+        stop.map_text(|it| format!("the store {path} cannot be used: {it}")),
+        cause,
+    )
 }
 
 /// Wraps a function that opens a [`LogStore`] as an [`Open`].
@@ -96,29 +93,44 @@ pub(crate) fn failure(error: impl Into<StoreError>) -> Stop {
     if source.is_some_and(|it| it.kind() == io::ErrorKind::NotFound) {
         error = error.into_missing("the data directory");
     }
-    // After a failed fsync, the kernel may evict the data from the page cache at any time. Until then, reads still return
-    // the data, so a restarted process would trust data that is not on disk.
-    let advice = remedy(error.cause()).unwrap_or(
-        "Recent data may be missing on the disk although they can still be read: restart the machine before you \
-         start this node again",
-    );
-    let stop = error.into_stop();
-    stop.map_text(|it| format!("the store has failed: {it}. {advice}"))
+    let cause = error.cause();
+    let stop = (error.into_stop()).map_text(|it| format!("the store has failed: {it}"));
+    match cause {
+        // After a failed fsync, the kernel may evict the data from the page cache at any time. Until then, reads still return
+        // the data, so a restarted process would trust data that is not on disk.
+        Cause::Other => stop
+            .map_text(|it| {
+                format!(
+                    "{it}. Recent data may be missing on the disk although they can still be read"
+                )
+            })
+            .advise(Action::RestartMachine),
+        _ => advise(stop, cause),
+    }
 }
 
-fn remedy(cause: Cause) -> Option<&'static str> {
-    Some(match cause {
-        Cause::Damaged => DAMAGED,
+/// Adds the remedy for a failure of the store.
+pub(crate) fn advise(stop: Stop, cause: Cause) -> Stop {
+    let setting = match cause {
+        Cause::Damaged => {
+            let warning = "This node cannot start, and its data directory can be the last copy";
+            return (stop.map_text(|it| format!("{it}. {warning}"))).advise(Action::RunDoctor);
+        }
         // A plain restart is enough even if an fsync reported the error, because the next start rewrites the last record.
-        Cause::Full => "Free some space, then start this node again",
+        Cause::Full => return stop.advise(Action::FreeDiskSpace),
         Cause::FileLimit => {
-            "Raise the limit on open files (`ulimit -n`, or `LimitNOFILE` of systemd), then start this node again"
+            "Raise the limit on open files (`ulimit -n`, or `LimitNOFILE` of systemd)"
         }
         Cause::Denied => {
-            "Let the user of this process read and write the data directory and its files, then start this node again"
+            "Let the user of this process read and write the data directory and its files"
         }
-        Cause::Other => return None,
-    })
+        Cause::Other if stop.kind() == StopKind::WrongData => {
+            return stop.advise(Action::MountVolume);
+        }
+        Cause::Other => return stop,
+    };
+    stop.map_text(|it| format!("{it}. {setting}, then start this node again"))
+        .with_action(Action::CorrectSettings)
 }
 
 #[cfg(test)]
@@ -130,14 +142,20 @@ mod tests {
     fn the_advice_fits_the_cause() {
         use crate::StopKind::{Io, MissingData};
         use rustix::io::Errno;
-        for (error, kind, advice) in [
-            (Errno::MFILE, Io, "`ulimit -n`"),
-            (Errno::ACCESS, Io, "read and write the data directory"),
-            (Errno::IO, Io, "restart the machine"),
-            (Errno::NOENT, MissingData, "put it back"),
+        for (error, kind, action, advice) in [
+            (Errno::MFILE, Io, Action::CorrectSettings, "`ulimit -n`"),
+            (
+                Errno::ACCESS,
+                Io,
+                Action::CorrectSettings,
+                "read and write the data directory",
+            ),
+            (Errno::IO, Io, Action::RestartMachine, "Restart the machine"),
+            (Errno::NOENT, MissingData, Action::RunDoctor, "put it back"),
         ] {
             let stop = failure(io::Error::from(error));
             assert_eq!(stop.kind(), kind);
+            assert_eq!(stop.remedy(), Some(action.here()));
             assert!(stop.source().is_some());
             let text = stop.to_string();
             assert!(text.contains(advice), "{text}");

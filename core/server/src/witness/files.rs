@@ -11,7 +11,7 @@ use raftbare_service::witness::Record;
 
 use crate::storage::data_dir;
 use crate::util::checksum::checksum;
-use crate::{Stop, StopKind};
+use crate::{Action, Stop, StopKind};
 
 pub(super) const NAMES: [&str; 2] = ["witness-1", "witness-2"];
 /// The number of bytes before the checksum. The length of a file never changes, so an fsync writes one sector.
@@ -50,10 +50,9 @@ impl Files {
             }
             // If the second file is empty, the first record was never completed, so the witness has promised nothing.
             None if files[1].metadata()?.len() > 0 => {
-                return Err(unusable(
-                    StopKind::Damaged,
-                    "both copies of the record are damaged, so the witness has forgotten its votes: remove it from \
-                     its cluster, then start it with a new data directory and a node ID that was never used",
+                let text = "both copies of the record are damaged, so the witness has forgotten its votes, and cannot start";
+                return Err(io::Error::other(
+                    Stop::store(StopKind::Damaged, text).advise(Action::RunDoctor),
                 ));
             }
             None => {}
@@ -94,10 +93,8 @@ fn read(file: &mut File) -> io::Result<Option<Record>> {
         .get(1..=usize::from(body[0]))
         .and_then(|it| Record::decode(it).ok());
     let newer = || {
-        unusable(
-            StopKind::WrongData,
-            "a newer version has written the record: start that version",
-        )
+        let text = "a newer version has written the record";
+        io::Error::other(Stop::store(StopKind::WrongData, text).advise(Action::CorrectBinary))
     };
     record.map(Some).ok_or_else(newer)
 }

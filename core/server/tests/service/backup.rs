@@ -184,7 +184,7 @@ async fn a_node_that_sends_a_damaged_snapshot_stops_and_says_why() {
     assert_eq!(stop.kind(), StopKind::Damaged);
     let text = stop.to_string();
     assert!(text.contains("for node 2 has the wrong checksum"), "{text}");
-    assert!(text.contains("keep its data directory"), "{text}");
+    assert!(text.contains("`raftbare-ctl doctor`"), "{text}");
 }
 
 #[tokio::test]
@@ -223,6 +223,7 @@ async fn one_of_three_nodes_goes_on_alone() {
 
     cluster.start(1).await;
     assert_eq!(numbers(&cluster[1]).await, state);
+    assert_eq!(first_cause(&cluster[1]).await, Cause::Founding);
     assert_eq!(cluster[1].write(101).await, Ok(102));
     cluster.start(4).await;
     cluster.start(5).await;

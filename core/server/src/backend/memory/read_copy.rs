@@ -18,7 +18,7 @@ use crate::storage::open::failure;
 use crate::storage::spool::Spool;
 use crate::util::panics::text_of;
 use crate::util::tasks::job;
-use crate::{Stop, StopKind};
+use crate::{Action, Stop, StopKind};
 
 mod checksums;
 
@@ -207,5 +207,5 @@ fn failed(reason: &str) -> Stop {
             "the state machine has failed on the second copy of the state: {reason}. Make sure that `apply` is deterministic, \
              and that `upgrade` and serde do not panic. Then start this node again"
         ),
-    )
+    ).with_action(Action::CorrectBinary)
 }

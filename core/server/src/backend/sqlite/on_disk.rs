@@ -346,7 +346,8 @@ fn claim(store: &Path, files: &Files) -> Result<()> {
         true => Err(DatabaseError::new(
             StopKind::MissingData,
             format!(
-                "the database {} has no log: call `restore` with it and a new data directory",
+                "the database {} has no log: put the directory `store` back. If that is lost, keep the database, and run \
+                 `raftbare-ctl doctor` at another node. Only if no member is left, `restore` the database into a new data directory",
                 path.display()
             ),
         )),

@@ -152,14 +152,11 @@ pub(super) fn check(schema: Schema, connection: &Connection) -> Result<()> {
     }
     match schema::first_changed(connection, schema.steps)? {
         None => warn_of_edits(schema, connection),
-        Some((number, text)) => Err(DatabaseError::new(
-            StopKind::WrongData,
-            format!(
-                "step {number} of SCHEMA has changed since it has run: put back {text:?}, and add a new step at the end. If \
+        Some((number, text)) => Err(DatabaseError::wrong_binary(format!(
+            "step {number} of SCHEMA has changed since it has run: put back {text:?}, and add a new step at the end. If \
                  `raftbare_schema` of another member shows that it has run the text in this binary, move the files \
                  `state.sqlite*` aside instead: this node then copies a member's database"
-            ),
-        )),
+        ))),
     }
 }
 

@@ -14,7 +14,6 @@ use tracing::{error, warn};
 
 use super::functions::{Prepare, register};
 use crate::cluster::status::named_trouble::intern;
-use crate::storage::database::error::DAMAGED_ADVICE;
 use crate::storage::database::files;
 use crate::util::lock::lock;
 use crate::util::tasks::SQL_STACK_BYTES;
@@ -129,8 +128,7 @@ impl Shared {
                 _ => return warn!(table, %error, "cannot check the pages of a table"),
             },
         };
-        let text =
-            format!("has a corrupt page in the table {table:?} or its indexes. {DAMAGED_ADVICE}");
+        let text = format!("has a corrupt page in the table {table:?} or its indexes");
         let trouble = intern("database_corrupt", text);
         let known = lock(&self.corrupt).insert(table.to_owned(), trouble);
         if known.is_none() {

@@ -305,7 +305,7 @@ pub(super) fn first_changed(
 
 /// If the database is a new import, checks that the steps which it replaces create its schema, and records their texts.
 pub(super) fn adopt(schema: Schema, connection: &Connection) -> Result<()> {
-    let refusal = |text: String| DatabaseError::new(StopKind::WrongData, text);
+    let refusal = |text: String| DatabaseError::wrong_binary(text);
     let count = "SELECT count(*) FROM raftbare_schema WHERE step IS NULL";
     let count: usize = connection.query_one(count, [], |row| row.get(0))?;
     if count == 0 {

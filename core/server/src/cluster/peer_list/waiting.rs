@@ -9,7 +9,6 @@ use tokio::sync::watch;
 use tracing::{info, warn};
 
 use crate::net::handshake::Refusal;
-use crate::storage::open::DAMAGED;
 use crate::{Status, Stop};
 
 /// The reason for a wait.
@@ -98,11 +97,7 @@ pub(crate) fn advise(id: u64, stop: Stop) -> Stop {
              Otherwise, {REJOIN}"
         )
     } else {
-        let damaged = format!(
-            "Keep the data directory of this node: it can be the last copy. If the other nodes have a leader, {REJOIN}. If \
-             no other node is left, restore a backup into a new directory"
-        );
-        stop.to_string().replace(DAMAGED, &damaged)
+        return stop;
     };
     stop.map_text(|_| text)
 }

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Stop, StopKind};
+use crate::{Action, Stop, StopKind};
 
 /// Why a peer or a client is refused. This is sent in the handshake, so new variants go at the end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,11 +39,14 @@ impl Refusal {
 
     /// Returns the reason with which the refused node stops.
     pub(crate) fn to_stop(&self) -> Stop {
-        let kind = match self {
-            Self::Removed(_) => StopKind::Removed,
-            _ => StopKind::Refused,
+        let (kind, action) = match self {
+            Self::Removed(_) => (StopKind::Removed, Action::Rejoin),
+            Self::IdUsed(_) => (StopKind::Refused, Action::MountVolume),
+            Self::OtherCluster(_) => (StopKind::Refused, Action::RunDoctor),
+            Self::Full(_) | Self::NoStore => (StopKind::Refused, Action::Restart),
+            _ => (StopKind::Refused, Action::CorrectSettings),
         };
-        Stop::store(kind, self.to_string())
+        Stop::store(kind, self.to_string()).with_action(action)
     }
 }
 

@@ -7,11 +7,7 @@ use raftbare_service::FormatError;
 use rusqlite::{ErrorCode, ffi};
 
 use crate::storage::open::failure;
-use crate::{Stop, StopKind};
-
-pub(crate) const DAMAGED_ADVICE: &str = "If `status()` of another member shows that it applies commands, move the files `state.sqlite*` of this \
-     node aside, and start the node again: it copies that member's database. Otherwise these files may be the last copy: \
-     keep them, and restore a backup into a new data directory. A failing disk can look the same: check it first";
+use crate::{Action, Stop, StopKind};
 
 pub(crate) type Result<T, E = DatabaseError> = std::result::Result<T, E>;
 
@@ -28,6 +24,11 @@ pub(crate) enum DatabaseError {
 impl DatabaseError {
     pub(crate) fn new(kind: StopKind, text: impl Into<String>) -> Self {
         Self::Other(Stop::store(kind, text))
+    }
+
+    /// Returns the error for a database that needs another binary. The text says which.
+    pub(crate) fn wrong_binary(text: impl Into<String>) -> Self {
+        Self::Other(Stop::store(StopKind::WrongData, text).with_action(Action::CorrectBinary))
     }
 
     pub(crate) fn damaged(what: impl fmt::Display) -> Self {
@@ -48,7 +49,8 @@ impl DatabaseError {
     pub(crate) fn into_stop(self) -> Stop {
         let text = self.to_string();
         match self {
-            Self::Damaged(stop) | Self::Other(stop) => stop.map_text(|_| text),
+            Self::Damaged(stop) => stop.map_text(|_| text).with_action(Action::ReplaceDatabase),
+            Self::Other(stop) => stop.map_text(|_| text),
             Self::Interrupted(_) => Stop::store(StopKind::Other, text),
         }
     }
@@ -95,8 +97,9 @@ impl From<rusqlite::Error> for DatabaseError {
                 return Self::Other(Stop::store(StopKind::Locked, text).with_source(error));
             }
             Some(ErrorCode::OutOfMemory) => {
-                let text = "the database has run out of memory: give this node more memory, then start it again";
-                return Self::Other(Stop::store(StopKind::Other, text).with_source(error));
+                let text = "the database has run out of memory";
+                let stop = Stop::store(StopKind::Other, text).advise(Action::ReduceLoad);
+                return Self::Other(stop.with_source(error));
             }
             Some(ErrorCode::SystemIoFailure) => ErrorKind::Other,
             code => {
@@ -136,7 +139,9 @@ impl fmt::Display for DatabaseError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Damaged(what) => {
-                write!(f, "the database cannot be used: {what}. {DAMAGED_ADVICE}")
+                f.write_str(&Action::ReplaceDatabase.here().after(format_args!(
+                    "the database cannot be used: {what}. A failing disk can look the same, and the files can be the last copy"
+                )))
             }
             Self::Interrupted(text) => f.write_str(text),
             Self::Other(stop) => stop.fmt(f),

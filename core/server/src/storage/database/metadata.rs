@@ -94,8 +94,7 @@ pub(crate) fn service(connection: &Connection) -> Result<String> {
     let read = |row: &Row<'_>| Ok((row.get(0)?, row.get(1)?));
     match connection.query_one("SELECT format, service FROM raftbare", [], read)? {
         (FORMAT | UPGRADED, service) => Ok(service),
-        _ => Err(DatabaseError::new(
-            StopKind::WrongData,
+        _ => Err(DatabaseError::wrong_binary(
             "a newer version of raftbare has written the database: use that version",
         )),
     }
