@@ -24,7 +24,7 @@ use crate::net::handshake::PeerInfo;
 use crate::net::stream::Stream;
 use crate::rpc::connection::Connections;
 use crate::util::tasks::{Task, task};
-use crate::{Error, Service, Stop, StopKind};
+use crate::{Error, Finding, Service, Stop, StopKind};
 
 /// How long a node waits for the leader to which it has forwarded a request.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
@@ -123,7 +123,7 @@ impl<M: StateMachine + Send> AdminServer<M> {
                 _ => matches!(request, Request::Interrupt { .. }),
             };
             if !ends_blockage && let Some(problem) = self.service.status().blockage() {
-                return protocol::refuse(stream, problem.to_string()).await;
+                return protocol::refuse(stream, Finding::of(problem).to_string()).await;
             }
         }
         let mut stopping = self.stopping.subscribe();

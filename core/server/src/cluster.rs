@@ -8,7 +8,6 @@ pub(crate) mod discovery;
 pub(crate) mod fault_tolerance;
 pub(crate) mod join;
 pub(crate) mod peer_list;
-pub(crate) mod peer_troubles;
 pub(crate) mod problems;
 pub(crate) mod quorum_probe;
 pub(crate) mod reachability;

@@ -128,7 +128,7 @@ pub use backend::sqlite;
 pub use builder::Builder;
 pub use client::{Client, Watch, WatchQuery};
 pub use cluster::fault_tolerance::FaultTolerance;
-pub use cluster::status::{Member, Status};
+pub use cluster::status::{Finding, Member, Status};
 #[doc(hidden)]
 pub use compat::{custom, internal};
 pub use error::{Error, Stop, StopKind};

@@ -65,6 +65,8 @@ pub enum Action {
     },
     /// Restart the node with the binary that it ran before, or with a corrected one.
     CorrectBinary,
+    /// Restart all servers, one at a time, with the same corrected binary.
+    CorrectAllBinaries,
     /// Finalize an upgrade that is held.
     FinalizeUpgrade,
     /// Write a backup at the node.
@@ -154,7 +156,7 @@ impl fmt::Display for Remedy {
         let template = match self.action {
             Action::Wait => "wait",
             Action::RunDoctor => "keep all data directories, and run the doctor at a running node",
-            Action::Start => "start NODE, or resume it if it is paused",
+            Action::Start => "start NODE if it is down, or resume it if it is paused",
             Action::Restart => "restart NODE",
             Action::Stop => "stop NODE, and keep its data directory",
             Action::FreeDiskSpace => "free some space, then start NODE again",
@@ -168,6 +170,7 @@ impl fmt::Display for Remedy {
             }
             Action::InstallVersion { version } => &format!("install version {version} on NODE"),
             Action::CorrectBinary => "install the previous binary on NODE, or a corrected one",
+            Action::CorrectAllBinaries => "install the same corrected binary on all servers",
             Action::FinalizeUpgrade => "finalize the upgrade, which rules out a rollback",
             Action::Backup => "keep NODE running, and take a backup there",
             Action::Transfer => "transfer the leadership to NODE",

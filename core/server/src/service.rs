@@ -23,7 +23,7 @@ use crate::net::peers::Peers;
 use crate::util::deadline;
 use crate::util::queue_limit::QueueLimit;
 use crate::util::running_command::RunningCommand;
-use crate::{Error, Monitor, Problem, Status, Stop, StopKind};
+use crate::{Error, Finding, Monitor, Problem, Status, Stop, StopKind};
 
 mod interrupt;
 mod leader_task;
@@ -213,7 +213,9 @@ impl<M: StateMachine + Send> Service<M> {
         let status = self.status.borrow();
         let waits = |it: &Problem| matches!(it, Problem::WitnessAhead { .. });
         let problem = exclusion(&status).or_else(|| status.problems.iter().copied().find(waits));
-        problem.map_or(Error::TimedOut, |it| Error::Excluded(it.to_string()))
+        problem.map_or(Error::TimedOut, |it| {
+            Error::Excluded(Finding::of(it).to_string())
+        })
     }
 
     /// Submits a read. A database query is interrupted shortly before the timeout, so that the caller learns the cause.

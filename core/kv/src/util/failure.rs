@@ -62,6 +62,7 @@ pub(crate) fn explain(problem: Problem) -> String {
     match problem {
         Problem::NotJoined => "this node is not a member of a cluster: it waits for `add-node`, or for a node with --create-cluster".into(),
         Problem::WitnessAhead { node } => format!("this node lacks log entries that node {node} has committed with the witness, so the cluster waits: start node {node}. If it is lost, `recover` gives up any writes among them"),
+        Problem::Troubled { .. } => raftbare_server::Finding::of(problem).to_string(),
         other => other.to_string(),
     }
 }

@@ -47,7 +47,7 @@ async fn answer(
         let members = [MemberReport::unlisted(0, address, node)];
         return protocol::send(&mut stream, &Reply::Ok(members)).await;
     }
-    let problems = String::from_iter(status.problems.iter().map(|it| format!("\n{it}")));
+    let problems = String::from_iter(status.findings().iter().map(|it| format!("\n{it}")));
     let reason = format!("this node is not a member yet: run the command at a member{problems}");
     protocol::refuse(&mut stream, reason).await
 }

@@ -11,7 +11,7 @@ use crate::admin::protocol::{self, MemberReport, NodeReport, Request, Session, S
 use crate::cluster::reachability;
 use crate::net::peers::Peers;
 use crate::util::tasks::task;
-use crate::{Member, Service};
+use crate::{Finding, Member, Service};
 
 /// A node that needs longer for a linearizable read counts as not serving. An election takes less.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
@@ -36,7 +36,7 @@ pub(super) async fn of_cluster<M: StateMachine + Send>(service: &Service<M>) -> 
     for member in status.members.iter().filter(|it| it.id != own.id).cloned() {
         let witness = member.is_witness.then(|| {
             let problem = reachability::witness_problem(&status, member.id);
-            problem.map_or(NodeReport::OK, |it| unreachable(it.to_string()))
+            problem.map_or(NodeReport::OK, |it| unreachable(Finding::of(it).fact))
         });
         let peers = service.peers.clone();
         others.spawn(task(async move {

@@ -7,30 +7,16 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use raftbare::replica::{Problem, Trouble};
+use raftbare::replica::Problem;
 use raftbare::{Node, NodeId};
 use raftbare_service::engine::Membership;
 
 use crate::cluster::join;
-use crate::cluster::peer_troubles::JOINING;
+use crate::cluster::status::troubles::{JOINING, LISTED_ELSEWHERE, NEVER_JOINED, NOT_A_MEMBER};
 use crate::{Status, Stop, StopKind};
 
 /// How long a claim is reported as a problem. Members repeat their handshakes more often than this.
 const CLAIM: Duration = Duration::from_secs(10);
-
-const CLAIMED: Trouble = Trouble::new(
-    "is also listed by another cluster, at the same address. If its volume is missing, stop it, move its data directory \
-     aside, which can have the only copy of recent writes, and mount the volume. Otherwise, stop the other cluster or \
-     correct its addresses",
-);
-const NEVER_JOINED: Trouble = Trouble::new(
-    "has `join`, but is the only member of a cluster of its own, as after `restore`. Only one node of a cluster can be \
-     restored: start that node without `join`, and let the others join it with new data directories",
-);
-const NOT_A_MEMBER: Trouble = Trouble::new(
-    "is in `first_nodes`, but was never a member of this cluster, as after `restore`: start it with `join` and a new \
-     data directory, or take it out of `first_nodes`",
-);
 
 /// What this process knows about the origin of its cluster.
 #[derive(Debug)]
@@ -121,7 +107,7 @@ impl Bootstrap {
             return;
         }
         if self.last_claim.is_some_and(|it| it.elapsed() < CLAIM) {
-            problems.push(troubled(node.id(), CLAIMED));
+            problems.push(troubled(node.id(), LISTED_ELSEWHERE));
         }
         if self.has_ignored_join {
             problems.push(troubled(node.id(), NEVER_JOINED));
@@ -139,8 +125,7 @@ impl Bootstrap {
 
 /// Returns whether this node is alone, and another cluster claims it.
 pub(crate) fn may_lack_volume(status: &Status) -> bool {
-    let is_claim =
-        |it: &Problem| matches!(it, Problem::Troubled { trouble, .. } if *trouble == CLAIMED);
+    let is_claim = |it: &Problem| matches!(it, Problem::Troubled { trouble, .. } if *trouble == LISTED_ELSEWHERE);
     status.members.len() == 1 && status.problems.iter().any(is_claim)
 }
 

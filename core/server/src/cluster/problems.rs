@@ -8,10 +8,11 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
-use crate::Status;
-use crate::cluster::peer_troubles::TWO_CLUSTERS;
-use crate::cluster::status::problem_kind::{self, STEP_FAILED, shown};
+use crate::cluster::status::named_trouble;
+use crate::cluster::status::problem_kind::shown;
+use crate::cluster::status::troubles::{STEP_FAILED, TWO_CLUSTERS};
 use crate::net::handshake::verify_peer::Identity;
+use crate::{Finding, Status};
 
 /// Returns the problems of the replica and of its membership, followed by those from peer discovery.
 pub(crate) fn of<P: Payload>(
@@ -62,7 +63,7 @@ pub(crate) fn exclusion(status: &Status) -> Option<Problem> {
 
 /// Returns whether apply is halted at a poison command or at a failed step.
 pub(crate) fn is_poison(problem: &Problem) -> bool {
-    matches!(problem, Problem::CommandPanicked { .. }) || problem_kind::of(*problem) == STEP_FAILED
+    matches!(problem, Problem::CommandPanicked { .. }) || named_trouble::is(problem, STEP_FAILED)
 }
 
 fn is_stall(problem: &Problem) -> bool {
@@ -78,10 +79,10 @@ fn is_stall(problem: &Problem) -> bool {
 pub(crate) async fn log(identity: Arc<Identity>, status: watch::Receiver<Status>) {
     let id = identity.id();
     let text = |it: Problem| {
-        identity
-            .dialect
-            .as_ref()
-            .map_or_else(|| it.to_string(), |dialect| dialect.explain(it))
+        identity.dialect.as_ref().map_or_else(
+            || Finding::of(it).to_string(),
+            |dialect| dialect.explain(it),
+        )
     };
     let (mut before, mut logged) = (Vec::new(), Vec::new());
     loop {

@@ -1,9 +1,11 @@
 //! [`Status`]: a node's view of itself and its cluster.
 
 pub(crate) mod blocked;
+mod finding;
 mod json;
 pub(crate) mod named_trouble;
 pub(crate) mod problem_kind;
+pub(crate) mod troubles;
 
 use raftbare::replica::{Payload, Problem};
 use raftbare::{NodeId, Role};
@@ -14,12 +16,12 @@ use serde::Serialize;
 use crate::cluster::fault_tolerance::{FaultTolerance, ToleranceTracker};
 use crate::cluster::witness_links::WitnessLinks;
 use crate::net::links::Links;
+pub use finding::Finding;
 
 /// A node and its cluster, as this node sees them.
 ///
 /// It serializes with the names of its fields. The role is `"leader"`, `"follower"` or `"candidate"`, a leader change is its
-/// sentence, and a problem is `{"kind": "member_silent", "node": 3, "message": "node 3 does not answer: ..."}`. Kinds are
-/// stable, messages are not. `node` is null if the problem names no node.
+/// sentence, and a problem has the fields of its [`Finding`], its whole text as `message`, and the `command` of its remedy.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Status {
@@ -43,7 +45,7 @@ pub struct Status {
     pub fault_tolerance: FaultTolerance,
     /// Problems that an operator should look at. The leader knows most about other members.
     ///
-    /// The text of each problem says what to do. [`Problem::NoLeader`] is normal for a moment, during an election.
+    /// [`findings`](Self::findings) adds what to do. [`Problem::NoLeader`] is normal for a moment, during an election.
     #[serde(serialize_with = "json::problems")]
     pub problems: Vec<Problem>,
     /// The last eight leader changes, oldest first. Each displays as one sentence that gives the cause.
@@ -87,6 +89,15 @@ pub struct Member {
 }
 
 impl Status {
+    /// Returns the [`problems`](Self::problems) with their remedies. Show these to an operator.
+    #[must_use]
+    #[doc(alias = "remedies")]
+    pub fn findings(&self) -> Vec<Finding> {
+        problem_kind::shown(&self.problems)
+            .map(Finding::of)
+            .collect()
+    }
+
     pub(crate) fn new() -> Self {
         Self {
             id: 0,

@@ -9,11 +9,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use raftbare::NodeId;
-use raftbare::replica::{Payload, Problem, Replica, Trouble};
+use raftbare::replica::{Payload, Problem, Replica};
 use raftbare_service::engine::{MemberState, Membership};
 use tokio::sync::mpsc::{self, Receiver, Sender};
 use tokio::task::AbortHandle;
 use tracing::warn;
+
+use crate::cluster::status::troubles::{ID_USED, SURPLUS};
 
 mod endpoint;
 mod serial;
@@ -21,32 +23,13 @@ mod storage;
 mod verify_witness;
 
 pub(crate) use endpoint::{WitnessEndpoint, WitnessStream};
-pub use storage::STORAGE_SLOW;
-pub(crate) use storage::{STORAGE_FAILED, Storage};
-pub(crate) use verify_witness::{
-    RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED, Verdict, WitnessReport, is_of_cluster,
-};
+pub(crate) use storage::Storage;
+pub(crate) use verify_witness::{Verdict, WitnessReport, is_of_cluster};
 
 /// The most messages queued for a link. Further messages are dropped, and the next heartbeat makes up for them.
 const MAX_QUEUED: usize = 16;
 /// A witness counts for the fault tolerance for this long after an answer: three pings.
 const FRESH: Duration = Duration::from_millis(1_500);
-
-/// The trouble of a witness that, together with other witnesses, leaves the servers without a majority of their own.
-pub const SURPLUS: Trouble = Trouble::new(
-    "is one witness too many: the servers alone are no majority, so every write needs a witness and can lack a copy. \
-     Remove a witness, or add a server",
-);
-
-pub(crate) const CHECK_FAILS: Trouble = Trouble::new(
-    "leads although its connectivity check fails, and will not give way if it loses its network: check its cable, or \
-     correct its `connectivity_check`",
-);
-
-pub(crate) const ID_USED: Trouble = Trouble::new(
-    "is configured as the witness, but its node ID is used up, so the two servers tolerate no failure: give the witness a \
-     node ID that was never used, in the settings of both servers",
-);
 
 /// Spawns the task of a link, given the witness's node ID, its endpoint, and the queue of messages for it.
 pub(crate) type SpawnTask =

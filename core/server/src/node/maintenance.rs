@@ -1,19 +1,15 @@
 //! [`LoggedMaintenance`]: runs the engine's maintenance steps between turns, and logs poison commands.
 
-use raftbare::replica::{Problem, Trouble};
+use raftbare::replica::Problem;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{
     Engine, Maintenance, PoisonRecovery, Stall, describe, read_command,
 };
 use tracing::error;
 
+use crate::cluster::status::troubles::MAY_BE_ACKNOWLEDGED;
 use crate::storage::log::Payload;
 use crate::util::tasks::discard;
-
-const MAY_BE_ACKNOWLEDGED: Trouble = Trouble::new(
-    "cannot rule out that the command which panics was acknowledged, so the cluster does not skip it: install the earlier \
-     binary, or a corrected one",
-);
 
 /// [`Maintenance`] with logging. New steps belong there, so that the simulator runs them too.
 pub(crate) struct LoggedMaintenance {

@@ -16,9 +16,9 @@ use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 use tracing::{info, warn};
 
+use crate::cluster::status::troubles::{RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED};
 use crate::cluster::witness_links::{
-    RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED, SpawnTask, Verdict, WitnessEndpoint,
-    WitnessReport, WitnessStream,
+    SpawnTask, Verdict, WitnessEndpoint, WitnessReport, WitnessStream,
 };
 use crate::inbox::Input;
 use crate::rpc::connection::Connections;

@@ -4,6 +4,7 @@ use raftbare_service::StateMachine;
 use raftbare_service::engine::{ClientWrite, Error};
 use tokio::sync::oneshot;
 
+use crate::Finding;
 use crate::backend;
 use crate::cluster::problems::{exclusion, is_poison};
 use crate::inbox::{Call, Completion, LastStep, visit};
@@ -24,7 +25,7 @@ impl<M: StateMachine + Send> Connections<M> {
         if let Some(problem) = exclusion(&self.status.borrow())
             && !(is_stale_read && is_poison(&problem))
         {
-            return Response::Excluded(problem.to_string());
+            return Response::Excluded(Finding::of(problem).to_string());
         }
         match request {
             Request::Write {

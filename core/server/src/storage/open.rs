@@ -5,7 +5,7 @@ use std::io;
 use std::path::Path;
 
 use raftbare::NodeId;
-use raftbare::replica::{Stored, Trouble};
+use raftbare::replica::Stored;
 use tracing::warn;
 
 use crate::storage::data_dir;
@@ -24,11 +24,6 @@ pub(crate) const STORE: &str = "store";
 const FORMAT: u64 = 1;
 /// The maximum length of the membership, which is encoded at the start of a snapshot.
 pub(crate) const MAX_MEMBERSHIP: usize = 1 << 20;
-
-pub(crate) const STORE_MISSING: Trouble = Trouble::new(
-    "has lost its store while running, so its writes are not durable, and its memory can be the last copy. If the store \
-     was moved, move it back. Otherwise, take a backup before you stop and replace this node",
-);
 
 /// Opens the store in this data directory. Creates both if necessary.
 pub(crate) fn open(id: u64, dir: &Path) -> Opened {

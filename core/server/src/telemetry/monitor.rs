@@ -9,10 +9,10 @@ use tokio::time::timeout;
 
 use super::metrics::{RequestTimes, render_status, render_stopped};
 use crate::cluster::problems::exclusion;
-use crate::cluster::status::blocked::HUNG;
+use crate::cluster::status::troubles::HUNG;
 use crate::inbox::{Inquiry, ReadProbe};
 use crate::util::lock::lock;
-use crate::{Problem, Status};
+use crate::{Finding, Problem, Status};
 
 /// How long a readiness probe waits for its read. An ordinary election is shorter.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
@@ -65,7 +65,9 @@ impl Monitor {
             return Err(Unhealthy::new("the node has stopped", []));
         }
         match self.status.borrow().blockage() {
-            Some(it @ Problem::Troubled { trouble: HUNG, .. }) => Err(Unhealthy::new(it, [])),
+            Some(it @ Problem::Troubled { trouble: HUNG, .. }) => {
+                Err(Unhealthy::new(Finding::of(it), []))
+            }
             _ => Ok(()),
         }
     }
@@ -167,7 +169,7 @@ impl Monitor {
         self.live()?;
         let (status, wait) = (self.status(), *lock(&self.shared.wait));
         match status.blockage().or(wait).or_else(|| exclusion(&status)) {
-            Some(problem) => Err(Unhealthy::new(problem, [])),
+            Some(problem) => Err(Unhealthy::new(Finding::of(problem), [])),
             None if status.has_vote => Ok(()),
             None => {
                 let problems = status
@@ -217,7 +219,12 @@ pub struct Unhealthy(String);
 impl Unhealthy {
     fn new(reason: impl fmt::Display, problems: impl IntoIterator<Item = Problem>) -> Self {
         let mut text = reason.to_string();
-        text.extend(problems.into_iter().map(|it| format!("\n{it}")));
+        text.extend(
+            problems
+                .into_iter()
+                .map(Finding::of)
+                .map(|it| format!("\n{it}")),
+        );
         Self(text)
     }
 }

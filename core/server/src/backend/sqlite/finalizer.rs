@@ -15,20 +15,10 @@ use super::open::SqliteEngine;
 use super::rehearsal::{Failure, Rehearsal};
 use super::schema::{self, Schema};
 use crate::cluster::status::named_trouble::intern;
-use crate::cluster::status::problem_kind::STEP_FAILED;
+use crate::cluster::status::troubles::{
+    CASCADES, NO_HASHES, STEP_DIFFERS, STEP_FAILED, STEP_HELD_BACK,
+};
 use crate::{Problem, Stop, Trouble};
-
-const CASCADES: Trouble = Trouble::new(
-    "has a new step in SCHEMA whose DROP TABLE would change or orphan rows, so its version is not finalized: \
-     begin that step with `PRAGMA foreign_keys=OFF;`. Its log names the step, the tables and an alternative",
-);
-const DIFFERS: Trouble = Trouble::new(
-    "has a different text for a step of SCHEMA than this node, so no further version is finalized: deploy the same steps \
-     on all nodes. The log of this node names the step",
-);
-const NO_HASHES: Trouble = Trouble::new(
-    "cannot compare the steps of SCHEMA, so the new version is not finalized: upgrade it to raftbare 0.1.5 or newer",
-);
 
 /// While the version waits, the rows are checked this often.
 const CHECK_MS: u64 = 1_000;
@@ -134,11 +124,11 @@ impl Finalizer {
         if failure != self.held_back.as_ref().map(|it| &it.0) {
             self.held_back = failure.map(|it| {
                 let text = format!(
-                    "holds back step {} of SCHEMA, which fails on its rows: {}. The cluster keeps the old tables: deploy a \
-                     corrected step or the old binary, or repair the rows with commands",
+                    "holds back step {} of SCHEMA, which fails on its rows: {}. The cluster keeps the old tables until \
+                     the step is corrected, or commands repair the rows. The old binary still works",
                     it.step, it.error
                 );
-                (it.clone(), intern("step_held_back", text))
+                (it.clone(), intern(STEP_HELD_BACK, text))
             });
         }
         self.halted = None;
@@ -159,7 +149,7 @@ impl Finalizer {
             None => "a step of SCHEMA, and its log has the reason".into(),
         };
         let text = format!(
-            "has halted at {what}. If no member gets past the step, deploy a corrected or empty step on all nodes. A step \
+            "has halted at {what}. If no member gets past the step, all nodes need a corrected or empty step. A step \
              cannot be skipped, and the old binary does not help"
         );
         self.halted = Some(intern(STEP_FAILED, text));
@@ -209,7 +199,7 @@ impl Finalizer {
 
     pub(super) fn problems(&self) -> impl Iterator<Item = Problem> {
         let mismatch = self.mismatch.map(|it| match it {
-            Mismatch::Differs { node, .. } => (node, DIFFERS),
+            Mismatch::Differs { node, .. } => (node, STEP_DIFFERS),
             Mismatch::NoHashes { node } => (node, NO_HASHES),
         });
         let cascade = self.cascade.as_ref().map(|_| (self.id, CASCADES));

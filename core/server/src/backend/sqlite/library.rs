@@ -4,16 +4,17 @@ use raftbare::NodeId;
 
 use crate::Problem;
 use crate::cluster::status::named_trouble;
+use crate::cluster::status::troubles::OTHER_SQLITE;
 
 /// Returns the problem for a member with this `SQLITE_VERSION_NUMBER`.
 pub(super) fn problem((node, number): (NodeId, u32)) -> Problem {
     let (major, minor, patch) = (number / 1_000_000, number / 1_000 % 1_000, number % 1_000);
     let text = format!(
         "runs SQLite {major}.{minor}.{patch}, but this node runs {}. Versions can choose other query plans and format \
-         numbers differently, so the nodes can diverge: deploy the same version on all nodes",
+         numbers differently, so the nodes can diverge",
         rusqlite::version()
     );
-    let trouble = named_trouble::intern("sqlite_versions_differ", text);
+    let trouble = named_trouble::intern(OTHER_SQLITE, text);
     Problem::Troubled { node, trouble }
 }
 

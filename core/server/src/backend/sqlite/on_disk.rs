@@ -25,6 +25,7 @@ use super::scrub::Divergence;
 use super::shrink::Shrinker;
 use super::state::Sqlite;
 use crate::backend::{Backend, BackendContext, BackendType};
+use crate::cluster::status::troubles::{NO_DONOR, SENT_DAMAGED};
 use crate::inbox::{Callback, Export, Exported, Input};
 use crate::storage::database::SnapshotSender;
 use crate::storage::database::error::{DatabaseError, Result};
@@ -34,21 +35,12 @@ use crate::storage::disk::Disk;
 use crate::storage::markers;
 use crate::storage::spool::Spool;
 use crate::util::progress::LongWork;
-use crate::{Problem, Stop, StopKind, Trouble};
+use crate::{Problem, Stop, StopKind};
 
 /// A transaction batches commands for this long, unless a read needs them earlier.
 const COMMIT_MS: u64 = 50;
 /// A member that has received a copy accepts no entries until it has synced the copy, which can take this long.
 const SETTLE_MS: u64 = 60_000;
-
-const NO_DONOR: Trouble = Trouble::new(
-    "finds no member whose database is new enough to replace its own: start the members that are down, or put back the \
-     files `state.sqlite*` where they were moved aside. Keep all such files. If they are lost, restore a backup",
-);
-const DAMAGED: Trouble = Trouble::new(
-    "has sent a damaged database, so this node keeps its own file and tries the other members: check that member's disk, \
-     and repair its database. Keep all files `state.sqlite*`, because this node may have the last healthy copy",
-);
 
 pub(super) struct SqliteBackend<D> {
     id: NodeId,
@@ -312,7 +304,7 @@ impl<D: Database> Backend<Sqlite<D>> for SqliteBackend<D> {
         if let Some(open) = &self.open {
             open.page_check.add_problems(self.id, problems);
         }
-        let (damaged, trouble) = (self.fetcher.damaged().iter(), DAMAGED);
+        let (damaged, trouble) = (self.fetcher.damaged().iter(), SENT_DAMAGED);
         problems.extend(damaged.map(|&node| Problem::Troubled { node, trouble }));
         problems.extend(self.other_libraries.iter().copied().map(library::problem));
         if self.lacks_donor {

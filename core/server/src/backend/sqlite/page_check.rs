@@ -14,6 +14,7 @@ use tracing::{error, warn};
 
 use super::functions::{Prepare, register};
 use crate::cluster::status::named_trouble::intern;
+use crate::cluster::status::troubles::CORRUPT_PAGE;
 use crate::storage::database::files;
 use crate::util::lock::lock;
 use crate::util::tasks::SQL_STACK_BYTES;
@@ -129,7 +130,7 @@ impl Shared {
             },
         };
         let text = format!("has a corrupt page in the table {table:?} or its indexes");
-        let trouble = intern("database_corrupt", text);
+        let trouble = intern(CORRUPT_PAGE, text);
         let known = lock(&self.corrupt).insert(table.to_owned(), trouble);
         if known.is_none() {
             error!(table, finding, "the database is corrupt");

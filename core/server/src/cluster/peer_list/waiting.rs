@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use tracing::{info, warn};
 
 use crate::net::handshake::Refusal;
-use crate::{Status, Stop};
+use crate::{Finding, Status, Stop};
 
 /// The reason for a wait.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -61,7 +61,7 @@ impl WaitLog {
 
     pub(crate) fn log(&mut self, id: u64, wait: &Wait) {
         self.logged.retain(|_, at| at.elapsed() < 2 * Self::REPEAT);
-        let (problem, detail) = (wait.problem(id), &wait.detail);
+        let (problem, detail) = (Finding::of(wait.problem(id)), &wait.detail);
         match self.logged.get(wait) {
             Some(at) if at.elapsed() >= Self::REPEAT => warn!(detail, "{problem}"),
             None if self.logged.len() < Self::MAX_REASONS => {

@@ -2,21 +2,9 @@
 
 use raftbare::{NodeId, Role};
 
+use super::troubles::{HUNG, LONG_COMMAND, LONG_WORK};
 use super::{Status, named_trouble};
 use crate::{FaultTolerance, Problem, Trouble};
-
-pub(crate) const HUNG: Trouble = Trouble::new(
-    "hangs: one call has blocked its thread for over 3 s. Look for a loop, a lock or I/O in `apply` or in a read, and for a \
-     log that nobody reads. A restart applies the same command again, so a command that always hangs needs a corrected \
-     binary, unless the status offers to interrupt it",
-);
-pub(crate) const LONG_WORK: Trouble = Trouble::new(
-    "has served no request for over 3 s, because it works through slow commands, or migrates, replaces or closes its \
-     database: wait, because a restart repeats that work. \
-     A step of SCHEMA that never ends needs a corrected binary",
-);
-
-const LONG_COMMAND: &str = "long_command";
 
 impl Status {
     /// Names the command in which this node hangs, until the node's next turn. Returns whether the status has changed.
@@ -26,12 +14,9 @@ impl Status {
         }
         let node = NodeId::new(self.id);
         self.problems
-            .retain(|it| !matches!(it, Problem::Troubled { trouble, .. } if named_trouble::kind_of(*trouble) == Some(LONG_COMMAND)));
+            .retain(|it| !named_trouble::is(it, LONG_COMMAND));
         self.problems.extend(index.map(|index| {
-            let text = format!(
-                "is still applying command {index}: wait, or interrupt and drop its SQL on all nodes with \
-                 `raftbare-ctl skip {index}` or `skip_command({index})`"
-            );
+            let text = format!("is still applying command {index}, whose SQL can be interrupted");
             let trouble = named_trouble::intern(LONG_COMMAND, text);
             Problem::Troubled { node, trouble }
         }));

@@ -5,13 +5,15 @@ use raftbare::replica::Problem;
 use raftbare_service::engine::LeaderChange;
 use serde::{Serialize, Serializer};
 
-use super::problem_kind::{self, shown};
+use super::Finding;
+use super::problem_kind::shown;
 
 #[derive(Serialize)]
 struct Described {
-    kind: &'static str,
-    node: Option<u64>,
+    #[serde(flatten)]
+    finding: Finding,
     message: String,
+    command: Option<String>,
 }
 
 pub(super) fn role<S: Serializer>(role: &Role, serializer: S) -> Result<S::Ok, S::Error> {
@@ -19,15 +21,12 @@ pub(super) fn role<S: Serializer>(role: &Role, serializer: S) -> Result<S::Ok, S
 }
 
 pub(super) fn problems<S: Serializer>(all: &[Problem], serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_seq(
-        Vec::from_iter(shown(all))
-            .into_iter()
-            .map(|problem| Described {
-                kind: problem_kind::of(problem),
-                node: problem_kind::node_of(problem),
-                message: problem.to_string(),
-            }),
-    )
+    let described = shown(all).map(Finding::of).map(|finding| Described {
+        message: finding.to_string(),
+        command: finding.remedy.command(),
+        finding,
+    });
+    serializer.collect_seq(Vec::from_iter(described))
 }
 
 pub(super) fn leader_changes<S: Serializer>(

@@ -2,27 +2,32 @@
 
 use std::sync::Mutex;
 
-use raftbare::replica::Trouble;
+use raftbare::replica::{Problem, Trouble};
 
 use crate::util::lock::lock;
 
-/// The kind and the text of each such trouble that this process has had.
-static INTERNED: Mutex<Vec<(&str, &str)>> = Mutex::new(Vec::new());
+/// The general trouble and the text of each such trouble that this process has had.
+static INTERNED: Mutex<Vec<(Trouble, &str)>> = Mutex::new(Vec::new());
 
-/// Returns a trouble with this [kind](super::problem_kind) and text. Each distinct text stays in memory for good, so the
-/// texts must come from a small set.
-pub(crate) fn intern(kind: &'static str, text: String) -> Trouble {
+/// Returns a trouble with this text, and with the kind and the remedy of a row of [the table](super::troubles). Each distinct
+/// text stays in memory for good, so the texts must come from a small set.
+pub(crate) fn intern(general: Trouble, text: String) -> Trouble {
     let mut all = lock(&INTERNED);
     let known = all.iter().map(|it| it.1).find(|it| *it == text);
     Trouble::new(known.unwrap_or_else(|| {
         let text = &*text.leak();
-        all.push((kind, text));
+        all.push((general, text));
         text
     }))
 }
 
-pub(super) fn kind_of(trouble: Trouble) -> Option<&'static str> {
+/// Returns the trouble of the table that this trouble is, or stands for.
+pub(super) fn general(trouble: Trouble) -> Trouble {
     let all = lock(&INTERNED);
     let found = all.iter().find(|it| Trouble::new(it.1) == trouble);
-    found.map(|it| it.0)
+    found.map_or(trouble, |it| it.0)
+}
+
+pub(crate) fn is(problem: &Problem, of_table: Trouble) -> bool {
+    matches!(problem, Problem::Troubled { trouble, .. } if general(*trouble) == of_table)
 }

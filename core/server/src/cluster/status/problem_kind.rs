@@ -1,95 +1,115 @@
-//! The names of problems in JSON and in metrics. Alerts and scripts depend on them, so a released name never changes.
+//! The table of the core's problems, as servers show them: each has a kind, a remedy and a fact.
+//!
+//! Kinds appear in JSON and in metrics. Alerts and scripts depend on them, so a released kind never changes. The rule for
+//! remedies is the same as in [`troubles`].
 
+use raftbare::NodeId;
 use raftbare::replica::{Problem, Trouble};
 
-use super::blocked::{HUNG, LONG_WORK};
 use super::named_trouble;
-use crate::cluster::peer_troubles;
-use crate::cluster::witness_links::{
-    CHECK_FAILS, ID_USED, RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, STORAGE_FAILED, STORAGE_SLOW,
-    SUPERSEDED, SURPLUS,
-};
-use crate::storage::open::STORE_MISSING;
+use super::troubles::{self, STEP_FAILED};
+use crate::{Action, Remedy};
+
+/// The kind, the remedy and the fact.
+type Row = (&'static str, Remedy, String);
+
+const DOCTOR: Remedy = Action::RunDoctor.here();
+/// The kind of a problem from a newer core, or of an application's own trouble.
+const OTHER: &str = "other";
+
+#[rustfmt::skip]
+pub(super) fn row(problem: Problem) -> Row {
+    use Action::{CheckDisk, CheckNetwork, CorrectBinary, CorrectSettings, InstallVersion, Start, Wait};
+    match problem {
+        Problem::StoreStalled => ("store_stalled", CheckDisk.here(),
+            "the store of this node does not finish a batch".into()),
+        Problem::NoLeader => ("no_leader", DOCTOR,
+            "no leader is known".into()),
+        Problem::MemberLostData(node) => ("member_lost_data", DOCTOR,
+            format!("node {node} has lost data, so its vote does not count")),
+        Problem::MemberSilent(node) => ("member_silent", DOCTOR,
+            format!("node {node} does not answer: it is down, blocked or cut off")),
+        Problem::MemberTakesNothing(node) => ("member_rejects_entries", CorrectSettings.at(node.get()),
+            format!("node {node} takes no log entries. Its limits may be lower than the leader's")),
+        Problem::MemberRejectsSnapshot(node) => ("member_rejects_snapshot", DOCTOR,
+            format!("the snapshot of this node arrives at node {node} with a wrong checksum")),
+        Problem::SnapshotDamaged => ("snapshot_damaged", DOCTOR,
+            "the leader's snapshot arrives with a wrong checksum".into()),
+        Problem::LostData => ("lost_data", DOCTOR,
+            "this node has lost data and is excluded".into()),
+        Problem::Unreachable { node } => ("unreachable", Start.at(node.get()),
+            format!("this node cannot connect to node {node}. Its log has the address and the reason")),
+        Problem::RefusedBy { node } => ("refused_by", DOCTOR,
+            format!("node {node} refuses the connections of this node, whose log has the reason")),
+        Problem::NotFounded => ("not_bootstrapped", DOCTOR,
+            "the cluster does not exist until all first nodes are up for the first time".into()),
+        Problem::NotJoined => ("not_joined", DOCTOR,
+            "this node is not a member of a cluster yet. It needs `join` with the address of a member".into()),
+        Problem::NotUpgraded { node, version } => ("not_upgraded", InstallVersion { version }.at(node.get()),
+            format!("version {version} waits for node {node}, which runs an older binary or does not answer")),
+        Problem::Outdated { version } => ("outdated", InstallVersion { version }.here(),
+            "this node votes, but has no state, because its binary is too old".into()),
+        Problem::CommandUnreadable { index } => ("command_unreadable", CorrectBinary.here(),
+            format!("this node votes, but cannot read command {index}. It needs the binary that has written it, or a newer one")),
+        Problem::CommandPanicked { index } => ("command_panicked", DOCTOR,
+            format!("the state machine has panicked at entry {index}")),
+        Problem::CommandNotSkipped { index } => ("command_not_skipped", Wait.here(),
+            format!("this node has applied the skipped command {index}, and needs the state of another running member")),
+        Problem::MemberStalled { node } => ("member_halted", DOCTOR,
+            format!("node {node} applies no commands")),
+        Problem::StatesDiffer { node, after, at } => ("states_differ", DOCTOR,
+            format!("node {node} has another state, since a command between {after} and {at}. Either state can be the wrong \
+                     one. `apply` must be deterministic (`check` helps; use no HashMap)")),
+        Problem::WitnessInUse { witness } => ("witness_in_use", DOCTOR,
+            format!("witness {witness} stands in for a server, or has not heard that the server has caught up. This node must \
+                     keep running: no other server can be elected with the witness, and new writes can lack a copy")),
+        Problem::WitnessAhead { node } => ("witness_ahead", Start.at(node.get()),
+            format!("this node cannot be elected, because it may lack entries that node {node} has committed with the witness")),
+        Problem::WitnessForeign { witness } => ("witness_foreign", DOCTOR,
+            format!("another witness answers in place of witness {witness}, and may be a voter of another cluster. Either the \
+                     ID, device or address is wrong, or the servers were restored or have started without their volumes")),
+        Problem::WitnessWaits { node } => ("witness_waits", CorrectSettings.at(node.get()),
+            format!("the witness waits for node {node}, which must run with raftbare 0.1.4 or newer, and with the same witness")),
+        Problem::FetchingDatabase { node } => ("fetching_database", Wait.here(),
+            format!("this node copies the database of node {node}. Its log shows the progress")),
+        Problem::LinkLost { from, to } => ("link_lost", CheckNetwork.at(to.get()),
+            format!("node {to} does not hear node {from}")),
+        Problem::Troubled { node, trouble } => of_trouble(node, trouble),
+        _ => (OTHER, DOCTOR, problem.to_string()),
+    }
+}
+
+#[rustfmt::skip]
+fn of_trouble(node: NodeId, trouble: Trouble) -> Row {
+    use Action::{CheckDisk, ReduceLoad, Wait};
+    let (kind, action, fact) = match trouble {
+        Trouble::STALLED_DISK => ("stalled_disk", CheckDisk, "does not finish a write"),
+        Trouble::SLOW_DISK => ("slow_disk", CheckDisk, "needs over 500 ms for a write"),
+        Trouble::PAUSED => ("paused", Wait,
+            "stood still for over 500 ms, as with a stop signal, a debugger, swapping, or a paused virtual machine"),
+        Trouble::STARVED => ("starved", ReduceLoad, "waited over 500 ms for a processor"),
+        Trouble::BUSY => ("busy", ReduceLoad, "was busy for over 500 ms in one call of `apply` or of a read"),
+        Trouble::LAGGING => ("lagging", ReduceLoad, "is over 5 s behind the leader"),
+        _ => {
+            let (kind, remedy) = troubles::row(named_trouble::general(trouble), node.get()).unwrap_or((OTHER, DOCTOR));
+            return (kind, remedy, Problem::Troubled { node, trouble }.to_string());
+        }
+    };
+    (kind, action.at(node.get()), format!("node {node} {fact}"))
+}
 
 /// Returns the kind of a problem.
 pub(crate) fn of(problem: Problem) -> &'static str {
-    match problem {
-        Problem::StoreStalled => "store_stalled",
-        Problem::NoLeader => "no_leader",
-        Problem::MemberLostData(_) => "member_lost_data",
-        Problem::MemberSilent(_) => "member_silent",
-        Problem::MemberTakesNothing(_) => "member_rejects_entries",
-        Problem::MemberRejectsSnapshot(_) => "member_rejects_snapshot",
-        Problem::SnapshotDamaged => "snapshot_damaged",
-        Problem::LostData => "lost_data",
-        Problem::Unreachable { .. } => "unreachable",
-        Problem::RefusedBy { .. } => "refused_by",
-        Problem::NotFounded => "not_bootstrapped",
-        Problem::NotJoined => "not_joined",
-        Problem::NotUpgraded { .. } => "not_upgraded",
-        Problem::Outdated { .. } => "outdated",
-        Problem::CommandUnreadable { .. } => "command_unreadable",
-        Problem::CommandPanicked { .. } => "command_panicked",
-        Problem::CommandNotSkipped { .. } => "command_not_skipped",
-        Problem::MemberStalled { .. } => "member_halted",
-        Problem::StatesDiffer { .. } => "states_differ",
-        Problem::WitnessInUse { .. } => "witness_in_use",
-        Problem::WitnessAhead { .. } => "witness_ahead",
-        Problem::WitnessForeign { .. } => "witness_foreign",
-        Problem::WitnessWaits { .. } => "witness_waits",
-        Problem::FetchingDatabase { .. } => "fetching_database",
-        Problem::LinkLost { .. } => "link_lost",
-        Problem::Troubled { trouble, .. } => of_trouble(trouble),
-        _ => OTHER,
-    }
+    row(problem).0
 }
 
-/// The kind of a step of a schema at which apply is halted.
-pub(crate) const STEP_FAILED: &str = "step_failed";
-
-/// Returns the problems to display. A failed step is also a `CommandPanicked`, on which applications match, but whose advice
-/// is wrong for a step.
+/// Returns the problems to display. A failed step is also a `CommandPanicked`, on which applications match, but a step
+/// cannot be skipped.
 pub(crate) fn shown(all: &[Problem]) -> impl Iterator<Item = Problem> {
-    let is_step = || all.iter().any(|it| of(*it) == STEP_FAILED);
+    let is_step = || all.iter().any(|it| named_trouble::is(it, STEP_FAILED));
     all.iter()
         .copied()
         .filter(move |it| !(matches!(it, Problem::CommandPanicked { .. }) && is_step()))
-}
-
-/// The kind of a problem that has no name of its own. Its message tells it apart.
-const OTHER: &str = "other";
-
-fn of_trouble(trouble: Trouble) -> &'static str {
-    match trouble {
-        Trouble::STALLED_DISK => "stalled_disk",
-        Trouble::SLOW_DISK => "slow_disk",
-        Trouble::PAUSED => "paused",
-        Trouble::STARVED => "starved",
-        Trouble::BUSY => "busy",
-        Trouble::LAGGING => "lagging",
-        STORE_MISSING => "store_missing",
-        peer_troubles::TWO_CLUSTERS => "two_clusters",
-        ID_USED => "witness_id_used",
-        HUNG => "hung",
-        LONG_WORK => "long_work",
-        RECOVERED_ELSEWHERE => "recovered_elsewhere",
-        RECOVERY_UNFINISHED => "recovery_unfinished",
-        SUPERSEDED => "witness_superseded",
-        STORAGE_SLOW => "witness_storage_slow",
-        STORAGE_FAILED => "witness_storage_failed",
-        CHECK_FAILS => "connectivity_check_fails",
-        SURPLUS => "witness_surplus",
-        peer_troubles::PEERS_MISSING
-        | peer_troubles::LISTS_DIFFER
-        | peer_troubles::BOOTSTRAP_FORBIDDEN
-        | peer_troubles::CLAIMED
-        | peer_troubles::BOOTSTRAPPING => "not_bootstrapped",
-        peer_troubles::NO_ADDRESS | peer_troubles::WRONG_PEER | peer_troubles::JOINING => {
-            "not_joined"
-        }
-        peer_troubles::NO_LEADER => "no_leader",
-        _ => named_trouble::kind_of(trouble).unwrap_or(OTHER),
-    }
 }
 
 /// Returns the node that a problem names. For a lost link, that is the sender.

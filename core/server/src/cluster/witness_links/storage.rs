@@ -3,15 +3,7 @@
 use raftbare::replica::Trouble;
 use raftbare_service::witness::Engine;
 
-/// The trouble of a witness that still votes, but late.
-pub const STORAGE_SLOW: Trouble = Trouble::new(
-    "needs over 300 ms to store a vote, which delays a failover: give this witness faster storage, or move other work \
-     off its disk",
-);
-pub(crate) const STORAGE_FAILED: Trouble = Trouble::new(
-    "cannot write to its data directory, so its next vote can fail: repair the disk of this witness, or replace the \
-     witness. Its log has the error",
-);
+use crate::cluster::status::troubles::{STORAGE_FAILED, STORAGE_SLOW};
 
 /// Ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

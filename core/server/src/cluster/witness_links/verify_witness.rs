@@ -2,24 +2,10 @@
 //!
 //! A witness's [`Seat`] is its identity: cluster ID, node ID and store ID.
 
-use raftbare::replica::{Problem, Trouble};
+use raftbare::replica::Problem;
 use raftbare::witness;
 use raftbare_service::engine::{MemberState, Membership};
 use raftbare_service::witness::{Record, Seat};
-
-// Each of these texts is displayed after the node ID of a witness.
-pub(crate) const RECOVERED_ELSEWHERE: Trouble = Trouble::new(
-    "no longer votes for this server, because its cluster was recovered on another server: send the clients there. Stop \
-     this server and keep its data directory, which may hold the only copy of recent writes",
-);
-pub(crate) const RECOVERY_UNFINISHED: Trouble = Trouble::new(
-    "no longer votes, because a `recover` on this server has dismissed it and did not finish: stop this server and repeat \
-     `recover`, or replace the witness if the other servers still work",
-);
-pub(crate) const SUPERSEDED: Trouble = Trouble::new(
-    "no longer votes for this server. Unless the witness was replaced, its cluster was recovered on another server: then \
-     stop this server and keep its data directory, which may hold the only copy of recent writes",
-);
 
 /// What the task of a link reports about its witness.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -8,6 +8,7 @@ use raftbare_service::decode;
 
 use super::Checksums;
 use crate::cluster::status::named_trouble::intern;
+use crate::cluster::status::troubles::TABLE_DIFFERS;
 use crate::net::frames::Frame;
 use crate::net::peers::Peers;
 use crate::{Problem, Trouble};
@@ -118,7 +119,7 @@ fn at(recent: &VecDeque<Checksums>, index: u64) -> Option<&Checksums> {
 
 fn trouble(table: &str) -> Trouble {
     let text = format!(
-        "differs from this node in the table {table:?}: compare that table in backups of both nodes, to find out which is wrong"
+        "differs from this node in the table {table:?}. Backups of both nodes show which is wrong"
     );
-    intern("table_differs", text)
+    intern(TABLE_DIFFERS, text)
 }
