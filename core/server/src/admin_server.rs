@@ -38,11 +38,13 @@ pub(crate) struct AdminConfig {
     pub(crate) socket: PathBuf,
     /// Whether tools may connect to the node's port.
     pub(crate) is_remote: bool,
+    /// The addresses of servers in the settings, which need not be members.
+    pub(crate) configured: Vec<String>,
 }
 
 pub(crate) struct AdminServer<M: StateMachine + Send> {
     service: Service<M>,
-    is_remote: bool,
+    config: AdminConfig,
     /// Why the node is about to stop. Each open request has a receiver.
     stopping: watch::Sender<Option<Stop>>,
 }
@@ -56,7 +58,7 @@ impl<M: StateMachine + Send> AdminServer<M> {
     ) -> Arc<Self> {
         let this = Arc::new(Self {
             service: service.borrowed(),
-            is_remote: config.is_remote,
+            config: config.clone(),
             stopping: watch::Sender::new(None),
         });
         let (remote, local) = (this.clone(), this.clone());
@@ -83,7 +85,7 @@ impl<M: StateMachine + Send> AdminServer<M> {
         let identity = &self.service.peers.identity;
         let id = identity.id();
         let refusal = match caller {
-            None if self.is_remote => None,
+            None if self.config.is_remote => None,
             None => Some(format!(
                 "node {id} allows no administration over the network: use --data-dir on its machine, or start it with TLS \
                  and `remote_admin`"
@@ -116,7 +118,10 @@ impl<M: StateMachine + Send> AdminServer<M> {
             service: M::SERVICE_NAME.to_owned(),
         };
         let request = protocol::accept(stream, info).await?;
-        if !matches!(request, Request::Cluster | Request::Node) {
+        if !matches!(
+            request,
+            Request::Cluster | Request::Node | Request::Observe | Request::View
+        ) {
             info!(?request, "received an admin request");
             let ends_blockage = match request {
                 Request::Skip { index, .. } => self.service.can_interrupt(index),
@@ -136,6 +141,14 @@ impl<M: StateMachine + Send> AdminServer<M> {
             Request::Node => {
                 let report = async { Ok(reports::of_node(service).await) };
                 reply(stream, report, &mut stopping).await
+            }
+            Request::Observe => {
+                let all = async { Ok(reports::observe(service, &self.config).await) };
+                reply(stream, all, &mut stopping).await
+            }
+            Request::View => {
+                let view = async { Ok(reports::view(service, &self.config).await) };
+                reply(stream, view, &mut stopping).await
             }
             Request::Transfer { to, is_forwarded } => {
                 reply(stream, self.transfer(to, is_forwarded), &mut stopping).await

@@ -25,6 +25,7 @@ mod backup;
 mod changes;
 #[cfg(feature = "sqlite")]
 mod database;
+mod doctor;
 mod offline;
 mod output;
 mod service_flag;
@@ -44,6 +45,7 @@ pub use backup::{Backup, Verify};
 pub use changes::{Remove, Skip, Transfer};
 #[cfg(feature = "sqlite")]
 pub use database::{Import, Vacuum};
+pub use doctor::Doctor;
 pub use offline::{Recover, Restore};
 use output::{Failure, Outcome};
 pub use status::ShowStatus;
@@ -54,12 +56,12 @@ pub(crate) use {offline::parse_witness, tls_flags::TlsFlags};
 /// The exit codes of the admin subcommands, for a help text.
 pub const EXIT_CODES: &str = "\
 Exit codes:
-  0  success; for `status`, the cluster is healthy
+  0  success; for `status` and `doctor`, the cluster is healthy
   1  the command has failed
   2  wrong usage, or the command needs a flag and has changed nothing
   3  the data directory or the backup cannot be used
-  4  `status`: the cluster serves, but has a problem
-  5  `status`: no member that was found serves";
+  4  `status`, `doctor`: the cluster serves, but has a problem
+  5  `status`, `doctor`: no member that was found serves";
 
 /// An admin subcommand with its arguments.
 #[derive(Debug, clap::Subcommand)]
@@ -68,6 +70,8 @@ Exit codes:
 pub enum Command {
     /// Show all members and their problems. The exit code tells the health of the cluster
     Status(ShowStatus),
+    /// Ask all nodes, and show what is wrong and the steps to take. This changes nothing
+    Doctor(Doctor),
     /// Wait until the cluster would survive the loss of any one member, as before each step of a rolling restart
     Wait(Wait),
     /// Transfer the leadership to a voter
@@ -146,6 +150,7 @@ impl Command {
         let service = application.service;
         match self {
             Self::Status(it) => it.run(service).await,
+            Self::Doctor(it) => it.run(service).await,
             Self::Wait(it) => it.run(service).await,
             Self::Transfer(it) => it.run(service).await,
             Self::Remove(it) => it.run(service).await,

@@ -75,6 +75,10 @@ mod client;
 // Bootstrap, joining, peer discovery, witness links, and status.
 mod cluster;
 
+// The rules that turn the status of all nodes into steps for an operator.
+#[doc(hidden)]
+pub mod doctor;
+
 // The admin protocol and its socket; offline recovery and restore.
 mod admin;
 

@@ -153,49 +153,56 @@ impl Remedy {
 
 impl fmt::Display for Remedy {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let template = match self.action {
-            Action::Wait => "wait",
-            Action::RunDoctor => "keep all data directories, and run the doctor at a running node",
-            Action::Start => "start NODE if it is down, or resume it if it is paused",
-            Action::Restart => "restart NODE",
-            Action::Stop => "stop NODE, and keep its data directory",
-            Action::FreeDiskSpace => "free some space, then start NODE again",
-            Action::CheckDisk => "check the disk of NODE, and move other work off it",
-            Action::RestartMachine => "restart the machine before you start NODE again",
-            Action::CheckNetwork => "check the network, the firewall and the address of NODE",
-            Action::ReduceLoad => "give NODE more resources, or less work",
-            Action::CorrectSettings => "correct the settings of NODE, then start it again",
-            Action::MountVolume => {
+        let node = self.node.map(|id| format!("node {id}"));
+        f.write_str(&self.action.sentence(node.as_deref().unwrap_or("this node")))
+    }
+}
+
+impl Action {
+    /// Returns the instruction for the node with this name.
+    pub(crate) fn sentence(self, node: &str) -> String {
+        let template = match self {
+            Self::Wait => "wait",
+            Self::RunDoctor => "keep all data directories, and run the doctor at a running node",
+            Self::Start => "start NODE if it is down, or resume it if it is paused",
+            Self::Restart => "restart NODE",
+            Self::Stop => "stop NODE, and keep its data directory",
+            Self::FreeDiskSpace => "free some space, then start NODE again",
+            Self::CheckDisk => "check the disk of NODE, and move other work off it",
+            Self::RestartMachine => "restart the machine before you start NODE again",
+            Self::CheckNetwork => "check the network, the firewall and the address of NODE",
+            Self::ReduceLoad => "give NODE more resources, or less work",
+            Self::CorrectSettings => "correct the settings of NODE, then start it again",
+            Self::MountVolume => {
                 "mount the volume of NODE, or correct the path of its data directory, then start it again"
             }
-            Action::InstallVersion { version } => &format!("install version {version} on NODE"),
-            Action::CorrectBinary => "install the previous binary on NODE, or a corrected one",
-            Action::CorrectAllBinaries => "install the same corrected binary on all servers",
-            Action::FinalizeUpgrade => "finalize the upgrade, which rules out a rollback",
-            Action::Backup => "keep NODE running, and take a backup there",
-            Action::Transfer => "transfer the leadership to NODE",
-            Action::Remove => "remove NODE",
-            Action::Replace => {
+            Self::InstallVersion { version } => &format!("install version {version} on NODE"),
+            Self::CorrectBinary => "install the previous binary on NODE, or a corrected one",
+            Self::CorrectAllBinaries => "install the same corrected binary on all servers",
+            Self::FinalizeUpgrade => "finalize the upgrade, which rules out a rollback",
+            Self::Backup => "keep NODE running, and take a backup there",
+            Self::Transfer => "transfer the leadership to NODE",
+            Self::Remove => "remove NODE",
+            Self::Replace => {
                 "remove NODE, then move its data directory aside, and let it join with a node ID that was never used"
             }
-            Action::Rejoin => {
+            Self::Rejoin => {
                 "stop NODE, move its data directory aside, and let it join with a node ID that was never used"
             }
-            Action::ReplaceDatabase => {
+            Self::ReplaceDatabase => {
                 "stop NODE, move its files `state.sqlite*` aside, and start it again, so that it copies a member's database"
             }
-            Action::Resync => "resynchronize NODE from the majority",
-            Action::Skip { index } => {
+            Self::Resync => "resynchronize NODE from the majority",
+            Self::Skip { index } => {
                 &format!("skip command {index}, which drops it even if it was acknowledged")
             }
-            Action::Recover => {
+            Self::Recover => {
                 "stop all servers, and recover NODE, which gives up the writes that it lacks"
             }
-            Action::Restore => {
+            Self::Restore => {
                 "restore a backup into a new data directory of one node, which gives up all later writes"
             }
         };
-        let node = self.node.map(|id| format!("node {id}"));
-        f.write_str(&template.replace("NODE", node.as_deref().unwrap_or("this node")))
+        template.replace("NODE", node)
     }
 }

@@ -38,6 +38,10 @@ pub(crate) enum Request {
     Cluster,
     /// Returns the [`NodeReport`] of this node.
     Node,
+    /// Returns an [`Observation`](crate::doctor::Observation) of this node, and of each server that it can find.
+    Observe,
+    /// Returns the [`View`](crate::doctor::View) of this node.
+    View,
     /// A follower forwards this to its leader, unless it was forwarded before.
     Transfer {
         to: u64,

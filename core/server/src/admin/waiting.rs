@@ -1,4 +1,4 @@
-//! The admin socket of a node that has no store yet. It can only say why the node waits.
+//! The admin socket of a node that has no store yet. It can only say why the node waits, and what it finds at its peers.
 
 use std::convert::Infallible;
 use std::io;
@@ -6,16 +6,19 @@ use std::path::Path;
 
 use tokio::sync::watch;
 
+use super::observe::Observer;
 use super::protocol::{self, MemberReport, NodeInfo, NodeReport, Reply, Request, State};
 use super::socket;
 use crate::Status;
+use crate::doctor::{Answer, Observation, View};
 use crate::net::stream::Stream;
+use crate::net::surveyor::Surveyor;
 use crate::util::tasks::task;
 
 /// Serves the socket until the future is dropped. `address` is empty if the node does not know it.
 pub(crate) async fn serve(
     data_dir: &Path,
-    service: &'static str,
+    surveyor: Surveyor,
     address: &str,
     status: watch::Receiver<Status>,
 ) -> Infallible {
@@ -23,7 +26,12 @@ pub(crate) async fn serve(
     // This node holds no lock, so it must leave the socket of another process alone.
     if data_dir.is_dir() && socket::connect(&path).await.is_err() {
         let serve = move |stream| {
-            let answered = answer(stream, service, address.clone(), status.borrow().clone());
+            let answered = answer(
+                stream,
+                surveyor.clone(),
+                address.clone(),
+                status.borrow().clone(),
+            );
             task(async { drop(answered.await) })
         };
         socket::serve(&path, serve).await;
@@ -33,12 +41,40 @@ pub(crate) async fn serve(
 
 async fn answer(
     mut stream: Stream,
-    service: &str,
+    surveyor: Surveyor,
     address: String,
     status: Status,
 ) -> io::Result<()> {
-    let service = service.to_owned();
-    if let Request::Cluster = protocol::accept(&mut stream, NodeInfo { id: 0, service }).await? {
+    let Surveyor {
+        service,
+        peers,
+        tls,
+    } = surveyor;
+    let request = protocol::accept(
+        &mut stream,
+        NodeInfo {
+            id: 0,
+            service: service.into(),
+        },
+    )
+    .await?;
+    if let Request::Observe = request {
+        let answer = Answer::Server(View {
+            serves: Some(false),
+            problems: status.findings(),
+            ..View::default()
+        });
+        let observer = Observer {
+            service,
+            own: None,
+            tls,
+        };
+        let all = observer
+            .observe(Observation { address, answer }, peers.into_iter().collect())
+            .await;
+        return protocol::send(&mut stream, &Reply::Ok(all)).await;
+    }
+    if let Request::Cluster = request {
         let node = NodeReport {
             state: State::NotServing,
             error: None,

@@ -7,9 +7,15 @@ use raftbare_service::StateMachine;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
+use super::AdminConfig;
+use crate::admin::observe::Observer;
 use crate::admin::protocol::{self, MemberReport, NodeReport, Request, Session, State};
 use crate::cluster::reachability;
+use crate::cluster::status::named_trouble;
+use crate::cluster::status::troubles::LISTED_ELSEWHERE;
+use crate::doctor::{Answer, Observation, View};
 use crate::net::peers::Peers;
+use crate::util::lock::lock;
 use crate::util::tasks::task;
 use crate::{Finding, Member, Service};
 
@@ -27,6 +33,46 @@ pub(super) async fn of_node<M: StateMachine + Send>(service: &Service<M>) -> Nod
         error: None,
         status: serde_json::to_value(service.status()).ok(),
     }
+}
+
+pub(super) async fn view<M: StateMachine + Send>(
+    service: &Service<M>,
+    config: &AdminConfig,
+) -> View {
+    let serves = of_node(service).await.state == State::Ok;
+    let (status, identity) = (service.status(), &service.peers.identity);
+    let (own, socket) = (identity.info(), std::path::absolute(&config.socket));
+    View {
+        store: own.store,
+        cluster: own.cluster,
+        socket: socket.ok().and_then(|it| it.to_str().map(String::from)),
+        ..identity.with_membership(|it| View::of_status(&status, it, serves))
+    }
+}
+
+/// Asks the members, the configured servers, and the last server of another cluster that has claimed this node.
+pub(super) async fn observe<M: StateMachine + Send>(
+    service: &Service<M>,
+    config: &AdminConfig,
+) -> Vec<Observation> {
+    let (peers, info) = (&service.peers, service.peers.identity.info());
+    let own = Observation {
+        address: info.address.clone(),
+        answer: Answer::Server(view(service, config).await),
+    };
+    let is_claimed = service
+        .status()
+        .problems
+        .iter()
+        .any(|it| named_trouble::is(it, LISTED_ELSEWHERE));
+    let claimant = lock(&peers.claimant).clone().filter(|_| is_claimed);
+    let addresses = config.configured.iter().cloned().chain(claimant).collect();
+    let observer = Observer {
+        service: M::SERVICE_NAME,
+        own: Some(info),
+        tls: peers.tls.clone(),
+    };
+    observer.observe(own, addresses).await
 }
 
 /// Asks all members at once. A node that is not in its own membership is listed too.

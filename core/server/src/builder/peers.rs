@@ -80,7 +80,7 @@ impl<M: StateMachine + Send> Builder<M> {
     pub(super) async fn start_with_peers(mut self) -> Result<Service<M>, Stop> {
         let surveyor = self.surveyor()?;
         let address = self
-            .with_admin_socket("", self.own_address(&surveyor.peers))
+            .with_admin_socket(&surveyor, "", self.own_address(&surveyor.peers))
             .await?;
         (self.address, self.peers) = (Some(address.clone()), Some(surveyor.peers.clone()));
         let mut locked_since = None;
@@ -218,7 +218,7 @@ impl<M: StateMachine + Send> Builder<M> {
             id,
             store,
             initial_cluster,
-        }) = self.with_admin_socket(address, assignment).await
+        }) = self.with_admin_socket(surveyor, address, assignment).await
         else {
             return Ok(());
         };
@@ -234,12 +234,17 @@ impl<M: StateMachine + Send> Builder<M> {
     }
 
     /// Tells admin tools why this node waits, until `wait` completes.
-    async fn with_admin_socket<T>(&self, address: &str, wait: impl Future<Output = T>) -> T {
+    async fn with_admin_socket<T>(
+        &self,
+        surveyor: &Surveyor,
+        address: &str,
+        wait: impl Future<Output = T>,
+    ) -> T {
         let status = self.status.subscribe();
         tokio::select! {
             biased;
             result = wait => result,
-            never = admin::waiting::serve(&self.data_dir, M::SERVICE_NAME, address, status) => match never {},
+            never = admin::waiting::serve(&self.data_dir, surveyor.clone(), address, status) => match never {},
         }
     }
 

@@ -57,6 +57,8 @@ impl<M: StateMachine + Send> Builder<M> {
             #[cfg(feature = "web")]
             web: self.web,
         };
+        let listed = network.initial_cluster.values().chain(&network.peer_list);
+        let configured = listed.chain(&network.join).cloned().collect();
         Ok(NodeConfig {
             readers: ReadSharing::new(self.find, self.read_share),
             network,
@@ -75,6 +77,7 @@ impl<M: StateMachine + Send> Builder<M> {
             admin: AdminConfig {
                 socket: self.data_dir.join(socket::NAME),
                 is_remote: self.is_admin_remote,
+                configured,
             },
             store_dir: self.data_dir.join(STORE),
         })

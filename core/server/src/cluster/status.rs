@@ -62,6 +62,9 @@ pub struct Status {
     /// Whether this node has lacked a committed entry for over a second, according to the leader.
     #[serde(skip)]
     pub(crate) is_lagging: bool,
+    /// The term and the index of the last log entry.
+    #[serde(skip)]
+    pub(crate) last_entry: (u64, u64),
 }
 
 /// A member of a cluster.
@@ -114,6 +117,7 @@ impl Status {
             long_command: None,
             has_vote: false,
             is_lagging: false,
+            last_entry: (0, 0),
         }
     }
 
@@ -140,6 +144,7 @@ impl Status {
         let old = (self.role, self.leader, self.term, self.applied);
         (self.role, self.leader, self.term, self.applied) = new;
         let last = node.log().last_position().index.get();
+        self.last_entry = (node.log().last_position().term.get(), last);
         let is_witness = |id| engine.replica().is_witness(id);
         let is_voter = |id| node.config().voters.contains(&NodeId::new(id));
         let writes_left = |id| witness_links.get(id).and_then(|it| it.1.writes_left);

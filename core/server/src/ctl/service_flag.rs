@@ -15,6 +15,13 @@ pub(super) struct ServiceFlag {
 }
 
 impl ServiceFlag {
+    /// Returns this option as it was given.
+    pub(super) fn arguments(&self) -> impl Iterator<Item = String> {
+        self.service
+            .iter()
+            .flat_map(|it| ["--service".into(), it.clone()])
+    }
+
     /// Fails if `what` belongs to another service than the flag or the binary names. Unnamed data matches any service.
     pub(super) fn check(&self, of_binary: &str, what: &str, found: &str) -> Outcome {
         let mut expected = [of_binary, self.service.as_deref().unwrap_or_default()].into_iter();

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use serde::{Deserialize as _, Serialize};
+use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use super::output::{Failure, Outcome, print};
 use super::target::Target;
 use crate::FaultTolerance;
 use crate::admin::protocol::{MemberReport, NodeReport, Request, State};
+use crate::doctor::Health;
 
 const PATIENCE: Duration = Duration::from_secs(20);
 
@@ -20,14 +21,6 @@ pub struct ShowStatus {
     json: bool,
     #[command(flatten)]
     target: Target,
-}
-
-#[derive(Debug, Clone, Copy, Serialize)]
-#[serde(rename_all = "snake_case")]
-enum Health {
-    Healthy,
-    Degraded,
-    Unavailable,
 }
 
 impl ShowStatus {
@@ -47,17 +40,25 @@ impl ShowStatus {
             print(table(&members));
             members.iter().flat_map(remarks).for_each(print);
             print(format_args!("Fault tolerance: {tolerance}."));
-            print(match health {
-                Health::Healthy => "The cluster is healthy.",
-                Health::Degraded => "The cluster serves, but is degraded.",
-                Health::Unavailable => "No member that this node reaches is serving.",
-            });
+            print(summary(health));
         }
-        match health {
-            Health::Healthy => Ok(()),
-            Health::Degraded => Err(Failure::silent(4)),
-            Health::Unavailable => Err(Failure::silent(5)),
-        }
+        exit(health)
+    }
+}
+
+pub(super) fn summary(health: Health) -> &'static str {
+    match health {
+        Health::Healthy => "The cluster is healthy.",
+        Health::Degraded => "The cluster serves, but is degraded.",
+        Health::Unavailable => "No member that this node reaches is serving.",
+    }
+}
+
+pub(super) fn exit(health: Health) -> Outcome {
+    match health {
+        Health::Healthy => Ok(()),
+        Health::Degraded => Err(Failure::silent(4)),
+        Health::Unavailable => Err(Failure::silent(5)),
     }
 }
 

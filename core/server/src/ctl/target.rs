@@ -28,9 +28,9 @@ pub(super) struct Target {
     #[arg(long, value_name = "HOST:PORT")]
     node: Option<String>,
     #[command(flatten)]
-    service: ServiceFlag,
+    pub(super) service: ServiceFlag,
     #[command(flatten)]
-    tls: TlsFlags,
+    pub(super) tls: TlsFlags,
 }
 
 impl Target {
@@ -44,6 +44,21 @@ impl Target {
         self.service
             .check(service, "this node", &session.node.service)?;
         Ok(session)
+    }
+
+    /// Returns the option that reaches this target, or in the same way the node at the address `other`, if that is possible.
+    pub(super) fn arguments(&self, other: Option<&str>) -> Option<[String; 2]> {
+        match (&self.node, other) {
+            (Some(own), _) => Some(["--node".into(), other.unwrap_or(own).into()]),
+            (None, None) => Some([
+                "--data-dir".into(),
+                std::path::absolute(self.data_dir.as_ref()?)
+                    .ok()?
+                    .to_str()?
+                    .into(),
+            ]),
+            (None, Some(_)) => None,
+        }
     }
 
     async fn connect_to_port(&self, address: &str) -> Outcome<Stream> {

@@ -34,6 +34,22 @@ pub(crate) struct TlsFlags {
 }
 
 impl TlsFlags {
+    /// Returns these options as they were given.
+    pub(super) fn arguments(&self) -> Vec<String> {
+        #[cfg(feature = "tls")]
+        if let Some(tls) = self.tls() {
+            let flags = [
+                ("--tls-ca", tls.ca),
+                ("--tls-certificate", tls.certificate),
+                ("--tls-key", tls.key),
+            ];
+            return flags
+                .map(|(flag, path)| [flag.into(), path.display().to_string()])
+                .concat();
+        }
+        Vec::new()
+    }
+
     pub(crate) fn tls(&self) -> Option<Tls> {
         #[cfg(not(feature = "tls"))]
         return None;

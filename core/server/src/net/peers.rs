@@ -22,6 +22,8 @@ pub(crate) struct Peers {
     pub(crate) tls: Option<Tls>,
     /// Static addresses from the configuration, which are never overridden.
     pub(crate) routes: BTreeMap<u64, String>,
+    /// The address of the last node of another cluster that has expected its own member here.
+    pub(crate) claimant: Mutex<Option<String>>,
     /// For each known node, whether it has confirmed its address since this node started.
     confirmed: Mutex<BTreeMap<u64, bool>>,
 }
@@ -40,6 +42,7 @@ impl Peers {
             changed: Notify::new(),
             tls,
             routes,
+            claimant: Mutex::default(),
             confirmed: Mutex::default(),
         };
         this.confirm(own.id, own.address);

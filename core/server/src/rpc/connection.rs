@@ -38,6 +38,7 @@ use crate::protocol::format::Format;
 use crate::protocol::{Members, Request, Response, WATCH_KEEPALIVE, WATCH_TIMEOUT};
 use crate::rpc::read_sharing::ReadSharing;
 use crate::telemetry::monitor::Monitor;
+use crate::util::lock::lock;
 use crate::util::queue_limit::QueueLimit;
 use crate::util::tasks::Task;
 
@@ -231,6 +232,7 @@ impl<M: StateMachine + Send> Connections<M> {
             }
             && self.identity.check_service(service).is_ok()
         {
+            *lock(&self.peers.claimant) = Some(peer.address.clone());
             let _ = self.inbox.send(Input::Claimed(peer.id));
         }
     }

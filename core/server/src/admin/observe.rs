@@ -1,0 +1,120 @@
+//! Collects the [observations](Observation) for the doctor.
+//!
+//! It avoids the handshake of a link, which a node of another cluster would take as a claim, and might stop at.
+
+use std::collections::BTreeSet;
+use std::io::ErrorKind;
+use std::time::Duration;
+
+use tokio::task::JoinSet;
+
+use super::protocol::{Request, Session};
+use crate::doctor::{Answer, MemberView, Observation, View};
+use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, dial};
+use crate::net::tls::Tls;
+use crate::util::tasks::task;
+
+/// Longer than a node tries its linearizable read.
+const VIEW_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// The node that asks.
+#[derive(Clone)]
+pub(crate) struct Observer {
+    pub(crate) service: &'static str,
+    /// `None` for a node without a store.
+    pub(crate) own: Option<PeerInfo>,
+    pub(crate) tls: Option<Tls>,
+}
+
+impl Observer {
+    /// Returns `own`, followed by what is at these addresses, and at those of the members that any answer names.
+    pub(crate) async fn observe(
+        &self,
+        own: Observation,
+        mut addresses: BTreeSet<String>,
+    ) -> Vec<Observation> {
+        let (mut all, mut known) = (vec![own], BTreeSet::new());
+        // The second round finds the members that this node has not heard of.
+        for _ in 0..2 {
+            for observation in &all {
+                if let Answer::Server(view) = &observation.answer {
+                    known.insert((view.id, view.store));
+                    let servers = view
+                        .members
+                        .iter()
+                        .filter(|it| !it.is_witness && it.id != view.id);
+                    addresses.extend(
+                        servers
+                            .filter(|it| known.insert((it.id, it.store)))
+                            .map(|it| it.address.clone()),
+                    );
+                }
+            }
+            addresses.retain(|address| {
+                !address.is_empty() && all.iter().all(|it| it.address != *address)
+            });
+            let mut requests = JoinSet::new();
+            for address in std::mem::take(&mut addresses) {
+                let this = self.clone();
+                requests.spawn(task(async move {
+                    let answer = this.ask(&address).await;
+                    Observation { address, answer }
+                }));
+            }
+            all.extend(requests.join_all().await);
+        }
+        all[1..].sort_by(|a, b| a.address.cmp(&b.address));
+        all
+    }
+
+    async fn ask(&self, address: &str) -> Answer {
+        let (service, tls) = (self.service.to_owned(), self.tls.as_ref());
+        let details = Details {
+            service,
+            ..Details::default()
+        };
+        // Without a survey request, a node also responds while its thread hangs.
+        let (peer, nodes) = match dial(address, &Hello::Witness, &details, tls).await {
+            Ok((_, Ok(peer), details)) => (peer, details.unwrap_or_default().nodes),
+            Ok((_, Err(refusal), _)) => return Answer::Stranger(refusal.to_string()),
+            Err(error) => {
+                return match error.kind() {
+                    ErrorKind::InvalidData => Answer::Stranger(error.to_string()),
+                    ErrorKind::UnexpectedEof => Answer::Silent(
+                        "it closes the connection, as a proxy or raftbare before 0.1.4 does".into(),
+                    ),
+                    _ => Answer::Silent(error.to_string()),
+                };
+            }
+        };
+        let member = |(id, address)| MemberView {
+            id,
+            address,
+            store: if id == peer.id { peer.store } else { 0 },
+            is_voter: true,
+            is_witness: false,
+        };
+        let mut view = View {
+            id: peer.id,
+            store: peer.store,
+            cluster: peer.cluster,
+            members: nodes.into_iter().map(member).collect(),
+            ..View::default()
+        };
+        if self.own.is_some() {
+            match dial(address, &Hello::Admin(self.own.clone()), &details, tls).await {
+                Ok((stream, Ok(_), _)) => {
+                    if let Ok(mut session) = Session::begin(stream).await {
+                        view = session
+                            .request(Request::View, VIEW_TIMEOUT)
+                            .await
+                            .unwrap_or(view);
+                    }
+                }
+                Ok((_, Err(Refusal::Removed(id)), _)) => view.removed.push(id),
+                _ => {}
+            }
+        }
+        Answer::Server(view)
+    }
+}

@@ -1,0 +1,48 @@
+//! The rules of `raftbare-ctl doctor`: a pure function from what the nodes have said to causes and ordered steps.
+//!
+//! This is not a stable API. It is public so that simulated clusters run the same rules as the command.
+
+// May import `cluster` and the modules before it in `lib.rs`.
+
+mod census;
+mod diagnosis;
+mod missing;
+mod observation;
+mod reported;
+mod split;
+#[cfg(test)]
+mod tests;
+
+use crate::Action;
+use census::{Census, Server};
+pub use diagnosis::{Cause, Condition, Diagnosis, Health, Step};
+pub use observation::{Answer, MemberView, Observation, View};
+
+/// Diagnoses a cluster. The first observation is that of the node which has asked the others.
+#[must_use]
+pub fn diagnose(observations: &[Observation]) -> Diagnosis {
+    let servers = Server::all(observations);
+    let mut diagnosis = Diagnosis::default();
+    // No other step is safe until it is clear which cluster continues.
+    if !split::two_clusters(&servers, &mut diagnosis) && !split::removed(&servers, &mut diagnosis) {
+        match Census::take(observations, &servers) {
+            Some(census) => {
+                missing::members(&census, &mut diagnosis);
+                reported::problems(&census, &mut diagnosis);
+                diagnosis.sort();
+                missing::quorum(&census, &mut diagnosis);
+            }
+            None => missing::cluster(observations, &servers, &mut diagnosis),
+        }
+    }
+    let serves = servers.iter().any(|it| it.serves());
+    diagnosis.health = match (serves, diagnosis.causes.is_empty()) {
+        (true, true) => Health::Healthy,
+        (true, false) => Health::Degraded,
+        (false, _) => Health::Unavailable,
+    };
+    if diagnosis.health != Health::Healthy && diagnosis.steps.is_empty() {
+        diagnosis.step(Step::new(Action::Wait.here(), ""));
+    }
+    diagnosis
+}

@@ -1,0 +1,234 @@
+//! [`Census`]: which members of one cluster were found, and which of them the cluster can do without.
+
+use std::ops::Deref;
+
+use super::{Answer, MemberView, Observation, Step, View};
+use crate::{Action, Finding, Remedy};
+
+// Groups of problem kinds.
+/// The node's thread does not run, so the rest of its status is out of date.
+pub(super) const BLOCKED: &[&str] = &["hung", "long_work", "long_command"];
+pub(super) const SILENT: &[&str] = &["member_silent", "unreachable"];
+pub(super) const LOST_DATA: &[&str] = &["member_lost_data", "lost_data"];
+/// A witness answers, but does not vote.
+pub(super) const NO_VOTE: &[&str] = &[
+    "refused_by",
+    "witness_foreign",
+    "witness_superseded",
+    "recovery_unfinished",
+];
+pub(super) const BAD_DISK: &[&str] = &["store_stalled", "stalled_disk", "witness_storage_failed"];
+/// The node's data directory is no complete copy.
+pub(super) const BAD_COPY: &[&str] = &["store_missing", "database_corrupt", "no_donor"];
+
+/// A server that has answered.
+#[derive(Clone, Copy)]
+pub(super) struct Server<'a> {
+    pub(super) address: &'a str,
+    pub(super) view: &'a View,
+}
+
+impl Deref for Server<'_> {
+    type Target = View;
+
+    fn deref(&self) -> &View {
+        self.view
+    }
+}
+
+impl<'a> Server<'a> {
+    /// Returns each server once, even if it has several addresses.
+    pub(super) fn all(observations: &'a [Observation]) -> Vec<Self> {
+        let mut all = Vec::<Self>::new();
+        for Observation { address, answer } in observations {
+            if let Answer::Server(view) = answer
+                && (view.store == 0
+                    || all
+                        .iter()
+                        .all(|it| (it.id, it.store) != (view.id, view.store)))
+            {
+                all.push(Self { address, view });
+            }
+        }
+        all
+    }
+
+    pub(super) fn node(&self) -> Option<u64> {
+        Some(self.id).filter(|it| *it != 0)
+    }
+
+    pub(super) fn name(&self) -> String {
+        match (self.id, self.address) {
+            (0, "") => "this node".into(),
+            (0, address) => format!("the node at {address}"),
+            (id, _) => format!("node {id}"),
+        }
+    }
+
+    pub(super) fn step(&self, action: Action) -> Step {
+        Step::new(
+            Remedy {
+                action,
+                node: self.node(),
+            },
+            self.address,
+        )
+    }
+
+    /// Returns the fact of one of this server's problems, so that it is clear who "this node" is.
+    pub(super) fn quote(&self, problem: &Finding) -> String {
+        let (name, fact) = (self.name(), &problem.fact);
+        match fact.strip_prefix("this node") {
+            Some(rest) => format!("{name}{rest}"),
+            None if problem.node.is_some()
+                && !fact.to_lowercase().contains("this ")
+                && problem.kind != "states_differ" =>
+            {
+                fact.clone()
+            }
+            None => format!("{name} reports: {fact}"),
+        }
+    }
+}
+
+pub(super) struct Census<'a> {
+    observations: &'a [Observation],
+    /// The servers that have answered, except removed ones.
+    pub(super) servers: Vec<Server<'a>>,
+    /// The server whose membership is most up to date.
+    pub(super) reference: Server<'a>,
+}
+
+impl<'a> Census<'a> {
+    /// Returns `None` unless a server with data has given its status.
+    pub(super) fn take(observations: &'a [Observation], all: &[Server<'a>]) -> Option<Self> {
+        let mut servers = all.to_vec();
+        servers.retain(|it| {
+            !(it.has_data() && all.iter().any(|other| other.removed.contains(&it.id)))
+        });
+        let candidates = servers
+            .iter()
+            .filter(|it| it.has_data() && it.serves.is_some());
+        let reference = *candidates
+            .rev()
+            .max_by_key(|it| (it.serves(), it.last_entry))?;
+        Some(Self {
+            observations,
+            servers,
+            reference,
+        })
+    }
+
+    pub(super) fn serves(&self) -> bool {
+        self.reference.serves()
+    }
+
+    pub(super) fn members(&self) -> impl Iterator<Item = &'a MemberView> + Clone {
+        self.reference.view.members.iter()
+    }
+
+    pub(super) fn member(&self, id: u64) -> Option<&'a MemberView> {
+        self.members().find(|it| it.id == id)
+    }
+
+    /// Returns a member, if it has answered with its own store.
+    pub(super) fn server(&self, id: u64) -> Option<Server<'a>> {
+        let member = self.member(id)?;
+        self.servers.iter().copied().find(|it| it.is(member))
+    }
+
+    pub(super) fn answer_at(&self, address: &str) -> Option<&'a Answer> {
+        let found = self.observations.iter().find(|it| it.address == address);
+        found.map(|it| &it.answer)
+    }
+
+    /// Returns the current problems of the members, each with the server that reports it.
+    pub(super) fn problems(&self) -> impl Iterator<Item = (Server<'a>, &'a Finding)> {
+        self.members()
+            .filter_map(|it| self.server(it.id))
+            .flat_map(|server| {
+                let is_current = move |it: &&Finding| {
+                    !server.reports(BLOCKED)
+                        || BLOCKED.contains(&&*it.kind)
+                        || BAD_COPY.contains(&&*it.kind)
+                };
+                server
+                    .view
+                    .problems
+                    .iter()
+                    .filter(is_current)
+                    .map(move |it| (server, it))
+            })
+    }
+
+    /// Returns a problem of one of these kinds that concerns node `id`, whoever reports it.
+    pub(super) fn find(&self, id: u64, kinds: &[&str]) -> Option<(Server<'a>, &'a Finding)> {
+        self.problems()
+            .find(|(by, it)| it.node.unwrap_or(by.id) == id && kinds.contains(&&*it.kind))
+    }
+
+    pub(super) fn has(&self, id: u64, groups: &[&[&str]]) -> bool {
+        groups.iter().any(|kinds| self.find(id, kinds).is_some())
+    }
+
+    /// Returns whether a member does not answer, or answers without a valid vote.
+    pub(super) fn is_missing(&self, member: &MemberView) -> bool {
+        match member.is_witness {
+            true => self.has(member.id, &[SILENT, NO_VOTE, LOST_DATA]),
+            false => self.server(member.id).is_none() || self.has(member.id, &[LOST_DATA]),
+        }
+    }
+
+    /// Returns whether a member can take part in a commit now.
+    fn can_commit(&self, member: &MemberView) -> bool {
+        let others = [
+            "member_silent",
+            "member_rejects_entries",
+            "member_rejects_snapshot",
+            "store_missing",
+        ];
+        !self.is_missing(member) && !self.has(member.id, &[BLOCKED, BAD_DISK, &others])
+    }
+
+    /// Returns a voter other than node `id` that has just proved to hold all acknowledged writes.
+    pub(super) fn other_copy(&self, id: u64) -> Option<Server<'a>> {
+        let voters = self
+            .members()
+            .filter(|it| it.id != id && it.is_voter && self.can_commit(it));
+        voters
+            .filter_map(|it| self.server(it.id))
+            .find(|it| it.serves() && !self.has(it.id, &[BAD_COPY]))
+    }
+
+    /// Returns whether the cluster keeps its data and a quorum without node `id`, before and after a removal.
+    pub(super) fn can_spare(&self, id: u64) -> bool {
+        let voters = self.members().filter(|it| it.is_voter);
+        let remaining = voters.clone().filter(|it| it.id != id);
+        self.other_copy(id).is_some()
+            && is_majority(voters, |it| {
+                self.can_commit(it)
+                    || (it.id == id && self.server(id).is_some_and(|it| it.serves()))
+            })
+            && is_majority(remaining, |it| self.can_commit(it))
+    }
+
+    pub(super) fn step(&self, action: Action, id: u64) -> Step {
+        let address = self.server(id).map(|it| it.address);
+        let address = address.or_else(|| Some(&self.member(id)?.address));
+        Step::new(action.at(id), address.unwrap_or_default())
+    }
+
+    /// Returns a step that takes a member or its data out of the cluster, if that is safe now.
+    pub(super) fn take_out(&self, action: Action, id: u64) -> Option<Step> {
+        let helper = self.servers.iter().find(|it| it.id != id && it.serves())?;
+        self.can_spare(id)
+            .then(|| self.step(action, id).run_at(helper.address))
+    }
+}
+
+pub(super) fn is_majority<T>(
+    all: impl Iterator<Item = T> + Clone,
+    counts: impl Fn(&T) -> bool,
+) -> bool {
+    2 * all.clone().filter(counts).count() > all.count()
+}

@@ -1,0 +1,176 @@
+//! [`Diagnosis`]: the output of the doctor.
+
+use std::fmt;
+
+use serde::Serialize;
+
+use crate::{Action, Remedy};
+
+/// What is wrong, and what to do.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Diagnosis {
+    /// Whether the cluster serves.
+    pub health: Health,
+    /// What is wrong, without the symptoms that follow from it.
+    pub causes: Vec<Cause>,
+    /// The addresses of each cluster, if there are several.
+    pub clusters: Vec<Vec<String>>,
+    /// The steps, in a safe order.
+    pub steps: Vec<Step>,
+}
+
+/// The state of a cluster as a whole.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Health {
+    /// Nothing is wrong.
+    Healthy,
+    /// A server serves, but something is wrong.
+    Degraded,
+    /// No server is known to serve.
+    #[default]
+    Unavailable,
+}
+
+/// Something that is wrong.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Cause {
+    /// The kind of a problem, or a kind that only the doctor finds.
+    pub kind: String,
+    /// The node ID of the node that it concerns.
+    pub node: Option<u64>,
+    /// The description.
+    pub fact: String,
+}
+
+/// Something to do.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Step {
+    /// The action, and the node ID if the node has one.
+    pub remedy: Remedy,
+    /// The address of the machine to act on, or empty.
+    pub address: String,
+    /// The address of the node at which the command of the remedy must run.
+    pub run_at: Option<String>,
+    /// What the operator must know to be true.
+    pub only_if: Option<Condition>,
+    /// Whether a recovery must do without dismissing the witness.
+    pub without_witness: bool,
+    /// What to do instead. Each has a condition.
+    pub alternatives: Vec<Step>,
+}
+
+/// Something that only a person can know.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Condition {
+    /// The node is running, although it does not answer.
+    Running,
+    /// The step is impossible for good.
+    Lost,
+    /// The step has not helped.
+    Persists,
+    /// No missing member can be brought back.
+    MajorityLost,
+    /// No volume with usable data is left.
+    AllLost,
+    /// No binary can apply the command.
+    NoCorrectBinary,
+    /// The node runs without its volume.
+    VolumeMissing,
+    /// The cluster to which a witness belongs is gone.
+    Retired,
+    /// Of states that differ, this node's is wrong.
+    WrongState,
+    /// The operator continues with another cluster.
+    Unwanted {
+        /// An index into [`Diagnosis::clusters`].
+        cluster: usize,
+    },
+}
+
+impl fmt::Display for Condition {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Running => "it is running",
+            Self::Lost => "that is impossible for good",
+            Self::Persists => "that does not help",
+            Self::MajorityLost => {
+                "you have checked on their own machines that all missing members are lost for good"
+            }
+            Self::AllLost => "no volume with usable data is left",
+            Self::NoCorrectBinary => "no binary can complete the command",
+            Self::VolumeMissing => "the node has started without its volume",
+            Self::Retired => "the cluster of that witness is gone for good, as after a restore",
+            Self::WrongState => "its backup shows the wrong state",
+            Self::Unwanted { cluster } => return write!(f, "you give up cluster {}", cluster + 1),
+        })
+    }
+}
+
+impl Step {
+    pub(super) fn new(remedy: Remedy, address: &str) -> Self {
+        Self {
+            remedy,
+            address: address.to_owned(),
+            run_at: remedy.command().map(|_| address.to_owned()),
+            only_if: None,
+            without_witness: false,
+            alternatives: Vec::new(),
+        }
+    }
+
+    /// The step for a node that does not answer. From outside, a stopped process and a lost link look the same.
+    pub(super) fn start(node: Option<u64>, address: &str) -> Self {
+        let step = |action| Self::new(Remedy { action, node }, address);
+        step(Action::Start).or(Condition::Running, step(Action::CheckNetwork))
+    }
+
+    pub(super) fn run_at(mut self, address: &str) -> Self {
+        self.run_at = self.run_at.map(|_| address.to_owned());
+        self
+    }
+
+    pub(super) fn only_if(mut self, condition: Condition) -> Self {
+        self.only_if = Some(condition);
+        self
+    }
+
+    pub(super) fn or(mut self, condition: Condition, alternative: impl Into<Option<Self>>) -> Self {
+        self.alternatives
+            .extend(alternative.into().map(|it| it.only_if(condition)));
+        self
+    }
+}
+
+impl Diagnosis {
+    pub(super) fn cause(&mut self, kind: &str, node: Option<u64>, fact: impl Into<String>) {
+        let (kind, fact) = (kind.to_owned(), fact.into());
+        let cause = Cause { kind, node, fact };
+        if !self.causes.contains(&cause) {
+            self.causes.push(cause);
+        }
+    }
+
+    pub(super) fn step(&mut self, step: impl Into<Option<Step>>) {
+        let step = step.into().filter(|it| !self.steps.contains(it));
+        self.steps.extend(step);
+    }
+
+    /// Orders the steps: save data, repair in place, bring nodes back, and only then take nodes down or out.
+    pub(super) fn sort(&mut self) {
+        self.steps.sort_by_key(|it| match it.remedy.action {
+            Action::Backup => 0,
+            Action::Stop | Action::CheckDisk | Action::CheckNetwork | Action::ReduceLoad => 1,
+            Action::Start | Action::MountVolume => 2,
+            Action::Transfer => 3,
+            Action::Remove
+            | Action::Replace
+            | Action::Rejoin
+            | Action::ReplaceDatabase
+            | Action::Resync => 5,
+            Action::FinalizeUpgrade | Action::Wait | Action::RunDoctor => 6,
+            _ => 4,
+        });
+    }
+}

@@ -1,0 +1,163 @@
+//! [`Observation`]: the input of the doctor. It is also a message of the admin protocol.
+
+use raftbare::replica::{Payload, Problem};
+use raftbare_service::StateMachine;
+use raftbare_service::engine::{Engine, MemberState, Membership};
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::status::problem_kind::shown;
+use crate::{Finding, Status};
+
+/// What was found at the address of a server. Witnesses are known only from the problems of the servers.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Observation {
+    /// The address that was asked.
+    pub address: String,
+    /// The result.
+    pub answer: Answer,
+}
+
+/// The result of asking an address.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Answer {
+    /// Nothing responds, for this reason.
+    Silent(String),
+    /// Something responds that is no server of this service.
+    Stranger(String),
+    /// A server responds. It can belong to any cluster, or to none.
+    Server(View),
+}
+
+/// What a server says about itself.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct View {
+    /// The node ID, or 0 if the node waits for one.
+    pub id: u64,
+    /// The store ID, or 0 if it is unknown.
+    pub store: u64,
+    /// The cluster ID. A restarted node may not know it until the next commit.
+    pub cluster: Option<u64>,
+    /// Whether a linearizable read has just completed. `None` if the node has only completed a handshake, which tells
+    /// neither its log nor its problems.
+    pub serves: Option<bool>,
+    /// The leader that the node knows.
+    pub leader: Option<u64>,
+    /// The current term.
+    pub term: u64,
+    /// The term and the index of the last log entry.
+    pub last_entry: (u64, u64),
+    /// The members. A node without data has none.
+    pub members: Vec<MemberView>,
+    /// The node IDs of former members.
+    pub removed: Vec<u64>,
+    /// The log index of a command that `skip` can drop.
+    pub halted_at: Option<u64>,
+    /// The node's problems.
+    pub problems: Vec<Finding>,
+    /// The absolute path of the node's admin socket.
+    pub socket: Option<String>,
+}
+
+/// A member, as one server lists it.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct MemberView {
+    /// The node ID.
+    pub id: u64,
+    /// The address, or the device of a witness.
+    pub address: String,
+    /// The store ID, or 0 if it is unknown.
+    pub store: u64,
+    /// Whether the member votes.
+    pub is_voter: bool,
+    /// Whether the member is a witness.
+    pub is_witness: bool,
+}
+
+impl View {
+    /// Returns the view of a simulated server with these problems.
+    pub fn of_engine<M: StateMachine, P: Payload>(
+        engine: &Engine<M, P>,
+        problems: &[Problem],
+        serves: bool,
+    ) -> Self {
+        let (node, membership) = (engine.replica().node(), engine.replicated().membership());
+        let members = node.config().unique_nodes().map(|id| MemberView {
+            id: id.get(),
+            address: membership
+                .get(id.get())
+                .map_or("", |it| it.witness_address().unwrap_or(&it.address))
+                .to_owned(),
+            store: membership.get(id.get()).map_or(0, |it| it.store),
+            is_voter: node.config().voters.contains(&id),
+            is_witness: engine.replica().is_witness(id),
+        });
+        let last = node.log().last_position();
+        Self {
+            id: node.id().get(),
+            leader: node.leader_id().map(raftbare::NodeId::get),
+            term: node.current_term().get(),
+            last_entry: (last.term.get(), last.index.get()),
+            members: members.collect(),
+            ..Self::common(membership, problems, serves)
+        }
+    }
+
+    pub(crate) fn of_status(status: &Status, membership: &Membership, serves: bool) -> Self {
+        let members = status.members.iter().map(|it| MemberView {
+            id: it.id,
+            address: it.address.clone(),
+            store: membership.get(it.id).map_or(0, |it| it.store),
+            is_voter: it.is_voter,
+            is_witness: it.is_witness,
+        });
+        let common = Self::common(membership, &status.problems, serves);
+        Self {
+            id: status.id,
+            leader: status.leader,
+            term: status.term,
+            last_entry: status.last_entry,
+            members: members.collect(),
+            halted_at: status.long_command.or(common.halted_at),
+            ..common
+        }
+    }
+
+    fn common(membership: &Membership, problems: &[Problem], serves: bool) -> Self {
+        let members = membership.members().iter();
+        Self {
+            cluster: membership.cluster(),
+            serves: Some(serves),
+            removed: members
+                .filter(|it| it.standing == MemberState::Removed)
+                .map(|it| it.id)
+                .collect(),
+            halted_at: shown(problems).find_map(|it| match it {
+                Problem::CommandPanicked { index } | Problem::CommandUnreadable { index } => {
+                    Some(index)
+                }
+                _ => None,
+            }),
+            problems: shown(problems).map(Finding::of).collect(),
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn serves(&self) -> bool {
+        self.serves == Some(true)
+    }
+
+    pub(super) fn has_data(&self) -> bool {
+        !self.members.is_empty()
+    }
+
+    pub(super) fn reports(&self, kinds: &[&str]) -> bool {
+        self.problems.iter().any(|it| kinds.contains(&&*it.kind))
+    }
+
+    pub(super) fn is(&self, member: &MemberView) -> bool {
+        self.id == member.id && (self.store == member.store || self.store == 0 || member.store == 0)
+    }
+}

@@ -1,0 +1,105 @@
+//! The rules for servers that do not belong together.
+
+use super::census::{Server, is_majority};
+use super::{Condition, Diagnosis, MemberView, View};
+use crate::Action;
+
+/// Returns whether the servers belong to several clusters. Only the operator knows which of them has the wanted data.
+pub(super) fn two_clusters(servers: &[Server<'_>], diagnosis: &mut Diagnosis) -> bool {
+    let mut clusters = Vec::<Vec<Server<'_>>>::new();
+    for server in servers.iter().filter(|it| it.has_data()) {
+        let fits = |it: &&mut Vec<Server<'_>>| {
+            it.iter()
+                .all(|it| !is_apart(it, server) && !is_apart(server, it))
+        };
+        match clusters.iter_mut().find(fits) {
+            Some(cluster) => cluster.push(*server),
+            None => clusters.push(vec![*server]),
+        }
+    }
+    if clusters.len() < 2 {
+        return false;
+    }
+    let mut fact = format!(
+        "these nodes form {} separate clusters, as after a restore, a recovery or a start without a volume. Each can have \
+         writes that the others lack, and the doctor cannot know which data you want. Compare their data, and keep all data \
+         directories. If they are meant to be separate, correct their addresses instead",
+        clusters.len()
+    );
+    for (cluster, nodes) in clusters.iter().enumerate() {
+        let names = Vec::from_iter(
+            nodes
+                .iter()
+                .map(|it| format!("node {} at {}", it.id, it.address)),
+        );
+        fact += &format!(".\nCluster {}: {}", cluster + 1, names.join(", "));
+        let unwanted = Condition::Unwanted { cluster };
+        diagnosis
+            .clusters
+            .push(nodes.iter().map(|it| it.address.to_owned()).collect());
+        for node in nodes {
+            diagnosis.step(node.step(Action::Stop).only_if(unwanted));
+        }
+    }
+    // All stops come first, so that no node joins a cluster that is given up.
+    for (cluster, nodes) in clusters.iter().enumerate() {
+        for node in nodes {
+            let mut listed = servers
+                .iter()
+                .filter(|it| is_apart(it, node))
+                .flat_map(|it| &it.members);
+            let rejoin = node.step(Action::Rejoin);
+            let step = match listed.any(|it| it.address == node.address && !node.is(it)) {
+                true => node.step(Action::MountVolume).or(Condition::Lost, rejoin),
+                false => rejoin,
+            };
+            diagnosis.step(step.only_if(Condition::Unwanted { cluster }));
+        }
+    }
+    diagnosis.cause("two_clusters", None, fact);
+    true
+}
+
+/// Returns whether `a` has evidence that `b` is in another cluster.
+fn is_apart(a: &View, b: &View) -> bool {
+    let has_other_origin = match a.cluster.zip(b.cluster) {
+        Some((a, b)) => a != b,
+        // Within one cluster, a node ID never gets a second store.
+        None => a.members.iter().any(|it| it.id == b.id && !b.is(it)),
+    };
+    // `recover` keeps the cluster ID, and removes members that can go on without the recovered node.
+    let voters = b.members.iter().filter(|it| it.is_voter);
+    let is_removed = |it: &&MemberView| a.members.iter().all(|kept| kept.id != it.id);
+    has_other_origin
+        || (a.removed.contains(&b.id) && (b.serves() || is_majority(voters, is_removed)))
+}
+
+/// Finds running servers that are no longer members. Returns whether the asking node is one, so that its view is useless.
+pub(super) fn removed(servers: &[Server<'_>], diagnosis: &mut Diagnosis) -> bool {
+    for (index, server) in servers.iter().enumerate().filter(|it| it.1.has_data()) {
+        let successor = servers
+            .iter()
+            .find(|it| it.id != server.id && it.removed.contains(&server.id));
+        if let Some(problem) = server
+            .problems
+            .iter()
+            .find(|it| it.kind == "recovered_elsewhere")
+        {
+            diagnosis.cause(&problem.kind, server.node(), server.quote(problem));
+        } else if successor.is_some() {
+            let fact = format!(
+                "node {} is running, but was removed. After `recover`, its data directory can have writes that the cluster lacks",
+                server.id
+            );
+            diagnosis.cause("removed", server.node(), fact);
+        } else {
+            continue;
+        }
+        diagnosis.step(server.step(Action::Stop));
+        if index == 0 {
+            diagnosis.step(successor.map(|it| it.step(Action::RunDoctor)));
+            return true;
+        }
+    }
+    false
+}
