@@ -80,10 +80,11 @@ impl View {
     /// Returns the view of a simulated server with these problems.
     pub fn of_engine<M: StateMachine, P: Payload>(
         engine: &Engine<M, P>,
+        membership: &Membership,
         problems: &[Problem],
         serves: bool,
     ) -> Self {
-        let (node, membership) = (engine.replica().node(), engine.replicated().membership());
+        let node = engine.replica().node();
         let members = node.config().unique_nodes().map(|id| MemberView {
             id: id.get(),
             address: membership
