@@ -99,7 +99,7 @@ pub use crate::driver::{Done, Fault, Job, Stall, Stop};
 #[doc(hidden)]
 pub use crate::machine::{DatabaseFlags, Hooks};
 pub use crate::maintenance::Maintenance;
-pub use crate::maintenance::consistency_check::ConsistencyCheck;
+pub use crate::maintenance::consistency_check::{ConsistencyCheck, ResyncError};
 pub use crate::maintenance::diagnostics::{Cause, Diagnostics, History, LeaderChange, Times};
 pub use crate::maintenance::poison_recovery::PoisonRecovery;
 pub use crate::maintenance::session_expiry::SessionExpiry;

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | `poison_recovery` | takes the cluster past a command that panics |
 //! | `session_expiry` | bounds the memory of idle sessions |
-//! | `consistency_check` | detects divergence between members |
+//! | `consistency_check` | detects, contains and repairs divergence between members |
 //! | `diagnostics` | explains leader changes and health problems; not a part of [`Maintenance`] |
 //! | `witness_policy` | decides when a leader relies on its witness; not a part of [`Maintenance`] |
 //!
@@ -78,6 +78,7 @@ impl Maintenance {
         let poisoned = self.poison_recovery.step(engine, now_ms);
         self.session_expiry.step(engine, now_ms);
         self.consistency_check.step(engine);
+        self.consistency_check.act(engine, now_ms);
         poisoned
     }
 }

@@ -19,7 +19,7 @@ pub(super) const NO_VOTE: &[&str] = &[
 ];
 pub(super) const BAD_DISK: &[&str] = &["store_stalled", "stalled_disk", "witness_storage_failed"];
 /// The node's data directory is no complete copy.
-pub(super) const BAD_COPY: &[&str] = &["store_missing", "database_corrupt", "no_donor"];
+pub(super) const BAD_COPY: &[&str] = &["store_missing", "database_corrupt", "no_donor", "diverged"];
 
 /// A server that has answered.
 #[derive(Clone, Copy)]

@@ -64,7 +64,8 @@ fn is_symptom(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> bool {
         "not_upgraded" => is_out(id) || anywhere(HALTED),
         "hung" => by.reports(&["long_command"]),
         "store_stalled" => census.has(id, &[&["stalled_disk"]]),
-        "states_differ" => census
+        "quarantined" => true,
+        "states_differ" | "divergence_undecided" => census
             .problems()
             .any(|it| it.1.remedy.action == Action::Resync),
         _ => false,

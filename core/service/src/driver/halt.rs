@@ -78,10 +78,22 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     }
 
     /// Returns whether the log begins at the stored snapshot, and will do so until the state is current.
-    fn is_settled(&self) -> bool {
+    pub(crate) fn is_settled(&self) -> bool {
         let stored = self.replica.snapshot();
         let start = stored.map_or(LogPosition::ZERO, Snapshot::position);
         self.snapshots.is_settled(stored) && start == self.replica.node().log().snapshot_position()
+    }
+
+    /// Prevents snapshots until [`resume_snapshots`](Self::resume_snapshots). Returns `false`, and does nothing, while a
+    /// snapshot is under way.
+    pub(crate) fn suspend_snapshots(&mut self) -> bool {
+        let is_settled = self.is_settled();
+        self.snapshots.is_busy |= is_settled;
+        is_settled
+    }
+
+    pub(crate) fn resume_snapshots(&mut self) {
+        self.snapshots.is_busy = false;
     }
 
     /// Begins to rebuild a poisoned state from the snapshot and the log. Returns the poisoned state.

@@ -39,6 +39,8 @@ pub enum Error {
     Full,
     /// The leader's admission control has rejected the command, because a dry run has panicked.
     Panics,
+    /// This node has diverged from the majority, and is quarantined. The request was not submitted.
+    Quarantined,
 }
 
 impl fmt::Display for Error {
@@ -66,6 +68,7 @@ impl fmt::Display for Error {
             ),
             Self::Full => f.write_str("the state is full: remove data from it first"),
             Self::Panics => f.write_str("the state machine has panicked: see the status of the nodes"),
+            Self::Quarantined => f.write_str("quarantined"),
             Self::UnknownSession => f.write_str("unknown session: begin a new one"),
         }
     }

@@ -14,7 +14,8 @@ use crate::codec::format::{self, FormatError};
 
 /// The first byte of a frame. No envelope of a replica begins with this byte.
 ///
-/// Other layers use variants that the engine drops: 0x40 for health, 0x41 for fault tolerance, 0x42 for checksums of tables.
+/// Other layers use variants that the engine drops: 0x40 for health, 0x41 for fault tolerance, 0x42 for checksums of tables,
+/// 0x43 for the consistency check.
 const TAG: u8 = 0x27;
 
 /// A packet for another node. [Encode](Self::encode) it, and pass the bytes to the receiver's

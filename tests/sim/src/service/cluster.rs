@@ -16,6 +16,7 @@ use crate::random::Random;
 mod config;
 mod copy;
 mod disk;
+mod divergence;
 mod network;
 mod process;
 mod witness;
@@ -218,6 +219,7 @@ impl<M: RawMachine + Default> Cluster<M> {
             return false;
         };
         let donated = self.donated_state(process);
+        self.copy_for_resync(id);
         let host = self.hosts.get_mut(&id).expect("it exists");
         let process = host.process.as_mut().expect("it runs");
         BINARY.set(host.config.binary);
@@ -249,7 +251,7 @@ impl<M: RawMachine + Default> Cluster<M> {
         let engine = &process.engine;
         let donor = &engine
             .donors()
-            .find_map(|it| self.running(it.get()))?
+            .find_map(|it| self.running(it.get()).filter(|it| !it.has_diverged()))?
             .engine;
         let fits = donor.is_current() && engine.can_adopt(donor.applied());
         fits.then(|| (donor.applied(), bytes_of(donor.replicated())))

@@ -3,6 +3,7 @@
 
 mod database;
 mod diary;
+mod divergence;
 mod fleet;
 mod maintenance;
 mod members;

@@ -2,7 +2,7 @@
 
 use raftbare::NodeId;
 use raftbare::replica::Problem;
-use raftbare_service::engine::{Checksum, ClientWrite, Error, SessionExpiry};
+use raftbare_service::engine::{Checksum, ClientWrite, ConsistencyCheck, Error, SessionExpiry};
 use raftbare_sim::service::cluster::bytes_of;
 
 use crate::fleet::{Fleet, version};
@@ -32,11 +32,17 @@ fn a_difference_is_named_with_its_beginning_until_it_ends() {
     for (id, other) in [(1, 2), (2, 1)] {
         assert_eq!(
             fleet.problems(id),
-            [Problem::StatesDiffer {
-                node: NodeId::new(other),
-                after: 10,
-                at: 20
-            }]
+            [
+                Problem::StatesDiffer {
+                    node: NodeId::new(other),
+                    after: 10,
+                    at: 20
+                },
+                Problem::Troubled {
+                    node: NodeId::new(id),
+                    trouble: ConsistencyCheck::UNDECIDED
+                }
+            ]
         );
     }
     check(&mut fleet, 40, [6, 6, 9]);

@@ -5,6 +5,7 @@
 
 use raftbare::NodeId;
 use raftbare::replica::{Problem, Trouble};
+use raftbare_service::engine::ConsistencyCheck;
 
 use super::named_trouble;
 use super::troubles::{self, STEP_FAILED};
@@ -58,8 +59,8 @@ pub(super) fn row(problem: Problem) -> Row {
         Problem::MemberStalled { node } => ("member_halted", DOCTOR,
             format!("node {node} applies no commands")),
         Problem::StatesDiffer { node, after, at } => ("states_differ", DOCTOR,
-            format!("node {node} has another state, since a command between {after} and {at}. Either state can be the wrong \
-                     one. `apply` must be deterministic (`check` helps; use no HashMap)")),
+            format!("node {node} has another state, since a command between {after} and {at}. \
+                     `apply` must be deterministic (`check` helps; use no HashMap)")),
         Problem::WitnessInUse { witness } => ("witness_in_use", DOCTOR,
             format!("witness {witness} stands in for a server, or has not heard that the server has caught up. This node must \
                      keep running: no other server can be elected with the witness, and new writes can lack a copy")),
@@ -83,6 +84,12 @@ pub(super) fn row(problem: Problem) -> Row {
 fn of_trouble(node: NodeId, trouble: Trouble) -> Row {
     use Action::{CheckDisk, ReduceLoad, Wait};
     let (kind, action, fact) = match trouble {
+        ConsistencyCheck::DIVERGED => ("diverged", Action::Resync,
+            "has diverged from the majority of the servers, so its reads and backups can be wrong"),
+        ConsistencyCheck::QUARANTINED => ("quarantined", Action::Resync,
+            "is quarantined, because it has diverged: it votes, but does not serve"),
+        ConsistencyCheck::UNDECIDED => ("divergence_undecided", Action::RunDoctor,
+            "differs from another member, and no majority shows which state is right"),
         Trouble::STALLED_DISK => ("stalled_disk", CheckDisk, "does not finish a write"),
         Trouble::SLOW_DISK => ("slow_disk", CheckDisk, "needs over 500 ms for a write"),
         Trouble::PAUSED => ("paused", Wait,

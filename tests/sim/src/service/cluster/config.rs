@@ -23,6 +23,8 @@ pub struct Config {
     pub has_maintenance: bool,
     /// The node computes checksums for the consistency check. This needs maintenance and a second copy of the state.
     pub has_checksums: bool,
+    /// The node is quarantined while it has diverged.
+    pub has_quarantine: bool,
     /// The node runs `Diagnostics`.
     pub has_diagnostics: bool,
     /// The node treats [`WITNESS`](super::WITNESS) as a witness.
@@ -44,6 +46,7 @@ impl Default for Config {
             is_disk_full: false,
             has_maintenance: false,
             has_checksums: false,
+            has_quarantine: false,
             has_diagnostics: false,
             has_witness: false,
             max_throttle_ms: Some(WitnessPolicy::MAX_DELAY_MS),

@@ -12,6 +12,10 @@ pub struct Disk {
     rows: BTreeMap<u64, Vec<u8>>,
     /// The bytes of the stored snapshot.
     pub snapshot: Vec<u8>,
+    /// The verdict of the consistency check on this node.
+    pub diverged_at: Option<u64>,
+    /// The states that resyncs have replaced.
+    pub set_aside: Vec<Vec<u8>>,
     /// The last entry that a batch has written.
     pub(super) last_position: Option<LogPosition>,
     incoming: Vec<u8>,

@@ -12,13 +12,14 @@ use raftbare_service::RawMachine;
 use raftbare_service::driver::{GracefulShutdown, ReplicatedState as _};
 use raftbare_service::engine::{
     Diagnostics, Done, Engine, Error, Job, LeaderChange, Maintenance, Output, PoisonRecovery,
-    Replicated, RequestId, Stop, Times, WitnessPolicy,
+    Replicated, RequestId, ResyncError, Stop, Times, WitnessPolicy,
 };
 use raftbare_service::witness::{Frame, Reader};
 
 use super::config::Config;
 use super::copy::{ReadCopy, bytes_of};
 use super::disk::Disk;
+use super::divergence;
 use super::witness::{SEAT, WITNESS};
 use crate::random::Random;
 
@@ -63,6 +64,8 @@ pub struct Process<M> {
     pub panic: Option<(u64, String)>,
     /// The index and the bytes of the last snapshot that was made from the second copy.
     pub copied_snapshot: Option<(u64, Vec<u8>)>,
+    /// The result of the last [resync](Self::resync), once it has ended.
+    pub resync_result: Option<Result<(), ResyncError>>,
     pub(super) inbox: Vec<(u64, Vec<u8>)>,
     started_ms: u64,
     /// The next wake-up. It is computed after each turn, as on a server: asked later, the engine would postpone a
@@ -93,7 +96,8 @@ impl<M: RawMachine + Default> Process<M> {
         }
         let recovery = (config.has_maintenance).then(|| PoisonRecovery::new(&mut engine, &[]));
         Self {
-            maintenance: recovery.map(Maintenance::new),
+            maintenance: recovery
+                .map(|it| divergence::configure(Maintenance::new(it), config, disk)),
             diagnostics: (config.has_diagnostics)
                 .then(|| Diagnostics::new(engine.replica().node(), 0)),
             engine,
@@ -104,6 +108,7 @@ impl<M: RawMachine + Default> Process<M> {
             has_input: true,
             panic: None,
             copied_snapshot: None,
+            resync_result: None,
             inbox: Vec::new(),
             started_ms: now_ms,
             deadline_ms: 0,
@@ -136,7 +141,10 @@ impl<M: RawMachine + Default> Process<M> {
 
     /// Returns the problems that the engine, the consistency check and the diagnostics report.
     pub fn problems(&self) -> Vec<Problem> {
-        let divergence = (self.maintenance.iter()).flat_map(|it| it.consistency_check().problems());
+        let divergence = self.check().into_iter().flat_map(|it| {
+            it.problems()
+                .chain(it.verdicts(self.engine.replica().node().id()))
+        });
         let diagnosed = self.diagnostics.iter().flat_map(Diagnostics::problems);
         (self.engine.problems().chain(divergence).chain(diagnosed)).collect()
     }
@@ -221,6 +229,7 @@ impl<M: RawMachine + Default> Process<M> {
                 self.has_input = true;
             }
         }
+        self.step_check(config, disk);
         self.begin_jobs(config, random);
         let deadlines = self.diagnostics.iter().map(Diagnostics::deadline);
         self.deadline_ms = deadlines.fold(self.engine.deadline(now_ms), u64::min);
@@ -240,6 +249,11 @@ impl<M: RawMachine + Default> Process<M> {
         }
         (self.diagnostics.iter_mut()).for_each(|it| it.on_packet(sender, bytes));
         (self.witness_policy.iter_mut()).for_each(|it| it.on_packet(sender, self.now_ms));
+        if let Some(maintenance) = &mut self.maintenance {
+            maintenance
+                .consistency_check_mut()
+                .on_packet(engine, sender, bytes);
+        }
         match bytes {
             [] => engine.replica_mut().handle_partial_envelope(sender),
             _ => engine.receive(sender, bytes, self.now_ms),
@@ -249,6 +263,7 @@ impl<M: RawMachine + Default> Process<M> {
     fn begin_jobs(&mut self, config: &Config, random: &mut Random) {
         while let Some(job) = self.engine.next_job() {
             let job = match job {
+                Job::SendChunk(..) if self.withhold_snapshot() => continue,
                 Job::SaveCopy(new) => {
                     let copy = self.copy.as_ref().expect("the node has a copy");
                     assert_eq!(copy.index, new.position().index.get());

@@ -1,0 +1,101 @@
+//! [`Announcement`]: repeats a server's newest checksum and its verdicts, for members that have missed or forgotten them.
+
+use alloc::vec::Vec;
+
+use raftbare::NodeId;
+use raftbare::replica::Payload;
+use serde::{Deserialize, Serialize};
+
+use super::ConsistencyCheck;
+use super::checksums::Point;
+use crate::codec::format;
+use crate::engine::Engine;
+use crate::raw::RawMachine;
+
+/// To the engine, and to releases before 0.1.5, this is an unknown kind of frame.
+const PREFIX: [u8; 2] = [0x27, 0x43];
+const PERIOD_MS: u64 = 1_000;
+
+/// The order of the fields is a wire format. Later releases can append fields.
+#[derive(Serialize, Deserialize)]
+struct Announcement {
+    version: u32,
+    checksum: Option<(Point, u32)>,
+    has_diverged: bool,
+    is_unstable: bool,
+    /// The point of the sender's newest evidence about itself.
+    judged_at: Point,
+    /// Where the sender has seen the receiver differ from a majority.
+    receiver_differs_at: Option<Point>,
+}
+
+impl ConsistencyCheck {
+    pub(super) fn announce_soon(&mut self) {
+        self.next_announcement_ms = Some(0);
+    }
+
+    pub(super) fn announce<M: RawMachine, P: Payload>(
+        &mut self,
+        engine: &mut Engine<M, P>,
+        now_ms: u64,
+    ) {
+        // A predecessor would log each frame as an error.
+        if self.next_announcement_ms.is_none_or(|it| now_ms < it)
+            || engine.replicated().is_inherited()
+        {
+            return;
+        }
+        self.next_announcement_ms = Some(now_ms.saturating_add(PERIOD_MS));
+        for to in engine.replica().servers().collect::<Vec<_>>() {
+            let verdict = self.members.get(&to).map(|it| &it.verdict);
+            let announcement = Announcement {
+                version: engine.own_version(),
+                checksum: self.own.checksums.newest(),
+                has_diverged: self.own.verdict.has_diverged(),
+                is_unstable: self.own.verdict.is_unstable,
+                judged_at: self.own.verdict.at,
+                receiver_differs_at: verdict
+                    .filter(|it| it.differs && !it.is_unstable)
+                    .map(|it| it.at),
+            };
+            let mut bytes = PREFIX.to_vec();
+            if format::write(&announcement, &mut bytes).is_ok() {
+                engine.frames.push((to, bytes));
+            }
+        }
+    }
+
+    /// Call this for each packet from another node.
+    pub fn on_packet<M: RawMachine, P: Payload>(
+        &mut self,
+        engine: &Engine<M, P>,
+        from: NodeId,
+        bytes: &[u8],
+    ) {
+        let Some(Ok(theirs)) = bytes
+            .strip_prefix(&PREFIX)
+            .map(postcard::from_bytes::<Announcement>)
+        else {
+            return;
+        };
+        if !engine.replica().node().config().contains(from) {
+            return;
+        }
+        if let Some(at) = theirs
+            .receiver_differs_at
+            .filter(|it| *it > self.own.verdict.at)
+        {
+            self.own.verdict.update(at, true);
+            self.next_announcement_ms.get_or_insert(0);
+        }
+        if let Some((at, value)) = theirs
+            .checksum
+            .filter(|_| theirs.version == engine.own_version())
+        {
+            self.record_member(engine, from, at, value);
+        }
+        let verdict = &mut self.members.entry(from).or_default().verdict;
+        (verdict.is_admitted, verdict.is_unstable) = (theirs.has_diverged, theirs.is_unstable);
+        verdict.update(theirs.judged_at, theirs.has_diverged);
+    }
+}

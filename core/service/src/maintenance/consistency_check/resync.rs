@@ -1,0 +1,256 @@
+//! Replaces this node's state with the state of another member, the donor. The log and the vote stay.
+//!
+//! Until the new state is durable, the node keeps its verdict and publishes no checksum of that state. So after a
+//! crash, it either has the new state, or still counts as diverged.
+
+use raftbare::NodeId;
+use raftbare::replica::Payload;
+
+use super::ConsistencyCheck;
+use super::checksums::{Comparison, RecentChecksums};
+use super::verdict::{is_majority, voting_servers};
+use crate::driver::ReplicatedState as _;
+use crate::engine::{Checksum, Engine};
+use crate::raw::RawMachine;
+use crate::state::sessions::FIRST_SEQ;
+
+/// How long a donor has to respond.
+const DONOR_TIMEOUT_MS: u64 = 3_000;
+
+/// Why a resync has not replaced the state.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ResyncError {
+    /// Another resync of this node is under way.
+    Running,
+    /// This node has the state of the majority.
+    InMajority,
+    /// No checksum shows a difference.
+    NoDifference,
+    /// No majority shows which state is right, so the operator must name the donor.
+    NoMajority,
+    /// The named donor has diverged, or is not a voting server.
+    BadDonor,
+    /// No donor responds that has applied as much as this node.
+    NoDonor,
+    /// Apply is halted on this node.
+    Halted,
+    /// Storing the new state would rule out a rollback.
+    Upgrading,
+}
+
+#[derive(Debug, Default, Clone, Copy)]
+pub(super) enum Resync {
+    #[default]
+    Idle,
+    /// Waits for the report of a donor that has applied this index.
+    Choosing {
+        from: Option<NodeId>,
+        applied: u64,
+        end_ms: u64,
+    },
+    /// The runtime copies the state. Snapshots are suspended, so that the log still reaches back to the copy.
+    Copying(NodeId),
+    /// Waits for a snapshot after this index.
+    Saving {
+        after: u64,
+    },
+    Ended(Result<(), ResyncError>),
+}
+
+impl Resync {
+    pub(super) fn is_running(self) -> bool {
+        !matches!(self, Self::Idle | Self::Ended(_))
+    }
+
+    pub(super) fn is_saving(self) -> bool {
+        matches!(self, Self::Saving { .. })
+    }
+}
+
+impl ConsistencyCheck {
+    /// Begins to replace this node's state with the state of the majority, or of the node `from`. If `from` is this
+    /// node, and no donor responds, the node keeps its state and ends its verdict.
+    ///
+    /// Poll [`resync_donor`](Self::resync_donor) and [`take_resync_result`](Self::take_resync_result) in each turn.
+    pub fn begin_resync<M: RawMachine, P: Payload>(
+        &mut self,
+        engine: &Engine<M, P>,
+        from: Option<NodeId>,
+        now_ms: u64,
+    ) -> Result<(), ResyncError> {
+        let (replica, node) = (engine.replica(), engine.replica().node());
+        let (has_diverged, keeps_state) = (self.diverged_at().is_some(), from == Some(node.id()));
+        let equal = self
+            .trusted_peers(replica)
+            .filter(|id| {
+                self.members
+                    .get(id)
+                    .is_some_and(|it| it.comparison.is_equal())
+            })
+            .chain(voting_servers(replica).filter(|id| *id == node.id()))
+            .count();
+        let is_donor =
+            |id| (keeps_state && has_diverged) || self.trusted_peers(replica).any(|it| it == id);
+        let obstacles = [
+            (self.resync.is_running(), ResyncError::Running),
+            (engine.stall().is_some(), ResyncError::Halted),
+            (
+                !has_diverged && is_majority(replica, equal),
+                ResyncError::InMajority,
+            ),
+            (
+                !has_diverged && self.problems().next().is_none(),
+                ResyncError::NoDifference,
+            ),
+            (
+                !has_diverged
+                    && from.is_none()
+                    && self.members.keys().any(|id| self.has_diverged(*id)),
+                ResyncError::InMajority,
+            ),
+            (!has_diverged && from.is_none(), ResyncError::NoMajority),
+            (!from.is_none_or(is_donor), ResyncError::BadDonor),
+            (
+                !keeps_state && !M::is_external_raw() && engine.replicated().is_ahead(),
+                ResyncError::Upgrading,
+            ),
+        ];
+        if let Some((_, error)) = obstacles.into_iter().find(|it| it.0) {
+            return Err(error);
+        }
+        self.resync = Resync::Choosing {
+            from,
+            applied: engine.applied(),
+            end_ms: now_ms.saturating_add(DONOR_TIMEOUT_MS),
+        };
+        Ok(())
+    }
+
+    /// Returns the donor, while it is the runtime's turn: save the old state, fetch the donor's state, and pass that to
+    /// [`Engine::continue_at`] if it [fits](Engine::can_resync_at). Then call [`on_resynced`](Self::on_resynced), or else
+    /// [`cancel_resync`](Self::cancel_resync).
+    #[must_use]
+    pub fn resync_donor(&self) -> Option<NodeId> {
+        match self.resync {
+            Resync::Copying(donor) => Some(donor),
+            _ => None,
+        }
+    }
+
+    /// Reports that the runtime could not copy the state of the [donor](Self::resync_donor).
+    pub fn cancel_resync<M: RawMachine, P: Payload>(&mut self, engine: &mut Engine<M, P>) {
+        if self.resync_donor().is_some() {
+            engine.driver.resume_snapshots();
+            self.resync = Resync::Idle;
+        }
+    }
+
+    /// Reports that the engine has the state of the [donor](Self::resync_donor). A state in memory is not durable yet.
+    pub fn on_resynced<M: RawMachine, P: Payload>(
+        &mut self,
+        engine: &mut Engine<M, P>,
+        is_durable: bool,
+    ) {
+        self.cancel_resync(engine);
+        engine.reports.checksum = Checksum::default();
+        self.own.checksums = RecentChecksums::default();
+        for member in self.members.values_mut() {
+            member.comparison = Comparison::default();
+        }
+        match is_durable {
+            true => self.complete_resync(engine),
+            false => {
+                self.resync = Resync::Saving {
+                    after: engine.snapshot_index(),
+                }
+            }
+        }
+    }
+
+    /// Returns the result of a resync that has ended, once.
+    pub fn take_resync_result(&mut self) -> Option<Result<(), ResyncError>> {
+        let Resync::Ended(result) = self.resync else {
+            return None;
+        };
+        self.resync = Resync::Idle;
+        Some(result)
+    }
+
+    fn complete_resync<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) {
+        self.acquit(engine.applied().max(engine.replica().applied().get()));
+        self.resync = Resync::Ended(Ok(()));
+    }
+
+    pub(super) fn step_resync<M: RawMachine, P: Payload>(
+        &mut self,
+        engine: &mut Engine<M, P>,
+        now_ms: u64,
+    ) {
+        match self.resync {
+            Resync::Choosing {
+                from,
+                applied,
+                end_ms,
+            } => {
+                self.poll_reports(engine, now_ms);
+                let keeps_state = from == Some(engine.replica().node().id());
+                match self.choose_donor(engine, from.filter(|_| !keeps_state), applied) {
+                    Some(_) if keeps_state => {
+                        self.resync = Resync::Ended(Err(ResyncError::BadDonor))
+                    }
+                    Some(donor) if engine.driver.suspend_snapshots() => {
+                        self.resync = Resync::Copying(donor)
+                    }
+                    None if now_ms > end_ms && keeps_state => {
+                        // The last checksums of the lost members would renew the verdict.
+                        self.members.clear();
+                        self.complete_resync(engine);
+                    }
+                    None if now_ms > end_ms => {
+                        self.resync = Resync::Ended(Err(ResyncError::NoDonor))
+                    }
+                    _ => {}
+                }
+            }
+            Resync::Saving { after } if engine.driver.is_settled() => {
+                if engine.snapshot_index() > after {
+                    self.complete_resync(engine);
+                } else if !engine.save_soon() && self.poll_reports(engine, now_ms) {
+                    // A snapshot needs a new entry. This entry acknowledges nothing.
+                    engine.acknowledge(0, FIRST_SEQ, now_ms);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the responsive donor that was last seen in a majority.
+    fn choose_donor<M: RawMachine, P: Payload>(
+        &self,
+        engine: &Engine<M, P>,
+        from: Option<NodeId>,
+        applied: u64,
+    ) -> Option<NodeId> {
+        self.trusted_peers(engine.replica())
+            .filter(|id| from.is_none_or(|it| it == *id))
+            .filter(|id| engine.reports.past(applied).any(|it| it.0 == *id))
+            .max_by_key(|id| {
+                let is_readable = engine
+                    .reports
+                    .of(*id)
+                    .is_some_and(|it| it.version <= engine.own_version());
+                (is_readable, self.members.get(id).map(|it| it.verdict.at))
+            })
+    }
+}
+
+impl<M: RawMachine, P: Payload> Engine<M, P> {
+    /// Returns whether a resync can continue with a state in memory that has applied all entries up to this index.
+    pub fn can_resync_at(&self, index: u64) -> bool {
+        self.is_current() && (self.snapshot_index()..=self.applied()).contains(&index)
+    }
+
+    fn snapshot_index(&self) -> u64 {
+        self.replica().node().log().snapshot_position().index.get()
+    }
+}

@@ -1,0 +1,177 @@
+//! Decides which servers have diverged.
+//!
+//! A server has diverged if its checksum differs from a checksum that a majority of the voting servers share. The
+//! other voting servers are *trusted*. Only they count towards a majority, so removals cannot reverse a verdict. A
+//! verdict ends when the server equals the trusted servers again, when those differ among themselves without a
+//! majority, or when none of them is left.
+
+use alloc::vec::Vec;
+
+use raftbare::NodeId;
+use raftbare::replica::{Payload, Problem, Replica, Trouble};
+
+use super::ConsistencyCheck;
+use super::checksums::Point;
+use crate::engine::Engine;
+use crate::raw::RawMachine;
+
+#[derive(Debug, Default)]
+pub(super) struct Verdict {
+    /// The point of the newest evidence.
+    pub(super) at: Point,
+    /// Whether that evidence is against the server.
+    pub(super) differs: bool,
+    /// Whether the server has announced that it has diverged.
+    pub(super) is_admitted: bool,
+    /// Whether the server's checksums are no evidence.
+    pub(super) is_unstable: bool,
+}
+
+impl Verdict {
+    pub(super) fn has_diverged(&self) -> bool {
+        (self.differs || self.is_admitted) && !self.is_unstable
+    }
+
+    pub(super) fn update(&mut self, at: Point, differs: bool) {
+        if at >= self.at {
+            (self.at, self.differs) = (at, differs);
+        }
+    }
+}
+
+/// Returns the voters that have a state, including this node.
+pub(super) fn voting_servers<P: Payload>(replica: &Replica<P>) -> impl Iterator<Item = NodeId> {
+    let servers = replica.servers().chain([replica.node().id()]);
+    let config = replica.node().config();
+    servers.filter(|id| config.voters.contains(id) || config.new_voters.contains(id))
+}
+
+/// Returns whether this many equal states are a majority. One state alone is no evidence.
+pub(super) fn is_majority<P: Payload>(replica: &Replica<P>, count: usize) -> bool {
+    count > (voting_servers(replica).count() / 2).max(1)
+}
+
+impl ConsistencyCheck {
+    /// The node's state differs from the state of a majority.
+    pub const DIVERGED: Trouble = Trouble::new("has diverged from the majority of the servers");
+    /// The node has diverged, and is [quarantined](Self::set_quarantine).
+    pub const QUARANTINED: Trouble =
+        Trouble::new("is quarantined, because it has diverged: it votes, but does not serve");
+    /// The node differs from another member, and neither is known to have diverged.
+    pub const UNDECIDED: Trouble =
+        Trouble::new("differs from another member, and no majority shows which state is right");
+
+    /// Updates the verdicts from the checksums at this point.
+    pub(super) fn judge<P: Payload>(&mut self, replica: &Replica<P>, at: Point) {
+        let own = replica.node().id();
+        // A new member passes through old configurations.
+        if !replica.node().config().contains(own) {
+            return;
+        }
+        let trusted: Vec<_> = voting_servers(replica)
+            .map(|id| {
+                if id == own {
+                    Some(&self.own)
+                } else {
+                    self.members.get(&id)
+                }
+            })
+            .filter(|it| !it.is_some_and(|it| it.verdict.has_diverged()))
+            .map(|it| it?.checksums.at(at))
+            .collect();
+        let count = |value| trusted.iter().filter(|it| **it == Some(value)).count();
+        let Some(common) = trusted
+            .iter()
+            .flatten()
+            .copied()
+            .max_by_key(|it| count(*it))
+        else {
+            return;
+        };
+        let has_majority = is_majority(replica, count(common));
+        let is_unanimous = trusted.iter().flatten().all(|it| *it == common);
+        let is_split = !has_majority && !is_unanimous && !trusted.contains(&None);
+        // A trusted server that is down must not keep a repaired server in quarantine.
+        let can_acquit = is_unanimous && count(common) >= trusted.len().div_ceil(2);
+        let before = self.diverged_at().is_some();
+        for server in self.members.values_mut().chain([&mut self.own]) {
+            let Some(value) = server.checksums.at(at) else {
+                continue;
+            };
+            if has_majority {
+                server.verdict.update(at, value != common);
+            } else if server.verdict.differs && (is_split || (can_acquit && value == common)) {
+                server.verdict.update(at, false);
+            }
+        }
+        if before != self.diverged_at().is_some() {
+            self.announce_soon();
+        }
+    }
+
+    /// Ends the verdict on this node if the cluster has no other state left, as after `recover`.
+    pub(super) fn acquit_last_copy<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) {
+        if self.diverged_at().is_some() && self.trusted_peers(engine.replica()).next().is_none() {
+            self.acquit(engine.applied());
+        }
+    }
+
+    /// Ends the verdict on this node, and ignores the evidence before this index.
+    pub(super) fn acquit(&mut self, index: u64) {
+        let verdict = &mut self.own.verdict;
+        verdict.update(verdict.at.max(Point::idle(index)), false);
+        self.announce_soon();
+    }
+
+    pub(super) fn trusted_peers<P: Payload>(
+        &self,
+        replica: &Replica<P>,
+    ) -> impl Iterator<Item = NodeId> {
+        voting_servers(replica).filter(|id| *id != replica.node().id() && !self.has_diverged(*id))
+    }
+
+    /// Returns whether another member has diverged. Do not copy its state then.
+    #[must_use]
+    pub fn has_diverged(&self, id: NodeId) -> bool {
+        self.members
+            .get(&id)
+            .is_some_and(|it| it.verdict.has_diverged())
+    }
+
+    /// If this node has diverged, returns the index of the evidence. Do not give its state to a member then.
+    #[must_use]
+    pub fn diverged_at(&self) -> Option<u64> {
+        let verdict = &self.own.verdict;
+        verdict.has_diverged().then_some(verdict.at.index)
+    }
+
+    /// Restores the [verdict](Self::diverged_at) of an earlier process.
+    pub fn set_diverged_at(&mut self, index: u64) {
+        self.own.verdict.update(Point::idle(index), true);
+        self.announce_soon();
+    }
+
+    /// Reports that equal states can have different checksums, as with a `HashMap`. Then this node never counts as diverged.
+    pub fn set_unstable(&mut self) {
+        self.own.verdict.is_unstable = true;
+        self.announce_soon();
+    }
+
+    /// Returns the problems that name the diverged nodes, or say that nobody can tell. `own` is this node.
+    pub fn verdicts(&self, own: NodeId) -> impl Iterator<Item = Problem> {
+        let is_undecided = self.diverged_at().is_none()
+            && (self.members.values())
+                .any(|it| it.comparison.first_mismatch.is_some() && !it.verdict.has_diverged());
+        let members = self
+            .members
+            .keys()
+            .copied()
+            .filter(|id| self.has_diverged(*id));
+        members
+            .chain(self.diverged_at().map(|_| own))
+            .map(|id| (id, Self::DIVERGED))
+            .chain(self.is_quarantined().then_some((own, Self::QUARANTINED)))
+            .chain(is_undecided.then_some((own, Self::UNDECIDED)))
+            .map(|(node, trouble)| Problem::Troubled { node, trouble })
+    }
+}

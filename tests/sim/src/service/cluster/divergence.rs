@@ -1,0 +1,96 @@
+//! A host's part in the consistency check: the stored verdict, checksums when writes end, and resyncs.
+
+use raftbare::NodeId;
+use raftbare_service::RawMachine;
+use raftbare_service::driver::ReplicatedState as _;
+use raftbare_service::engine::{Checksum, ConsistencyCheck, Maintenance, Replicated, ResyncError};
+
+use super::{BINARY, Cluster, Config, Disk, Process, bytes_of, digest};
+
+const IDLE_MS: u64 = 1_000;
+
+pub(super) fn configure(mut maintenance: Maintenance, config: &Config, disk: &Disk) -> Maintenance {
+    let check = maintenance.consistency_check_mut();
+    check.set_quarantine(config.has_quarantine);
+    if let Some(index) = disk.diverged_at {
+        check.set_diverged_at(index);
+    }
+    maintenance
+}
+
+impl<M: RawMachine + Default> Process<M> {
+    pub(super) fn check(&self) -> Option<&ConsistencyCheck> {
+        self.maintenance
+            .as_ref()
+            .map(Maintenance::consistency_check)
+    }
+
+    /// Returns whether this node knows that it has diverged from the majority.
+    pub fn has_diverged(&self) -> bool {
+        self.check().is_some_and(|it| it.diverged_at().is_some())
+    }
+
+    /// Returns whether a server would refuse writes, linearizable reads and backups.
+    pub fn is_quarantined(&self) -> bool {
+        self.check().is_some_and(ConsistencyCheck::is_quarantined)
+    }
+
+    /// Begins a resync from the majority, or from this node. Its result appears in `resync_result`.
+    pub fn resync(&mut self, from: Option<u64>) -> Result<(), ResyncError> {
+        self.resync_result = None;
+        let maintenance = self.maintenance.as_mut().expect("a resync needs it");
+        maintenance.consistency_check_mut().begin_resync(
+            &self.engine,
+            from.map(NodeId::new),
+            self.now_ms,
+        )
+    }
+
+    pub(super) fn withhold_snapshot(&mut self) -> bool {
+        (self.maintenance.as_mut()).is_some_and(|it| it.consistency_check_mut().withhold_snapshot())
+    }
+
+    pub(super) fn step_check(&mut self, config: &Config, disk: &mut Disk) {
+        let (Some(maintenance), Some(copy)) = (&mut self.maintenance, &self.copy) else {
+            return;
+        };
+        let check = maintenance.consistency_check_mut();
+        if config.has_checksums && check.poll_idle(&self.engine, IDLE_MS, self.now_ms) {
+            let (index, value) = (copy.index, digest(&bytes_of(&copy.state)) as u32);
+            check.record_idle(&self.engine, Checksum { index, value });
+        }
+        disk.diverged_at = check.diverged_at().map(|it| disk.diverged_at.unwrap_or(it));
+        self.resync_result = check.take_resync_result().or(self.resync_result);
+    }
+}
+
+impl<M: RawMachine + Default> Cluster<M> {
+    /// Gives a node the state of its donor, if a resync waits for that. The transfer takes no time.
+    pub(super) fn copy_for_resync(&mut self, id: u64) -> Option<()> {
+        let donor = self.running(id)?.check()?.resync_donor()?;
+        let donor = self
+            .running(donor.get())
+            .filter(|it| it.engine.is_current() && !it.has_diverged());
+        let donated = donor.map(|it| (it.engine.applied(), bytes_of(it.engine.replicated())));
+        let host = self.hosts.get_mut(&id)?;
+        BINARY.set(host.config.binary);
+        let process = host.process.as_mut()?;
+        let (engine, mut state) = (&mut process.engine, Replicated::default());
+        let check = process.maintenance.as_mut()?.consistency_check_mut();
+        match donated {
+            Some((index, _)) if index > engine.replica().applied().get() => {}
+            Some((index, bytes)) if engine.can_resync_at(index) && state.load(&bytes).is_ok() => {
+                process.copy.as_mut()?.load(index, &bytes);
+                host.disk
+                    .set_aside
+                    .push(bytes_of(&engine.continue_at(index, state)));
+                check.on_resynced(engine, false);
+            }
+            _ => {
+                check.cancel_resync(engine);
+                process.resync_result = Some(Err(ResyncError::NoDonor));
+            }
+        }
+        Some(())
+    }
+}
