@@ -14,7 +14,7 @@ use crate::cluster::join::{KEEPALIVE_TIMEOUT, failure, read_result};
 use crate::cluster::witness_links::WitnessEndpoint;
 use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, dial};
 use crate::net::tls::Tls;
-use crate::{Stop, StopKind};
+use crate::{Action, Stop, StopKind};
 
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
@@ -84,7 +84,14 @@ impl Joiner<'_> {
         let seat = match (self.cluster().await, self.seat()?) {
             (Err(error), _) => return Ok(Err(error)),
             (Ok(_), Some(seat)) => seat,
-            (Ok(cluster), None) => {
+            (Ok((_, true)), None) => {
+                let text = format!(
+                    "node {} is a server of this cluster, and a witness needs a node ID that was never used",
+                    self.id
+                );
+                return Err(Stop::store(StopKind::Refused, text).advise(Action::CorrectSettings));
+            }
+            (Ok((cluster, false)), None) => {
                 let (id, store) = (self.id, RandomState::new().hash_one(()).max(1));
                 let seat = Seat { cluster, id, store };
                 self.voter.replace(Record::new(seat))?;
@@ -106,10 +113,11 @@ impl Joiner<'_> {
         }
     }
 
-    /// Returns the server's cluster ID. A server too old to support witnesses closes the connection.
-    async fn cluster(&self) -> io::Result<u64> {
+    /// Returns the server's cluster ID, and whether a server has this witness's node ID. A server too old to support
+    /// witnesses closes the connection.
+    async fn cluster(&self) -> io::Result<(u64, bool)> {
         let dialed = dial(self.member, &Hello::Witness, &Details::default(), self.tls).await;
-        let (_, welcome, _) = dialed.map_err(|error| {
+        let (_, welcome, details) = dialed.map_err(|error| {
             let advice = "Give `join` the address of a running server with raftbare 0.1.4 or newer";
             io::Error::new(error.kind(), format!("{error}. {advice}"))
         })?;
@@ -119,7 +127,9 @@ impl Joiner<'_> {
                 "the server has no working cluster: start the other servers, or read its log";
             io::Error::other(Stop::failed(StopKind::Unreachable, text))
         };
-        info.cluster.ok_or_else(unknown)
+        let is_server =
+            info.id == self.id || details.is_some_and(|it| it.nodes.contains_key(&self.id));
+        Ok((info.cluster.ok_or_else(unknown)?, is_server))
     }
 
     async fn request(&self, seat: Seat) -> io::Result<Result<(), Refusal>> {

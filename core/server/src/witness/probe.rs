@@ -15,6 +15,7 @@ use tracing::{info, warn};
 
 use super::files;
 use super::voter::Voter;
+use crate::Action;
 use crate::cluster::witness_links::Storage;
 use crate::storage::data_dir;
 use crate::util::tasks::job;
@@ -46,10 +47,14 @@ pub(super) async fn run(voter: Arc<Voter>, data_dir: PathBuf) {
         let storage = Storage::of(Some(store_ms));
         if std::mem::replace(&mut before, storage) != storage {
             pause = MIN_PAUSE;
-            let dir = data_dir.display();
+            let (dir, remedy) = (data_dir.display(), Action::CheckDisk.here());
             match (result, storage) {
-                (Err(error), _) => warn!(%dir, %error, "the witness cannot write: check its disk"),
-                (_, Storage::Slow) => warn!(%dir, store_ms, "the disk of the witness is slow"),
+                (Err(error), _) => {
+                    warn!(%dir, %error, "{}", remedy.after("the witness cannot write"))
+                }
+                (_, Storage::Slow) => {
+                    warn!(%dir, store_ms, "{}", remedy.after("the disk of the witness is slow"))
+                }
                 _ => info!(%dir, store_ms, "the disk of the witness has recovered"),
             }
         }
