@@ -12,10 +12,10 @@ fn read(path: &str) -> String {
     fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
-/// The sources of the core: module name, path, text without tests.
-fn core_sources() -> BTreeMap<String, (String, String)> {
+/// The sources of a crate: module name, path, text without tests.
+fn sources_in(directory: &str) -> BTreeMap<String, (String, String)> {
     let mut sources = BTreeMap::new();
-    let root = root().join("core/src");
+    let root = root().join(directory);
     let mut directories = vec![root.clone()];
     while let Some(directory) = directories.pop() {
         for file in fs::read_dir(directory).expect("the directory is there") {
@@ -144,7 +144,7 @@ fn paths_after(text: &str, prefix: &str) -> Vec<String> {
 
 #[test]
 fn imports_run_downwards_only() {
-    let sources = core_sources();
+    let sources = sources_in("core/src");
     let definitions = definitions(&sources["lib"].1);
     let layer_of = |module: &str| {
         LAYERS
@@ -203,7 +203,7 @@ fn the_core_uses_neither_std_nor_other_crates() {
             "unexpected dependency: {line}"
         );
     }
-    for (path, text) in core_sources().values() {
+    for (path, text) in sources_in("core/src").values() {
         for line in text
             .lines()
             .filter(|line| !line.trim_start().starts_with("//"))
@@ -262,5 +262,42 @@ fn every_row_of_the_paper_map_names_a_section() {
     assert!(rows.len() >= 20, "the paper map is gone");
     for row in rows {
         assert!(row.contains('§') && row.contains("[`"), "{row}");
+    }
+}
+
+/// The compiler cannot check this: `Problem` is non-exhaustive, and any module can define a `Trouble`.
+#[test]
+fn every_problem_has_a_remedy() {
+    let table = read("core/server/src/cluster/status/problem_kind.rs");
+    let table = table.split("fn shown").next().unwrap();
+    let rows = Vec::from_iter(table.split(|it: char| !it.is_alphanumeric() && it != '_'));
+    let core = read("core/src/replica/problem.rs");
+    let variants = core.split("Self::").skip(1);
+    for rest in variants.chain(core.split("pub const ").skip(1)) {
+        let name = rest.split([' ', '(', ':']).next().unwrap();
+        assert!(
+            name == "fn" || rows.contains(&name),
+            "{name} needs a row in problem_kind.rs"
+        );
+    }
+    for (path, text) in ["core/service/src", "core/server/src"]
+        .map(sources_in)
+        .iter()
+        .flat_map(BTreeMap::values)
+    {
+        let is_table = path.ends_with("troubles.rs") || path.ends_with("named_trouble.rs");
+        for (at, _) in text.match_indices("Trouble::new(").filter(|_| !is_table) {
+            let name = text[..at]
+                .rsplit("const ")
+                .next()
+                .unwrap()
+                .split(':')
+                .next()
+                .unwrap();
+            assert!(
+                rows.contains(&name),
+                "{path}: a trouble has no remedy: define it in troubles.rs"
+            );
+        }
     }
 }

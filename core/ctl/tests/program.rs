@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use raftbare_kit::{Cluster, wait};
 use raftbare_server::sqlite::rusqlite::{Connection, Result as SqlResult};
 use raftbare_server::sqlite::{Database, Sqlite};
-use raftbare_server::{Context, Problem, Service, StateMachine, StopKind, Tls, Witness};
+use raftbare_server::{Action, Context, Problem, Service, StateMachine, StopKind, Tls, Witness};
 use serde_json::Value;
 
 /// The tests take turns: until its `exec`, a child process holds the locks and ports of another test's nodes.
@@ -79,6 +79,58 @@ fn eventually(dir: &Path, arguments: &str, code: i32, text: &str) -> String {
     })
 }
 
+/// Gives a shell the line of `output` that contains `part`. Returns everything that the command has printed.
+fn paste(dir: &Path, output: &str, part: &str) -> String {
+    let line = output.lines().find(|it| it.contains(part)).expect(output);
+    let mut shell = Command::new("sh");
+    shell.current_dir(dir.parent().unwrap());
+    let output = shell.args(["-c", line]).output().unwrap();
+    String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_commands_of_the_doctor_work_as_pasted() {
+    let _turn = TURN.lock().await;
+    let mut cluster = Cluster::<Sum>::running(3).await;
+    let dir = cluster.path("it's $one");
+    std::os::unix::fs::symlink(cluster.path(1), &dir).unwrap();
+    eventually(&dir, "doctor", 0, "healthy");
+    cluster.kill(3).await;
+    expect(&cluster.path(3), "doctor", 1, "Run it at another node");
+    let output = eventually(&dir, "doctor", 4, "remove 3");
+    assert!(paste(&dir, &output, "remove 3").contains("is removed"));
+    eventually(&dir, "doctor", 0, "healthy");
+
+    cluster.kill(2).await;
+    let json = eventually(&dir, "doctor --json", 5, "cannot know");
+    let json: Value = serde_json::from_str(&json).unwrap();
+    let mut steps = json["steps"].as_array().unwrap().iter();
+    let start = steps.find(|it| it["remedy"]["action"] == "start").unwrap();
+    let recover = &start["alternatives"][1];
+    assert_eq!(recover["can_lose_data"], true);
+    cluster.kill(1).await;
+    let said = paste(&dir, recover["command"].as_str().unwrap(), "recover");
+    assert!(said.contains("removes the members [2]"), "{said}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_doctor_finds_a_restore_on_every_node() {
+    let _turn = TURN.lock().await;
+    let mut cluster = Cluster::<Sum>::running(2).await;
+    eventually(&cluster.path(1), "backup b", 0, "Wrote");
+    cluster.kill_all().await;
+    for id in [1, 2] {
+        fs::remove_dir_all(cluster.path(id)).unwrap();
+        raftbare_server::restore(cluster.path("b"), id, cluster.path(id)).unwrap();
+        cluster.start(id).await;
+        cluster[id].write(1).await.unwrap();
+    }
+    for id in [1, 2] {
+        let (_, output) = ctl(&cluster.path(id), "doctor");
+        assert!(output.contains("2 separate clusters"), "{output}");
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_follower_shows_and_changes_its_cluster() {
     let _turn = TURN.lock().await;
@@ -130,6 +182,8 @@ async fn status_shows_a_node_that_hangs() {
     let operator = tokio::task::spawn_blocking(move || {
         for dir in dirs {
             eventually(&dir, "status", 4, "node 1 hangs");
+            let output = eventually(&dir, "doctor", 4, "Restart node 1");
+            assert!(!output.contains("Start node 1"), "{output}");
         }
         drop(release);
     });
@@ -283,7 +337,7 @@ async fn an_endless_command_is_named_and_interrupted() {
         let index = wait::until_some("apply hangs", async || cluster[1].status().long_command).await;
         let skip = format!("skip {index}");
         expect(&dir, &skip, 2, "The command is");
-        expect(&dir, "status", 5, &skip);
+        expect(&dir, "doctor", 5, &skip);
         expect(&dir, &format!("{skip} --accept-data-loss"), 0, "is past command");
     });
     IS_ENDLESS.store(false, Relaxed);
@@ -304,6 +358,15 @@ async fn a_witness_relays_commands_to_a_server() {
     }
     eventually(&dir, "status --json", 0, "\"is_witness\": true");
     eventually(&dir, "transfer 3", 1, "is a witness");
+    eventually(&dir, "doctor", 0, "healthy");
+    let twin =
+        Witness::builder(cluster.address(4), cluster.path("twin")).join(2, cluster.address(1));
+    let stop = twin.start().await.unwrap_err();
+    assert_eq!(
+        stop.remedy(),
+        Some(Action::CorrectSettings.here()),
+        "{stop}"
+    );
     eventually(&dir, "transfer 2", 0, "leads");
     eventually(&dir, "backup b", 0, "Wrote");
     eventually(&cluster.path(1), "remove 3", 0, "removed");
@@ -318,7 +381,7 @@ async fn a_backup_saves_the_state_of_a_deleted_store() {
     assert_eq!(cluster[1].write(5).await, Ok(5));
     fs::remove_dir_all(dir.join("store")).unwrap();
     fs::remove_file(dir.join("admin.sock")).unwrap();
-    eventually(&dir, "status", 4, "take a backup before");
+    eventually(&dir, "status", 4, "take a backup there");
     expect(&dir, "backup b", 0, "Wrote");
     expect(&new, "restore b --accept-data-loss", 0, "Restored");
     let restored = Service::<Sum>::builder(1, new).start().await.unwrap();
@@ -353,6 +416,14 @@ async fn the_port_admits_the_tool_only_if_the_builder_allows_it() {
     cluster.start_with(1, builder).await;
     eventually(&dir, &remote, 0, "healthy");
     expect(&dir, &plain, 2, "needs TLS");
+    fs::remove_dir_all(dir.join("store")).unwrap();
+    let output = eventually(
+        &dir,
+        &remote.replace("status", "doctor"),
+        4,
+        "take a backup",
+    );
+    assert!(paste(&dir, &output, " backup BACKUP_FILE --node").contains("Wrote"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

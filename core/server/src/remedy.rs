@@ -146,6 +146,9 @@ impl Remedy {
         sentence[..1].make_ascii_uppercase();
         match self.command() {
             Some(command) => format!("{fact}. {sentence}: `raftbare-ctl {command}`"),
+            None if matches!(self.action, Action::Start | Action::MountVolume) => {
+                format!("{fact}. {sentence}. Otherwise, run `raftbare-ctl doctor`")
+            }
             None => format!("{fact}. {sentence}"),
         }
     }

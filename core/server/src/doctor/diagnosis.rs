@@ -93,7 +93,7 @@ impl fmt::Display for Condition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Running => "it is running",
-            Self::Lost => "that is impossible for good",
+            Self::Lost => "its machine or its data is lost for good",
             Self::Persists => "that does not help",
             Self::MajorityLost => {
                 "you have checked on their own machines that all missing members are lost for good"

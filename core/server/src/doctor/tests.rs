@@ -1,1 +1,221 @@
+//! Each case is a cluster, and the outline of its diagnosis: `causes: step; step | condition alternative`.
 
+use raftbare::NodeId;
+
+use super::*;
+use crate::cluster::status::troubles::*;
+use crate::{Finding, Problem, Trouble};
+
+/// Node `id` has the address `id`. Node 1 asks.
+struct Case(Vec<Observation>);
+
+const fn node(id: u64) -> NodeId {
+    NodeId::new(id)
+}
+
+/// A healthy cluster, with a letter for each voting server, learner or witness.
+fn cluster(roles: &str) -> Case {
+    let members = Vec::from_iter((1..).zip(roles.chars()).map(|(id, role)| MemberView {
+        id,
+        address: id.to_string(),
+        store: 10 + id,
+        is_voter: role != 'l',
+        is_witness: role == 'w',
+    }));
+    let observe = |it: &MemberView| Observation {
+        address: it.address.clone(),
+        answer: Answer::Server(View {
+            id: it.id,
+            store: it.store,
+            cluster: Some(11),
+            serves: Some(true),
+            last_entry: (1, 9),
+            members: members.clone(),
+            ..View::default()
+        }),
+    };
+    Case(
+        members
+            .iter()
+            .filter(|it| !it.is_witness)
+            .map(observe)
+            .collect(),
+    )
+}
+
+impl Case {
+    fn with(mut self, id: usize, change: impl FnOnce(&mut View)) -> Self {
+        if let Answer::Server(view) = &mut self.0[id - 1].answer {
+            change(view);
+        }
+        self
+    }
+
+    fn all(self, change: impl Fn(&mut View)) -> Self {
+        (1..=self.0.len()).fold(self, |this, id| this.with(id, &change))
+    }
+
+    fn says(self, id: usize, problem: Problem) -> Self {
+        self.with(id, |it| it.problems.push(Finding::of(problem)))
+    }
+
+    fn troubled(self, by: usize, id: u64, trouble: Trouble) -> Self {
+        let node = node(id);
+        self.says(by, Problem::Troubled { node, trouble })
+    }
+
+    fn down(mut self, id: usize) -> Self {
+        if let Some(server) = self.0.get_mut(id - 1) {
+            server.answer = Answer::Silent("refused".into());
+        }
+        self.says(1, Problem::MemberSilent(node(id as u64)))
+    }
+
+    fn empty(self, id: usize) -> Self {
+        self.with(id, |it| *it = View::default())
+    }
+
+    fn leaderless(self) -> Self {
+        self.all(|it| it.serves = Some(false))
+            .says(1, Problem::NoLeader)
+    }
+
+    #[track_caller]
+    fn gives(self, expected: &str) {
+        let diagnosis = diagnose(&self.0);
+        let causes = Vec::from_iter(diagnosis.causes.iter().map(|it| &*it.kind)).join(" ");
+        let steps = Vec::from_iter(diagnosis.steps.iter().map(outline)).join("; ");
+        assert_eq!(format!("{causes}: {steps}"), expected);
+    }
+}
+
+fn outline(step: &Step) -> String {
+    let mut words = Vec::from_iter(step.only_if.map(|it| match it {
+        Condition::Unwanted { cluster } => format!("Not{cluster}"),
+        _ => format!("{it:?}"),
+    }));
+    words.push(format!("{:?}{}", step.remedy.action, step.address));
+    words.extend(
+        step.run_at
+            .iter()
+            .filter(|it| **it != step.address)
+            .map(|it| format!("via{it}")),
+    );
+    words.extend(step.without_witness.then(|| "without witness".into()));
+    // Every start has this alternative.
+    let alternatives = step
+        .alternatives
+        .iter()
+        .filter(|it| it.only_if != Some(Condition::Running));
+    words.extend(alternatives.map(|it| format!("| {}", outline(it))));
+    words.join(" ")
+}
+
+fn panics(view: &mut View) {
+    (view.serves, view.halted_at) = (Some(false), Some(8));
+    view.problems
+        .push(Finding::of(Problem::CommandPanicked { index: 8 }));
+}
+
+fn restored(view: &mut View) {
+    view.members.retain(|it| it.id == view.id);
+    view.store += 10;
+    (view.members[0].store, view.cluster) = (view.store, Some(view.store));
+}
+
+fn recovered(view: &mut View) {
+    view.removed = view
+        .members
+        .extract_if(.., |it| it.id != view.id)
+        .map(|it| it.id)
+        .collect();
+}
+
+#[test]
+#[rustfmt::skip]
+fn a_member_is_taken_out_only_if_a_quorum_and_a_copy_remain() {
+    cluster("sss").gives(": ");
+    cluster("sss").down(3).gives("member_silent: Start3 | Lost Replace3 via1");
+    cluster("sl").down(2).gives("member_silent: Start2 | Lost Replace2 via1");
+    cluster("sss").empty(3).gives("volume_missing: MountVolume3 | Lost Remove3 via1");
+    cluster("sss").says(1, Problem::LostData).gives("member_lost_data: Replace1 via2");
+    cluster("ssw").down(2).says(1, Problem::WitnessInUse { witness: node(3) })
+        .gives("member_silent: Start2 | Lost Replace2 via1");
+    cluster("ssw").down(2).troubled(1, 3, STORAGE_FAILED)
+        .gives("member_silent witness_storage_failed: CheckDisk3; Start2");
+    cluster("sss").troubled(2, 2, CORRUPT_PAGE).gives("database_corrupt: CheckDisk2; ReplaceDatabase2");
+    cluster("sss").down(3).troubled(2, 2, CORRUPT_PAGE)
+        .gives("member_silent database_corrupt: CheckDisk2; Start3 | Lost Replace3 via1");
+    cluster("ssw").down(2).troubled(1, 1, CORRUPT_PAGE)
+        .gives("member_silent database_corrupt: CheckDisk1 | AllLost Restore1; Start2");
+    cluster("sss").troubled(1, 1, STORE_MISSING).gives("store_missing: Backup1; Replace1 via2");
+    cluster("s").troubled(1, 1, STORE_MISSING).gives("store_missing: Backup1; MountVolume1 | AllLost Restore1");
+}
+
+#[test]
+#[rustfmt::skip]
+fn recovery_is_the_last_resort_at_the_most_advanced_survivor() {
+    cluster("sss").leaderless().down(3).gives("member_silent: Start3");
+    cluster("sss").leaderless().down(2).down(3)
+        .gives("member_silent member_silent unknown: Start2; Start3 | MajorityLost Recover1");
+    cluster("sls").leaderless().down(3).with(2, |it| it.last_entry = (2, 5))
+        .gives("member_silent unknown: Start3 | MajorityLost Recover2");
+    cluster("sls").leaderless().down(3).with(2, |it| it.serves = None).gives("member_silent unknown: Start3");
+    cluster("ssw").leaderless().down(2).gives("member_silent: Start2");
+    cluster("ssw").leaderless().down(2).says(1, Problem::WitnessAhead { node: node(2) })
+        .gives("member_silent unknown: Start2 | MajorityLost Recover1");
+    cluster("ssw").leaderless().down(2).down(3)
+        .gives("member_silent member_silent unknown: Start3; Start2 | MajorityLost Recover1 without witness");
+    cluster("ssw").leaderless().down(2).troubled(1, 3, RECOVERED_ELSEWHERE).gives("recovered_elsewhere: Stop1");
+}
+
+#[test]
+#[rustfmt::skip]
+fn the_operator_chooses_between_clusters() {
+    let either = "two_clusters: Not0 Stop1; Not1 Stop2; Not0 Rejoin1; Not1 Rejoin2";
+    cluster("ss").all(restored).gives(either);
+    cluster("ss").leaderless().all(recovered).gives(either);
+    cluster("ssw").with(2, recovered).gives(either);
+    cluster("sss").leaderless().down(3).with(1, recovered).gives(either);
+    cluster("ss").leaderless().with(1, |it| it.cluster = None).with(2, restored)
+        .gives("two_clusters: Not0 Stop1; Not1 Stop2; Not0 Rejoin1; Not1 MountVolume2 | Lost Rejoin2");
+    let removes = |it: &mut View| it.removed = vec![it.members.remove(0).id];
+    cluster("sss").leaderless().with(2, removes).gives("removed: Stop1; RunDoctor2");
+    cluster("s").says(1, Problem::WitnessForeign { witness: node(3) })
+        .gives("witness_foreign: VolumeMissing MountVolume1; Retired Rejoin");
+}
+
+#[test]
+#[rustfmt::skip]
+fn symptoms_are_merged_into_their_cause() {
+    let silent = Problem::MemberSilent(node(2));
+    let old = Problem::NotUpgraded { node: node(2), version: 3 };
+    cluster("sss").says(1, silent).gives("member_silent: CheckNetwork2");
+    cluster("sss").says(1, silent).troubled(2, 2, HUNG).troubled(2, 3, Trouble::LAGGING)
+        .gives("hung: Restart2 | Persists CorrectBinary2");
+    cluster("sss").with(2, |it| it.serves = None).gives(": ");
+    cluster("sss").with(2, |it| it.serves = Some(false)).gives("unknown: Wait");
+    cluster("sss").says(1, old).says(3, old).gives("not_upgraded: InstallVersion { version: 3 }2");
+    cluster("sss").says(1, old).with(3, panics).says(1, Problem::MemberStalled { node: node(3) })
+        .gives("command_panicked: CorrectBinary3");
+    cluster("s").all(panics).gives("command_panicked: CorrectBinary1 | NoCorrectBinary Skip { index: 8 }1");
+}
+
+#[test]
+#[rustfmt::skip]
+fn a_node_without_data_does_not_guess() {
+    cluster("ss").empty(1).with(2, |it| it.serves = None).gives("unknown: RunDoctor2");
+    cluster("ss").down(2).empty(1).gives("member_silent unknown: Start2 | AllLost Restore1");
+    cluster("ss").empty(1).empty(2).troubled(1, 0, BOOTSTRAP_FORBIDDEN)
+        .gives("not_bootstrapped unknown: MountVolume1; MountVolume2 | AllLost Restore1");
+}
+
+#[test]
+fn the_action_of_a_newer_node_does_not_hide_its_problem() {
+    let json =
+        r#"{"kind": "hot", "node": 2, "fact": "node 2 is hot", "remedy": {"action": "cool"}}"#;
+    let finding = serde_json::from_str(json).unwrap();
+    cluster("sss")
+        .with(2, |it| it.problems.push(finding))
+        .gives("hot: Wait");
+}

@@ -316,7 +316,7 @@ async fn only_the_server_that_has_dismissed_the_witness_can_repeat_an_interrupte
     let refused = recovery_refusal(&cluster, 1, StopKind::Removed).await;
     assert!(refused.contains("already recovered on node 2"), "{refused}");
     start_server(&mut cluster, 2).await;
-    await_advice(&cluster[2], "repeat `recover`").await;
+    await_advice(&cluster[2], "dismissed it and did not finish").await;
     cluster.kill(2).await;
     cluster.builder(2).recover(&[1, 3]).await.unwrap();
     cluster.resume(2).await;

@@ -24,7 +24,7 @@ async fn one_call_interrupts_a_command_on_all_nodes_even_if_it_ignores_the_error
     let write = nodes[0].write([add("half"), vec![format!("?{ENDLESS}")]].concat());
     let (result, index) = tokio::join!(write, async {
         let (node, index) = blocked(&nodes).await;
-        assert!(reports(node, &format!("skip {index}")));
+        assert!(reports(node, &format!("applying command {index}")));
         node.skip_command(index).await.unwrap();
         index
     });
