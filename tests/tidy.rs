@@ -274,7 +274,7 @@ fn every_problem_has_a_remedy() {
     let core = read("core/src/replica/problem.rs");
     let variants = core.split("Self::").skip(1);
     for rest in variants.chain(core.split("pub const ").skip(1)) {
-        let name = rest.split([' ', '(', ':']).next().unwrap();
+        let name = rest.split([' ', '(', ')', ':']).next().unwrap();
         assert!(
             name == "fn" || rows.contains(&name),
             "{name} needs a row in problem_kind.rs"

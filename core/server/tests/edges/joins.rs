@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use raftbare_kit::Link;
 use raftbare_kit::wait::{TIMEOUT, until};
-use raftbare_server::{Error, Problem, Service, Stop, StopKind};
+use raftbare_server::{Error, Finding, Problem, Service, Stop, StopKind};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
@@ -82,7 +82,7 @@ async fn a_node_that_has_not_finished_its_join_says_so() {
     assert!(fourth.status().problems.contains(&Problem::NotJoined));
     assert_eq!(
         fourth.write(push(2)).await,
-        Err(Error::Excluded(Problem::NotJoined.to_string()))
+        Err(Error::Excluded(Finding::of(Problem::NotJoined).to_string()))
     );
 }
 

@@ -7,14 +7,14 @@ use std::time::Duration;
 use raftbare::NodeId;
 use raftbare_kit::log::logged;
 use raftbare_kit::wait::until;
-use raftbare_server::{Error, Problem, Service};
+use raftbare_server::{Error, Finding, Problem, Service};
 
 use crate::numbers::{Numbers, prepared, push, running};
 
 const SHORT: Duration = Duration::from_millis(300);
 
 async fn reports(node: &Service<Numbers>, problem: Problem) {
-    let text = problem.to_string();
+    let text = Finding::of(problem).to_string();
     until(&text, || node.status().problems.contains(&problem)).await;
     logged(&text).await;
 }
@@ -51,7 +51,7 @@ async fn a_node_whose_partner_was_replaced_by_a_stranger_says_so() {
     logged("this is node 9, not node 2").await;
     assert_eq!(
         node.write(push(1)).await,
-        Err(Error::Excluded(problem.to_string()))
+        Err(Error::Excluded(Finding::of(problem).to_string()))
     );
 }
 
@@ -76,7 +76,7 @@ async fn a_node_whose_disk_went_back_says_so() {
     reports(&node, Problem::LostData).await;
     assert_eq!(
         node.read(|_| ()).await,
-        Err(Error::Excluded(Problem::LostData.to_string()))
+        Err(Error::Excluded(Finding::of(Problem::LostData).to_string()))
     );
     assert_eq!(cluster.client([3, 1]).await.write(push(2)).await, Ok(2));
 }

@@ -147,7 +147,7 @@ fn a_second_signal_ends_a_node_that_hangs() {
     node.wait_for_log("node 1 hangs");
     let (code, output) = run(&hosts, 1, "skip 3");
     assert!(
-        code == 1 && output.contains("a corrected binary"),
+        code == 1 && output.contains("node 1 hangs") && output.contains("doctor"),
         "{output}"
     );
     node.signal(Signal::TERM);

@@ -143,9 +143,12 @@ fn assert_alerts_use_only(series: &[String]) {
         let (name, labels) = selector.split_once('{').unwrap_or((selector, ""));
         // This test does not provoke the problems in a pattern, so it looks up their names.
         let (labels, kinds) = labels.split_once("=~").unwrap_or((labels, ""));
-        let names = include_str!("../../src/cluster/status/problem_kind.rs");
+        let names = concat!(
+            include_str!("../../src/cluster/status/problem_kind.rs"),
+            include_str!("../../src/cluster/troubles.rs")
+        );
         for kind in kinds.trim_matches(['"', '}']).split_terminator('|') {
-            assert!(names.contains(&format!("=> {kind:?}")), "{kind}");
+            assert!(names.contains(&format!("{kind:?},")), "{kind}");
         }
         let labels = labels.replace("!=", "=");
         let matches = |it: &String| {
