@@ -5,9 +5,9 @@
 //! May import `service` and the modules before it in `lib.rs`.
 
 mod backup;
+mod config;
 mod reports;
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use std::{io, thread};
@@ -25,6 +25,7 @@ use crate::net::stream::Stream;
 use crate::rpc::connection::Connections;
 use crate::util::tasks::{Task, task};
 use crate::{Error, Finding, Service, Stop, StopKind};
+pub(crate) use config::AdminConfig;
 
 /// How long a node waits for the leader to which it has forwarded a request.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
@@ -32,15 +33,6 @@ const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
 const FORMAT_WAIT: Duration = Duration::from_secs(3);
 /// How long a stopping node waits until the open requests have their replies.
 const DRAIN: Duration = Duration::from_millis(500);
-
-#[derive(Debug, Clone)]
-pub(crate) struct AdminConfig {
-    pub(crate) socket: PathBuf,
-    /// Whether tools may connect to the node's port.
-    pub(crate) is_remote: bool,
-    /// The addresses of servers in the settings, which need not be members.
-    pub(crate) configured: Vec<String>,
-}
 
 pub(crate) struct AdminServer<M: StateMachine + Send> {
     service: Service<M>,

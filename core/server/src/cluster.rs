@@ -12,4 +12,5 @@ pub(crate) mod problems;
 pub(crate) mod quorum_probe;
 pub(crate) mod reachability;
 pub(crate) mod status;
+pub(crate) mod troubles;
 pub(crate) mod witness_links;

@@ -12,7 +12,7 @@ use crate::admin::observe::Observer;
 use crate::admin::protocol::{self, MemberReport, NodeReport, Request, Session, State};
 use crate::cluster::reachability;
 use crate::cluster::status::named_trouble;
-use crate::cluster::status::troubles::LISTED_ELSEWHERE;
+use crate::cluster::troubles::LISTED_ELSEWHERE;
 use crate::doctor::{Answer, Observation, View};
 use crate::net::peers::Peers;
 use crate::util::lock::lock;

@@ -10,7 +10,7 @@ use tracing::{info, warn};
 
 use crate::cluster::status::named_trouble;
 use crate::cluster::status::problem_kind::shown;
-use crate::cluster::status::troubles::{STEP_FAILED, TWO_CLUSTERS};
+use crate::cluster::troubles::{STEP_FAILED, TWO_CLUSTERS};
 use crate::net::handshake::verify_peer::Identity;
 use crate::{Finding, Status};
 

@@ -5,7 +5,6 @@ mod finding;
 mod json;
 pub(crate) mod named_trouble;
 pub(crate) mod problem_kind;
-pub(crate) mod troubles;
 
 use raftbare::replica::{Payload, Problem};
 use raftbare::{NodeId, Role};

@@ -15,7 +15,7 @@ use tokio::sync::mpsc::{self, Receiver, Sender};
 use tokio::task::AbortHandle;
 use tracing::warn;
 
-use crate::cluster::status::troubles::{ID_USED, SURPLUS};
+use crate::cluster::troubles::{ID_USED, SURPLUS};
 
 mod endpoint;
 mod serial;

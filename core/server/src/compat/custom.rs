@@ -26,7 +26,7 @@ use crate::telemetry::recorder::Recorder;
 use crate::util::tasks::task;
 use crate::{Builder, Service, Status, Stop, StopKind};
 
-pub use crate::cluster::status::troubles::{STORAGE_SLOW, SURPLUS};
+pub use crate::cluster::troubles::{STORAGE_SLOW, SURPLUS};
 pub use crate::inbox::Inside;
 pub use crate::net::handshake::verify_peer::Dialect;
 pub use crate::telemetry::watch_feed::WATCH_PORT;

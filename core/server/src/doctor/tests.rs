@@ -3,7 +3,7 @@
 use raftbare::NodeId;
 
 use super::*;
-use crate::cluster::status::troubles::*;
+use crate::cluster::troubles::*;
 use crate::{Finding, Problem, Trouble};
 
 /// Node `id` has the address `id`. Node 1 asks.

@@ -7,7 +7,7 @@ use raftbare_service::engine::{
 };
 use tracing::error;
 
-use crate::cluster::status::troubles::MAY_BE_ACKNOWLEDGED;
+use crate::cluster::troubles::MAY_BE_ACKNOWLEDGED;
 use crate::storage::log::Payload;
 use crate::util::tasks::discard;
 

@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 use tracing::{info, warn};
 
-use crate::cluster::status::troubles::{RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED};
+use crate::cluster::troubles::{RECOVERED_ELSEWHERE, RECOVERY_UNFINISHED, SUPERSEDED};
 use crate::cluster::witness_links::{
     SpawnTask, Verdict, WitnessEndpoint, WitnessReport, WitnessStream,
 };

@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use super::metrics::{RequestTimes, render_status, render_stopped};
 use crate::cluster::problems::exclusion;
-use crate::cluster::status::troubles::HUNG;
+use crate::cluster::troubles::HUNG;
 use crate::inbox::{Inquiry, ReadProbe};
 use crate::util::lock::lock;
 use crate::{Finding, Problem, Status};

@@ -15,9 +15,7 @@ use super::open::SqliteEngine;
 use super::rehearsal::{Failure, Rehearsal};
 use super::schema::{self, Schema};
 use crate::cluster::status::named_trouble::intern;
-use crate::cluster::status::troubles::{
-    CASCADES, NO_HASHES, STEP_DIFFERS, STEP_FAILED, STEP_HELD_BACK,
-};
+use crate::cluster::troubles::{CASCADES, NO_HASHES, STEP_DIFFERS, STEP_FAILED, STEP_HELD_BACK};
 use crate::{Problem, Stop, Trouble};
 
 /// While the version waits, the rows are checked this often.

@@ -4,7 +4,7 @@ use raftbare::NodeId;
 
 use crate::Problem;
 use crate::cluster::status::named_trouble;
-use crate::cluster::status::troubles::OTHER_SQLITE;
+use crate::cluster::troubles::OTHER_SQLITE;
 
 /// Returns the problem for a member with this `SQLITE_VERSION_NUMBER`.
 pub(super) fn problem((node, number): (NodeId, u32)) -> Problem {

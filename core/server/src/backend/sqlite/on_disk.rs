@@ -25,7 +25,7 @@ use super::scrub::Divergence;
 use super::shrink::Shrinker;
 use super::state::Sqlite;
 use crate::backend::{Backend, BackendContext, BackendType};
-use crate::cluster::status::troubles::{NO_DONOR, SENT_DAMAGED};
+use crate::cluster::troubles::{NO_DONOR, SENT_DAMAGED};
 use crate::inbox::{Callback, Export, Exported, Input};
 use crate::storage::database::SnapshotSender;
 use crate::storage::database::error::{DatabaseError, Result};

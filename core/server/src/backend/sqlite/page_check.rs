@@ -14,7 +14,7 @@ use tracing::{error, warn};
 
 use super::functions::{Prepare, register};
 use crate::cluster::status::named_trouble::intern;
-use crate::cluster::status::troubles::CORRUPT_PAGE;
+use crate::cluster::troubles::CORRUPT_PAGE;
 use crate::storage::database::files;
 use crate::util::lock::lock;
 use crate::util::tasks::SQL_STACK_BYTES;

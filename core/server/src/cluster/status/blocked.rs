@@ -2,8 +2,8 @@
 
 use raftbare::{NodeId, Role};
 
-use super::troubles::{HUNG, LONG_COMMAND, LONG_WORK};
 use super::{Status, named_trouble};
+use crate::cluster::troubles::{HUNG, LONG_COMMAND, LONG_WORK};
 use crate::{FaultTolerance, Problem, Trouble};
 
 impl Status {

@@ -9,7 +9,7 @@ use crate::util::lock::lock;
 /// The general trouble and the text of each such trouble that this process has had.
 static INTERNED: Mutex<Vec<(Trouble, &str)>> = Mutex::new(Vec::new());
 
-/// Returns a trouble with this text, and with the kind and the remedy of a row of [the table](super::troubles). Each distinct
+/// Returns a trouble with this text, and with the kind and the remedy of a row of [the table](crate::cluster::troubles). Each distinct
 /// text stays in memory for good, so the texts must come from a small set.
 pub(crate) fn intern(general: Trouble, text: String) -> Trouble {
     let mut all = lock(&INTERNED);

@@ -8,7 +8,7 @@ use raftbare::replica::{Problem, Trouble};
 use raftbare_service::engine::ConsistencyCheck;
 
 use super::named_trouble;
-use super::troubles::{self, STEP_FAILED};
+use crate::cluster::troubles::{self, STEP_FAILED};
 use crate::{Action, Remedy};
 
 /// The kind, the remedy and the fact.

@@ -8,7 +8,7 @@ use raftbare_service::decode;
 
 use super::Checksums;
 use crate::cluster::status::named_trouble::intern;
-use crate::cluster::status::troubles::TABLE_DIFFERS;
+use crate::cluster::troubles::TABLE_DIFFERS;
 use crate::net::frames::Frame;
 use crate::net::peers::Peers;
 use crate::{Problem, Trouble};
