@@ -39,6 +39,7 @@ pub use crate::compat::Leaving;
 
 use apply::Applier;
 pub(crate) use apply::command_at;
+pub(crate) use snapshots::Schedule;
 use snapshots::Snapshots;
 use store_latency::StoreLatency;
 
@@ -125,6 +126,10 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     /// Returns the last applied index.
     pub fn applied(&self) -> u64 {
         self.applier.applied(&self.replica)
+    }
+
+    pub(crate) fn options(&self) -> &Options {
+        &self.options
     }
 
     /// Returns the shortest election timeout.
@@ -262,10 +267,13 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
             Done::Loaded(snapshot, bytes) if self.applier.awaits(&snapshot) => {
                 let result = self.applier.state.load(&bytes);
                 self.end_load(&snapshot, result.map_err(Into::into));
+                self.snapshots.version = self.state().loaded_version();
             }
             Done::Decoded(snapshot, state) if self.applier.awaits(&snapshot) => {
                 self.end_load(&snapshot, state.as_ref().map(drop).map_err(|it| *it));
-                return Some(core::mem::replace(&mut self.applier.state, state.ok()?));
+                let state = state.ok()?;
+                self.snapshots.version = state.loaded_version();
+                return Some(core::mem::replace(&mut self.applier.state, state));
             }
             Done::Loaded(..) => {}
             Done::Decoded(_, state) => return state.ok(),

@@ -43,6 +43,7 @@
 //!
 //! - [`Maintenance::step`] recovers from poison commands, expires idle sessions, and compares the checksums that you
 //!   [record](ConsistencyCheck::record). It is required if your [guard](crate::driver::Options::guard) catches panics.
+//!   It also keeps a rollback possible: see [`Engine::hold_upgrades`] and [`Engine::accept_snapshot`].
 //! - [`Diagnostics::step`] explains leader changes. It also needs [each packet](Diagnostics::on_packet), and has its own
 //!   [deadline](Diagnostics::deadline).
 //! - [`WitnessPolicy::step`] makes a leader with a witness slow down for a lagging server, and give way without a network.
@@ -76,6 +77,7 @@ mod admission;
 mod calendar;
 mod database;
 mod error;
+mod finalization;
 mod frame;
 mod leader;
 mod members;
@@ -88,6 +90,7 @@ mod replay;
 mod reports;
 mod requests;
 mod retry;
+mod rollback;
 mod turn;
 mod versions;
 
@@ -108,11 +111,12 @@ pub use crate::maintenance::witness_policy::WitnessPolicy;
 pub use crate::predecessor::{LastWrite, Predecessor};
 pub use crate::state::membership::{Member, MemberState, Membership};
 pub use crate::state::metadata::{MetadataRows, SessionRow};
-pub use crate::state::replicated::{Replicated, marker};
+pub use crate::state::replicated::{DowngradeError, Replicated, marker, version_in_snapshot};
 pub use crate::state::sessions::Written;
 pub use crate::state::stored_membership::{member_entry, membership_in_log};
 pub use admission::{Admission, Proposal, Rejection};
 pub use error::{Error, Refused, RequestId};
+pub use finalization::Obstacle;
 pub use frame::Packet;
 pub use members::{Change, NodeInfo};
 pub use migrations::{Finalization, Mismatch, StepHash};
@@ -120,6 +124,7 @@ pub use options::Options;
 pub use replay::Replay;
 pub use reports::Checksum;
 pub use requests::ClientWrite;
+pub use rollback::RollbackWindow;
 
 #[expect(deprecated, reason = "released names")]
 #[doc(hidden)]
@@ -129,6 +134,7 @@ pub use crate::compat::{
 };
 
 use error::Response;
+use finalization::{Gate, Upgrade};
 use leader::LeaderState;
 use members::{ChangeExecutor, PendingChanges};
 use migrations::Migrations;
@@ -170,6 +176,9 @@ pub struct Engine<M, P> {
     proposed: (Term, u32),
     /// The schema migrations. `None` unless the state is in a database.
     migrations: Option<Box<Migrations>>,
+    /// `None` without maintenance.
+    upgrade: Option<Box<Upgrade>>,
+    gate: Gate,
     clock: Clock,
     calendar: Option<fn(u64) -> u64>,
     quorum_time: QuorumTime,
@@ -225,6 +234,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             reports: Reports::default(),
             proposed: (Term::ZERO, 0),
             migrations: None,
+            upgrade: None,
+            gate: Gate::Open,
             clock: Clock::default(),
             calendar: None,
             quorum_time: QuorumTime::new(Term::ZERO),

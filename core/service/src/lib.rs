@@ -63,6 +63,6 @@ mod state;
 pub mod witness;
 
 pub use check::{Difference, check};
-pub use codec::format::{FormatError, decode};
+pub use codec::format::{FormatError, decode, encode};
 pub use machine::{Context, Queries, StateMachine};
 pub use raw::RawMachine;

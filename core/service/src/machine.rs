@@ -94,8 +94,8 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     /// The oldest version that `apply` and `upgrade` still support. Default: 0.
     ///
     /// Raise this when you delete the code for old versions. A node refuses data that needs the deleted code. Nodes
-    /// take a snapshot as soon as a version is finalized, and need no older version after that. A backup keeps the
-    /// version at which it was taken.
+    /// take a snapshot as soon as a version is finalized, and need no older version after that. A backup needs the
+    /// code for the version that was finalized when it was taken.
     const OLDEST_VERSION: u32 = 0;
 
     /// The [version](Self::VERSION) from which on the cluster time stops while there is no quorum. Default: none.
@@ -154,6 +154,20 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     fn upgrade(version: u32, state: &[u8]) -> Option<Self> {
         let _ = version;
         format::decode(state)
+    }
+
+    /// Encodes the state as an older [version](Self::VERSION) would: the reverse of [`upgrade`](Self::upgrade). Default: `None`.
+    ///
+    /// Use [`encode`](crate::encode) with the old type. Until the new version is finalized, servers then keep snapshots and
+    /// backups in the old format, so that a rollback stays possible for any length of time. Without this method, they postpone
+    /// their snapshots, up to the limit of the log. Boards do not call it.
+    ///
+    /// A server uses the result only if `upgrade` restores exactly the same state from it, and reports a problem otherwise.
+    #[must_use]
+    #[doc(alias("rollback"))]
+    fn downgrade(&self, version: u32) -> Option<Vec<u8>> {
+        let _ = version;
+        None
     }
 
     /// Returns the cluster time at which [`wake`](Self::wake) must run next, or `None` if it need not run.

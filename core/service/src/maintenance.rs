@@ -27,7 +27,7 @@ use consistency_check::ConsistencyCheck;
 use poison_recovery::PoisonRecovery;
 use session_expiry::SessionExpiry;
 
-/// Recovery from poison commands, session expiry, and the consistency check, in one call.
+/// Recovery from poison commands, upgrades, session expiry, and the consistency check, in one call.
 #[derive(Debug)]
 pub struct Maintenance {
     poison_recovery: PoisonRecovery,
@@ -76,6 +76,8 @@ impl Maintenance {
         now_ms: u64,
     ) -> Option<Replicated<M>> {
         let poisoned = self.poison_recovery.step(engine, now_ms);
+        engine.step_finalization(now_ms);
+        engine.step_rollback_window();
         self.session_expiry.step(engine, now_ms);
         self.consistency_check.step(engine);
         self.consistency_check.act(engine, now_ms);

@@ -57,6 +57,12 @@ pub trait RawMachine: 'static {
         self.load(bytes)
     }
 
+    /// See [`StateMachine::downgrade`].
+    fn downgrade_raw(&self, version: u32) -> Option<Vec<u8>> {
+        let _ = version;
+        None
+    }
+
     /// See [`StateMachine::wakes_at`].
     fn wakes_at_raw(&self) -> Option<u64> {
         None
@@ -158,6 +164,10 @@ impl<M: StateMachine> RawMachine for M {
     fn upgrade_raw(&mut self, version: u32, bytes: &[u8]) -> Result<(), FormatError> {
         *self = M::upgrade(version, bytes).ok_or(FormatError)?;
         Ok(())
+    }
+
+    fn downgrade_raw(&self, version: u32) -> Option<Vec<u8>> {
+        self.downgrade(version)
     }
 
     fn wakes_at_raw(&self) -> Option<u64> {

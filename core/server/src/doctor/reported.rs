@@ -61,7 +61,7 @@ fn is_symptom(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> bool {
         }
         "member_halted" => census.server(id).is_none_or(|it| it.serves.is_some()),
         // A binary that halts must not spread.
-        "not_upgraded" => is_out(id) || anywhere(HALTED),
+        "not_upgraded" => is_out(id) || anywhere(HALTED) || anywhere(&["replay_failed"]),
         "hung" => by.reports(&["long_command"]),
         "store_stalled" => census.has(id, &[&["stalled_disk"]]),
         "quarantined" => true,
@@ -103,6 +103,14 @@ fn steps(census: &Census<'_>, by: Server<'_>, problem: &Finding) -> Vec<Option<S
         "long_command" => by.step(Action::Wait).or(Condition::NoCorrectBinary, skip),
         "command_panicked" | "command_unreadable" => {
             step(Action::CorrectBinary).or(Condition::NoCorrectBinary, skip)
+        }
+        // A finalization cannot be undone, so it follows only when nothing else is wrong.
+        "rollback_closing" | "rollback_closed" => {
+            let is_ready = census
+                .problems()
+                .all(|it| it.1.kind.starts_with("rollback_"));
+            let finalize = Step::new(Action::FinalizeUpgrade.here(), "");
+            return vec![is_ready.then(|| finalize.run_at(census.reference.address))];
         }
         "member_halted" => step(Action::CorrectBinary),
         "listed_elsewhere" => step(Action::MountVolume).only_if(Condition::VolumeMissing),

@@ -29,6 +29,14 @@ pub fn decode<T: DeserializeOwned>(state: &[u8]) -> Option<T> {
     read(state).ok()
 }
 
+/// Encodes the state of an older version, for [`downgrade`](crate::StateMachine::downgrade). Returns `None` if the value
+/// cannot be serialized.
+#[must_use]
+#[doc(alias("serialize"))]
+pub fn encode<T: Serialize + ?Sized>(state: &T) -> Option<Vec<u8>> {
+    postcard::to_extend(state, Vec::new()).ok()
+}
+
 /// Appends a value to `bytes`.
 pub(crate) fn write(value: &impl Serialize, bytes: &mut Vec<u8>) -> Result<(), FormatError> {
     let start = core::mem::take(bytes);

@@ -34,6 +34,11 @@ pub trait ReplicatedState {
         false
     }
 
+    /// Returns the version of the snapshot from which this state was loaded.
+    fn loaded_version(&self) -> u32 {
+        0
+    }
+
     /// Returns whether the next command must wait until the runtime has committed the state to its database.
     fn needs_commit(&self) -> bool {
         false

@@ -25,6 +25,12 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
         self.applier.has_applied(index)
     }
 
+    /// Returns the first command that is known to fail, and that the state does not skip.
+    pub(crate) fn failed_command(&self) -> Option<u64> {
+        let failed = self.applier.known_failures.iter().map(|it| it.index);
+        failed.filter(|it| !self.state().skips(*it)).min()
+    }
+
     /// Returns a fatal error if apply is halted and waiting cannot help.
     pub(super) fn check_stall(&self) -> Result<(), Stop> {
         let Some(Stall { index, fault }) = self.applier.stall else {

@@ -20,7 +20,8 @@ pub enum Job<P> {
     /// Read this chunk of the stored snapshot, and send it to the node. There is no completion to report.
     SendChunk(NodeId, ChunkToSend),
     /// Like [`Save`](Self::Save), but serialize the runtime's [second copy](super::Options::has_copy) of the state, at
-    /// the position of the snapshot.
+    /// the position of the snapshot. With maintenance, ask [`Engine::accept_snapshot`](crate::engine::Engine::accept_snapshot)
+    /// before you store the bytes.
     SaveCopy(NewSnapshot),
     /// Pass these bytes to [`NewSnapshot::write`], write them and fsync them, then report [`Done::Saved`], or
     /// [`Done::NotSaved`] on an error. Keep the old snapshot until a [batch](Batch::snapshot) installs the new

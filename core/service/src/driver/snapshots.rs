@@ -1,11 +1,23 @@
 //! [`Snapshots`]: decides when this node takes a snapshot for log compaction, and starts the job.
 
 use alloc::vec::Vec;
+use core::mem::take;
 
 use raftbare::replica::{Batch, Payload, Snapshot};
 
 use super::{Driver, Job, Options, ReplicatedState, Stop};
 use crate::random::Random;
+
+/// When a node takes snapshots while its version is not finalized. The old binary cannot read a snapshot of that version.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Schedule {
+    /// At the highest threshold, on request, or as [`Options::snapshot_bytes`] says.
+    Rare,
+    /// As at any other time.
+    Usual,
+    /// Only at the limit of the log.
+    Postponed,
+}
 
 /// The snapshot schedule.
 #[derive(Debug)]
@@ -14,8 +26,14 @@ pub(super) struct Snapshots {
     pub(super) is_busy: bool,
     /// The newest snapshot that a batch has installed, or is about to install.
     stored: Option<Snapshot>,
-    /// The size of the commands that were applied since the last snapshot. `u64::MAX` forces a snapshot.
+    /// The size of the commands that were applied since the last snapshot.
     unsaved_bytes: u64,
+    /// The value of `unsaved_bytes` when the current job began, until its snapshot is accepted.
+    begun_bytes: u64,
+    is_forced: bool,
+    schedule: Schedule,
+    /// The version of the stored snapshot. `u32::MAX` stands for the version of this binary.
+    pub(super) version: u32,
     /// The jitter that is added to the next threshold, in 256ths of the threshold. Below [`Self::MAX_DELAY`].
     delay: u64,
 }
@@ -44,6 +62,10 @@ impl Snapshots {
             is_busy: false,
             stored: None,
             unsaved_bytes: 0,
+            begun_bytes: 0,
+            is_forced: false,
+            schedule: Schedule::Rare,
+            version: 0,
             delay,
         }
     }
@@ -70,15 +92,16 @@ impl Snapshots {
     /// Returns whether the threshold is reached. `last` is the size of the last snapshot.
     fn is_due(&self, last: u64, is_ahead: bool, options: &Options) -> bool {
         let (min, max) = Self::UNSAVED_BYTES;
+        if is_ahead && self.schedule == Schedule::Postponed {
+            return self.unsaved_bytes >= max;
+        }
         let bytes = match options.snapshot_bytes {
             Some(bytes) => bytes,
-            // Until the version is finalized, a rollback is possible, but only while the old binary can read the
-            // snapshot.
-            None if is_ahead => max,
+            None if is_ahead && self.schedule == Schedule::Rare => max,
             None => (last / Self::SIZE_DIVISOR).clamp(min, max),
         };
         let more = bytes.saturating_mul(self.delay) / 256;
-        self.unsaved_bytes >= bytes.saturating_add(more)
+        self.is_forced || self.unsaved_bytes >= bytes.saturating_add(more)
     }
 }
 
@@ -88,10 +111,61 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
     pub fn save_soon(&mut self) -> bool {
         let last = self.replica.node().log().snapshot_position().index;
         let is_new = self.replica.applied() > last;
-        if is_new {
-            self.snapshots.unsaved_bytes = u64::MAX;
-        }
+        self.snapshots.is_forced |= is_new;
         is_new
+    }
+
+    /// Requests a snapshot as soon as there is a new entry.
+    pub(crate) fn force_snapshot(&mut self) {
+        self.snapshots.is_forced = true;
+    }
+
+    pub(crate) fn set_schedule(&mut self, schedule: Schedule) {
+        self.snapshots.schedule = schedule;
+    }
+
+    pub(crate) fn snapshot_version(&self) -> u32 {
+        self.snapshots.version
+    }
+
+    /// Returns the length of the log, in percent of the limit at which no snapshot is postponed any longer.
+    pub(crate) fn log_used_percent(&self) -> u64 {
+        let (log, limits) = (self.replica.node().log(), &self.options.replica);
+        let (start, snapshots) = (log.snapshot_position().index.get(), &self.snapshots);
+        let shares = [
+            (
+                snapshots
+                    .unsaved_bytes
+                    .saturating_add(snapshots.begun_bytes),
+                Snapshots::UNSAVED_BYTES.1,
+            ),
+            (
+                self.replica.applied().get().saturating_sub(start),
+                limits.snapshot_after,
+            ),
+            (
+                log.last_position().index.get().saturating_sub(start),
+                limits.max_log,
+            ),
+        ];
+        let percent =
+            |(used, max): (u64, u64)| used.saturating_mul(100).checked_div(max).unwrap_or(100);
+        shares.into_iter().map(percent).fold(0, u64::max)
+    }
+
+    /// Returns whether to store the snapshot of the current job. Otherwise that snapshot remains due, and is postponed.
+    pub(crate) fn accept_snapshot(&mut self, version: u32, keeps_rollback: bool) -> bool {
+        let is_accepted = keeps_rollback
+            || self.snapshots.schedule == Schedule::Rare
+            || self.log_used_percent() >= 100;
+        let it = &mut self.snapshots;
+        if is_accepted {
+            (it.version, it.begun_bytes) = (version, 0);
+        } else {
+            it.unsaved_bytes = it.unsaved_bytes.saturating_add(take(&mut it.begun_bytes));
+            (it.is_forced, it.schedule) = (true, Schedule::Postponed);
+        }
+        is_accepted
     }
 
     /// Begins a snapshot if one is due.
@@ -104,12 +178,13 @@ impl<S: ReplicatedState, P: Payload> Driver<S, P> {
             return None;
         }
         let new = self.replica.begin_snapshot()?;
-        self.snapshots.unsaved_bytes = 0;
-        self.snapshots.is_busy = true;
+        self.snapshots.begun_bytes = take(&mut self.snapshots.unsaved_bytes);
+        (self.snapshots.is_busy, self.snapshots.is_forced) = (true, false);
         if self.options.has_copy {
             self.snapshots.delay = self.random.below(Snapshots::MAX_DELAY);
             return Some(Job::SaveCopy(new));
         }
+        self.snapshots.version = u32::MAX;
         let mut bytes = Vec::new();
         if self.state().save(&mut bytes).is_err() {
             self.stop = Some(Stop::UnreadableSnapshot);

@@ -123,7 +123,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             !migrations.reported.contains_key(id) || (is_due && self.reports.of(*id).is_none())
         };
         let unknown: Vec<_> = self.replica().servers().filter(is_unknown).collect();
-        if is_due && unknown.is_empty() {
+        if is_due && unknown.is_empty() && self.may_finalize() {
             let (time_ms, version) = (self.time_ms(now_ms), 0);
             let ticket = Entry::Migrate { time_ms, version }.propose(self.replica_mut());
             upgrade_term = ticket.map(|_| term);
@@ -181,8 +181,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         self.is_leader() && self.is_current() && self.applied() == last
     }
 
-    /// Proposes a version. Call this only if the node [is drained](Self::is_drained), and all servers
-    /// [share](Self::compare_steps) the steps.
+    /// Proposes a version. Call this only if the node [is drained](Self::is_drained) and [may finalize](Self::may_finalize), and
+    /// all servers [share](Self::compare_steps) the steps.
     pub fn finalize(&mut self, version: u32, now_ms: u64) {
         let time_ms = self.time_ms(now_ms);
         let entry = match self.replicated().version() {
@@ -200,6 +200,20 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let entry = stall.and_then(|it| self.entry_at(it.index));
         self.migrations().is_some()
             && matches!(entry, Some(Entry::Version { .. } | Entry::Migrate { .. }))
+    }
+
+    /// Returns whether the state is a database that is not upgraded yet.
+    pub(super) fn needs_new_format(&self) -> bool {
+        self.migrations().is_some() && self.machine().flags_raw().needs_upgrade
+    }
+
+    /// Returns a member whose last report came without hashes, if the state is a database.
+    pub(super) fn member_without_hashes(&self) -> Option<NodeId> {
+        let reported = &self.migrations()?.reported;
+        self.reports
+            .iter()
+            .map(|it| it.0)
+            .find(|it| !reported.contains_key(it))
     }
 
     /// The condition is constant, so firmware contains no code for databases.

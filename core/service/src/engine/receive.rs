@@ -118,9 +118,10 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             Frame::ChangeProgress { id, progress } => self.on_change_progress(id, progress, now_ms),
             Frame::StepHashes(bytes) => self.on_step_hashes(from, bytes),
             Frame::Report {
-                report,
+                mut report,
                 wants_reply,
             } => {
+                report.unpack();
                 if let Some(report) = self.pair_with_steps(from, report) {
                     self.reports.insert(from, report, now_ms);
                 }

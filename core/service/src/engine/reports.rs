@@ -26,6 +26,72 @@ pub(crate) struct Report {
     /// travels in a separate frame, because release 0.1.4 drops a longer report.
     #[serde(skip)]
     pub(crate) never_applied: u64,
+    /// See [`pack`](Self::pack).
+    #[serde(skip)]
+    pub(super) flags: Flags,
+}
+
+/// What a node says about an upgrade. The bits are a wire format.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Flags(u8);
+
+impl Flags {
+    /// The cluster must not finalize an upgrade.
+    pub(super) const HOLDS: u8 = 1;
+    /// An operator has asked the node to finalize its version.
+    pub(super) const ORDERS: u8 = 2;
+    /// The node can send its state in the finalized version.
+    pub(super) const DOWNGRADES: u8 = 4;
+
+    pub(super) fn has(self, flag: u8) -> bool {
+        self.0 & flag != 0
+    }
+
+    pub(super) fn set(&mut self, flag: u8, is_set: bool) {
+        self.0 = if is_set {
+            self.0 | flag
+        } else {
+            self.0 & !flag
+        };
+    }
+}
+
+impl Report {
+    /// No log index has this bit.
+    const NO_INDEX: u64 = 1 << 63;
+
+    /// Returns the version that a binary needs to read the state that the node sends.
+    pub(crate) fn exported_version(&self) -> u32 {
+        match self.flags.has(Flags::DOWNGRADES) {
+            true => self.finalized,
+            false => self.version,
+        }
+    }
+
+    /// Prepares the report for sending. Release 0.1.4 drops a longer report, and a separate frame with a hold could be lost.
+    /// So the flags and the version travel in `skip_request`, which only a halted node needs.
+    ///
+    /// With `hides_version`, 0.1.4 sees no version that it could finalize, and no checksum that it could compare.
+    pub(super) fn pack(&mut self, hides_version: bool) {
+        if self.flags.0 != 0 && self.stall.is_none() {
+            self.skip_request =
+                Self::NO_INDEX | u64::from(self.flags.0) << 32 | u64::from(self.version);
+            if hides_version && self.version > self.finalized {
+                self.version = self.finalized;
+                self.checksum.index |= Self::NO_INDEX;
+            }
+        }
+    }
+
+    /// Reverses [`pack`](Self::pack).
+    pub(super) fn unpack(&mut self) {
+        if self.skip_request >= Self::NO_INDEX {
+            let [version @ .., flags, _, _, _] =
+                core::mem::take(&mut self.skip_request).to_le_bytes();
+            (self.version, self.flags) = (u32::from_le_bytes(version), Flags(flags));
+            self.checksum.index &= !Self::NO_INDEX;
+        }
+    }
 }
 
 /// The checksum of the state at a log index.
@@ -48,19 +114,21 @@ pub(crate) struct Reports {
     next_poll_ms: u64,
     /// Whether session expiry needs reports.
     pub(crate) is_wanted: bool,
-    /// This field and the next two are the stored parts of this node's own [`Report`].
+    /// This field and the next three are the stored parts of this node's own [`Report`].
     pub(crate) skip_request: u64,
     pub(crate) checksum: Checksum,
     pub(crate) never_applied: u64,
+    pub(super) flags: Flags,
 }
 
 impl Reports {
     const POLL_MS: u64 = 400;
     /// A member that has not responded to this many polls counts as unreachable.
     const ROUNDS: u8 = 4;
+    const VALID_MS: u64 = Self::POLL_MS * Self::ROUNDS as u64;
 
     pub(crate) fn insert(&mut self, from: NodeId, report: Report, now_ms: u64) {
-        let expires_ms = now_ms.saturating_add(Self::POLL_MS * Self::ROUNDS as u64);
+        let expires_ms = now_ms.saturating_add(Self::VALID_MS);
         match self.received.iter_mut().find(|it| it.0 == from) {
             Some(row) => *row = (from, expires_ms, report),
             None => self.received.push((from, expires_ms, report)),
@@ -99,6 +167,12 @@ impl Reports {
         self.iter().find(|it| it.0 == id).map(|it| it.1)
     }
 
+    /// Returns the report of a member, if it has arrived at this time or later.
+    pub(super) fn since(&self, id: NodeId, time_ms: u64) -> Option<&Report> {
+        let (_, expires_ms, report) = self.received.iter().find(|it| it.0 == id)?;
+        (*expires_ms >= time_ms.saturating_add(Self::VALID_MS)).then_some(report)
+    }
+
     pub(crate) fn iter(&self) -> impl Iterator<Item = (NodeId, &Report)> {
         self.received.iter().map(|it| (it.0, &it.2))
     }
@@ -107,5 +181,29 @@ impl Reports {
     pub(crate) fn past(&self, index: u64) -> impl Iterator<Item = (NodeId, &Report)> {
         self.iter()
             .filter(move |it| it.1.applied >= index && it.1.stall.is_none())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::codec::format::{decode, encode};
+
+    #[test]
+    fn release_0_1_4_sees_neither_the_version_nor_the_checksum_of_a_holder() {
+        let bytes = [3, 2, 9, 0, 0, 8, 7];
+        let mut report: Report = decode(&bytes).unwrap();
+        report.flags.set(Flags::HOLDS, true);
+        report.pack(true);
+        let mut seen: Report = decode(&encode(&report).unwrap()).unwrap();
+        assert_eq!(
+            (seen.version, seen.skip_request, seen.checksum.index),
+            (2, 0x8000_0001_0000_0003, (1 << 63) + 8)
+        );
+        seen.unpack();
+        assert_eq!(
+            (encode(&seen).unwrap(), seen.flags),
+            (bytes.to_vec(), report.flags)
+        );
     }
 }

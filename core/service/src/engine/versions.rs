@@ -5,9 +5,10 @@ use alloc::vec::Vec;
 use raftbare::NodeId;
 use raftbare::replica::{Payload, Problem};
 
+use super::finalization::Gate;
 use super::frame::Frame;
 use super::migrations::Finalization;
-use super::reports::Report;
+use super::reports::{Flags, Report};
 use super::{Engine, Error};
 use crate::driver::{Fault, Stall};
 use crate::raw::RawMachine;
@@ -77,8 +78,11 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     /// cluster begins with the version of its binaries.
     pub(crate) fn takes_commands(&self) -> bool {
         let (version, versions) = (self.version_in_log(), self.machine().versions_raw());
-        let is_settled = || version >= *versions.end() || self.is_version_blocked();
-        let is_draining = self.finalization() == Finalization::Draining;
+        let is_settled = || {
+            version >= *versions.end() || self.gate == Gate::CatchingUp || self.is_version_blocked()
+        };
+        let is_draining =
+            self.finalization() == Finalization::Draining || self.gate == Gate::Draining;
         self.driver.is_current_or_paused()
             && version >= *versions.start()
             && !is_draining
@@ -87,16 +91,18 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Returns whether the version of this binary cannot be finalized for now.
     fn is_version_blocked(&self) -> bool {
-        self.finalization() == Finalization::Blocked || self.not_upgraded().next().is_some()
+        self.finalization() == Finalization::Blocked
+            || self.gate == Gate::Blocked
+            || self.not_upgraded().next().is_some()
     }
 
-    fn finalization(&self) -> Finalization {
+    pub(super) fn finalization(&self) -> Finalization {
         let migrations = self.migrations();
         migrations.map_or(Finalization::Idle, |it| it.finalization)
     }
 
     /// Returns the version in which the next entry of this leader will be applied.
-    fn version_in_log(&self) -> u32 {
+    pub(super) fn version_in_log(&self) -> u32 {
         let (term, proposed) = self.proposed;
         let is_own = term == self.replica().node().current_term();
         self.finalized_version()
@@ -108,6 +114,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let is_ahead = self.own_version() > self.replicated().version();
         let is_needed = is_ahead
             || self.stall().is_some()
+            || self.needs_new_format()
             || self.migrations().is_some_and(|it| it.wants_reports);
         if self
             .reports
@@ -118,7 +125,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         if let Some(stall) = self.stall() {
             self.transfer_leadership_if_behind(stall);
         } else if is_ahead {
-            if self.migrations().is_none() {
+            if self.migrations().is_none() && self.gate == Gate::Open {
                 self.finalize_common_version(now_ms);
             }
             if self.is_version_blocked() {
@@ -128,14 +135,18 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
     }
 
-    /// On the leader, proposes the highest version that all members run.
-    fn finalize_common_version(&mut self, now_ms: u64) {
-        let node = self.replica().node();
+    /// Returns the highest version that all members run.
+    pub(super) fn common_version(&self) -> u32 {
         let versions = self
             .replica()
             .servers()
             .map(|id| self.reports.of(id).map_or(0, |it| it.version));
-        let version = versions.fold(self.own_version(), u32::min);
+        versions.fold(self.own_version(), u32::min)
+    }
+
+    /// On the leader, proposes the highest version that all members run.
+    pub(super) fn finalize_common_version(&mut self, now_ms: u64) {
+        let (node, version) = (self.replica().node(), self.common_version());
         let (term, time_ms) = (node.current_term(), self.time_ms(now_ms));
         let is_due =
             self.is_leader() && self.driver.is_current() && version > self.version_in_log();
@@ -176,7 +187,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     pub(super) fn report_to(&mut self, to: NodeId, wants_reply: bool) {
-        let report = self.announce_steps(to, self.report());
+        let mut report = self.announce_steps(to, self.report());
+        report.pack(report.flags.has(Flags::HOLDS) && self.migrations().is_none());
         self.send(
             to,
             &Frame::Report {
@@ -198,6 +210,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             skip_request: self.reports.skip_request,
             checksum: self.reports.checksum,
             never_applied: self.reports.never_applied,
+            flags: self.reports.flags,
         }
     }
 }

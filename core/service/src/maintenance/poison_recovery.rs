@@ -48,6 +48,7 @@ impl PoisonRecovery {
     /// earlier runs of this binary.
     pub fn new<M: RawMachine, P: Payload>(engine: &mut Engine<M, P>, panicked: &[u64]) -> Self {
         engine.driver.allow_rebuilds();
+        engine.note_start();
         panicked
             .iter()
             .for_each(|index| engine.driver.halt_before(*index));
@@ -273,11 +274,14 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Returns the donors: the members whose state this node can adopt to resume apply.
     pub fn donors(&self) -> impl Iterator<Item = NodeId> {
-        let stall = self
-            .stall()
-            .filter(|it| matches!(it.fault, Fault::Panicked | Fault::NotSkipped(_)));
+        let stall = self.stall().filter(|it| {
+            matches!(
+                it.fault,
+                Fault::Panicked | Fault::NotSkipped(_) | Fault::Newer(_)
+            )
+        });
         let past = self.reports.past(stall.map_or(u64::MAX, |it| it.index));
-        past.filter(|it| it.1.version <= self.own_version())
+        past.filter(|it| it.1.exported_version() <= self.own_version())
             .map(|it| it.0)
     }
 
@@ -290,7 +294,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
 
     /// Continues with the state of a [donor](Self::donors). Returns the old state.
     pub fn adopt(&mut self, index: u64, state: Replicated<M>) -> Replicated<M> {
-        self.driver.save_soon();
+        self.driver.force_snapshot();
         self.driver.adopt(index, state)
     }
 }

@@ -3,10 +3,11 @@
 //! | Snapshot format | Content | Written |
 //! |---|---|---|
 //! | `0, 1` | metadata, state | by version 0 of a state machine, until a command is skipped |
-//! | `0, 2` | metadata, [`Decisions`], version of the binary, state | otherwise |
+//! | `0, 2` | metadata, [`Decisions`], version of the state, state | otherwise |
 //! | `0, 3` | membership | if the state and the metadata are in a database |
 
 use alloc::vec::Vec;
+use core::fmt;
 
 use postcard::de_flavors::Flavor;
 use postcard::ser_flavors::Size;
@@ -38,6 +39,53 @@ pub(crate) fn membership_in_snapshot(snapshot: &[u8]) -> Option<Membership> {
         .then_some(membership)
 }
 
+/// Returns the [version](StateMachine::VERSION) that a binary needs to read a snapshot of a state in memory. The beginning of
+/// the snapshot is enough, if it includes the sessions.
+#[must_use]
+pub fn version_in_snapshot(snapshot: &[u8]) -> Option<u32> {
+    let head = read_any_head(&mut postcard::Deserializer::from_bytes(snapshot));
+    head.ok().map(|it| it.1)
+}
+
+/// Reads the snapshot header. Returns the metadata, and the version in which the state is encoded.
+fn read_any_head<'a>(
+    from: &mut postcard::Deserializer<'a, impl Flavor<'a>>,
+) -> Result<(Metadata, u32), Fault> {
+    let format @ (PLAIN | VERSIONED) = take(from)? else {
+        return Err(Fault::Unreadable);
+    };
+    let (mut metadata, mut stored): (Metadata, u32) = (take(from)?, 0);
+    if format == VERSIONED {
+        (metadata.decisions, stored) = take(from)?;
+    }
+    Ok((metadata, stored))
+}
+
+/// Why the result of [`downgrade`](StateMachine::downgrade) is unusable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum DowngradeError {
+    /// `upgrade` cannot decode the result.
+    Unreadable,
+    /// `upgrade` turns the result into a different state.
+    Lossy,
+}
+
+impl fmt::Display for DowngradeError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Unreadable => "`upgrade` cannot decode the result of `downgrade`: use the same type in both",
+            Self::Lossy => {
+                "`downgrade` followed by `upgrade` changes the state: keep all old fields, change new fields only once \
+                 their version is finalized, and use no HashMap"
+            }
+        })
+    }
+}
+
+impl core::error::Error for DowngradeError {}
+
 /// Returns the placeholder snapshot of a state that lives in a database. The placeholder holds only the membership.
 pub fn marker(membership: &Membership) -> Result<Vec<u8>, FormatError> {
     let mut bytes = MARKER.to_vec();
@@ -60,6 +108,8 @@ pub struct Replicated<M> {
     metadata: Metadata,
     /// The session limit, which must be the same on all nodes.
     max_sessions: Option<usize>,
+    /// The version of the snapshot from which this node has loaded the state. It is not replicated.
+    loaded_version: u32,
 }
 
 impl<M: RawMachine> Replicated<M> {
@@ -69,6 +119,7 @@ impl<M: RawMachine> Replicated<M> {
             machine,
             metadata: Metadata::default(),
             max_sessions: None,
+            loaded_version: 0,
         }
     }
 
@@ -140,7 +191,49 @@ impl<M: RawMachine> Replicated<M> {
         is_for_new_cluster: bool,
         bytes: &mut Vec<u8>,
     ) -> Result<(), FormatError> {
-        let (decisions, version) = (&self.metadata.decisions, *self.machine.versions_raw().end());
+        self.save_head_in(
+            *self.machine.versions_raw().end(),
+            is_for_new_cluster,
+            bytes,
+        )
+    }
+
+    /// Returns a snapshot in the finalized version, after checking that it restores exactly this state. Returns `None` if the
+    /// binary's own version is finalized, or if [`downgrade`](StateMachine::downgrade) returns `None`.
+    pub fn downgraded(&self, is_for_new_cluster: bool) -> Result<Option<Vec<u8>>, DowngradeError>
+    where
+        M: Default,
+    {
+        let version = self.version();
+        let Some(state) = self
+            .is_ahead()
+            .then(|| self.machine.downgrade_raw(version))
+            .flatten()
+        else {
+            return Ok(None);
+        };
+        let unreadable = |FormatError| DowngradeError::Unreadable;
+        let (mut copy, mut restored, mut bytes) = (M::default(), Vec::new(), Vec::new());
+        copy.upgrade_raw(version, &state).map_err(unreadable)?;
+        copy.save(&mut restored).map_err(unreadable)?;
+        drop(copy);
+        if self.machine.save(&mut bytes).is_err() || bytes != restored {
+            return Err(DowngradeError::Lossy);
+        }
+        bytes.clear();
+        self.save_head_in(version, is_for_new_cluster, &mut bytes)
+            .map_err(unreadable)?;
+        bytes.extend(state);
+        Ok(Some(bytes))
+    }
+
+    fn save_head_in(
+        &self,
+        version: u32,
+        is_for_new_cluster: bool,
+        bytes: &mut Vec<u8>,
+    ) -> Result<(), FormatError> {
+        let decisions = &self.metadata.decisions;
         let is_plain = version == 0 && *decisions == Decisions::default();
         bytes.extend_from_slice(if is_plain { &PLAIN } else { &VERSIONED });
         let no_members = Membership::default();
@@ -156,18 +249,12 @@ impl<M: RawMachine> Replicated<M> {
         }
     }
 
-    /// Reads the snapshot header. Returns the metadata, and the version of the binary that wrote the snapshot.
+    /// Like [`read_any_head`], but fails unless this binary supports the version.
     fn read_head<'a>(
         &self,
         from: &mut postcard::Deserializer<'a, impl Flavor<'a>>,
     ) -> Result<(Metadata, u32), Fault> {
-        let format @ (PLAIN | VERSIONED) = take(from)? else {
-            return Err(Fault::Unreadable);
-        };
-        let (mut metadata, mut stored): (Metadata, u32) = (take(from)?, 0);
-        if format == VERSIONED {
-            (metadata.decisions, stored) = take(from)?;
-        }
+        let (metadata, stored) = read_any_head(from)?;
         let versions = self.machine.versions_raw();
         match metadata.decisions.version {
             _ if stored > *versions.end() => Err(Fault::Newer(stored)),
@@ -241,7 +328,7 @@ impl<M: StateMachine> Replicated<M> {
     /// return the reason for the failure.
     pub fn read<'a, F: Flavor<'a>>(from: F) -> Option<Self> {
         let (mut this, mut from) = (Self::default(), postcard::Deserializer::from_flavor(from));
-        (this.metadata, _) = this
+        (this.metadata, this.loaded_version) = this
             .read_head(&mut from)
             .ok()
             .filter(|it| it.1 == M::VERSION)?;
@@ -293,7 +380,7 @@ impl<M: RawMachine> ReplicatedState for Replicated<M> {
         } else {
             self.machine.load(state)?;
         }
-        self.metadata = metadata;
+        (self.metadata, self.loaded_version) = (metadata, stored);
         Ok(())
     }
 
@@ -303,6 +390,10 @@ impl<M: RawMachine> ReplicatedState for Replicated<M> {
             .skipped
             .iter()
             .any(|it| it.0 == index)
+    }
+
+    fn loaded_version(&self) -> u32 {
+        self.loaded_version
     }
 
     fn needs_commit(&self) -> bool {

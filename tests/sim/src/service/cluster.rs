@@ -24,7 +24,7 @@ mod witness;
 use config::BINARY;
 pub use config::{Binary, Config};
 pub(super) use copy::digest;
-pub use copy::{ReadCopy, bytes_of};
+pub use copy::{ReadCopy, bytes_of, snapshot_of};
 pub use disk::Disk;
 pub use network::{Link, Network, Packet};
 pub(super) use process::panic_message;
@@ -254,6 +254,7 @@ impl<M: RawMachine + Default> Cluster<M> {
             .find_map(|it| self.running(it.get()).filter(|it| !it.has_diverged()))?
             .engine;
         let fits = donor.is_current() && engine.can_adopt(donor.applied());
-        fits.then(|| (donor.applied(), bytes_of(donor.replicated())))
+        BINARY.set(self.hosts[&donor.replica().node().id().get()].config.binary);
+        fits.then(|| (donor.applied(), snapshot_of(donor.replicated())))
     }
 }

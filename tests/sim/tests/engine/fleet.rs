@@ -1,5 +1,6 @@
 //! [`Fleet`]: three nodes as on servers, with snapshots and second copies, each of which can run another binary.
 
+use std::cell::Cell;
 use std::ops::{Deref, DerefMut, RangeInclusive};
 use std::panic::resume_unwind;
 
@@ -11,6 +12,13 @@ use raftbare_sim::service::cluster::{Binary, Cluster, Config, bytes_of};
 pub(crate) const POISON: u8 = 99;
 /// Every binary panics at this kind.
 pub(crate) const FATAL: u8 = 2 * POISON;
+
+pub(crate) type Downgrade = fn(&[u8]) -> Option<Vec<u8>>;
+
+thread_local! {
+    /// The `downgrade` of all binaries in this test.
+    pub(crate) static DOWNGRADE: Cell<Downgrade> = Cell::new(|_| None);
+}
 
 pub(crate) fn version(version: u32) -> Binary {
     Binary {
@@ -55,6 +63,10 @@ impl RawMachine for Notes {
         Ok(())
     }
 
+    fn downgrade_raw(&self, _: u32) -> Option<Vec<u8>> {
+        DOWNGRADE.get()(self.0.as_flattened())
+    }
+
     fn versions_raw(&self) -> RangeInclusive<u32> {
         self.1.oldest..=self.1.version
     }
@@ -74,6 +86,10 @@ pub(crate) struct Fleet(Cluster<Notes>);
 impl Fleet {
     /// Starts nodes 1 to 3. The first one will lead. Packets and batches take 10 ms.
     pub(crate) fn new(binaries: [Binary; 3]) -> Self {
+        Self::with(binaries, |_| ())
+    }
+
+    pub(crate) fn with(binaries: [Binary; 3], configure: impl FnOnce(&mut Config)) -> Self {
         let mut config = Config {
             disk_ms: 10,
             has_maintenance: true,
@@ -84,6 +100,7 @@ impl Fleet {
         driver.replica.snapshot_after = 20;
         driver.replica.max_call_entries = 3;
         driver.replica.keep_bytes = 300;
+        configure(&mut config);
         let mut cluster = Cluster::new(1, config);
         cluster.network.delay_ms = (10, 10);
         (1..)

@@ -11,6 +11,7 @@ mod migrations;
 mod narrow;
 mod panics;
 mod quorum_time;
+mod rollbacks;
 mod versions;
 mod witness;
 

@@ -72,7 +72,8 @@ impl Finalizer {
     ) -> Finalization {
         let (version, (shared, mismatch)) = (engine.replicated().version(), engine.compare_steps());
         self.set_mismatch(mismatch, version);
-        let is_due = shared > version && engine.is_drained();
+        let is_ready = shared > version && engine.may_finalize();
+        let is_due = is_ready && engine.is_drained();
         self.check_rows(engine, is_due, now_ms);
         match engine.has_failed_step() {
             true => self.explain_halt(engine, commit),
@@ -92,7 +93,7 @@ impl Finalizer {
             let last = unchecked.filter(|_| version > 0).map(|it| it - 1);
             engine.finalize(last.unwrap_or(shared), now_ms);
         }
-        match shared > version {
+        match is_ready && shared > version {
             true => Finalization::Draining,
             false => Finalization::Idle,
         }

@@ -5,7 +5,7 @@
 
 use raftbare::NodeId;
 use raftbare::replica::{Problem, Trouble};
-use raftbare_service::engine::ConsistencyCheck;
+use raftbare_service::engine::{ConsistencyCheck, RollbackWindow};
 
 use super::named_trouble;
 use crate::cluster::troubles::{self, STEP_FAILED};
@@ -83,6 +83,7 @@ pub(super) fn row(problem: Problem) -> Row {
 #[rustfmt::skip]
 fn of_trouble(node: NodeId, trouble: Trouble) -> Row {
     use Action::{CheckDisk, ReduceLoad, Wait};
+    let as_defined = |kind, remedy| (kind, remedy, Problem::Troubled { node, trouble }.to_string());
     let (kind, action, fact) = match trouble {
         ConsistencyCheck::DIVERGED => ("diverged", Action::Resync,
             "has diverged from the majority of the servers, so its reads and backups can be wrong"),
@@ -90,6 +91,10 @@ fn of_trouble(node: NodeId, trouble: Trouble) -> Row {
             "is quarantined, because it has diverged: it votes, but does not serve"),
         ConsistencyCheck::UNDECIDED => ("divergence_undecided", Action::RunDoctor,
             "differs from another member, and no majority shows which state is right"),
+        RollbackWindow::CLOSING => return as_defined("rollback_closing", DOCTOR),
+        RollbackWindow::CLOSED => return as_defined("rollback_closed", DOCTOR),
+        RollbackWindow::DOWNGRADE_FAILED => return as_defined("downgrade_failed", Action::CorrectBinary.at(node.get())),
+        RollbackWindow::REPLAY_FAILED => return as_defined("replay_failed", Action::CorrectBinary.at(node.get())),
         Trouble::STALLED_DISK => ("stalled_disk", CheckDisk, "does not finish a write"),
         Trouble::SLOW_DISK => ("slow_disk", CheckDisk, "needs over 500 ms for a write"),
         Trouble::PAUSED => ("paused", Wait,
@@ -99,7 +104,7 @@ fn of_trouble(node: NodeId, trouble: Trouble) -> Row {
         Trouble::LAGGING => ("lagging", ReduceLoad, "is over 5 s behind the leader"),
         _ => {
             let (kind, remedy) = troubles::row(named_trouble::general(trouble), node.get()).unwrap_or((OTHER, DOCTOR));
-            return (kind, remedy, Problem::Troubled { node, trouble }.to_string());
+            return as_defined(kind, remedy);
         }
     };
     (kind, action.at(node.get()), format!("node {node} {fact}"))

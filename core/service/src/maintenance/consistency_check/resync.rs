@@ -111,7 +111,10 @@ impl ConsistencyCheck {
             (!has_diverged && from.is_none(), ResyncError::NoMajority),
             (!from.is_none_or(is_donor), ResyncError::BadDonor),
             (
-                !keeps_state && !M::is_external_raw() && engine.replicated().is_ahead(),
+                !keeps_state
+                    && !M::is_external_raw()
+                    && engine.replicated().is_ahead()
+                    && engine.postpones_snapshots(),
                 ResyncError::Upgrading,
             ),
         ];
@@ -238,7 +241,7 @@ impl ConsistencyCheck {
                 let is_readable = engine
                     .reports
                     .of(*id)
-                    .is_some_and(|it| it.version <= engine.own_version());
+                    .is_some_and(|it| it.exported_version() <= engine.own_version());
                 (is_readable, self.members.get(id).map(|it| it.verdict.at))
             })
     }

@@ -25,6 +25,8 @@ pub struct Config {
     pub has_checksums: bool,
     /// The node is quarantined while it has diverged.
     pub has_quarantine: bool,
+    /// The node holds upgrades. This needs maintenance.
+    pub holds_upgrades: bool,
     /// The node runs `Diagnostics`.
     pub has_diagnostics: bool,
     /// The node treats [`WITNESS`](super::WITNESS) as a witness.
@@ -47,6 +49,7 @@ impl Default for Config {
             has_maintenance: false,
             has_checksums: false,
             has_quarantine: false,
+            holds_upgrades: false,
             has_diagnostics: false,
             has_witness: false,
             max_throttle_ms: Some(WitnessPolicy::MAX_DELAY_MS),

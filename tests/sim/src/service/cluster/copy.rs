@@ -1,6 +1,7 @@
 //! [`ReadCopy`]: the copy of the state from which a server makes its snapshots and checksums.
 
 use alloc::vec::Vec;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use raftbare_service::RawMachine;
 use raftbare_service::driver::ReplicatedState as _;
@@ -51,6 +52,14 @@ pub fn bytes_of<M: RawMachine>(state: &Replicated<M>) -> Vec<u8> {
     let mut bytes = Vec::new();
     let saved = state.save(&mut bytes);
     saved.map_or_else(|_| Vec::new(), |()| bytes)
+}
+
+/// Returns the state as a server stores and sends it: in the finalized version, if the binary can downgrade it.
+pub fn snapshot_of<M: RawMachine + Default>(state: &Replicated<M>) -> Vec<u8> {
+    match catch_unwind(AssertUnwindSafe(|| state.downgraded(false))) {
+        Ok(Ok(Some(bytes))) => bytes,
+        _ => bytes_of(state),
+    }
 }
 
 pub(crate) fn digest(bytes: &[u8]) -> u64 {

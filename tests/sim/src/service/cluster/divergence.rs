@@ -5,7 +5,7 @@ use raftbare_service::RawMachine;
 use raftbare_service::driver::ReplicatedState as _;
 use raftbare_service::engine::{Checksum, ConsistencyCheck, Maintenance, Replicated, ResyncError};
 
-use super::{BINARY, Cluster, Config, Disk, Process, bytes_of, digest};
+use super::{BINARY, Cluster, Config, Disk, Process, bytes_of, digest, snapshot_of};
 
 const IDLE_MS: u64 = 1_000;
 
@@ -68,10 +68,16 @@ impl<M: RawMachine + Default> Cluster<M> {
     /// Gives a node the state of its donor, if a resync waits for that. The transfer takes no time.
     pub(super) fn copy_for_resync(&mut self, id: u64) -> Option<()> {
         let donor = self.running(id)?.check()?.resync_donor()?;
+        BINARY.set(
+            self.hosts
+                .get(&donor.get())
+                .map(|it| it.config.binary)
+                .unwrap_or_default(),
+        );
         let donor = self
             .running(donor.get())
             .filter(|it| it.engine.is_current() && !it.has_diverged());
-        let donated = donor.map(|it| (it.engine.applied(), bytes_of(it.engine.replicated())));
+        let donated = donor.map(|it| (it.engine.applied(), snapshot_of(it.engine.replicated())));
         let host = self.hosts.get_mut(&id)?;
         BINARY.set(host.config.binary);
         let process = host.process.as_mut()?;

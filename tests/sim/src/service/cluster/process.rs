@@ -12,12 +12,12 @@ use raftbare_service::RawMachine;
 use raftbare_service::driver::{GracefulShutdown, ReplicatedState as _};
 use raftbare_service::engine::{
     Diagnostics, Done, Engine, Error, Job, LeaderChange, Maintenance, Output, PoisonRecovery,
-    Replicated, RequestId, ResyncError, Stop, Times, WitnessPolicy,
+    Replicated, RequestId, ResyncError, Stop, Times, WitnessPolicy, version_in_snapshot,
 };
 use raftbare_service::witness::{Frame, Reader};
 
 use super::config::Config;
-use super::copy::{ReadCopy, bytes_of};
+use super::copy::{ReadCopy, bytes_of, snapshot_of};
 use super::disk::Disk;
 use super::divergence;
 use super::witness::{SEAT, WITNESS};
@@ -94,6 +94,9 @@ impl<M: RawMachine + Default> Process<M> {
         if config.has_witness {
             engine.replica_mut().set_witnesses([NodeId::new(WITNESS)]);
         }
+        if config.holds_upgrades {
+            engine.hold_upgrades();
+        }
         let recovery = (config.has_maintenance).then(|| PoisonRecovery::new(&mut engine, &[]));
         Self {
             maintenance: recovery
@@ -146,7 +149,13 @@ impl<M: RawMachine + Default> Process<M> {
                 .chain(it.verdicts(self.engine.replica().node().id()))
         });
         let diagnosed = self.diagnostics.iter().flat_map(Diagnostics::problems);
-        (self.engine.problems().chain(divergence).chain(diagnosed)).collect()
+        (self
+            .engine
+            .problems()
+            .chain(self.engine.rollback_problems())
+            .chain(divergence)
+            .chain(diagnosed))
+        .collect()
     }
 
     /// Advances the clocks by a millisecond, and decides whether the thread gets a processor in it.
@@ -267,9 +276,15 @@ impl<M: RawMachine + Default> Process<M> {
                 Job::SaveCopy(new) => {
                     let copy = self.copy.as_ref().expect("the node has a copy");
                     assert_eq!(copy.index, new.position().index.get());
-                    let bytes = bytes_of(&copy.state);
-                    self.copied_snapshot = Some((copy.index, bytes.clone()));
-                    Job::Save(new, bytes)
+                    self.copied_snapshot = Some((copy.index, bytes_of(&copy.state)));
+                    let bytes = snapshot_of(&copy.state);
+                    match self
+                        .engine
+                        .accept_snapshot(version_in_snapshot(&bytes).unwrap_or(0))
+                    {
+                        true => Job::Save(new, bytes),
+                        false => Job::SaveCopy(new),
+                    }
                 }
                 job => job,
             };
